@@ -1,6 +1,7 @@
-//! How the first guest talks to the engine: it writes a request to a descriptor, and reads the reply.
+//! The control channel between the first guest and the engine. The guest writes a request to a descriptor and
+//! reads the reply.
 //!
-//! The engine answers within the write, so a request takes effect at an exact virtual time.
+//! The engine responds during the write, so each request takes effect at an exact virtual time.
 
 use std::fs::File;
 use std::io::{self, Read, Write};
@@ -17,10 +18,10 @@ pub(crate) const DEVICE: &str = "/dev/ordalia-engine";
 /// No reply is longer.
 const MAX_REPLY_BYTES: usize = 512;
 
-/// The packets of a directed link so far.
+/// Cumulative traffic counters for a directed link.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LinkCounts {
-    /// The packets that no cut or loss has stopped.
+    /// The number of packets that were not dropped by a cut or by packet loss.
     pub passed: u64,
     /// The packets that were dropped or rejected.
     pub dropped: u64,
@@ -28,23 +29,23 @@ pub struct LinkCounts {
     pub shaped: Shaped,
     /// The bytes that the link's [`Relay`] has delivered to its upstream.
     pub bytes: u64,
-    /// The newlines among these bytes.
+    /// The number of newlines that the link's relay has delivered.
     pub lines: u64,
-    /// The connections through that relay.
+    /// The number of connections made through the link's relay.
     pub connections: u64,
 }
 
-/// A port at which one host reaches another, if they share the network of the first host. It acts like a TCP proxy that has the
-/// faults of their link.
+/// A port through which one host reaches another when both share the first host's network. It behaves like a
+/// TCP proxy that applies the link's faults.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct Relay {
     /// The host that connects.
     pub from: Host,
     /// The host that accepts.
     pub to: Host,
-    /// Where that host listens.
+    /// The address that the accepting host listens on.
     pub upstream: SocketAddr,
-    /// Whether each line is a message, whose text is recorded.
+    /// Whether to treat each line as a message and record its text.
     pub has_lines: bool,
 }
 
@@ -67,7 +68,8 @@ pub(crate) enum Reply {
     Interrupted,
 }
 
-/// A connection from the first guest to its engine. All methods fail only if the engine does not understand them.
+/// A connection from the first guest to its engine. Its methods fail only if the engine does not understand
+/// the request.
 #[derive(Debug)]
 pub struct Control(File);
 
@@ -80,7 +82,8 @@ impl Control {
         File::options().read(true).write(true).open(DEVICE).map(Self)
     }
 
-    /// Gives a host an address, and with it a network of its own. Hosts reach each other if their addresses share 16 bits.
+    /// Assigns an address to a host, which gives the host its own network. Hosts in the same /16 subnet can
+    /// reach each other.
     pub fn add_address(&mut self, host: Host, address: Ipv4Addr) -> io::Result<()> {
         self.ask(&Request::AddAddress(host, address)).map(drop)
     }
@@ -98,7 +101,8 @@ impl Control {
         }
     }
 
-    /// Drops what a host sends to all hosts but the first, until [`destroy_orphans`](Self::destroy_orphans).
+    /// Drops a host's packets to all hosts except the first, until [`destroy_orphans`](Self::destroy_orphans)
+    /// is called.
     pub fn mute(&mut self, host: Host) -> io::Result<()> {
         self.ask(&Request::Mute(host)).map(drop)
     }
@@ -108,7 +112,7 @@ impl Control {
         self.ask(&Request::DestroyOrphans(host)).map(drop)
     }
 
-    /// The packets of a directed link so far.
+    /// Returns the traffic counters for a directed link.
     pub fn count(&mut self, from: Host, to: Host) -> io::Result<LinkCounts> {
         match self.ask(&Request::Count(from, to))? {
             Reply::Counts(counts) => Ok(counts),
@@ -116,7 +120,8 @@ impl Control {
         }
     }
 
-    /// Sends a text to the controller. Returns whether the controller has [asked for an interruption](crate::Engine::interrupt).
+    /// Sends a message to the controller. Returns whether the controller has [requested an
+    /// interrupt](crate::Engine::interrupt).
     pub fn tell(&mut self, text: String) -> io::Result<bool> {
         Ok(matches!(self.ask(&Request::Tell(text))?, Reply::Interrupted))
     }

@@ -7,12 +7,12 @@ use serde::{Deserialize, Serialize};
 
 use crate::Host;
 
-/// A thread of a guest, for a message.
+/// Identifies a guest thread in error messages.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Guest {
-    /// The path of its executable.
+    /// The path of the thread's executable.
     pub program: String,
-    /// The host of its process.
+    /// The host that the thread runs on.
     pub host: Host,
     /// The id of the thread, as the guests see it.
     pub thread: i32,
@@ -23,38 +23,39 @@ pub struct Guest {
 pub struct CodeLocation {
     /// The absolute path of the file.
     pub file: PathBuf,
-    /// The offset in that file, in bytes.
+    /// The instruction's byte offset in the file.
     pub offset: u64,
 }
 
 /// Why the engine could not finish a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Failure {
-    /// This machine cannot run the engine. The text says why.
+    /// This machine cannot run the engine, for the given reason.
     #[error("the deterministic engine cannot run here: {0}")]
     Unavailable(String),
-    /// A guest has asked for something that the engine cannot make deterministic.
+    /// A guest used a feature that the engine cannot make deterministic.
     #[error("{guest} uses {call}, which the deterministic engine does not support")]
     Unsupported {
         /// The caller.
         guest: Guest,
-        /// The system call, or the feature of a call.
+        /// The unsupported system call or feature.
         call: String,
     },
-    /// A thread stays in a loop that makes no system call.
+    /// A thread is spinning in a loop that makes no system calls.
     #[error("{guest} keeps looping in {symbol} without a system call; its last call was {call}")]
     Spins {
         /// The thread.
         guest: Guest,
-        /// Its last system call.
+        /// The thread's last system call.
         call: String,
-        /// The function and the file of the loop, as far as they are known.
+        /// The function and file that contain the loop, if known.
         symbol: String,
-        /// Where a restarted run can let other threads run. `None` if that would not help.
+        /// The location at which a restarted run can yield to other threads, or `None` if that would not
+        /// help.
         breakpoint: Option<Box<CodeLocation>>,
     },
     /// A thread sleeps in the kernel, where no other thread can wake it.
-    #[error("{guest} waits in {call} in a way that the deterministic engine does not support")]
+    #[error("{guest} is blocked in {call} in a way that the deterministic engine does not support")]
     Blocked {
         /// The thread.
         guest: Guest,
@@ -64,7 +65,7 @@ pub enum Failure {
     /// The run differs from the [expected one](crate::Settings::expected_trace).
     #[error("system call {number} differs from the first run, at {:.6} s: {difference}", *elapsed_ns as f64 / 1e9)]
     Diverged {
-        /// The number of the first call that differs, from 1.
+        /// The one-based number of the first call that differs.
         number: u64,
         /// The virtual time since the start of the first guest.
         elapsed_ns: u64,
@@ -72,18 +73,18 @@ pub enum Failure {
         difference: String,
     },
     /// No thread can ever run again.
-    #[error("all threads wait without a timeout; the first is {guest}, in {call}")]
+    #[error("all threads are blocked without a timeout; the first is {guest}, in {call}")]
     Deadlock {
         /// The main thread of the first guest.
         guest: Guest,
-        /// Its system call.
+        /// The system call that the thread is blocked in.
         call: String,
     },
     /// The controller has [aborted](crate::Engine::abort) the run.
     #[error("the test was interrupted, and was aborted because it did not stop in time")]
     Aborted,
-    /// The engine itself has failed. The text says how.
-    #[error("the deterministic engine has failed: {0}")]
+    /// The engine itself failed, with the given error.
+    #[error("the deterministic engine failed: {0}")]
     Internal(String),
 }
 

@@ -1,4 +1,5 @@
-//! What a run depends on besides its settings. If any of it changes, the same seed may give another run.
+//! The inputs that a run depends on besides its settings. If any of them changes, the same seed may produce a
+//! different run.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -7,14 +8,14 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-/// The machine of a run, and the files of that machine that the guests have executed or opened.
+/// Describes the machine that a run executed on, and the files on it that the guests executed or opened.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Inputs {
-    /// The model of the processor. Libraries choose their algorithms by its features.
+    /// The CPU model. Libraries select algorithms based on CPU features.
     pub processor: String,
-    /// The release of the kernel.
+    /// The kernel release.
     pub kernel: String,
-    /// Whether the processor has let the engine hide its instructions for random numbers (`rdrand` and `rdseed`).
+    /// Whether the CPU allowed the engine to hide the `rdrand` and `rdseed` instructions.
     pub hides_random_instructions: bool,
     /// The CRC-32 of each file.
     pub files: BTreeMap<PathBuf, u32>,
@@ -43,15 +44,15 @@ impl Inputs {
         inputs
     }
 
-    /// Says what is different on this machine now, one line for each difference.
+    /// Compares the recorded inputs with this machine, and returns one line per difference.
     pub fn changes(&self) -> Vec<String> {
         let now = Self::new(self.files.keys());
         let mut changes = Vec::new();
         if now.processor != self.processor {
-            changes.push(format!("the processor was {}, and is {}", self.processor, now.processor));
+            changes.push(format!("the processor changed from {} to {}", self.processor, now.processor));
         }
         if now.kernel != self.kernel {
-            changes.push(format!("the kernel was {}, and is {}", self.kernel, now.kernel));
+            changes.push(format!("the kernel changed from {} to {}", self.kernel, now.kernel));
         }
         for (path, checksum) in &self.files {
             match now.files.get(path) {

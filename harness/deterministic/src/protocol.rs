@@ -1,7 +1,7 @@
-//! What the controller and the process of the engine tell each other: one JSON value on each line of a pipe.
+//! The protocol between the controller and the engine process: one JSON value per line, over a pipe.
 //!
-//! The controller sends the [`Settings`], and an empty line when it has opened the directory of the guests. Any further byte asks
-//! for an interruption.
+//! The controller sends the [`Settings`], followed by an empty line once it has opened the guest directory.
+//! Any further byte requests an interrupt.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -11,13 +11,15 @@ use serde::{Deserialize, Serialize};
 
 use crate::{CodeLocation, Failure, Inputs};
 
-/// The directory in which guests store what is to be kept. It is in memory, where inode numbers and listings are repeatable.
+/// The directory in which guests store files that should outlive the run. It is in memory, so inode numbers
+/// and listings are reproducible.
 pub const GUEST_DIRECTORY: &str = "/run/ordalia";
 
-/// The file in the [`GUEST_DIRECTORY`] that has the standard output and the standard error of the first guest.
+/// The file in the [`GUEST_DIRECTORY`] that captures the first guest's standard output and standard error.
 pub const GUEST_OUTPUT: &str = "output.log";
 
-/// A machine of the guests. Each host has its own random bytes, and its own network if it has an address.
+/// A virtual host that guests run on. Each host has its own random stream, and its own network if it has an
+/// address.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Host(pub u16);
 
@@ -25,38 +27,42 @@ impl Host {
     /// The host of the first guest. Its threads never stall.
     pub const FIRST: Self = Self(0);
 
-    /// The environment variable with the number of a host. A program that is executed with it belongs to that host, with all
-    /// that it starts.
+    /// The environment variable that holds a host number. A program executed with this variable belongs to
+    /// that host, as do its descendants.
     pub const VARIABLE: &str = "ORDALIA_GUEST_HOST";
 }
 
-/// What the engine runs.
+/// The configuration for one deterministic run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settings {
-    /// The seed of all choices.
+    /// The seed for all random choices.
     pub seed: u64,
-    /// The wall clock at the start, in seconds since 1970; see [`next_start_date_s`](crate::next_start_date_s).
+    /// The initial wall-clock time, in seconds since the Unix epoch; see
+    /// [`next_start_date_s`](crate::next_start_date_s).
     pub start_date_s: u32,
-    /// The polling loops in which a thread lets others run; see [`Settings::learn`].
+    /// The polling loops in which a thread yields to other threads; see [`Settings::learn`].
     pub breakpoints: Vec<CodeLocation>,
-    /// The program of the first guest, and its arguments. The run ends with this guest.
+    /// The first guest's program and arguments. The run ends when this guest exits.
     pub command: Vec<String>,
     /// All environment variables of the first guest.
     pub environment: BTreeMap<String, String>,
     /// The working directory of the first guest. The guests write to a private copy of it, and all other files of the machine are
     /// read-only.
     pub working_directory: PathBuf,
-    /// The guests get an empty `/tmp` and `/run`, except for the entries that contain one of these paths.
+    /// Paths that remain visible. Guests see an empty `/tmp` and `/run`, except for entries that contain one
+    /// of these paths.
     pub visible: Vec<PathBuf>,
-    /// The files that the [`GUEST_DIRECTORY`] has at the start, by name.
+    /// The initial contents of the [`GUEST_DIRECTORY`], by file name.
     pub files: BTreeMap<String, String>,
     /// An existing directory for the [`Records`](crate::Records).
     pub records: PathBuf,
-    /// All writes to files whose names begin like this are [recorded](crate::FileWrite), with their text.
+    /// A file name prefix. Every write to a matching file is [recorded](crate::FileWrite) along with its
+    /// text.
     pub quoted_files: Option<String>,
     /// The [trace](crate::Records::trace) of an earlier run. The run fails at the first call that differs from it.
     pub expected_trace: Option<PathBuf>,
-    /// A time on the monotonic clock of the guests at which the run stops, and leaves [core files](crate::Records::cores).
+    /// The time, on the guests' monotonic clock, at which to stop the run and write [core
+    /// files](crate::Records::cores).
     pub stop_at_ns: Option<u64>,
 }
 
@@ -73,33 +79,37 @@ impl Settings {
     }
 }
 
-/// How a run has ended.
+/// How a run ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Ending {
-    /// The first guest has ended with this status. For a signal it is 128 plus the signal's number.
+    /// The first guest exited with this status. If it was killed by a signal, the status is 128 plus the
+    /// signal number.
     Exited(i32),
     /// The run has reached [`Settings::stop_at_ns`].
     Stopped,
-    /// The engine could not go on.
+    /// The engine could not continue.
     Failed(Failure),
 }
 
-/// What the engine says at the end of a run.
+/// The summary that the engine reports at the end of a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Summary {
-    /// How the run has ended.
+    /// How the run ended.
     pub ending: Ending,
-    /// The number of system calls that the engine has decided.
+    /// The number of system calls that the engine handled.
     pub calls: u64,
-    /// A hash of these calls: their times, threads and results, and the bytes that they have written or sent.
+    /// A hash of all handled system calls, covering their times, threads and results, and the bytes written
+    /// or sent.
     pub digest: u64,
     /// The virtual time since the start of the first guest.
     pub elapsed_ns: u64,
-    /// One in so many calls was followed by a stall. The seed decides that, and 0 means none.
+    /// The stall frequency chosen by the seed: one in this many calls was followed by a stall. 0 means no
+    /// stalls.
     pub stall_odds: u64,
     /// What the run depends on besides its settings.
     pub inputs: Box<Inputs>,
-    /// The names of the unusual calls that the engine has failed on other hosts than the first, although Linux has them.
+    /// The names of uncommon system calls that Linux supports but the engine rejected, on any host except the
+    /// first.
     pub refused_calls: Vec<String>,
     /// For each host, the first loop in which a thread has spun for more than a virtual second. These did not end the run.
     pub long_spins: Vec<Failure>,
@@ -133,7 +143,7 @@ pub(crate) enum Message {
 }
 
 impl Message {
-    /// Writes it to the standard output.
+    /// Writes the message to standard output.
     pub fn send(&self) -> io::Result<()> {
         let mut line = serde_json::to_vec(self)?;
         line.push(b'\n');

@@ -21,7 +21,7 @@ pub(crate) enum Purpose {
 }
 
 impl Purpose {
-    /// A number that no other purpose has.
+    /// Returns a number that uniquely identifies this purpose.
     pub fn number(self) -> u64 {
         let (kind, first, second) = match self {
             Self::Entropy(host) => (1, host, host),

@@ -1,4 +1,4 @@
-//! The files in which the engine records a run. All times are those of the guests' monotonic clock.
+//! The files in which the engine records a run. All times refer to the guests' monotonic clock.
 
 use std::path::{Path, PathBuf};
 
@@ -6,55 +6,57 @@ use serde::{Deserialize, Serialize};
 
 use crate::Host;
 
-/// The directory [`Settings::records`](crate::Settings::records).
+/// The [`Settings::records`](crate::Settings::records) directory.
 #[derive(Clone, Copy, Debug)]
 pub struct Records<'a>(pub &'a Path);
 
 impl Records<'_> {
-    /// Eight bytes for each system call, with which another run is compared.
+    /// Returns the path of the trace, which stores eight bytes per system call and is used to compare runs.
     pub fn trace(self) -> PathBuf {
         self.0.join("trace.bin")
     }
 
-    /// One [`Output`] on each line, in the order of the writes.
+    /// Returns the path of the output log, which contains one [`Output`] per line in write order.
     pub fn output(self) -> PathBuf {
         self.0.join("output.jsonl")
     }
 
-    /// One [`FileWrite`] on each line.
+    /// Returns the path of the write log, which contains one [`FileWrite`] per line.
     pub fn file_writes(self) -> PathBuf {
         self.0.join("writes.jsonl")
     }
 
-    /// One [`Transmission`] on each line.
+    /// Returns the path of the traffic log, which contains one [`Transmission`] per line.
     pub fn traffic(self) -> PathBuf {
         self.0.join("traffic.jsonl")
     }
 
-    /// The directory with a core file for each process of each host but the first, if the run was stopped.
+    /// Returns the core file directory. If the run was stopped, it contains a core file for every process
+    /// except those on the first host.
     pub fn cores(self) -> PathBuf {
         self.0.join("cores")
     }
 }
 
-/// A write to the standard output or the standard error of a guest, if that is a file.
+/// A write to a guest's standard output or standard error, recorded only if that stream is a file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Output {
-    /// When it was written.
+    /// The time of the write.
     pub time_ns: u64,
     /// The host of the writer. It is never the first host.
     pub host: Host,
-    /// What was written. It may be several lines, or a part of a line.
+    /// The text written, which may be several lines or part of a line.
     pub text: String,
 }
 
-/// A write to a regular file that is not the output of its writer.
+/// A write to a regular file other than the writer's standard output or standard error.
 ///
-/// Only the first write to a file is recorded, and each write after a second without any. So a snapshot or a stored vote shows, and
-/// the steady appends to a log do not. The exception are [quoted files](crate::Settings::quoted_files).
+/// Only the first write to a file, and each write that follows a second of inactivity, is recorded. Snapshots
+/// and persisted votes are therefore visible, while steady log appends are not. [Quoted
+/// files](crate::Settings::quoted_files) are the exception.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FileWrite {
-    /// When it was written.
+    /// The time of the write.
     pub time_ns: u64,
     /// The host of the writer. It is never the first host.
     pub host: Host,
@@ -64,20 +66,20 @@ pub struct FileWrite {
     pub text: Option<String>,
 }
 
-/// A packet with data between two hosts, of which neither is the first.
+/// A data packet between two hosts, neither of which is the first host.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Transmission {
     /// The sender.
     pub from: Host,
     /// The receiver.
     pub to: Host,
-    /// When it was sent.
+    /// When the packet was sent.
     pub sent_ns: u64,
-    /// When it arrived; `None` if a fault has dropped it.
+    /// When the packet arrived, or `None` if a fault dropped it.
     pub arrived_ns: Option<u64>,
-    /// The length of its data.
+    /// The payload length in bytes.
     pub bytes: u64,
-    /// The beginning of each line of its data, if its [`Relay`](crate::Relay) has lines.
+    /// The start of each payload line, if the packet's [`Relay`](crate::Relay) is line-oriented.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lines: Vec<String>,
 }

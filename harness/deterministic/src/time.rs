@@ -20,10 +20,11 @@ pub(crate) fn wall_offset_ns(start_date_s: u32) -> u64 {
     (u64::from(start_date_s) * SECOND).saturating_sub(START_NS)
 }
 
-/// The [start date](crate::Settings::start_date_s) for a new run: the next midnight (UTC) that is at least an hour away.
+/// Returns the [start date](crate::Settings::start_date_s) for a new run: the next midnight (UTC) that is at
+/// least an hour away.
 ///
-/// A certificate that was just issued is valid then, and all runs of a day get the same date. The margin lets the engine tell
-/// virtual file times from real ones.
+/// This ensures that newly issued certificates are valid and that all runs on the same day share a date. The
+/// margin lets the engine distinguish virtual file timestamps from real ones.
 pub fn next_start_date_s() -> u32 {
     const HOUR_S: u64 = 3_600;
     let now_s = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();

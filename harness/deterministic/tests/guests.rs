@@ -209,7 +209,7 @@ fn a_changed_input_is_named_with_the_first_call_that_differs() {
     fs::write(&input, "other\n").unwrap();
     assert_eq!(summary.inputs.changes(), [format!("{} has changed", input.display())]);
     let failure = second.failure().to_string();
-    assert!(failure.contains("sh (thread 2) calls write in both runs"), "{failure}");
+    assert!(failure.contains("sh (thread 2) called write in both runs"), "{failure}");
 }
 
 #[needs("python3 namespaces")]

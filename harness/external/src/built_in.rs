@@ -1,17 +1,18 @@
-//! Target files that are part of the program, with the files beside them.
+//! Target files embedded in the `ordalia` binary, along with their supporting files.
 
 use std::{fs, io};
 
 use tempfile::TempDir;
 
-/// A target file that is part of the program, so that it works from any directory.
+/// A target file that is embedded in the binary, so that it works from any directory.
 #[derive(Clone, Copy, Debug)]
 pub struct BuiltInFile {
-    /// The name of the system, unless the text gives another one.
+    /// The system's name, unless the target file overrides it.
     pub name: &'static str,
     /// The content of the target file.
     pub text: &'static str,
-    /// The files that its commands need, such as a client program. Each has its path relative to the target file, and its content.
+    /// Supporting files such as a client program, as pairs of a path (relative to the target file) and the
+    /// file's contents.
     pub beside: &'static [(&'static str, &'static str)],
 }
 

@@ -1,4 +1,4 @@
-//! A description in one run: the addresses, placeholders and commands of each node.
+//! A target file instantiated for one run: each node's addresses, placeholders and commands.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -61,7 +61,7 @@ const KNOWN_AS: &str = "known as";
 pub(crate) struct Deployment {
     pub file: Arc<Description>,
     pub members: BTreeMap<NodeId, Member>,
-    /// The first sign that the programs do not fit their description. It ends the run.
+    /// The first detected mismatch between the programs and the target file. It aborts the run.
     pub protocol_error: Arc<OnceLock<String>>,
     pub etcd: Arc<Shared>,
     /// The directory of the file, on the controller's machine.
@@ -106,7 +106,8 @@ fn names(site: &Site, node: NodeId) -> Values {
 }
 
 impl Deployment {
-    /// `common` has the options and `{directory}`. Credentials that cannot be loaded are reported by [`Self::check`].
+    /// Creates a deployment. `common` contains the options and `{directory}`. Errors in loading credentials
+    /// are reported by [`Self::check`].
     pub fn new(
         file: &Arc<Description>,
         common: &Values,
@@ -143,12 +144,12 @@ impl Deployment {
         }
     }
 
-    /// Fails if the run cannot go on, because the programs or the credentials do not fit the description.
+    /// Fails if the run cannot continue because the programs or credentials do not match the target file.
     pub fn check(&self) -> Result<(), String> {
         self.protocol_error.get().cloned().map_or(Ok(()), Err)
     }
 
-    /// Ends the run if the error of a request or a probe shows that no later one can succeed either.
+    /// Aborts the run if a request or probe failed in a way that rules out any later success.
     pub fn note(&self, member: &Member, request: &dyn Display, error: &io::Error) {
         let node = member.place.node;
         let why = match ProtocolError::within(error) {
@@ -174,7 +175,7 @@ impl Deployment {
         }
     }
 
-    /// The node that a name, a number, an address or a URL stands for. The address may be that of a proxy.
+    /// Resolves a name, number, address or URL to a node. Proxy addresses are also recognized.
     pub fn find(&self, text: &str) -> Option<NodeId> {
         let text = text
             .split_once("://")
@@ -193,7 +194,7 @@ impl Deployment {
             .or_else(|| Some(*proxies.find(|(_, address)| address.to_string() == text)?.0))
     }
 
-    /// A command on the machine of a node.
+    /// Returns the launch spec for running a command on a node's machine.
     pub fn launch(&self, member: &Member, command: &Words) -> LaunchSpec {
         let launch = self.launch_in_directory(member, command);
         match command.0.first() {
@@ -205,7 +206,8 @@ impl Deployment {
         }
     }
 
-    /// A command for a node that runs on the controller's machine, wherever the node is.
+    /// Returns the launch spec for running a node's command on the controller's machine, regardless of where
+    /// the node runs.
     pub fn launch_here(&self, member: &Member, command: &Words) -> LaunchSpec {
         self.launch_in_directory(&member.on_controller(&self.directory), command)
     }
@@ -231,7 +233,8 @@ impl Deployment {
         }
     }
 
-    /// A member whose lists and `{nodes}` have only these nodes, beside those of roles that are never members.
+    /// Returns a member whose lists and `{nodes}` contain only the given nodes, plus any nodes whose roles
+    /// are never members.
     pub fn among(&self, member: &Member, members: &[NodeId]) -> Member {
         let mut member = member.clone();
         let is_there = |node: &NodeId| members.contains(node) || !self.members[node].role.takes_clients();
@@ -245,13 +248,14 @@ impl Deployment {
         member
     }
 
-    /// A node that also has the placeholders `peer_…` of another one.
+    /// Returns the member for `node`, extended with `peer_…` placeholders for `peer`.
     pub fn with_peer(&self, node: NodeId, peer: NodeId) -> Member {
         let member = &self.members[&node];
         Member { values: member.with_peer(peer, self.file.has_peer_port()), ..member.clone() }
     }
 
-    /// Runs a command to its end on the machine of a node, and returns its output. Fails unless its status is 0.
+    /// Runs a command to completion on a node's machine and returns its output. Fails if the exit status is
+    /// not 0.
     pub async fn run(&self, member: &Member, command: &Words, limit: Duration) -> io::Result<String> {
         let placement = self
             .placement
@@ -319,7 +323,8 @@ impl Member {
         self.place.records.join("log")
     }
 
-    /// Its log on the controller's machine while it runs. That of a host is copied to the run all the time.
+    /// Returns the running node's log on the controller's machine. A remote host's log is continuously copied
+    /// to the run.
     fn live_log(&self) -> PathBuf {
         if self.place.host_directory.is_some() { self.kept_log() } else { self.path("{log}") }
     }
@@ -367,17 +372,17 @@ impl Member {
         texts.iter().map(|(name, text)| (name.clone(), self.render(text))).collect()
     }
 
-    /// A path in the file is relative to its directory.
+    /// Resolves a path relative to the target file's directory.
     pub fn path(&self, text: &str) -> PathBuf {
         Path::new(&self.values["directory"]).join(self.render(text))
     }
 
-    /// The bytes that its log takes on the disk, without the holes of the cap.
+    /// Returns the log's disk usage in bytes, excluding holes punched by the size cap.
     pub fn log_space(&self) -> u64 {
         fs::metadata(self.live_log()).map_or(0, |log| log.blocks() * 512)
     }
 
-    /// The length of its log, with the holes of the cap.
+    /// Returns the log's length in bytes, including holes punched by the size cap.
     pub fn log_bytes(&self) -> u64 {
         fs::metadata(self.live_log()).map_or(0, |log| log.len())
     }
@@ -389,13 +394,13 @@ impl Member {
         Ok(log)
     }
 
-    /// Copies a log that has a place of its own into the directory of the run.
+    /// Copies a log from its custom location into the run directory.
     pub fn keep_log(&self) -> io::Result<()> {
         if self.live_log() != self.kept_log() {
             fs::create_dir_all(&self.place.records)?;
             copy_log(&self.open_log()?, &mut File::create(self.kept_log())?)?;
         }
-        // A server may repeat a password in what it says to a command.
+        // A server may echo a password in its response to a command.
         let _ = self.access.hide_in(&self.place.records.join("commands.log"));
         self.access.hide_in(&self.kept_log())
     }

@@ -1,4 +1,4 @@
-//! The errors of a connection that are not those of the network.
+//! Connection errors that are not caused by the network.
 
 use std::io::{self, ErrorKind};
 
@@ -12,15 +12,15 @@ pub(crate) enum ProtocolError {
     #[error("{0}")]
     Impossible(String),
     /// The server demands credentials, or refuses those that it was given.
-    #[error("the server denies access: {0}; check the user, password or token in [client]")]
+    #[error("the server denied access: {0}; check the user, password or token in [client]")]
     Denied(String),
     /// One side refuses the certificate of the other, or the server has no TLS.
     #[error("[client.tls]: {0}")]
     Tls(String),
-    /// An answer does not fit the protocol or the description. The runner decides which of them is wrong.
+    /// A response does not match the protocol or the target file. The runner decides which is at fault.
     #[error("{0}")]
     Malformed(String),
-    #[error("the client program ended before it answered")]
+    #[error("the client program exited before responding")]
     ClientEnded,
 }
 

@@ -1,20 +1,21 @@
-//! Any program as a target. A TOML file says how to start its nodes, and how clients talk to them.
+//! Tests any program as a target. A TOML target file describes how to start its nodes and how clients talk to
+//! them.
 //!
 //! | | |
 //! |---|---|
-//! | `file/` | the format of the file, and its errors |
-//! | `compose/` | a Compose file as such a file |
-//! | `built_in.rs` | a file that is part of the program, with the programs beside it |
-//! | `system.rs` | a file as an entry of the catalog; `samples.rs` has the requests of `target check` |
-//! | `target/`, `deployment.rs`, `probe.rs` | a file with its options in one run: commands, addresses, readiness |
+//! | `file/` | the target file format and its validation |
+//! | `compose/` | Compose files as target files |
+//! | `built_in.rs` | target files embedded in the binary, with their supporting programs |
+//! | `system.rs` | a target file as a catalog entry; `samples.rs` defines the requests that `target check` sends |
+//! | `target/`, `deployment.rs`, `probe.rs` | a target file instantiated for one run: commands, addresses, readiness |
 //! | `fingerprint.rs`, `sources.rs` | the files that make up one version of a system |
-//! | `clients/` | one module for each protocol |
-//! | `programs/` | a workload, a model and checkers that are programs of the user |
-//! | `access/` | users, passwords and TLS, and the login before the load |
-//! | `stdio/` | the network and the services of Maelstrom programs |
-//! | `sink.rs` | Redis behind an HTTP service |
+//! | `clients/` | one module per protocol |
+//! | `programs/` | workloads, models and checkers implemented as external programs |
+//! | `access/` | users, passwords, TLS, and the initial login check |
+//! | `stdio/` | the network and services for Maelstrom programs |
+//! | `sink.rs` | an HTTP service backed by Redis |
 //!
-//! The reference of the format is `harness/docs/reference/target-file.md`.
+//! The format is documented in `harness/docs/reference/target-file.md`.
 
 mod access;
 mod big_integers;

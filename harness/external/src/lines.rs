@@ -6,7 +6,7 @@ use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncReadExt};
 
 use crate::error::malformed;
 
-/// The most bytes of a line, or of a message.
+/// The maximum size of a line or message, in bytes.
 pub(crate) const LONGEST: usize = 16 << 20;
 
 /// The next line, without its end. Errors: `UnexpectedEof` at the end of the stream, `InvalidData` if it is too long.

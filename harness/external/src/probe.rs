@@ -1,4 +1,4 @@
-//! Asks a node whether it is ready, healthy, or the leader.
+//! Probes a node to determine whether it is ready, healthy or the leader.
 
 use std::io;
 use std::net::SocketAddr;
@@ -20,23 +20,23 @@ use crate::file::Probe;
 /// The time limit of a probe that starts a program.
 const COMMAND_LIMIT: Duration = Duration::from_secs(5);
 
-/// What a node has answered.
+/// A node's response to a probe.
 pub(crate) struct Probed {
     pub passes: bool,
-    /// The answer, or the part of it that the probe points to.
+    /// The response, or the part of it that the probe selects.
     pub text: String,
-    /// The whole answer.
+    /// The complete response.
     pub whole: String,
-    /// Whether there is such a part, and the answer is no error.
+    /// Whether the response was successful and contained the selected part.
     pub is_found: bool,
 }
 
-/// Why a probe has no answer.
+/// Why a probe received no response.
 #[derive(Debug, Error)]
 pub(crate) enum ProbeError {
     #[error("tcp: expected an address such as {{listen}}, found {0:?}")]
     Address(String),
-    #[error("no answer within {0:?}")]
+    #[error("no response within {0:?}")]
     Timeout(Duration),
     #[error("the client program did not respond within {0:?}; its errors are in the node's clients.log")]
     ClientTimeout(Duration),
@@ -51,7 +51,8 @@ impl From<ProbeError> for String {
 }
 
 impl Deployment {
-    /// Whether the node itself passes one of its probes. Those that ask a program, a log or another address do not show that.
+    /// Returns whether the node itself passes one of its probes. Probes that query a program, a log or
+    /// another address are ignored.
     pub async fn answers_probes(&self, member: &Member, within: Duration) -> bool {
         let asks = |probe: &&Probe| probe.http.is_some() || probe.redis.is_some() || probe.send.is_some();
         for probe in self.probes_of(member).into_iter().filter(asks).filter(|probe| probe.tcp.is_none()) {
@@ -127,7 +128,7 @@ impl Deployment {
         })
     }
 
-    /// The error says why the probe with this name does not pass.
+    /// Requires the named probe to pass. The error explains why it failed.
     pub async fn demand(
         &self,
         member: &Member,
@@ -137,7 +138,7 @@ impl Deployment {
         let Probed { passes, text, .. } = self.probe(member, probe, within).await?;
         let wanted =
             probe.contains.as_ref().map_or(String::new(), |wanted| format!("expected {wanted:?}, found "));
-        if passes { Ok(()) } else { Err(format!("the probe `{name}` fails: {wanted}{}", excerpt(&text))) }
+        if passes { Ok(()) } else { Err(format!("the `{name}` probe failed: {wanted}{}", excerpt(&text))) }
     }
 
     async fn ask(

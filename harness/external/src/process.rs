@@ -38,7 +38,8 @@ pub(crate) struct Process {
 }
 
 impl Process {
-    /// Starts it, and returns its standard input and output too. Its errors go to its log.
+    /// Starts the process and returns it along with its standard input and output. Standard error goes to its
+    /// log.
     pub async fn start(spec: LaunchSpec) -> io::Result<(Self, Sender, Receiver)> {
         let local = Local::new().map_err(io::Error::other)?;
         let spec = LaunchSpec { piped: true, ..spec };
@@ -82,7 +83,7 @@ pub(crate) async fn run(
 ) -> io::Result<String> {
     let name = spec.program.display().to_string();
     let log = spec.log_file.clone();
-    let late = |_| io::Error::other(format!("{name} did not end within {limit:?}"));
+    let late = |_| io::Error::other(format!("{name} did not finish within {limit:?}"));
     let (exit, text) =
         timeout(limit, placement.exec(node, spec)).await.map_err(late)?.map_err(not_started)?;
     if exit.code == Some(0) {

@@ -1,4 +1,4 @@
-//! The requests with known answers that `ordalia target check` sends, before the operations of the workload.
+//! Requests with known responses, which `ordalia target check` sends before the workload's operations.
 
 use ordalia_node::{Body, ErrorCode, Value};
 use ordalia_runner::target::{Sample, Samples};
@@ -6,14 +6,17 @@ use serde_json::json;
 
 use crate::file::{Description, Protocol};
 
-const ABSENT: &str = "if this answer means that there is no such key, list it under `absent` in [errors], and see that nothing under `unknown` fits it";
+const ABSENT: &str = "if this response means that the key does not exist, list it under `absent` in [errors], and make \
+     sure that nothing under `unknown` matches it";
 const MISMATCH: &str =
-    "if this answer means that the key has another value, list it under `mismatch` in [errors]";
-const REQUEST: &str = "compare the description of this request with what the server expects";
-const VALUE: &str = "check that the write sends {value}, that the read asks for the same key, and that `value` in [requests.read] points to it. If all that is right, the server has lost the write";
-const ROWS: &str = "a scan must return the rows from {start_key} up to {end_key}, without {end_key} itself, in the order of their keys";
+    "if this response means that the key has a different value, list it under `mismatch` in [errors]";
+const REQUEST: &str = "compare this request's definition with what the server expects";
+const VALUE: &str = "check that the write sends {value}, that the read uses the same key, and that `value` in \
+     [requests.read] points to the result. If all three are correct, the server lost the write";
+const ROWS: &str = "a scan must return the rows from {start_key} (inclusive) to {end_key} (exclusive), in key order";
 const EFFECTS: &str = "check that a worker runs the job, and that `effects` returns the numbers that jobs have recorded under this key";
-const KEPT: &str = "the data did not survive the kill, and a test with kills will report that. Keep it in {data}, or leave kill out of `faults`";
+const KEPT: &str = "the data did not survive the kill, so tests with kill faults will report data loss. Store the \
+     data in {data}, or omit kill from `faults`";
 
 /// The workload never submits a job with such a high number.
 const JOB: u64 = 2_000_000_000;
@@ -40,16 +43,18 @@ pub(crate) fn requests(file: &Description, supports: &[&str]) -> Samples {
         && file.client.protocol != Protocol::Etcd
         && file.lists_any(&["peer_addr", "peer_host", "peer_port"])
     {
-        samples.advice.push("there is no [leader] probe, so no fault can aim at the leader".to_owned());
+        samples.advice.push("there is no [leader] probe, so faults cannot target the leader".to_owned());
     }
     if file.model.is_some() || !file.checkers.is_empty() {
-        let advice = "the model and the checkers of this file have judged no history; a run with --faults none -t 2s does that";
+        let advice = "this file's model and checkers were not exercised; to try them, run a test with --faults \
+             none -t 2s";
         samples.advice.push(advice.to_owned());
     }
     let tables = [("membership", file.membership.is_some()), ("upgrade", file.upgrade.is_some())];
     let described = tables.into_iter().filter_map(|(name, is_there)| is_there.then_some(name));
     samples.advice.extend(described.chain(file.faults.custom.keys().map(String::as_str)).map(|name| {
-        format!("the commands of the fault {name} were not tried; a run with --faults {name} -t 5s does that")
+        format!("the commands for the {name} fault were not exercised; to try them, run a test with \
+             --faults {name} -t 5s")
     }));
     samples
 }
@@ -87,7 +92,7 @@ fn store_samples(supports: &[&str]) -> Samples {
             after(&[is_absent("k1"), reads(0, VALUE)], reads(2, REQUEST)),
         ]);
     } else if !supports.contains(&"txn") {
-        samples.advice.push("there is no cas request; with it, tests also find lost updates".to_owned());
+        samples.advice.push("there is no cas request; define one so that tests can also detect lost updates".to_owned());
     }
     if supports.contains(&"delete") {
         samples.in_order.extend([

@@ -1,4 +1,4 @@
-//! Redis as the memory of an HTTP service that records each post once.
+//! A Redis backend for an HTTP service that records each post once.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -16,18 +16,18 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 
 struct Sink {
     front: Box<dyn ExternalService>,
-    /// `None` after a failure, because a late answer would be taken for the next one.
+    /// `None` after a failure, because a late response would be mistaken for the next one.
     redis: Option<redis::Connection>,
     /// A server that was not running yet when the sink was made.
     unconnected: Option<redis::Client>,
     _server: Option<(Process, PortBlock)>,
 }
 
-/// Starts Redis with its files in a directory. Each record that the service accepts is stored in the hash `posts` under its `id`,
-/// and Redis decides whether it is the `first` with that id.
+/// Starts Redis with its files in the given directory. Each record that the service accepts is stored under
+/// its `id` in the `posts` hash, and Redis determines whether it is the `first` record with that ID.
 ///
 /// # Errors
-/// Fails if Redis is not installed, or does not start.
+/// Fails if Redis is not installed or does not start.
 pub fn behind_redis(
     front: Box<dyn ExternalService>,
     directory: &Path,
@@ -80,10 +80,11 @@ pub fn behind_redis(
     })
 }
 
-/// The same with an empty Redis that somebody else starts before the first post.
+/// Backs the service with an externally managed Redis server, which must be empty and running before the
+/// first post.
 ///
 /// # Errors
-/// Fails if the address is not possible.
+/// Fails if the address is invalid.
 pub fn behind_redis_at(
     front: Box<dyn ExternalService>,
     address: SocketAddr,

@@ -114,7 +114,7 @@ impl Sources {
         }
     }
 
-    /// Adds the files and the installed programs that a command or a shell script names.
+    /// Adds the files and installed programs that a command or shell script refers to.
     pub fn add_command(&mut self, text: &str) {
         let roots = self.roots.clone();
         let mut names_root = false;
@@ -138,7 +138,7 @@ impl Sources {
         }
     }
 
-    /// Remembers an argument that names a directory outside of the project.
+    /// Records an argument that refers to a directory outside the project.
     fn add_search_path(&mut self, named: &Path) {
         // Top-level directories such as `/tmp` are shared with other programs.
         let is_elsewhere = named.is_absolute() && named.components().count() > 2 && !is_installed(named);
@@ -158,7 +158,7 @@ impl Sources {
         }
     }
 
-    /// Adds the source and configuration files below a directory.
+    /// Adds the source and configuration files under a directory.
     pub fn add_directory(&mut self, directory: &Path) {
         let mut directories = vec![directory.to_owned()];
         while let Some(directory) = directories.pop() {

@@ -1,4 +1,4 @@
-//! A target file as an entry of the catalog.
+//! A target file as a catalog entry.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -18,7 +18,7 @@ use crate::template::Values;
 pub(crate) const NETWORK: OptionInfo = OptionInfo::one_of(
     "network",
     &["auto", "proxy", "userns"],
-    "how links are cut: by TCP proxies, or between network namespaces",
+    "whether network faults are injected using TCP proxies or network namespaces",
 );
 
 /// The usual workloads, each with the requests that it needs. A file gets the first one for which it offers all of them.
@@ -50,7 +50,8 @@ pub(crate) struct Described {
     pub source: Source,
     /// The directory of the file. For a built-in one, the current directory.
     pub directory: PathBuf,
-    /// The files beside a built-in file. If there are any, each target gets a directory with them in place of `directory`.
+    /// A built-in target's supporting files. If there are any, they are unpacked into a per-target directory
+    /// that replaces `directory`.
     pub beside: &'static [(&'static str, &'static str)],
     pub info: Declaration,
     /// The description with the default value of each option.
@@ -58,20 +59,21 @@ pub(crate) struct Described {
     defaults: TestPlan,
 }
 
-/// The system that a built-in file describes. Unless it has files beside it, paths in it are relative to the current directory.
+/// Loads the system described by a built-in target file. Unless it has supporting files, its paths are
+/// relative to the current directory.
 ///
 /// # Errors
-/// Fails if the text has a mistake. The error names the line.
+/// Fails if the target file is invalid. The error includes the line number.
 pub fn from_built_in(file: &BuiltInFile) -> Result<Arc<dyn System>, String> {
     let source = Source::new(format!("{}.toml", file.name), file.text.to_owned());
     let system = Described::new(source, file.name, std::env::current_dir().unwrap_or_default())?;
     Ok(Arc::new(Described { beside: file.beside, ..system }))
 }
 
-/// Reads a target file or a Compose file, and checks it with each value of each option.
+/// Loads a target file or Compose file, and validates it with every value of every option.
 ///
 /// # Errors
-/// Fails if the file cannot be read, or has a mistake. The error names the file and the line.
+/// Fails if the file cannot be read or is invalid. The error includes the file name and line number.
 pub fn load(path: &Path) -> Result<Arc<dyn System>, String> {
     let source = match path.display().to_string() {
         name if TestPlan::is_compose_file(&name) => crate::compose::source(path)?,
@@ -121,7 +123,8 @@ impl Described {
     }
 }
 
-/// The table `[defaults]`, completed with a number of nodes, and with a workload if one fits. `directory` is that of the file.
+/// Returns the `[defaults]` table, adding a node count and, if one fits, a workload. `directory` contains the
+/// file.
 fn defaults(file: &Description, info: &Declaration, directory: &Path) -> TestPlan {
     let given = &file.defaults.0;
     let (counted, has_rest) = file.counted();
@@ -172,22 +175,23 @@ impl System for Described {
             .install
             .as_ref()
             .map_or(String::new(), |command| format!("; install it with: {command}"));
-        Some(format!("{} is not installed, there is no {absent}{remedy}", self.info.name))
+        Some(format!("{} is not installed: cannot find {absent}{remedy}", self.info.name))
     }
 
     fn check_size(&self, nodes: u16) -> Result<(), String> {
         if let Some(listed) =
             self.default_description.listed_nodes().filter(|listed| *listed != usize::from(nodes))
         {
-            return Err(format!("its number of nodes is {listed}, found {nodes}"));
+            return Err(format!("expected a node count of {listed}, found {nodes}"));
         }
         match self.default_description.counted() {
             _ if nodes > 99 => Err(format!("expected at most 99 nodes, found {nodes}")),
             (counted, true) if nodes <= counted => {
-                Err(format!("its roles need more than {counted} nodes, found {nodes}"))
+                Err(format!("its roles require more than {counted} nodes, found {nodes}"))
             }
             (counted, false) if nodes != counted => {
-                Err(format!("its number of nodes is {counted}, found {nodes}; `count` in its file sets that"))
+                Err(format!("expected a node count of {counted}, found {nodes}; this is set by `count` in the \
+                     target file"))
             }
             _ => Ok(()),
         }

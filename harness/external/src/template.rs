@@ -1,6 +1,6 @@
-//! Texts with placeholders: `{key}`, or `{key:base64}` with an encoding.
+//! String templates with placeholders such as `{key}`, or `{key:base64}` to apply an encoding.
 //!
-//! Other braces are plain text, so JSON and `${HOME}` need no escapes. `{{key}}` gives `{key}`.
+//! All other braces are literal, so JSON and `${HOME}` need no escaping. `{{key}}` produces `{key}`.
 
 use std::collections::BTreeMap;
 

@@ -18,7 +18,7 @@ const PROBE_PERIOD: Duration = Duration::from_millis(20);
 const PROBE_TIMEOUT: Duration = Duration::from_millis(200);
 
 impl Deployment {
-    /// Waits until a node passes a probe. Of a log, only what is written from now on counts.
+    /// Waits until a node passes a probe. Log probes consider only output written after this call.
     pub async fn first_to_pass(&self, probe: &Probe) -> NodeId {
         let watch = async |member: &Member| {
             match &probe.log {
@@ -61,7 +61,7 @@ impl Tail {
 
     /// Whether the text is among the bytes that the log has got since the last call.
     fn finds(&mut self, mut log: File, text: &[u8]) -> io::Result<bool> {
-        // A program with a log of its own may begin it anew when it restarts.
+        // A program that manages its own log may truncate it on restart.
         if log.metadata()?.len() < self.offset {
             self.offset = 0;
         }

@@ -1,4 +1,4 @@
-//! The file of what a node asserts, in the format of Antithesis's SDK.
+//! Writes a node's assertions to a file in the Antithesis SDK format.
 
 use std::fs::File;
 use std::io::Write;
@@ -16,7 +16,7 @@ impl AssertionLog {
         let Some(path) = std::env::var_os(LOCAL_OUTPUT) else { return Self(None) };
         let file = File::create(&path);
         if let Err(error) = &file {
-            tracing::warn!(path = %path.display(), %error, "assertions cannot be recorded");
+            tracing::warn!(path = %path.display(), %error, "cannot record assertions");
         }
         let mut log = Self(file.ok());
         log.write(points.iter().map(|point| Asserted::declare(point)).collect());

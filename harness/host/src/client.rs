@@ -1,7 +1,8 @@
-//! A client that sends requests to a node. Each error says whether it is definite.
+//! A client that sends requests to a node. Every error is classified as definite or indeterminate.
 //!
-//! A request that timed out may still take effect, and its reply may still arrive. So after any failure a new client
-//! with a new connection is needed, which no late reply can reach. Within a connection no `msg_id` is used twice.
+//! A request that timed out may still take effect, and its reply may still arrive. After any failure, the
+//! caller must therefore create a new client, whose new connection cannot receive late replies. A `msg_id` is
+//! never reused within a connection.
 
 use std::io;
 use std::net::SocketAddr;
@@ -19,31 +20,31 @@ use tokio::time::timeout;
 use crate::connect::connect;
 use crate::network::lines::{LONGEST_LINE, Lines};
 
-/// Why a request to a node has no successful reply.
+/// The reason a request to a node did not succeed.
 #[derive(Debug, Error)]
 pub enum ClientError {
-    /// The node refused. The code says whether it is definite.
+    /// The node rejected the request. The error code determines whether the error is definite.
     #[error("refused: {0}")]
     Refused(Refusal),
-    /// There is no connection, and nothing was sent. Definite.
+    /// The client could not connect, so nothing was sent. This error is definite.
     #[error("cannot connect: {0}")]
     ConnectFailed(io::Error),
-    /// No reply came in time. Indefinite.
+    /// The request timed out. The outcome is indeterminate.
     #[error("no reply within {0:?}")]
     TimedOut(Duration),
-    /// The node closed the connection instead of replying. Indefinite.
+    /// The node closed the connection without replying. The outcome is indeterminate.
     #[error("the connection was closed before the reply came")]
     Closed,
-    /// The connection broke while the request was sent, or after it. Indefinite.
+    /// The connection failed during or after sending the request. The outcome is indeterminate.
     #[error("the connection broke before the reply came: {0}")]
     Io(io::Error),
-    /// The reply is malformed. Indefinite.
+    /// The reply was malformed. The outcome is indeterminate.
     #[error("expected a reply, found {0}")]
     Malformed(String),
 }
 
 impl ClientError {
-    /// Whether the request certainly did not, and will not, take effect.
+    /// Returns whether the request definitely did not take effect and never will.
     pub fn is_definite(&self) -> bool {
         match self {
             ClientError::Refused(refusal) => refusal.code.is_definite(),
@@ -55,8 +56,8 @@ impl ClientError {
         }
     }
 
-    /// A stable name for histories: `timeout`, `connection-refused`, `connect-timeout`, `connect-failed`,
-    /// `connection-closed`, `malformed-reply`, or the name of the refusal's code.
+    /// Returns a stable error name for histories: `timeout`, `connection-refused`, `connect-timeout`,
+    /// `connect-failed`, `connection-closed`, `malformed-reply`, or the name of the node's error code.
     pub fn kind(&self) -> &'static str {
         match self {
             ClientError::Refused(refusal) => refusal.code.name(),
@@ -107,10 +108,10 @@ struct ReplyId {
 }
 
 impl WireClient {
-    /// Connects to a node. `name` must not look like the name of a node.
+    /// Connects to a node. `name` must not look like a node name.
     ///
     /// # Errors
-    /// Fails with [`ClientError::ConnectFailed`] if there is no connection in time.
+    /// Fails with [`ClientError::ConnectFailed`] if no connection is established in time.
     pub async fn connect(
         address: SocketAddr,
         node: NodeId,
@@ -128,7 +129,7 @@ impl WireClient {
     /// # Errors
     /// Fails like [`connect`](Self::connect).
     pub async fn to_any_node(address: SocketAddr, within: Duration) -> Result<WireClient, ClientError> {
-        // Without a `dest`, any node answers.
+        // Without a `dest`, any node responds.
         Self::open(address, r#"{"src":"c0","body":"#.to_owned(), within).await
     }
 
@@ -210,11 +211,11 @@ pub async fn status(address: SocketAddr, within: Duration) -> Result<StatusBody,
     WireClient::to_any_node(address, within).await?.status(within).await
 }
 
-/// Requests the state machine and the length of the log of the node that listens at an address. `None` if the node does
-/// not show them.
+/// Requests the state machine and log length from the node at `address`. Returns `None` if the node does not
+/// expose them.
 ///
 /// # Errors
-/// Fails if no reply arrives in time, or if it is malformed.
+/// Fails if the request times out or the reply is malformed.
 pub async fn inspect(address: SocketAddr, within: Duration) -> Result<Option<Inspection>, ClientError> {
     let request = Body::new(&serde_json::json!({"type": "inspect"}));
     let reply = WireClient::to_any_node(address, within).await?.call(&request, within).await?;

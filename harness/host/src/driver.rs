@@ -1,13 +1,13 @@
-//! The core of a host: one process and its storage.
+//! The host's core loop, which drives one process and its storage.
 //!
-//! The core takes inputs from an inbox in batches. Effects before the first persisted record of a batch are carried out
-//! at once. Then all records of the batch are written and synced together (group commit). Then the other effects are
-//! carried out, in order.
+//! The core reads inputs from an inbox in batches. Effects that precede the batch's first persisted record
+//! are executed immediately. All of the batch's records are then written and synced together (group commit),
+//! after which the remaining effects are executed in order.
 //!
-//! # A node has one thread
-//! With two threads, for the network and for the core, every batch needed a futex call in each direction, and this was most
-//! of the work of a busy cluster. Now a slow disk also stops a node from reading, but then it could not reply anyway.
-//! `harness/docs/appendix/benchmarks.md` has the measurements.
+//! # A node is single-threaded
+//! With separate network and core threads, every batch would need a futex call in each direction, which
+//! dominates the work of a busy cluster. With one thread, a slow disk also stops the node from reading, but
+//! it could not reply in that state anyway. See `harness/docs/appendix/benchmarks.md` for measurements.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;

@@ -1,4 +1,4 @@
-//! Errors that end a node.
+//! Fatal node errors.
 
 use std::io;
 use std::net::SocketAddr;
@@ -9,7 +9,7 @@ use thiserror::Error;
 
 use crate::storage::StorageError;
 
-/// Why a node could not start, or could not continue. The process ends with a non-zero status.
+/// The reason a node could not start or continue. The process exits with a non-zero status.
 #[derive(Debug, Error)]
 pub enum HostError {
     /// The address is in use, or does not belong to this machine.
@@ -21,7 +21,7 @@ pub enum HostError {
         source: io::Error,
     },
     /// Threads or the network runtime could not be set up.
-    #[error("cannot set up the {what} of the node: {source}")]
+    #[error("cannot set up the node's {what}: {source}")]
     SetUp {
         /// What could not be set up.
         what: &'static str,
@@ -31,7 +31,7 @@ pub enum HostError {
     /// The durable state is damaged, or can no longer be written.
     #[error(transparent)]
     Storage(#[from] StorageError),
-    /// The events of the node could not be written.
+    /// The node's events could not be written.
     #[error("cannot write the node's events to {}: {source}", path.display())]
     NodeEvents {
         /// The path of the file for node events.
@@ -39,8 +39,8 @@ pub enum HostError {
         /// The error that the operating system reported.
         source: io::Error,
     },
-    /// The node returned an error at its start.
-    #[error("{node} does not start: {source}")]
+    /// The node returned an error during startup.
+    #[error("{node} failed to start: {source}")]
     Start {
         /// The node that did not start.
         node: NodeId,
@@ -48,7 +48,7 @@ pub enum HostError {
         source: StartError,
     },
     /// The node's own code panicked.
-    #[error("{node} panicked; the message of the panic is above in the log")]
+    #[error("{node} panicked; see the panic message earlier in the log")]
     Panicked {
         /// The node whose code panicked.
         node: NodeId,

@@ -1,7 +1,8 @@
-//! The faults that a real node carries out for the controller, because they are within it: a wrong clock, and a crash between
+//! Faults that a real node injects into itself on the controller's behalf: clock skew, and a crash between
 //! two effects.
 //!
-//! Like orders for Byzantine behaviour they are in a file, which holds after a restart and which no client can write.
+//! Like Byzantine behaviour, these faults are requested through a file, which survives restarts and cannot be
+//! written by clients.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -16,29 +17,31 @@ const INTERVAL: Duration = Duration::from_millis(10);
 
 const MILLION: i64 = 1_000_000;
 
-/// A fault within a node.
+/// A fault injected inside a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum HostFault {
-    /// The clock of the node is wrong.
+    /// The node's clock is skewed.
     Clock {
-        /// How far it jumps, in milliseconds. It is monotonic, so of a jump back it makes only the return at the end.
+        /// The size of the clock jump, in milliseconds. The clock is monotonic, so a backward jump appears
+        /// only as the forward correction when the fault ends.
         jump_ms: i64,
-        /// Its drift in parts per million.
+        /// The clock drift, in parts per million.
         drift_ppm: i64,
     },
-    /// The process ends.
+    /// The process crashes.
     Crash {
-        /// The number of messages, replies and events that still leave it.
+        /// The number of messages, replies and events that the node emits before crashing.
         after: u64,
     },
 }
 
 impl HostFault {
-    /// The environment variable that names the file of a node. It has a JSON object with the current faults by their numbers.
+    /// The environment variable that holds the path of a node's fault file. The file contains a JSON object
+    /// of active faults, keyed by fault number.
     pub const VARIABLE: &str = "ORDALIA_HOST_FAULTS";
 
-    /// The file that a node creates when the fault with this number has had its effect.
+    /// Returns the path of the file that a node creates once the given fault has taken effect.
     pub fn confirmation(file: &Path, fault: u64) -> PathBuf {
         file.with_extension(fault.to_string())
     }

@@ -20,11 +20,11 @@ use crate::{HostError, HostSettings};
 /// The number of connections that may wait to be accepted.
 const BACKLOG: i32 = 1024;
 
-/// Runs one node until it fails, gets `SIGTERM`, or reaches the end of standard input (if the settings say so). The
-/// caller installs the subscriber of the log, and ends the process when this returns.
+/// Runs one node until it fails, receives `SIGTERM` or, if so configured, reaches the end of standard input.
+/// The caller must install the tracing subscriber, and exit the process when this function returns.
 ///
 /// # Errors
-/// Fails if the node cannot start, or cannot continue.
+/// Fails if the node cannot start or continue.
 pub fn run<N: Node>(settings: HostSettings) -> Result<(), HostError> {
     run_program(program::<N>(), settings)
 }
@@ -35,7 +35,7 @@ pub fn run<N: Node>(settings: HostSettings) -> Result<(), HostError> {
 /// Fails if the process cannot start, or cannot continue.
 pub fn run_program(program: &'static dyn Program, settings: HostSettings) -> Result<(), HostError> {
     let watch_stdin = settings.exit_on_stdin_eof;
-    // Before the node starts, so that SIGTERM works as soon as the node answers.
+    // Do this before the node starts, so that SIGTERM works as soon as the node responds.
     let (signals, terminated) = watch_termination()?;
     let host = start_in_directory(program, settings)?;
     report_termination(signals, terminated, host.ended_by.clone())?;
@@ -51,7 +51,7 @@ pub fn run_program(program: &'static dyn Program, settings: HostSettings) -> Res
     match host.ended.recv() {
         Ok(End::Node(result)) => result,
         Ok(end @ (End::StdinClosed | End::Terminated)) => {
-            tracing::info!(reason = ?end, "the node ends");
+            tracing::info!(reason = ?end, "the node is exiting");
             Ok(())
         }
         // The node's thread reports before it ends, so its sender is never dropped unused.
@@ -59,9 +59,9 @@ pub fn run_program(program: &'static dyn Program, settings: HostSettings) -> Res
     }
 }
 
-/// A node that runs in threads of this process.
+/// A node that runs on threads in the current process.
 ///
-/// Dropping it stops the node, but does not wait for its end.
+/// Dropping it stops the node, but does not wait for the node to exit.
 #[derive(Debug)]
 pub struct Host {
     address: SocketAddr,
@@ -81,7 +81,7 @@ impl Host {
         start_in_directory(program::<N>(), settings)
     }
 
-    /// Starts a node with a disk of the caller. [`HostSettings::data`] is ignored.
+    /// Starts a node on a caller-supplied disk. [`HostSettings::data`] is ignored.
     ///
     /// # Errors
     /// Fails if the node cannot listen on the address, like [`spawn`](Host::spawn).
@@ -89,24 +89,24 @@ impl Host {
         start(program::<N>(), settings, move |_| Ok(disk))
     }
 
-    /// The address that the node listens on.
+    /// Returns the address that the node listens on.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// Stops the node and waits for its end. Records that were written behind are lost.
+    /// Stops the node and waits for it to exit. Uncommitted write-behind records are lost.
     ///
     /// # Errors
-    /// Fails if the node had failed before it was stopped.
+    /// Fails if the node had already failed.
     pub fn stop(mut self) -> Result<(), HostError> {
         drop(self.stop.take());
         self.join()
     }
 
-    /// Waits until the node ends by itself, which happens only on a failure.
+    /// Waits for the node to exit on its own, which happens only if it fails.
     ///
     /// # Errors
-    /// Returns the failure that ended the node.
+    /// Returns the error that caused the node to exit.
     pub fn wait(self) -> Result<(), HostError> {
         self.join()
     }
@@ -196,10 +196,10 @@ fn runtime_for(what: &'static str) -> Result<Runtime, HostError> {
     runtime().map_err(|source| HostError::SetUp { what, source })
 }
 
-/// An async runtime that runs in the thread that uses it.
+/// Creates a current-thread async runtime.
 ///
 /// # Errors
-/// Fails if the process cannot open any more files.
+/// Fails if the process has run out of file descriptors.
 pub fn runtime() -> io::Result<Runtime> {
     // Tokio panics if it cannot open the socket pair for signals, so it starts only if enough files can be opened.
     let spare: Vec<_> = (0..4).map(|_| UnixStream::pair()).collect::<io::Result<_>>()?;

@@ -1,14 +1,14 @@
-//! Runs an [`ordalia_node::Node`] as a real process, with TCP, timers and durable storage. Also contains the [`client`]
-//! that sends requests to it.
+//! Runs an [`ordalia_node::Node`] as a real process, with TCP, timers and durable storage. This crate also
+//! provides a [`client`] for sending requests to the node.
 //!
-//! One thread does everything, because system calls and context switches limit a busy node. The *network* accepts
-//! connections, and reads, parses and writes lines. The *core* runs when all ready sockets have been read. It takes all
-//! waiting inputs, steps the node for each, makes all persisted records durable with one fsync, and then carries out
-//! the effects that follow them (group commit). During the fsync more inputs arrive, so batches grow with the load.
-//! This crate enforces for every node that an effect is carried out only when all records persisted before it are
-//! durable.
+//! A single thread does all the work, because system calls and context switches are the bottleneck on a busy
+//! node. The *network* accepts connections and reads, parses and writes lines. The *core* runs once all ready
+//! sockets have been read. It steps the node for each pending input, makes all persisted records durable with
+//! one fsync, and then executes the effects that follow them (group commit). More inputs arrive during the
+//! fsync, so batches grow with the load. The host guarantees that an effect is executed only after all
+//! records persisted before it are durable.
 //!
-//! A failed write or fsync ends the node, because afterwards it is unknown what is durable.
+//! A failed write or fsync terminates the node, because its durable state is unknown from that point on.
 
 mod assertions;
 pub mod client;

@@ -11,7 +11,7 @@ use ordalia_node::{NodeEvent, NodeId};
 use crate::HostError;
 use crate::driver::Outbound;
 
-/// The system's monotonic clock in nanoseconds, which is the same for all processes; 0 if it cannot be read.
+/// Returns the system-wide monotonic time in nanoseconds, or 0 if the clock cannot be read.
 pub fn monotonic_ns() -> u64 {
     let Ok(now) = clock_gettime(ClockId::CLOCK_MONOTONIC) else { return 0 };
     let seconds = u64::try_from(now.tv_sec());

@@ -1,6 +1,6 @@
-//! The orders for Byzantine behaviour that the controller gives to a real node.
+//! The controller's commands that make a real node behave in a Byzantine way.
 //!
-//! An order is a file, so it holds after a restart, a paused node gets it too, and no client can give one.
+//! Each command is a file, so it survives restarts, reaches a paused node, and cannot be issued by a client.
 
 use std::fs;
 use std::path::PathBuf;
@@ -41,7 +41,7 @@ impl Orders {
             && let Some(file) = &self.file
             && let Err(error) = fs::write(file.with_extension(order.fault.to_string()), "")
         {
-            tracing::warn!(%error, "cannot confirm an order for Byzantine behaviour");
+            tracing::warn!(%error, "cannot confirm a request for Byzantine behaviour");
         }
     }
 }

@@ -17,22 +17,22 @@ pub struct HostSettings {
     pub peers: BTreeMap<NodeId, SocketAddr>,
     /// The directory of the durable state; created if needed.
     pub data: PathBuf,
-    /// The file for the events that the node adds to the history; without it they only go to the log. It is created
-    /// with the first event.
+    /// The file for events that the node adds to the history, created on the first event. If unset, events
+    /// are only logged.
     pub events: Option<PathBuf>,
-    /// The token of the run, which its nodes send with each message. Messages of peers with another one are refused.
-    /// Empty if the nodes are started without a controller.
+    /// The run's token, which nodes include in every message. Peer messages with a different token are
+    /// rejected. Empty if the nodes are started without a controller.
     pub token: String,
-    /// The seed of the node's random numbers.
+    /// The seed for the node's random number generator.
     pub seed: u64,
     /// Bind with `SO_REUSEPORT`, because the controller keeps the port reserved with a bound socket.
     pub reuse_port: bool,
-    /// End when standard input ends, which happens when the controller died.
+    /// Whether to exit when standard input is closed, which happens if the controller dies.
     pub exit_on_stdin_eof: bool,
 }
 
 impl HostSettings {
-    /// The environment variable with all these settings as JSON, for a node that is started by a test function.
+    /// The environment variable that passes these settings as JSON to a node started by a test function.
     pub const VARIABLE: &str = "ORDALIA_NODE";
 
     /// The environment variable for the [token](HostSettings::token). Unlike arguments, other users cannot read it.

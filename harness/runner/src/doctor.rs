@@ -1,4 +1,4 @@
-//! Finds out which faults this machine can inject, by injecting each once.
+//! Determines which faults this machine supports by injecting each one once.
 
 use std::error::Error;
 use std::net::Ipv4Addr;
@@ -30,21 +30,21 @@ pub async fn processes() -> Diagnosis {
     let local = Local::new()?;
     local.start(ONE, &spec).await?;
     let state = local.pause(ONE).await?.state;
-    Ok(format!("a process stopped in state {state}, and {}", local.kill(ONE).await?.exit))
+    Ok(format!("a process was paused (state {state}) and then {}", local.kill(ONE).await?.exit))
 }
 
-/// Lets a process write two files in an empty directory and sync one, and cuts its power.
+/// Tests power loss with a process that writes two files to an empty directory and syncs only one of them.
 pub fn files(directory: &std::path::Path) -> Diagnosis {
     let supervisor = Supervisor::start(directory, Watched { files: true, ..Watched::default() })?;
     shell(&supervisor, directory, "printf kept >synced && printf lost >unsynced && sync synced")?;
     let lost = supervisor.lose_power(Loss::Everything, false, 0)?;
     match (lost.bytes, std::fs::read(directory.join("synced"))?.len()) {
-        (4, 4) => Ok("an unsynced write was lost, and a synced one was not".to_owned()),
-        _ => Err("the files of a process cannot be seen in /proc; is ptrace restricted?".into()),
+        (4, 4) => Ok("an unsynced write was lost and a synced write survived".to_owned()),
+        _ => Err("cannot see a process's files in /proc; is ptrace restricted?".into()),
     }
 }
 
-/// Lets a process read a clock that is a day ahead.
+/// Tests clock skew by setting a process's clock one day ahead.
 pub fn clock(directory: &std::path::Path) -> Diagnosis {
     const DAY_S: u64 = 86_400;
     let supervisor = Supervisor::start(directory, Watched { clock: true, ..Watched::default() })?;
@@ -53,8 +53,8 @@ pub fn clock(directory: &std::path::Path) -> Diagnosis {
     let read = shell(&supervisor, directory, "date +%s")?;
     supervisor.end(0)?;
     match read.trim().parse::<u64>()?.saturating_sub(now_s) {
-        DAY_S.. => Ok("a process read a time that was a day ahead".to_owned()),
-        _ => Err("the memory of a process cannot be written; is ptrace restricted?".into()),
+        DAY_S.. => Ok("a process saw its clock set one day ahead".to_owned()),
+        _ => Err("cannot write to a process's memory; is ptrace restricted?".into()),
     }
 }
 
@@ -66,7 +66,7 @@ fn shell(supervisor: &Supervisor, directory: &std::path::Path, script: &str) -> 
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// Cuts a link of proxies.
+/// Tests cutting a proxied link.
 pub async fn proxies() -> Diagnosis {
     let network = Proxies::start(&[ONE, TWO], 0)?;
     let receiver = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
@@ -75,12 +75,12 @@ pub async fn proxies() -> Diagnosis {
     let before = passes().await?;
     network.set_rule(ONE, TWO, proxy::Rule::reject())?;
     match (before, passes().await?) {
-        (true, false) => Ok("a connection passed before a cut, and not during it".to_owned()),
+        (true, false) => Ok("a connection succeeded before a cut and failed during it".to_owned()),
         _ => Err("connections on 127.0.0.1 do not behave as expected; is there a firewall?".into()),
     }
 }
 
-/// Lets a packet between two namespaces wait in the queue. The thread stays in their network.
+/// Tests delaying a packet between two namespaces. The calling thread remains in the test network.
 pub async fn packet_queue() -> Diagnosis {
     acquire()?;
     let mut network = NamespaceNetwork::enter(&[ONE, TWO])?;
@@ -92,19 +92,19 @@ pub async fn packet_queue() -> Diagnosis {
     let is_held = !network.passes(link);
     match network.end(0).await {
         outcome if is_open && is_held && outcome.effective == Some(true) => {
-            Ok("a test packet was held until the end of a delay".to_owned())
+            Ok("a test packet was held until the delay ended".to_owned())
         }
         outcome => Err(outcome.error.unwrap_or_else(|| "a test packet was not held".to_owned()).into()),
     }
 }
 
-/// Runs a command, as the faults do that a target file describes.
+/// Tests running a command in the same way as a target file's custom faults.
 pub async fn commands() -> Diagnosis {
     let data_directory = std::env::temp_dir();
     let log_file = "/dev/null".into();
     let spec = LaunchSpec { program: "true".into(), data_directory, log_file, ..LaunchSpec::default() };
     let (exit, _) = Local::new()?.exec(ONE, spec).await?;
-    Ok(format!("a command {exit}; a target file must give the commands"))
+    Ok(format!("a command {exit}; the target file must define the commands"))
 }
 
 /// Cuts one direction between two namespaces with each kind of rule, and heals it. The thread stays in their network.
@@ -118,9 +118,9 @@ pub async fn namespaces() -> Diagnosis {
         // A new interface may lose its first packets.
         let is_open = (0..30).any(|_| router.passes(TWO, ONE));
         if !is_open || router.passes(ONE, TWO) != (rule == Rule::Pass) {
-            return Err(format!("the rule {rule:?} did not have its effect").into());
+            return Err(format!("the {rule:?} rule did not have the expected effect").into());
         }
     }
     let dropped: u64 = router.packets(&[path]).await?.iter().map(|packets| packets.dropped).sum();
-    Ok(format!("a one-way cut stopped {dropped} test packets, and was healed"))
+    Ok(format!("a one-way cut dropped {dropped} test packets and was healed"))
 }

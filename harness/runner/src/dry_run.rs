@@ -1,4 +1,4 @@
-//! Says what a test would do, and where. Nothing is started, and no other machine is contacted.
+//! Describes what a test would do and where, without starting anything or contacting other machines.
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -12,20 +12,20 @@ use crate::target::{NodePlace, Ports, Target};
 use crate::world::wires::Wires;
 use crate::{RunError, TestSettings};
 
-/// What is done in one place.
+/// The actions that a test would perform in one location.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Section {
-    /// The place, such as a host.
+    /// The location, such as a host.
     pub heading: String,
-    /// What is done there, in order.
+    /// The actions, in order.
     pub lines: Vec<String>,
 }
 
-/// What a test would do in each place, and then the faults of its `calibration`, if it needs one, and its own. The target cannot
-/// run afterwards.
+/// Lists the actions that a test would perform in each location, followed by the faults in its `calibration`,
+/// if any, and the test's own faults. The target cannot be run afterwards.
 ///
 /// # Errors
-/// Fails if the target cannot say how its nodes are started.
+/// Fails if the target cannot determine how its nodes are started.
 pub fn dry_run(
     target: &dyn Target,
     settings: &TestSettings,
@@ -35,7 +35,7 @@ pub fn dry_run(
     let nodes = NodeId::all(settings.schedule.nodes);
     let places = stand_ins(target, &site, &nodes);
     let companion = target.setup().start_companion(&places, None);
-    let _companion = companion.map_err(RunError::system("the companion of the nodes cannot be started"))?;
+    let _companion = companion.map_err(RunError::system("cannot start the nodes' companion service"))?;
     let has_link_faults = settings.schedule.faults.iter().any(|timed| timed.fault.kind().is_of_links());
 
     // Each node gets a section: how it is started at its site, and then the other commands that concern it.
@@ -82,12 +82,12 @@ pub fn dry_run(
     }
     if let Some(schedule) = calibration {
         let lines = schedule.faults.iter().map(|timed| timed.label(None)).collect();
-        sections.push(Section { heading: "faults of the calibration".to_owned(), lines });
+        sections.push(Section { heading: "calibration faults".to_owned(), lines });
     }
     sections.push(faults);
     let hazards = site.hazards();
     if !hazards.is_empty() {
-        let heading = "needs your consent, in a terminal or with --yes".to_owned();
+        let heading = "requires confirmation, either interactively or with --yes".to_owned();
         sections.push(Section { heading, lines: hazards });
     }
     Ok(sections)
@@ -139,17 +139,19 @@ fn words(launch: &LaunchSpec) -> String {
 
 fn on_host(plan: &HostsPlan, start: String, has_link_faults: bool) -> Vec<String> {
     let mut lines = vec![
-        "log in with ssh, copy this program to a new directory in $TMPDIR or /var/tmp, and run it".to_owned(),
+        "log in with ssh, copy the `ordalia` binary to a new directory in $TMPDIR or /var/tmp, and run \
+         it".to_owned(),
     ];
     lines.extend(plan.uploads.iter().map(|upload| format!("upload: {}", upload.source.display())));
     lines.push(start);
     lines.extend(has_link_faults.then(|| {
-        "as root or with sudo, add the nft tables ordalia and ordalia_queue; they affect all packets from the other hosts, \
-         except those of ssh"
+        "as root or with sudo, add the nft tables ordalia and ordalia_queue, which apply to all \
+         traffic from the other hosts except ssh"
             .to_owned()
     }));
     lines.push(format!(
-        "at the end, or after {LEASE:?} without the controller: kill the node, and remove all of this"
+        "at the end, or after {LEASE:?} without contact from the controller: kill the node and remove \
+         all of the above"
     ));
     lines
 }
@@ -164,7 +166,7 @@ fn in_container(project: &Project, node: NodeId, has_link_faults: bool) -> (Stri
     );
     lines.push("at the end: remove these new containers, their new volumes and the network".to_owned());
     let own = &project.settings.nodes[node.index()];
-    lines.extend(own.port.map(|port| format!("send requests to its port {port}")));
+    lines.extend(own.port.map(|port| format!("send requests to port {port}")));
     (format!("{node} as the service {}", own.service), lines)
 }
 

@@ -11,18 +11,18 @@ use thiserror::Error;
 use crate::network::proxy::ProxyError;
 use crate::placement::{Exit, PlacementError};
 
-/// Why a test could not be completed. Everything that was recorded before is kept.
+/// The reason a test could not be completed. Everything recorded before the error is kept.
 #[derive(Debug, Error)]
 pub enum RunError {
-    /// A file of the run could not be read or written.
+    /// A file in the run directory could not be read or written.
     #[error(transparent)]
     Record(#[from] RecordError),
     /// A recording file could not be written.
-    #[error("{}: {source}; everything that was recorded before is kept", path.display())]
+    #[error("{}: {source}; everything recorded so far has been kept", path.display())]
     Recording {
-        /// The file of the run that could not be written.
+        /// The file that could not be written.
         path: PathBuf,
-        /// The error of the operating system.
+        /// The underlying OS error.
         source: io::Error,
     },
     /// A process could not be controlled.
@@ -36,32 +36,33 @@ pub enum RunError {
     NotReady {
         /// The node that was being started.
         node: NodeId,
-        /// What became of its process.
+        /// What happened to the node's process.
         why: NotReady,
         /// The last lines of the node's log.
         log_tail: Vec<String>,
     },
-    /// A node panicked during its start, so it cannot be tested.
-    #[error("node {node} panicked as it started{}", log_lines(log_tail))]
+    /// A node panicked during startup, so it cannot be tested.
+    #[error("node {node} panicked during startup{}", log_lines(log_tail))]
     Panicked {
         /// The node that was being started.
         node: NodeId,
-        /// The last lines of its log, with the message of the panic.
+        /// The last lines of the node's log, including the panic message.
         log_tail: Vec<String>,
     },
-    /// Nodes run and listen, but their probes get no answer. Logs with a traceback come first.
+    /// The nodes are running and listening, but do not respond to probes. Logs that contain a traceback are
+    /// listed first.
     #[error("{}\n{}", NodeLog::UNRESPONSIVE, NodeLog::describe_all(.0))]
     Unresponsive(Vec<NodeLog>),
-    /// The operating system refused something that the test needs.
+    /// An operating system operation that the test requires failed.
     #[error("{what}: {source}")]
     System {
-        /// What the test lacks, as the beginning of a sentence.
+        /// What failed, phrased as the start of the error message.
         what: &'static str,
-        /// The error of the operating system.
+        /// The underlying OS error.
         source: io::Error,
     },
 
-    /// The programs of the target do not fit their description or their protocol.
+    /// The target's programs do not match the target file or violate their protocol.
     #[error("{0}")]
     Target(String),
     /// The settings are invalid.
@@ -79,15 +80,15 @@ impl RunError {
 /// Why a node did not come up. The text continues the sentence of [`RunError::NotReady`].
 #[derive(Debug, Error)]
 pub enum NotReady {
-    /// The node's process ended.
+    /// The node's process exited.
     #[error(": its process {0}{hint}", hint = if .0.code == Some(0) { "; a node must stay in the foreground" } else { "" })]
     Exited(Exit),
-    /// The node's process still runs, but was not ready in time.
+    /// The node's process is still running, but did not become ready in time.
     #[error(" within {limit:?}: {last_seen}")]
     TimedOut {
-        /// The time that a node may take.
+        /// The startup timeout.
         limit: Duration,
-        /// Why it did not count as ready at the last look.
+        /// Why the last readiness check failed.
         last_seen: String,
     },
 }

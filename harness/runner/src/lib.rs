@@ -1,22 +1,23 @@
-//! One test against real processes: set-up, load, faults, heal, final phase.
+//! Runs one test against real processes: setup, load, faults, healing and the final phase.
 //!
-//! [`run_test`] runs a test and records it in a directory. Then `ordalia_judge::judge_directory` reaches a
-//! verdict from that directory alone. The system under test is a [`Target`](crate::target::Target), the operations come
-//! from a [`Workload`](ordalia_generator::Workload). This crate depends on no particular target or workload.
+//! [`run_test`] runs a test and records it in a run directory, and `ordalia_judge::judge_directory` computes
+//! the verdict from that directory alone. The system under test is a [`Target`](crate::target::Target), and
+//! the operations come from a [`Workload`](ordalia_generator::Workload). This crate does not depend on any
+//! particular target or workload.
 //!
-//! | directory | content |
+//! | directory | contents |
 //! |---|---|
-//! | `run/` | the settings of a test, its phases in order, and its progress |
-//! | `world/` | the running cluster: its addresses, start, status and heal |
-//! | `load/` | the clients, which run the operations of a workload |
-//! | `faults/` | the injectors, which carry out the decisions of the nemesis and collect evidence |
-//! | `interactive/` | faults and operations that a person asks for |
+//! | `run/` | test settings, phases and progress reporting |
+//! | `world/` | the running cluster: addresses, startup, status and healing |
+//! | `load/` | the clients, which execute a workload's operations |
+//! | `faults/` | the injectors, which execute the nemesis's decisions and collect evidence |
+//! | `interactive/` | faults and operations requested interactively |
 //! | `service/` | the external service that nodes call over HTTP |
-//! | `recording/` | the history, the log of the faults, and the logs of the nodes |
-//! | `live_check/` | the check of the history while it grows |
-//! | `blame/` | evidence of who has failed: the clients, the controller, or the nodes |
+//! | `recording/` | the history, the fault log and the node logs |
+//! | `live_check/` | checking the history while the test runs |
+//! | `blame/` | evidence for attributing failures to the clients, the controller or the nodes |
 //! | [`target`] | the interface to a system under test |
-//! | [`placement`] | where the nodes run: here, on hosts, in containers, or already |
+//! | [`placement`] | where the nodes run: locally, on remote hosts, in containers or in an existing cluster |
 //! | [`network`] | the links between the nodes |
 
 mod blame;

@@ -1,4 +1,4 @@
-//! The requests of Linux asynchronous I/O; see `io_submit(2)`.
+//! Linux asynchronous I/O requests; see `io_submit(2)`.
 
 use nix::errno::Errno;
 
@@ -28,7 +28,7 @@ pub enum AioOperation {
 /// A `struct iocb` in the memory of a process.
 #[derive(Clone, Copy, Debug)]
 pub struct AioRequest {
-    /// The descriptor of its file.
+    /// The file descriptor that the request operates on.
     pub descriptor: i32,
     /// One of the `IOCB_CMD_*` constants.
     pub opcode: u16,

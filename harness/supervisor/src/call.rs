@@ -17,8 +17,8 @@ const RENAME: Option<i64> = if cfg!(target_arch = "x86_64") { Some(82) } else { 
 /// The `libc` crate does not define this number for all targets.
 const RENAMEAT: i64 = if cfg!(target_arch = "x86_64") { 264 } else { 38 };
 
-/// Marks the `sendmsg` with which a new process hands its listener to the supervisor, because nobody could answer that call yet.
-/// Unix sockets ignore this flag.
+/// Marks the `sendmsg` that hands a new process's listener to the supervisor, because nothing could respond
+/// to that call yet. Unix sockets ignore this flag.
 pub(crate) const HANDOVER_FLAG: i32 = libc::MSG_DONTROUTE;
 
 /// The rules for these things.

@@ -52,7 +52,8 @@ impl Caller {
         format!("/proc/{}/fd/{descriptor}", self.0).into()
     }
 
-    /// Finds a file as the thread would with a call like `fstatat`. `address` is that of the path, and may be null.
+    /// Resolves a file as the thread would in a call like `fstatat`. `address` points to the path, and may be
+    /// null.
     pub(crate) fn open_at(self, directory: i32, address: u64, at_flags: i32) -> io::Result<OwnedFd> {
         let path = if address == 0 { PathBuf::new() } else { self.memory().read_path(address)? };
         let is_absolute = path.is_absolute();
@@ -87,8 +88,8 @@ impl Caller {
         }
     }
 
-    /// Whether a signal has come for a thread whose call the supervisor holds. The thread then goes on waiting, but its state
-    /// changes from interruptible to uninterruptible.
+    /// Whether a signal has arrived for a thread whose call the supervisor is holding. The thread keeps
+    /// waiting, but its state changes from interruptible to uninterruptible.
     pub(crate) fn is_held_back_from_signal(self) -> bool {
         if !self.may_have_signal() {
             return false;

@@ -14,10 +14,11 @@ use serde::{Deserialize, Serialize};
 use crate::data::{Entry, Inode};
 use crate::{DataDirectory, SupervisorError};
 
-/// The most bytes that a truncation takes from the used part of a file.
+/// The maximum number of bytes truncated from the used part of a file.
 const MAX_CUT: u64 = 4096;
 
-/// Patterns for files in a data directory, such as `wal/*.log` or `**/*.sst`. Without any, all files match.
+/// Glob patterns for files in a data directory, such as `wal/*.log` or `**/*.sst`. An empty list matches all
+/// files.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "Vec<String>", into = "Vec<String>")]
 pub struct FilePatterns(Vec<Pattern>);
@@ -30,7 +31,7 @@ impl TryFrom<Vec<String>> for FilePatterns {
             let wrong = |why| SupervisorError::Pattern { pattern: text.clone(), why };
             let relative = text.strip_prefix("{data}/").unwrap_or(&text);
             if !Path::new(relative).components().all(|part| matches!(part, Component::Normal(_))) {
-                return Err(wrong("it is absolute, or has . or .. in it"));
+                return Err(wrong("it is absolute or contains a . or .. component"));
             }
             Pattern::new(relative).map_err(|error| wrong(error.msg))
         };
@@ -51,26 +52,27 @@ impl FilePatterns {
     }
 }
 
-/// A way to damage data. The entries at the top of the directory whose names are `spared` are no data, but configuration.
+/// A way to damage a node's data. Top-level entries listed in `spared` are treated as configuration and left
+/// intact.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Damage {
     /// One bit in the used part of one file is flipped.
     Flip {
-        /// The files of which one is chosen.
+        /// The files to choose from.
         files: FilePatterns,
         /// The names that are left alone.
         spared: Vec<PathBuf>,
     },
-    /// One file loses the end of its used part.
+    /// One file is truncated within its used part.
     Truncate {
-        /// The files of which one is chosen.
+        /// The files to choose from.
         files: FilePatterns,
         /// The names that are left alone.
         spared: Vec<PathBuf>,
     },
-    /// The contents are replaced by a copy that [`DataDirectory::copy_to`] has made.
+    /// The directory is rolled back to a copy made by [`DataDirectory::copy_to`].
     Rollback {
-        /// The directory of that copy.
+        /// The directory that contains the older copy.
         older: PathBuf,
     },
     /// The contents are removed.
@@ -83,7 +85,7 @@ pub enum Damage {
 /// What was damaged.
 #[derive(Clone, Debug)]
 pub struct Damaged {
-    /// The file, relative to the data directory; absent if the damage concerns all of them.
+    /// The damaged file, relative to the data directory, or `None` if the whole directory is affected.
     pub file: Option<String>,
     /// The offset of the flipped bit, or the new length, in bytes.
     pub offset: Option<u64>,
@@ -181,7 +183,7 @@ impl Victim {
     }
 }
 
-/// A file with a second name may have it outside of the data.
+/// A hard-linked file may have another name outside the data directory.
 fn is_changeable(entry: &Entry) -> bool {
     entry.metadata.is_file() && entry.metadata.nlink() == 1 && !entry.metadata.permissions().readonly()
 }

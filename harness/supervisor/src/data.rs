@@ -1,4 +1,4 @@
-//! The directory of a node's data. No walk in it follows a symbolic link.
+//! A node's data directory. Traversals never follow symbolic links.
 
 use std::fs::{self, Metadata};
 use std::io;
@@ -67,15 +67,15 @@ impl DataDirectory {
         Self("/dev/null/data".into())
     }
 
-    /// The absolute path, without links.
+    /// Returns the canonical absolute path.
     pub fn path(&self) -> &Path {
         &self.0
     }
 
-    /// Checks that something which exists is neither this directory nor in it.
+    /// Checks that an existing path lies outside this directory.
     ///
     /// # Errors
-    /// Fails if it is.
+    /// Fails if the path is this directory or is inside it.
     pub fn require_outside(&self, other: &Path) -> Result<(), SupervisorError> {
         match other.canonicalize() {
             Ok(other) if self.holds(&other) => Err(SupervisorError::Shared { data: self.0.clone(), other }),
@@ -118,10 +118,10 @@ impl DataDirectory {
         })
     }
 
-    /// Removes the entries at the top for which a test holds.
+    /// Removes the top-level entries that match a predicate.
     ///
     /// # Errors
-    /// Fails if one cannot be removed, or if the directory has been replaced by a link.
+    /// Fails if an entry cannot be removed or the directory has been replaced by a symbolic link.
     pub fn remove(&self, is_meant: impl Fn(&Path) -> bool) -> io::Result<()> {
         let is_at_top = |entry: &Entry| entry.path.components().count() == 1 && is_meant(&entry.path);
         self.entries()?.into_iter().filter(is_at_top).try_for_each(|entry| match entry.metadata.is_dir() {
@@ -130,7 +130,7 @@ impl DataDirectory {
         })
     }
 
-    /// Replaces all contents by those of a copy.
+    /// Restores all contents from a copy.
     pub(crate) fn restore(&self, copy: &Path) -> io::Result<()> {
         self.remove(|_| true)?;
         copy_contents(copy, &self.0)

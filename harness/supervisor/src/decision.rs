@@ -1,4 +1,4 @@
-//! What the supervisor answers to a call, given the faults that are in force.
+//! Decides how the supervisor responds to a system call, given the active faults.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -19,32 +19,32 @@ use crate::unsynced::Unsynced;
 use crate::write::Write;
 use crate::{AioOperation, AioRequest, DataDirectory, SupervisorError, Watched};
 
-/// A fault that changes the system calls of a running node. Those of the disk concern only its data directory.
+/// A fault that alters a running node's system calls. Disk faults apply only to the node's data directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Disturbance {
-    /// Each sync begins so much later. So does each write that syncs.
+    /// Every sync and synchronous write is delayed by this duration.
     SlowSyncs(Duration),
     /// Writes and allocations fail with `ENOSPC`.
     FullDisk,
     /// Writes fail with `EIO`.
     FailingWrites,
-    /// Syncs fail with `EIO`, and so do writes that sync. The data stays unsynced.
+    /// Syncs and synchronous writes fail with `EIO`, leaving the data unsynced.
     FailingSyncs,
-    /// The wall clock is wrong.
+    /// The wall clock is skewed.
     Clock(Skew),
-    /// From a crash point on, no watched call returns. The caller must then kill the node.
+    /// Once the node reaches a crash point, all intercepted calls block. The caller must then kill the node.
     Stop(Countdown),
 }
 
-/// What a [`Disturbance`] has done.
+/// The observed effect of a [`Disturbance`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Effect {
-    /// The number of calls that were delayed, that failed, or that read a wrong time or timed out by it.
+    /// The number of calls that were delayed, failed, read the skewed clock, or timed out according to it.
     pub calls: u64,
-    /// The last wrong time that the node has read, in milliseconds since 1970.
+    /// The last skewed time that the node read, in milliseconds since the Unix epoch.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub read_ms: Option<i64>,
-    /// How far that was ahead of the true time, in milliseconds.
+    /// How far the node's last clock reading was ahead of the true time, in milliseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ahead_ms: Option<i64>,
     /// The crash point at which the node has stopped, such as `after rename(log.tmp, log), before fsync(.)`.
@@ -439,7 +439,7 @@ impl State {
         if ahead_ns == 0 {
             return CONTINUE;
         }
-        // After an error the kernel answers, so that a wrong address fails as usual.
+        // On error, defer to the kernel so that an invalid address fails as usual.
         let Ok((read_ns, result)) = reading.answer(caller, ahead_ns) else { return CONTINUE };
         self.note_wrong_time(read_ns, ahead_ns);
         Decision::Answer(Answer::Return(result))
@@ -457,13 +457,13 @@ impl State {
             }
             Ok(Progress::Ended(answer)) => Decision::Answer(answer),
             Ok(Progress::Waiting(interval)) => Decision::Wait(Instant::now() + interval),
-            // The kernel answers, so that a wrong address fails as usual.
+            // Defer to the kernel so that an invalid address fails as usual.
             Err(_) => CONTINUE,
         }
     }
 
     fn stat(&self, caller: Caller, stat: Stat) -> Decision {
-        // After an error the kernel answers, so that a missing file is reported as usual.
+        // On error, defer to the kernel so that a missing file is reported as usual.
         if self.file_times.has_periods() && stat.answer(caller, &self.file_times).unwrap_or(false) {
             return Decision::Answer(Answer::Return(0));
         }

@@ -10,52 +10,54 @@ use thiserror::Error;
 pub enum SupervisorError {
     /// The data directory is a symbolic link.
     #[error(
-        "{} is a link; faults change only the files of a directory, so name the place to which it leads",
+        "{} is a symbolic link; faults modify only files in a real directory, so specify the link's \
+         target",
         .0.display()
     )]
     Link(PathBuf),
     /// The data directory has files that do not belong to the node.
     #[error(
-        "{} also holds {}, which is no data of this node; give each node a directory of its own",
+        "{} also contains {}, which is not this node's data; give each node its own directory",
         data.display(),
         other.display()
     )]
     Shared {
         /// The data directory.
         data: PathBuf,
-        /// What it must not contain.
+        /// The path that the data directory must not contain.
         other: PathBuf,
     },
-    /// A pattern of files is malformed, or could match a file outside of the data directory.
+    /// A file pattern is malformed or could match a file outside the data directory.
     #[error("expected a pattern such as \"db/*.log\" within the data directory, found {pattern:?}: {why}")]
     Pattern {
         /// The pattern as it was given.
         pattern: String,
-        /// What is wrong with it.
+        /// Why the pattern is invalid.
         why: &'static str,
     },
     /// The kernel does not let a supervisor watch a process.
     #[error(
-        "its system calls cannot be watched ({0}); that needs Linux 5.5 or later with seccomp, and no other supervisor around \
-         this process, as some sandboxes have; use a virtual machine or an ordinary container"
+        "cannot intercept its system calls ({0}); this requires Linux 5.5 or later with seccomp, and \
+         does not work under another seccomp supervisor, which some sandboxes use; run in a virtual \
+         machine or an ordinary container"
     )]
     Seccomp(io::Error),
     /// The processor is not supported.
-    #[error("this needs {needed}, found {}", std::env::consts::ARCH)]
+    #[error("this feature requires {needed}, found {}", std::env::consts::ARCH)]
     Processor {
         /// The processors that are supported.
         needed: &'static str,
     },
     /// The clock functions of a process cannot be replaced.
-    #[error("the clock of a process cannot be changed, because its vDSO cannot be patched: {0}")]
+    #[error("cannot skew a process's clock because its vDSO cannot be patched: {0}")]
     Clock(String),
-    /// A process has a deadline that does not follow its wrong clock.
-    #[error("it has used {0} with a deadline on the wall clock, and only the true clock can end that wait")]
+    /// A process has a deadline that cannot follow its skewed clock.
+    #[error("it used {0} with a wall-clock deadline, which cannot follow the skewed clock")]
     Deadline(&'static str),
-    /// The thread of the supervisor has ended.
-    #[error("the supervisor has failed: {0}")]
+    /// The supervisor thread has exited.
+    #[error("the supervisor failed: {0}")]
     Ended(String),
-    /// The operating system has refused something.
+    /// An operating system call failed.
     #[error(transparent)]
     Io(#[from] io::Error),
 }

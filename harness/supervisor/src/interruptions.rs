@@ -88,8 +88,9 @@ impl Interruptions {
 
     /// Says what may have happened to the node, if anything.
     pub(crate) fn describe(&self) -> Option<String> {
-        let why = "a signal has interrupted a system call while it waited for the supervisor, so it may have failed with EINTR; \
-                   install the signal handlers with SA_RESTART, or leave out the faults crash, power-loss, disk and clock";
+        let why = "a signal interrupted a system call that was waiting for the supervisor, so the call may \
+             have failed with EINTR; install the signal handlers with SA_RESTART, or omit the crash, \
+             power-loss, disk and clock faults";
         (self.count > 0).then(|| why.to_owned())
     }
 }

@@ -1,26 +1,27 @@
-//! Crash points, power loss, disk faults and clock skew for any Linux program, without root and without a change to the program.
+//! Crash points, power loss, disk faults and clock skew for any unmodified Linux program, without root.
 //!
-//! A [`Supervisor`] is a thread that the kernel asks before some system calls of a node and of all its descendants
-//! (`seccomp_unotify(2)`). It lets a call continue, delays it, fails it, or answers it. So it does not depend on a C library,
-//! and works for static programs too.
+//! A [`Supervisor`] is a thread that intercepts selected system calls made by a node and its descendants
+//! (`seccomp_unotify(2)`). It can allow, delay, fail or emulate each call. Because it does not depend on a C
+//! library, it also works with statically linked programs.
 //!
-//! | module | does |
+//! | module | purpose |
 //! |---|---|
-//! | `watched`, `seccomp` | what is watched, the filter for that, and the exchange with the kernel |
-//! | `call`, `write`, `caller`, `memory`, `mappings` | what a call asks for, and the files and the memory of the thread that makes it |
-//! | `service`, `decision` | the thread, and what it answers |
+//! | `watched`, `seccomp` | the calls to intercept, the seccomp filter and the kernel interface |
+//! | `call`, `write`, `caller`, `memory`, `mappings` | decoding calls, and accessing the calling thread's files and memory |
+//! | `service`, `decision` | the supervisor thread and its responses |
 //! | `untraced` | the supervisor's own calls that the deterministic engine does not intercept |
-//! | `unsynced` | what a power loss may undo |
-//! | `crash_points` | where between its file operations and sends the node is stopped |
-//! | `clock` | the wall clock of the node |
-//! | `interruptions` | whether a signal may have made a watched call fail |
-//! | `data`, `damage` | the directory of a node, and changes to it while the node is down |
+//! | `unsynced` | tracking what a power loss may undo |
+//! | `crash_points` | stopping the node between file operations and sends |
+//! | `clock` | the node's wall clock |
+//! | `interruptions` | detecting whether a signal may have made an intercepted call fail |
+//! | `data`, `damage` | the node's data directory, and damaging it while the node is down |
 //!
-//! Nothing outside of the [`DataDirectory`] is ever changed.
+//! Nothing outside the [`DataDirectory`] is ever modified.
 //!
-//! # The supervisor is a thread of the placement
-//! As a wrapper it would be killed with its node in the middle of an update, and would stand between the node and its
-//! signals. As a thread it also remembers unsynced data over a kill, as the kernel does.
+//! # The supervisor is a thread owned by the placement
+//! A wrapper process would be killed along with its node, possibly in the middle of an update, and would sit
+//! between the node and its signals. A thread can also keep track of unsynced data across a kill, as the
+//! kernel does.
 
 mod aio;
 mod call;
@@ -61,7 +62,8 @@ pub use seccomp::{Entrance, bpf};
 pub use unsynced::{Loss, Lost};
 pub use watched::Watched;
 
-/// Watches all incarnations of one node. When it is dropped, the watched calls of a process that still runs fail.
+/// Supervises all incarnations of one node. Once it is dropped, intercepted calls from any remaining
+/// processes fail.
 #[derive(Debug)]
 pub struct Supervisor {
     data: DataDirectory,
@@ -71,10 +73,11 @@ pub struct Supervisor {
 }
 
 impl Supervisor {
-    /// Starts the thread. All that the directory contains now is durable.
+    /// Starts the supervisor thread. The directory's current contents are treated as durable.
     ///
     /// # Errors
-    /// Fails if the directory is not a [`DataDirectory`], or if this machine cannot watch these things.
+    /// Fails if the directory is not a valid [`DataDirectory`], or if this machine cannot intercept the
+    /// requested calls.
     pub fn start(data: &Path, watched: Watched) -> Result<Self, SupervisorError> {
         let data = if watched.files {
             DataDirectory::open(data)?
@@ -92,93 +95,100 @@ impl Supervisor {
         Ok(Self { data, state, entrance, thread: Some(thread) })
     }
 
-    /// The way for a process to come under this supervisor.
+    /// Returns a handle for starting processes under this supervisor.
     pub fn entrance(&self) -> Entrance {
         self.entrance.clone()
     }
 
-    /// The directory that is watched.
+    /// Returns the supervised data directory.
     pub fn data(&self) -> &DataDirectory {
         &self.data
     }
 
-    /// Treats all that the node has written so far as synced. Call this after changes to its files that it has not made itself.
+    /// Treats everything that the node has written so far as synced. Call this after modifying the node's
+    /// files externally.
     pub fn declare_durable(&self) {
         lock(&self.state).unsynced.sync_all();
     }
 
-    /// Makes the installation durable: all names, and the files written by shells or by programs that no longer run.
-    /// What the server itself has written and not synced can still be lost.
+    /// Marks the installation as durable, including all directory entries and any files written by shells or
+    /// by programs that have exited. The server's own unsynced writes can still be lost.
     pub fn end_first_start(&self) {
         lock(&self.state).unsynced.end_first_start();
     }
 
-    /// Notes that the latest process has finished its start. Only later writes show that the node stores its data here.
+    /// Records that the latest process has finished starting. Only later writes are evidence that the node
+    /// stores its data in this directory.
     pub fn note_ready(&self) {
         let mut state = lock(&self.state);
         state.unsynced.is_ready = true;
         state.steps.end_recovery();
     }
 
-    /// Notes that the harness is about to pause or end the node, so that its signals are not taken for those of the node.
+    /// Records that the harness is about to pause or terminate the node, so that these signals are not
+    /// mistaken for the node's own.
     pub fn note_stop(&self) {
         lock(&self.state).interruptions.note_stop();
     }
 
-    /// Notes that the harness is about to continue a paused node.
+    /// Records that the harness is about to resume a paused node.
     pub fn note_resume(&self) {
         lock(&self.state).interruptions.note_run();
     }
 
-    /// Says how the supervisor may have treated the node as no real machine does. If so, the node is not to blame for what it
-    /// has done.
+    /// Describes how the supervisor may have exposed the node to behaviour that is impossible on a real
+    /// machine. If this returns `Some`, the node must not be blamed for what it did.
     pub fn interference(&self) -> Option<String> {
         lock(&self.state).interference()
     }
 
-    /// Begins a fault with this number. Several faults add up, and they outlast a restart of the node.
+    /// Starts a fault with the given number. Overlapping faults are combined, and they persist across node
+    /// restarts.
     pub fn begin(&self, fault: u64, disturbance: Disturbance) {
         lock(&self.state).begin(fault, disturbance);
     }
 
-    /// What a fault has done so far.
+    /// Returns a fault's effect so far.
     pub fn effect(&self, fault: u64) -> Effect {
         lock(&self.state).effect(fault)
     }
 
-    /// Ends a fault, and returns what it has done. Delayed calls go on.
+    /// Ends a fault and returns its effect. Any delayed calls resume.
     ///
     /// # Errors
-    /// Fails if the thread has ended, or could not do its work for a call.
+    /// Fails if the supervisor thread has exited or failed to handle a call.
     pub fn end(&self, fault: u64) -> Result<Effect, SupervisorError> {
         let effect = lock(&self.state).end(fault);
         self.entrance.wake()?;
         effect
     }
 
-    /// Undoes writes that were not synced, and with `directories` also changes of names. What remains is durable. No process of the node may run.
+    /// Undoes unsynced writes and, if `directories` is set, unsynced changes to directory entries. Everything
+    /// that remains becomes durable. The node must not be running.
     ///
     /// # Errors
-    /// Fails if a file cannot be changed.
+    /// Fails if a file cannot be modified.
     pub fn lose_power(&self, loss: Loss, directories: bool, seed: u64) -> io::Result<Lost> {
         lock(&self.state).unsynced.lose(loss, directories, seed)
     }
 
-    /// Damages the data. `None` if there is nothing to damage. No process of the node may run. A damage of the whole
-    /// directory keeps the former contents in `backup`, which must not exist yet.
+    /// Damages the node's data, or returns `None` if there is nothing to damage. The node must not be
+    /// running. If the whole directory is affected, its original contents are saved in `backup`, which must
+    /// not exist yet.
     ///
     /// # Errors
-    /// Fails if a file cannot be read or changed.
+    /// Fails if a file cannot be read or modified.
     pub fn damage(&self, damage: &Damage, backup: PathBuf, seed: u64) -> io::Result<Option<Damaged>> {
         let damaged = damage.apply(&self.data, backup, seed);
         self.declare_durable();
         damaged
     }
 
-    /// Undoes a damage, unless the node has overwritten it. Returns whether it did. No process of the node may run.
+    /// Undoes damage unless the node has overwritten it, and returns whether it was undone. The node must not
+    /// be running.
     ///
     /// # Errors
-    /// Fails if a file cannot be read or changed.
+    /// Fails if a file cannot be read or modified.
     pub fn repair(&self, damaged: &Damaged) -> io::Result<bool> {
         let repaired = damaged.repair(&self.data);
         self.declare_durable();

@@ -3,34 +3,34 @@
 use std::ops::Range;
 use std::{fs, io};
 
-/// One line of the file `maps`.
+/// One line of a process's `maps` file.
 #[derive(Debug)]
 pub struct Mapping {
     /// The addresses that are mapped.
     pub addresses: Range<u64>,
-    /// The permission `r`.
+    /// Whether the mapping has the `r` permission.
     pub is_readable: bool,
-    /// The permission `w`.
+    /// Whether the mapping has the `w` permission.
     pub is_writable: bool,
-    /// The permission `x`.
+    /// Whether the mapping has the `x` permission.
     pub is_executable: bool,
-    /// Whether other processes see writes to it.
+    /// Whether writes to the mapping are visible to other processes.
     pub is_shared: bool,
-    /// The offset of its start in its file.
+    /// The mapping's offset in the backing file.
     pub offset: u64,
-    /// The device of its file, such as `fe:00`.
+    /// The backing file's device, such as `fe:00`.
     pub device: String,
-    /// 0 for private memory without a file.
+    /// The backing file's inode, or 0 for private anonymous memory.
     pub inode: u64,
-    /// The path of its file, a name such as `[stack]`, or nothing.
+    /// The backing file's path, a name such as `[stack]`, or an empty string.
     pub path: String,
 }
 
 impl Mapping {
-    /// The mappings of the process of a thread.
+    /// Returns the memory mappings of the process that a thread belongs to.
     ///
     /// # Errors
-    /// Fails if the thread has ended, or belongs to another user.
+    /// Fails if the thread has exited or belongs to another user.
     pub fn of_process(pid: i32) -> io::Result<Vec<Self>> {
         let maps = fs::read(format!("/proc/{pid}/maps"))?;
         Ok(String::from_utf8_lossy(&maps).lines().filter_map(Self::parse).collect())

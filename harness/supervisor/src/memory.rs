@@ -19,34 +19,34 @@ const SECOND: u64 = 1_000_000_000;
 /// The kernel refuses a call with more buffers.
 const MAX_BUFFERS: u64 = 1024;
 
-/// The memory of the process of a thread, by the id of the thread.
+/// A handle to a process's memory, identified by the ID of one of its threads.
 ///
-/// All methods fail with `EFAULT` if an address is wrong, as the system call of the thread would, and otherwise like
-/// `process_vm_readv(2)`.
+/// All methods fail with `EFAULT` for an invalid address, just as the thread's system call would. Other
+/// errors are the same as for `process_vm_readv(2)`.
 #[derive(Clone, Copy, Debug)]
 pub struct Memory(pub i32);
 
-/// The buffers of a read or a write, which together are one sequence of bytes.
+/// The buffers passed to a read or write, treated as a single byte sequence.
 #[derive(Clone, Debug)]
 pub struct Buffers(Vec<RemoteIoVec>);
 
 impl Buffers {
-    /// One buffer.
+    /// Creates a list containing a single buffer.
     pub fn single(address: u64, length: u64) -> Self {
         Self(vec![RemoteIoVec { base: address as usize, len: length as usize }])
     }
 
-    /// The number of bytes in all buffers.
+    /// Returns the total length of the buffers in bytes.
     pub fn len(&self) -> usize {
         self.0.iter().fold(0, |total, buffer| total.saturating_add(buffer.len))
     }
 
-    /// Whether the buffers have no room at all.
+    /// Returns whether the total length is zero.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The buffers without their first bytes.
+    /// Returns the buffers that remain after skipping `skipped` bytes.
     #[must_use]
     pub fn after(&self, mut skipped: usize) -> Self {
         let mut rest = Vec::new();
@@ -70,14 +70,14 @@ impl Memory {
         self.scatter(&Buffers::single(address, bytes.len() as u64), bytes).map(drop)
     }
 
-    /// Reads the first bytes of some buffers, at most `limit`.
+    /// Reads up to `limit` bytes from the start of the buffers.
     pub fn gather(self, buffers: &Buffers, limit: usize) -> Result<Vec<u8>, Errno> {
         let mut bytes = vec![0; buffers.len().min(limit)];
         let read = process_vm_readv(Pid::from_raw(self.0), &mut [IoSliceMut::new(&mut bytes)], &buffers.0)?;
         if read == bytes.len() { Ok(bytes) } else { Err(Errno::EFAULT) }
     }
 
-    /// Writes as many of the bytes as fit into some buffers, and returns their number.
+    /// Writes as many bytes as fit into the buffers, and returns the number written.
     pub fn scatter(self, buffers: &Buffers, bytes: &[u8]) -> Result<usize, Errno> {
         let length = bytes.len().min(buffers.len());
         let written =
@@ -99,35 +99,37 @@ impl Memory {
         Ok(Buffers(buffers))
     }
 
-    /// Reads a structure that consists of words of 64 bits.
+    /// Reads a structure made up of 64-bit words.
     pub fn read_words<const N: usize>(self, address: u64) -> Result<[u64; N], Errno> {
         let bytes = self.read(address, 8 * N)?;
         let (words, _) = bytes.as_chunks::<8>();
         Ok(std::array::from_fn(|index| u64::from_ne_bytes(words[index])))
     }
 
-    /// Writes a structure that consists of words of 64 bits.
+    /// Writes a structure made up of 64-bit words.
     pub fn write_words(self, address: u64, words: &[u64]) -> Result<(), Errno> {
         self.write(address, &Vec::from_iter(words.iter().flat_map(|word| word.to_ne_bytes())))
     }
 
-    /// Like [`write_words`](Self::write_words), for a result that the caller need not ask for: a null address is skipped.
+    /// Like [`write_words`](Self::write_words), but does nothing if the address is null. Use it for optional
+    /// output arguments.
     pub fn write_optional(self, address: u64, words: &[u64]) -> Result<(), Errno> {
         if address == 0 { Ok(()) } else { self.write_words(address, words) }
     }
 
-    /// Reads a word of 32 bits.
+    /// Reads a 32-bit word.
     pub fn read_u32(self, address: u64) -> Result<u32, Errno> {
         let bytes = self.read(address, 4)?;
         bytes.first_chunk().map(|bytes| u32::from_ne_bytes(*bytes)).ok_or(Errno::EFAULT)
     }
 
-    /// Writes a word of 32 bits.
+    /// Writes a 32-bit word.
     pub fn write_u32(self, address: u64, value: u32) -> Result<(), Errno> {
         self.write(address, &value.to_ne_bytes())
     }
 
-    /// Reads a `timespec` or a `timeval` in nanoseconds. `unit_ns` is the unit of its second word. A null address is `u64::MAX`.
+    /// Reads a `timespec` or `timeval` as nanoseconds. `unit_ns` is the unit of its second word. Returns
+    /// `u64::MAX` for a null address.
     pub fn read_time(self, address: u64, unit_ns: u64) -> Result<u64, Errno> {
         if address == 0 {
             return Ok(u64::MAX);
@@ -144,7 +146,7 @@ impl Memory {
         self.write_optional(address, &[time_ns / SECOND, time_ns % SECOND / unit_ns])
     }
 
-    /// Reads a path that ends with a zero.
+    /// Reads a NUL-terminated path.
     pub fn read_path(self, address: u64) -> Result<PathBuf, Errno> {
         let mut path = Vec::new();
         while path.len() < libc::PATH_MAX as usize {

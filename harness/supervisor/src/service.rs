@@ -1,4 +1,4 @@
-//! The thread of a supervisor: it receives calls, and answers them now or later.
+//! The supervisor thread, which receives calls and responds to them either immediately or later.
 
 use std::io;
 use std::os::fd::AsFd;

@@ -1,7 +1,9 @@
-//! The system calls that the supervisor makes for each watched write, marked so that the deterministic engine lets them pass.
+//! The system calls that the supervisor makes for each watched write, marked so that the deterministic engine
+//! lets them through.
 //!
-//! In the engine the supervisor is a guest, and intercepting these calls would cost more than running the node. None of them
-//! blocks, and their results are the same in each run, except for [`Stat::device`]. Outside of the engine the mark has no effect.
+//! Inside the engine the supervisor is a guest, and intercepting these calls would cost more than running the
+//! node. None of them blocks, and their results are identical across runs, except for [`Stat::device`]. The
+//! mark has no effect outside the engine.
 
 #![expect(unsafe_code, reason = "the wrappers of the C library drop the mark: see the SAFETY comments")]
 

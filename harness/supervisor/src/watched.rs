@@ -2,15 +2,16 @@
 
 use serde::{Deserialize, Serialize};
 
-/// What a supervisor watches. Each part slows the node down a little, so a test asks only for those that its faults need.
+/// Selects what a supervisor intercepts. Each option slows the node down slightly, so a test enables only
+/// what its faults require.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Watched {
-    /// The writes to the files of the node, and their syncs.
+    /// Whether to track writes to the node's files, and their syncs.
     pub files: bool,
-    /// Also the entries of its directories. This keeps a descriptor open for each of its files.
+    /// Whether to also track directory entries. This keeps one descriptor open per file.
     pub directories: bool,
-    /// The readings of the wall clock, the waits for its times, and the times of files.
+    /// Whether to intercept wall-clock reads, wall-clock deadlines and file timestamps.
     pub clock: bool,
-    /// The order of its file operations and sends, for crash points.
+    /// Whether to track the order of file operations and sends, for crash points.
     pub steps: bool,
 }

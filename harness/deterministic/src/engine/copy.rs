@@ -8,10 +8,10 @@ use std::path::Path;
 use nix::errno::Errno;
 use nix::unistd::{Whence, lseek};
 
-/// Copies a directory with all that it contains, and replaces files that exist. Sockets and named pipes are left out.
+/// Copies a directory recursively, overwriting existing files. Sockets and named pipes are skipped.
 ///
 /// # Errors
-/// Returns the first error, after all other files were copied.
+/// Returns the first error, after copying all remaining files.
 pub fn copy_directory(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir_all(to)?;
     let mut outcome = Ok(());
@@ -31,7 +31,7 @@ pub fn copy_directory(from: &Path, to: &Path) -> io::Result<()> {
     outcome
 }
 
-/// Appends to the copies of the files `*.jsonl` of a directory what these files have gained since the last call.
+/// Updates the copies of a directory's `*.jsonl` files by appending the data written since the last call.
 ///
 /// # Errors
 /// Fails if a file cannot be read or written.

@@ -1,7 +1,7 @@
-//! The controller's handle of an engine.
+//! The controller's handle to an engine.
 //!
-//! The controller keeps the directory of the guests open. So that directory outlives the engine, and what the guests have
-//! recorded can be copied even after the engine was killed.
+//! The controller holds the guest directory open, so the directory outlives the engine and the guests'
+//! records can be copied even after the engine is killed.
 
 mod copy;
 
@@ -20,7 +20,7 @@ pub use copy::{copy_directory, copy_new_lines};
 use crate::protocol::Message;
 use crate::{Ending, Failure, GUEST_DIRECTORY, Settings, Summary};
 
-/// A running engine. Dropping it kills all guests, and so does the end of the thread that has started it.
+/// A running engine. All guests are killed when it is dropped or when the thread that started it exits.
 #[derive(Debug)]
 pub struct Engine {
     process: Child,
@@ -29,14 +29,14 @@ pub struct Engine {
     directory: Option<File>,
 }
 
-/// What [`Engine::next_event`] has waited for.
+/// An event returned by [`Engine::next_event`].
 #[derive(Debug)]
 pub enum Event {
-    /// The first guest has [told](crate::Control::tell) this text.
+    /// The first guest [sent](crate::Control::tell) this message.
     Told(String),
-    /// The timeout has passed.
+    /// The timeout expired.
     Nothing,
-    /// The run is over, and no guest is left.
+    /// The run has finished and all guests have exited.
     Ended(Summary),
 }
 
@@ -76,12 +76,12 @@ impl Engine {
         }
         let path = format!("/proc/{}/root{GUEST_DIRECTORY}", engine.process.id());
         engine.directory =
-            Some(File::open(path).map_err(Failure::unavailable("open the directory of the guests"))?);
+            Some(File::open(path).map_err(Failure::unavailable("open the guest directory"))?);
         engine.orders.write_all(b"\n").map_err(Failure::internal("reach its process"))?;
         Ok(engine)
     }
 
-    /// Waits for the next event, at most for this real time.
+    /// Waits for the next event, for at most `timeout` of real time.
     pub fn next_event(&mut self, timeout: Duration) -> Event {
         match self.messages.recv_timeout(timeout) {
             Ok(Message::Told(text)) => Event::Told(text),
@@ -91,8 +91,8 @@ impl Engine {
         }
     }
 
-    /// Lets the first guest know, with its next [text](crate::Control::tell), that it should end. That moment is not
-    /// repeatable, so neither is the rest of the run.
+    /// Signals the first guest to stop when it sends its next [message](crate::Control::tell). The timing of
+    /// the interrupt is nondeterministic, so the rest of the run is not reproducible.
     pub fn interrupt(&mut self) {
         // An engine that has ended needs no interruption.
         let _ = self.orders.write_all(b"\n");
@@ -107,7 +107,8 @@ impl Engine {
         Summary::failed(Failure::Aborted)
     }
 
-    /// The path at which this process can read the [`GUEST_DIRECTORY`], as long as this handle exists.
+    /// Returns a path through which this process can read the [`GUEST_DIRECTORY`] for as long as this handle
+    /// exists.
     pub fn directory(&self) -> PathBuf {
         let descriptor = self.directory.as_ref().map_or(-1, AsRawFd::as_raw_fd);
         format!("/proc/self/fd/{descriptor}").into()
@@ -121,8 +122,8 @@ impl Engine {
 
     fn sudden_end(&mut self) -> Failure {
         match self.process.wait() {
-            Ok(status) => Failure::Internal(format!("its process has ended unexpectedly ({status})")),
-            Err(error) => Failure::Internal(format!("its process is lost: {error}")),
+            Ok(status) => Failure::Internal(format!("its process exited unexpectedly ({status})")),
+            Err(error) => Failure::Internal(format!("lost track of its process: {error}")),
         }
     }
 }

@@ -29,7 +29,7 @@ pub(super) struct TimeWait {
 
 /// How a host reaches an address.
 pub(super) struct Way {
-    /// `None` if no host has the address, so that nothing answers.
+    /// `None` if no host has this address, in which case nothing responds.
     pub host: Option<Host>,
     pub source: IpAddr,
     pub destination: SocketAddr,
@@ -165,8 +165,8 @@ impl Network {
         }
         let IpAddr::V4(ip) = ip else { return Err(Errno::ENETUNREACH) };
 
-        // The source is the own address that shares the longest prefix with the destination. There is no default route, so an
-        // address outside of the hosts' network is unreachable at once.
+        // The source is the local address that shares the longest prefix with the destination. There is no
+        // default route, so an address outside the hosts' network is immediately unreachable.
         let distance = |own: &Ipv4Addr| own.to_bits() ^ ip.to_bits();
         let nearest = self.addresses.get(&socket.host).into_iter().flatten().copied().min_by_key(distance);
         let nearest = nearest.filter(|own| distance(own) < 1 << 16).ok_or(Errno::ENETUNREACH)?;

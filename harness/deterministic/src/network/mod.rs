@@ -98,13 +98,13 @@ impl Network {
         }
     }
 
-    /// When [`advance`](Self::advance) has something to do.
+    /// Returns the next time at which [`advance`](Self::advance) has work to do.
     pub fn next_time_ns(&self) -> u64 {
         let timer_ns = self.timers.first().map_or(NEVER, |(due_ns, _)| *due_ns);
         timer_ns.min(self.wire.next_time_ns())
     }
 
-    /// Takes the sockets that packets or timers have changed, and whether each has got new input.
+    /// Drains the set of sockets changed by packets or timers, noting whether each received new input.
     pub fn take_changes(&mut self) -> BTreeMap<SocketId, bool> {
         std::mem::take(&mut self.changes)
     }
@@ -163,7 +163,7 @@ impl Network {
         }
     }
 
-    /// Sends as many of the bytes as fit, and returns their number.
+    /// Sends as many bytes as fit, and returns the number sent.
     pub fn send(&mut self, id: SocketId, bytes: &[u8], to: Option<SocketAddr>) -> Result<usize, Errno> {
         let sent = match &mut self.socket_mut(id)?.role {
             Role::Datagrams(_) => return self.send_datagram(id, bytes, to),
@@ -201,7 +201,7 @@ impl Network {
         Ok(())
     }
 
-    /// The last descriptor of a socket was closed.
+    /// Closes a socket after its last descriptor is closed.
     pub fn close(&mut self, id: SocketId) {
         let Ok(socket) = self.socket(id) else { return };
         if matches!(socket.role, Role::Stream(_)) {

@@ -1,4 +1,4 @@
-//! What travels between two sockets.
+//! Packets exchanged between sockets.
 
 use std::net::SocketAddr;
 
@@ -20,7 +20,7 @@ pub(super) struct Packet {
     pub payload: Payload,
     /// The relay of its connection.
     pub relay: Option<Relay>,
-    /// How many of its sequence numbers, at its end, no earlier segment had.
+    /// The number of trailing sequence numbers that are being sent for the first time.
     pub fresh: usize,
 }
 
@@ -29,7 +29,7 @@ pub(super) enum Payload {
     /// A segment for one end of a TCP connection.
     Segment(End, Segment),
     Datagram(Vec<u8>),
-    /// The answer to a datagram that no socket has taken (ICMP "port unreachable").
+    /// The response to a datagram that no socket accepted (ICMP "port unreachable").
     Unreachable,
 }
 
@@ -41,7 +41,7 @@ pub(super) struct End {
     pub is_client: bool,
 }
 
-/// A TCP segment. The sequence number 0 is that of the SYN, and the bytes of the stream have the numbers from 1 on.
+/// A TCP segment. The SYN has sequence number 0, and stream bytes are numbered from 1.
 #[derive(Clone, Debug)]
 pub(super) struct Segment {
     pub sequence: u64,
@@ -99,7 +99,7 @@ impl Packet {
         self.relay.is_some() && matches!(segment.content, Content::Syn | Content::Ack | Content::Probe)
     }
 
-    /// The part of its data that is no retransmission.
+    /// Returns the part of the data that is not a retransmission.
     pub fn fresh_data(&self) -> &[u8] {
         &self.data()[self.data().len().saturating_sub(self.fresh)..]
     }
@@ -114,7 +114,8 @@ impl Packet {
         }
     }
 
-    /// The packet that tells the sender that this one was refused. A refusal is not refused in its turn.
+    /// Returns the packet that notifies the sender of a rejection. A rejection never triggers another
+    /// rejection.
     pub fn refusal(&self, now_ns: u64) -> Option<Self> {
         let payload = match &self.payload {
             Payload::Segment(_, Segment { content: Content::Reset, .. }) | Payload::Unreachable => {

@@ -21,7 +21,7 @@ pub(crate) struct Readiness {
     pub is_writable: bool,
     /// Whether nothing more will arrive (`POLLRDHUP`).
     pub has_ended: bool,
-    /// Whether it has failed for good (`POLLERR` and `POLLHUP`).
+    /// Whether the socket has failed permanently (`POLLERR` and `POLLHUP`).
     pub is_broken: bool,
 }
 
@@ -34,11 +34,11 @@ pub(super) struct Socket {
     pub bound: Option<SocketAddr>,
     pub options: Options,
     pub role: Role,
-    /// The listener that has made it, until its handshake is complete.
+    /// The listener that created the socket. Cleared when the handshake completes.
     pub listener: Option<SocketId>,
-    /// Whether no call of `connect` has reported the success of its handshake yet.
+    /// True until a `connect` call has reported that the handshake succeeded.
     pub is_connecting: bool,
-    /// Its time among the timers of the network.
+    /// The socket's deadline in the network's timer queue.
     pub timer_ns: u64,
     /// The first sequence number that it has never sent.
     pub unsent: u64,
@@ -79,7 +79,7 @@ pub(super) struct Datagrams {
 }
 
 impl Role {
-    /// The number of its state in Linux.
+    /// Returns the Linux TCP state number.
     pub fn tcp_state(&self) -> u8 {
         const ESTABLISHED: u8 = 1;
         const SYN_SENT: u8 = 2;

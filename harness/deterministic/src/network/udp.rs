@@ -38,7 +38,7 @@ impl Network {
         Ok(())
     }
 
-    /// Lets a connected UDP socket take datagrams from all senders again.
+    /// Disconnects a UDP socket, so that it accepts datagrams from any sender again.
     pub fn disconnect(&mut self, id: SocketId) -> Result<(), Errno> {
         // The resolver of the C library reuses one socket to find the source address for each destination.
         if self.datagrams(id)?.peer.take().is_some()

@@ -73,7 +73,8 @@ impl Wire {
         self.shaping.insert(ends);
     }
 
-    /// Drops what a host sends to its peers. What a cut holds back was still in that host's memory, so it is lost too.
+    /// Drops a host's packets to its peers. Packets held back by a cut were still in the host's memory, so
+    /// they are also lost.
     pub fn mute(&mut self, host: Host) {
         self.muted.insert(host);
         for link in self.links.values_mut() {

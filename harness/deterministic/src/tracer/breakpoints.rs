@@ -89,7 +89,7 @@ impl Tracer {
     /// Inserts the breakpoints of the code that was just mapped at these addresses.
     pub(super) fn insert_breakpoints(&mut self, tid: i32, mapped: Range<u64>) -> Result<(), Failure> {
         self.process_of(tid)?.1.breakpoints.retain(|address, _| !mapped.contains(address));
-        for mapping in Mapping::of_process(tid).map_err(Failure::internal("read the mappings of a guest"))? {
+        for mapping in Mapping::of_process(tid).map_err(Failure::internal("read a guest's memory mappings"))? {
             let is_code = mapping.is_executable && !mapping.is_shared && mapping.inode != 0;
             if !is_code || !mapped.contains(&mapping.addresses.start) {
                 continue;
@@ -139,7 +139,7 @@ impl Tracer {
 
 /// Replaces a byte of a guest's code, and returns the former one.
 fn replace_byte(tid: i32, address: u64, byte: u8) -> Result<u8, Failure> {
-    let failed = Failure::internal("change the code of a guest");
+    let failed = Failure::internal("patch a guest's code");
     // An aligned word never crosses the end of a mapping.
     let position = address as usize % size_of::<i64>();
     let word_address = (address as usize - position) as ptrace::AddressType;

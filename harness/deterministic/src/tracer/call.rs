@@ -28,11 +28,11 @@ pub(super) struct Call {
     /// The arguments, in the order of the manual page.
     pub arguments: [u64; 6],
     registers: user_regs_struct,
-    /// Whether a filter of the guest wants to hear of the call before it is made.
+    /// Whether one of the guest's seccomp filters must be notified before the call executes.
     pub is_watched: bool,
     /// When the wait ends. The handler sets this when it first sees the call.
     pub deadline_ns: Option<u64>,
-    /// An earlier time at which the handler wants to look again, because nothing would wake the thread.
+    /// An earlier time at which to rerun the handler, because nothing else would wake the thread.
     pub retry_ns: Option<u64>,
     /// The file for which the call waits. As in Linux, the call keeps it even if another thread closes the descriptor.
     pub file: Option<OpenFile>,
@@ -42,7 +42,7 @@ pub(super) struct Call {
     pub has_begun: bool,
     /// The bytes that were transferred so far.
     pub progress: usize,
-    /// Whether the thread is stopped after a call that the engine has let it make, and not before its own call.
+    /// Whether the thread is stopped after a call injected by the engine, rather than before its own call.
     pub has_returned: bool,
     /// A checksum of the bytes that the call has written or sent.
     pub checksum: u32,
@@ -174,7 +174,7 @@ impl Call {
         self.set_result(-ERESTARTSYS)
     }
 
-    /// Moves a thread that [has returned](Self::has_returned) back to its instruction `syscall`.
+    /// Rewinds a thread that [has returned](Self::has_returned) to its `syscall` instruction.
     pub fn rewind(&self) -> Result<(), Failure> {
         let rip = self.registers.rip - SYSCALL_BYTES;
         set_registers(self.tid, user_regs_struct { rip, rax: self.registers.orig_rax, ..self.registers })
@@ -197,7 +197,7 @@ pub(super) fn inject(
     Ok(registers(tid)?.rax as i64)
 }
 
-/// Lets a thread go on to the next entry or exit of a call.
+/// Resumes a thread until the next system call entry or exit.
 pub(super) fn advance(tid: i32) -> Result<(), Failure> {
     loop {
         ptrace::syscall(Pid::from_raw(tid), None).map_err(Failure::internal("resume a thread"))?;
@@ -207,7 +207,7 @@ pub(super) fn advance(tid: i32) -> Result<(), Failure> {
             status if status >> 16 == libc::PTRACE_EVENT_SECCOMP => {}
             status => {
                 return Err(Failure::Internal(format!(
-                    "thread {tid} has the status {status:#x} during a call"
+                    "thread {tid} has unexpected status {status:#x} during a call"
                 )));
             }
         }

@@ -33,7 +33,8 @@ impl Tracer {
         Ok(OpenFile { copy, stat, key, is_closed: false })
     }
 
-    /// The file of a call that may block: the one for which it has waited, or else that of the descriptor.
+    /// Returns the file for a call that may block: the file it has been waiting on, or else the descriptor's
+    /// file.
     pub(super) fn file_of(&self, call: &mut Call, descriptor: u64) -> Result<OpenFile, CallError> {
         let Some(mut held) = call.file.take() else { return self.open_file(call, descriptor) };
         held.is_closed = held.key.is_none()
@@ -53,7 +54,7 @@ impl Tracer {
         let number = call.perform_ok(libc::SYS_socket, [libc::AF_UNIX as u64, socket_type, 0, 0, 0, 0])?;
         let file = self.open_file(call, number as u64)?;
         let stand_in =
-            self.descriptors.exchange.connect(&file.copy).map_err(Failure::internal("make a stand-in"))?;
+            self.descriptors.exchange.connect(&file.copy).map_err(Failure::internal("create a stand-in descriptor"))?;
 
         self.descriptors.last_key += 1;
         let key = Key(self.descriptors.last_key);
@@ -61,7 +62,7 @@ impl Tracer {
             // A hang-up is reported without being asked for.
             self.poller
                 .add(twin, Watched::Twin(key).event(EpollFlags::empty()))
-                .map_err(Failure::internal("watch a stand-in"))?;
+                .map_err(Failure::internal("watch a stand-in descriptor"))?;
         }
         let kind = make(self);
         if let Kind::Socket { id, .. } = kind {
@@ -108,7 +109,7 @@ impl Tracer {
         descriptor
             .stand_in
             .show(readiness, guest_end, has_new_input)
-            .map_err(Failure::internal("change a stand-in"))?;
+            .map_err(Failure::internal("update a stand-in descriptor"))?;
         if !descriptor.stand_in.is_idle() {
             for tid in std::mem::take(&mut descriptor.pollers) {
                 self.wake(tid);

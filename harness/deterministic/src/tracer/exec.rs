@@ -65,7 +65,7 @@ impl Tracer {
     }
 
     fn prepare_program(&mut self, pid: i32, host: Host, registers: user_regs_struct) -> Result<(), Failure> {
-        let failed = Failure::unavailable("change the memory of a program");
+        let failed = Failure::unavailable("modify a program's memory");
         let address_of = |key| auxiliary_value(pid, key)?.ok_or(io::Error::from(io::ErrorKind::NotFound));
         let vdso = address_of(libc::AT_SYSINFO_EHDR).map_err(&failed)?;
         // Unlike `process_vm_writev`, this file can change code.

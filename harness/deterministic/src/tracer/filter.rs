@@ -1,4 +1,4 @@
-//! The seccomp filter of the guests. A call that it does not name stops its thread.
+//! The guests' seccomp filter. Any call that it does not list stops the calling thread.
 
 use nix::libc::{self, BPF_RET, sock_filter};
 use ordalia_supervisor::bpf::{ARCH, NUMBER, UNTRACED, argument, load, skip_if, skip_unless, statement};

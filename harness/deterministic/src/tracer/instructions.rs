@@ -1,7 +1,8 @@
-//! The instructions whose results differ between runs. The kernel makes them raise SIGSEGV, and the engine answers them.
+//! Instructions whose results differ between runs. The kernel makes them raise SIGSEGV, and the engine
+//! emulates them.
 //!
-//! `rdrand` and `rdseed` cannot be trapped. They are hidden from `cpuid` if the processor allows that, and
-//! [breakpoints](super::breakpoints) replace those in programs and libraries.
+//! `rdrand` and `rdseed` cannot be trapped. They are hidden from `cpuid` if the CPU allows it, and are
+//! replaced with [breakpoints](super::breakpoints) in programs and libraries.
 
 use std::cmp::Reverse;
 
@@ -86,7 +87,7 @@ impl Tracer {
     }
 }
 
-/// The answer of the real processor, without the hidden features and without the id of the core.
+/// Returns the real processor's result, with the hidden features and the core ID masked out.
 fn cpuid((leaf, subleaf): (u32, u32)) -> [u32; 4] {
     let [eax, ebx, ecx, edx] = sys::cpuid(leaf, subleaf);
     match (leaf, subleaf) {

@@ -1,4 +1,4 @@
-//! Writes the [`Records`] with which a person looks inside a run.
+//! Writes the [`Records`] that are used to inspect a run.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};

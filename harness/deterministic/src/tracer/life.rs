@@ -25,7 +25,7 @@ pub(super) fn kill_all() {
 impl Tracer {
     /// The id and the state of the process of a thread.
     pub(super) fn process_of(&mut self, tid: i32) -> Result<(i32, &mut Process), Failure> {
-        let unknown = || Failure::Internal(format!("thread {tid} is not known"));
+        let unknown = || Failure::Internal(format!("unknown thread {tid}"));
         let pid = self.threads.get(&tid).ok_or_else(unknown)?.pid;
         Ok((pid, self.processes.get_mut(&pid).ok_or_else(unknown)?))
     }
@@ -38,7 +38,7 @@ impl Tracer {
     pub(super) fn adopt_first(&mut self, pid: i32) -> Result<(), Failure> {
         if !libc::WIFSTOPPED(watchdog::wait_briefly(pid)?) {
             return Err(Failure::Unavailable(
-                "its first guest has ended before it could be traced".to_owned(),
+                "its first guest exited before it could be traced".to_owned(),
             ));
         }
         let options = Options::PTRACE_O_TRACESECCOMP

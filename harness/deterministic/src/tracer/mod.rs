@@ -1,24 +1,25 @@
-//! The process of the engine. It is process 1 of the guests' namespaces, so none of them outlives it.
+//! The engine process. It is PID 1 in the guests' namespaces, so no guest outlives it.
 //!
-//! Every guest thread is stopped under `ptrace`, except for the one that runs. A seccomp filter lets the calls pass that cannot
-//! block and show nothing that differs between runs. At any other call the thread stops, and gets a time in the agenda. When that
-//! time has come, a handler in `calls/` answers the call, lets the kernel make it, or keeps the thread stopped until it would not
-//! block. So no guest ever sleeps in the kernel.
+//! Every guest thread except the running one is stopped under `ptrace`. A seccomp filter allows calls that
+//! cannot block and expose nothing that differs between runs. On any other call, the thread stops and is
+//! assigned a time in the agenda. At that time, a handler in `calls/` emulates the call, lets the kernel
+//! execute it, or keeps the thread stopped until the call would not block. As a result, no guest ever sleeps
+//! in the kernel.
 //!
-//! | module | does |
+//! | module | purpose |
 //! |---|---|
-//! | `sandbox`, `filter` | the namespaces and mounts, the first guest, and the calls that pass |
-//! | `state/` | threads, processes, descriptors, timers and the like |
-//! | `schedule` | the main loop: which thread is next, and when |
-//! | `step`, `watchdog` | lets one thread run to its next stop |
-//! | `call` | the registers of a stopped thread |
+//! | `sandbox`, `filter` | namespaces, mounts, the first guest and the allowed calls |
+//! | `state/` | threads, processes, descriptors, timers and other state |
+//! | `schedule` | the main loop: which thread runs next, and when |
+//! | `step`, `watchdog` | runs one thread until its next stop |
+//! | `call` | a stopped thread's registers |
 //! | `calls/` | the handlers |
-//! | `descriptors`, `stand_in` | the descriptors whose state is in the engine: sockets, timers and the like |
-//! | `life`, `exec`, `signals`, `timers` | threads and processes from birth to death |
+//! | `descriptors`, `stand_in` | emulated descriptors, such as sockets and timers |
+//! | `life`, `exec`, `signals`, `timers` | the thread and process lifecycle |
 //! | `instructions` | `rdtsc`, `cpuid` and `rdrand` |
-//! | `spin/`, `breakpoints` | threads that wait in a loop without a system call |
-//! | `interface` | the network interface that has a node's address |
-//! | `trace`, `journal`, `core_file` | what is recorded |
+//! | `spin/`, `breakpoints` | threads that busy-wait without making system calls |
+//! | `interface` | the network interface that holds a node's address |
+//! | `trace`, `journal`, `core_file` | recording |
 
 mod breakpoints;
 mod call;
@@ -69,7 +70,7 @@ struct Tracer {
     stall_odds: u64,
     threads: BTreeMap<i32, Thread>,
     processes: BTreeMap<i32, Process>,
-    /// The threads that have a time at which they go on, by that time.
+    /// The scheduled threads, ordered by when they resume.
     agenda: BTreeSet<(u64, i32)>,
     /// The process of the first guest, and its status once it has ended.
     first_pid: i32,
@@ -135,7 +136,7 @@ impl Tracer {
             first_pid: 0,
             first_status: None,
             poller: Epoll::new(EpollCreateFlags::EPOLL_CLOEXEC)
-                .map_err(Failure::internal("create an epoll"))?,
+                .map_err(Failure::internal("create an epoll instance"))?,
             descriptors: Descriptors::new().map_err(Failure::internal("create a socket"))?,
             network: Network::new(settings.seed),
             interface: None,
@@ -209,7 +210,7 @@ impl Tracer {
         let process = self.threads.get(&tid).and_then(|thread| self.processes.get(&thread.pid));
         match process {
             Some(process) => Guest { program: process.program.clone(), host: process.host, thread: tid },
-            None => Guest { program: "an ended program".to_owned(), host: Host::FIRST, thread: tid },
+            None => Guest { program: "an exited program".to_owned(), host: Host::FIRST, thread: tid },
         }
     }
 }

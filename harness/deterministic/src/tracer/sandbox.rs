@@ -30,7 +30,7 @@ use nix::unistd::{self, ForkResult, Pid};
 use super::{filter, interface, sys};
 use crate::{Failure, GUEST_DIRECTORY, GUEST_OUTPUT, Settings};
 
-/// The directory that `TMPDIR` names. It is writable even if `/tmp` is that of the machine.
+/// The directory that `TMPDIR` points to. It is writable even if `/tmp` is the host's.
 const TEMPORARY_DIRECTORY: &str = "/run/tmp";
 
 /// The id that root has inside. Many databases refuse to run as root, and programs expect an id that has a name.
@@ -82,16 +82,16 @@ pub(super) fn enter(settings: &Settings) -> Result<(), Failure> {
         .map_err(Failure::unavailable("use a user namespace"))?;
 
     // Each of the two processes dies with its parent. If the controller has died before, its closed pipe ends the engine.
-    prctl::set_pdeathsig(Signal::SIGKILL).map_err(Failure::internal("follow the controller"))?;
+    prctl::set_pdeathsig(Signal::SIGKILL).map_err(Failure::internal("tie its lifetime to the controller"))?;
     if let ForkResult::Parent { child } = sys::fork().map_err(Failure::internal("fork"))? {
         let (_, status) =
             sys::wait(Some(child.as_raw()), 0).map_err(Failure::internal("wait for its child"))?;
         process::exit(exit_status(status));
     }
-    prctl::set_pdeathsig(Signal::SIGKILL).map_err(Failure::internal("follow the controller"))?;
+    prctl::set_pdeathsig(Signal::SIGKILL).map_err(Failure::internal("tie its lifetime to the controller"))?;
 
     interface::disable_autoconfiguration();
-    mount_all(settings).map_err(Failure::unavailable("mount the file systems of the guests"))?;
+    mount_all(settings).map_err(Failure::unavailable("mount the guests' file systems"))?;
     set_up_machine().map_err(Failure::unavailable("set up the network namespace"))
 }
 
@@ -134,7 +134,7 @@ fn mount_all(settings: &Settings) -> io::Result<()> {
     for (name, descriptor) in [("fd", ""), ("stdin", "/0"), ("stdout", "/1"), ("stderr", "/2")] {
         symlink(format!("/proc/self/fd{descriptor}"), Path::new("/dev").join(name))?;
     }
-    // With several processors, runtimes such as that of Go spin without a system call.
+    // On multiple processors, runtimes such as Go's spin without making system calls.
     for name in ["online", "possible", "present"] {
         fs::write(Path::new("/sys/devices/system/cpu").join(name), "0\n")?;
     }
@@ -212,9 +212,9 @@ fn set_up_machine() -> io::Result<()> {
 /// Fails if the files of the guests have used up their memory, because then their writes have failed.
 pub(super) fn check_space() -> Result<(), Failure> {
     let space =
-        statvfs::statvfs(GUEST_DIRECTORY).map_err(Failure::internal("measure the files of the guests"))?;
+        statvfs::statvfs(GUEST_DIRECTORY).map_err(Failure::internal("measure the size of the guests' files"))?;
     if space.blocks_available() * 100 < space.blocks() {
-        return Err(Failure::Internal("the files of the guests have filled half of the memory".to_owned()));
+        return Err(Failure::Internal("the guests' files have filled half of the machine's memory".to_owned()));
     }
     Ok(())
 }
@@ -227,7 +227,7 @@ pub(super) fn start_first_guest(settings: &Settings) -> Result<i32, Failure> {
             let Err(error) = become_guest(settings);
             let _ = unistd::write(
                 io::stderr(),
-                format!("{:?} cannot be started: {error}\n", settings.command).as_bytes(),
+                format!("cannot start {:?}: {error}\n", settings.command).as_bytes(),
             );
             process::exit(127)
         }

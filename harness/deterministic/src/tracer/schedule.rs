@@ -17,7 +17,7 @@ use crate::random::mix;
 use crate::time::{END_NS, MICROSECOND, NEVER};
 use crate::{Ending, Failure, Host};
 
-/// The least time from a wake-up until the thread runs. The most is twice as much.
+/// The minimum delay between waking a thread and running it. The maximum is twice this.
 const WAKE_NS: u64 = 10 * MICROSECOND;
 
 /// The least time of a call, by the number of calls that its thread has made since it last waited. A thread that polls without
@@ -130,7 +130,7 @@ impl Tracer {
         Ok(())
     }
 
-    /// Gives a thread the time at which it goes on; [`NEVER`] if something must wake it first.
+    /// Sets when a thread resumes; [`NEVER`] if something must wake it first.
     pub(super) fn schedule(&mut self, tid: i32, due_ns: u64) {
         let Some(thread) = self.threads.get_mut(&tid) else { return };
         self.agenda.remove(&(thread.due_ns, tid));
@@ -140,7 +140,7 @@ impl Tracer {
         }
     }
 
-    /// Lets a thread go on after the time of a call, or after a stall.
+    /// Schedules a thread to resume after a call's duration, or after a stall.
     pub(super) fn schedule_call(&mut self, tid: i32, host: Host) {
         let Some(thread) = self.threads.get_mut(&tid) else { return };
         thread.streak = thread.streak.saturating_add(1);

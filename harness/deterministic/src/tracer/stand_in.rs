@@ -43,7 +43,7 @@ impl Exchange {
         Ok(Self { listener: listener.into(), address })
     }
 
-    /// Makes a stand-in of a new Unix socket of a guest. It is writable, and not readable.
+    /// Turns a guest's new Unix socket into a stand-in, which is initially writable but not readable.
     pub fn connect(&self, guest_end: &OwnedFd) -> io::Result<StandIn> {
         socket::connect(guest_end.as_raw_fd(), &self.address)?;
         let (twin, _) = self.listener.accept()?;

@@ -1,4 +1,4 @@
-//! Lets one thread go on to its next stop.
+//! Runs one thread until its next stop.
 
 use nix::errno::Errno;
 use nix::libc;
@@ -146,7 +146,8 @@ impl Tracer {
                     if let Some(halt) = self.check_for_spin(tid, &mut meter)? {
                         return Ok(halt);
                     }
-                    // A tick alone must change nothing: during a `clone`, the next event could be that of the new thread.
+                    // A tick alone must change nothing: during a `clone`, the next event could come from the
+                    // new thread.
                     may_end_others |= watchdog.is_zombie;
                 }
                 Err(errno) => {

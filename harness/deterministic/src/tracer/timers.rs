@@ -1,4 +1,4 @@
-//! The timers of guests: that of `alarm` and `setitimer`, POSIX timers, and those behind a descriptor.
+//! Guest timers: `alarm` and `setitimer` timers, POSIX timers, and timer descriptors.
 
 use nix::libc;
 

@@ -70,13 +70,13 @@ impl Trace {
     pub fn divergence(&self, guest: &Guest, call: &Call, expected: Option<Entry>, now_ns: u64) -> Failure {
         let name = call_name(call.number);
         let difference = match expected {
-            None => format!("{guest} calls {name}, but the first run had ended"),
+            None => format!("{guest} called {name}, but the first run had already ended"),
             Some(first) if first.number == call.number as u16 && first.tid == call.tid as u16 => {
-                format!("{guest} calls {name} in both runs, but with other data or at another time")
+                format!("{guest} called {name} in both runs, but with different data or at a different time")
             }
             Some(first) => {
                 format!(
-                    "{guest} calls {name}, but in the first run thread {} called {}",
+                    "{guest} called {name}, but in the first run thread {} called {}",
                     first.tid,
                     call_name(first.number.into())
                 )

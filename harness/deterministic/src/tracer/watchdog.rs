@@ -31,7 +31,8 @@ pub(super) struct Watchdog {
     ticks: u64,
     first_cpu_ticks: Option<u64>,
     looks_asleep: u32,
-    /// Whether the thread was last found dead. The kernel reports the end of a main thread only after those of all others.
+    /// Whether the thread was dead when last checked. The kernel reports a main thread's exit only after all
+    /// other threads have exited.
     pub is_zombie: bool,
 }
 
@@ -68,7 +69,7 @@ pub(super) fn wait_briefly(tid: i32) -> Result<i32, Failure> {
         match sys::wait(Some(tid), 0) {
             Ok((_, status)) => return Ok(status),
             Err(Errno::EINTR) if !watchdog.is_stuck(tid) => {}
-            Err(errno) => return Err(Failure::Internal(format!("thread {tid} does not stop: {errno}"))),
+            Err(errno) => return Err(Failure::Internal(format!("thread {tid} did not stop: {errno}"))),
         }
     }
 }

@@ -1,4 +1,5 @@
-//! Tries the credentials before the load, so that a wrong password or certificate is not taken for a failing system.
+//! Verifies the credentials before the load phase, so that a bad password or certificate is not mistaken for
+//! a system failure.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -20,9 +21,10 @@ const INTERVAL: Duration = Duration::from_millis(100);
 const HARMLESS: [&str; 3] = ["read", "echo", "generate"];
 
 impl Deployment {
-    /// Sends a harmless request to each node that takes clients, if the file has credentials or TLS.
+    /// Sends a harmless request to every client-facing node, if the target file configures credentials or
+    /// TLS.
     ///
-    /// Fails if a node refuses them, or if no node replies within `start_timeout`.
+    /// Fails if a node rejects the credentials, or if no node responds within `start_timeout`.
     pub async fn log_in(self: &Arc<Self>) -> Result<(), String> {
         if !self.file.client.has_credentials() {
             return Ok(());

@@ -1,7 +1,7 @@
-//! What clients need to get into a node: a user, a password or a token, and TLS.
+//! Client credentials: the user name, the password or token, and the TLS configuration.
 //!
-//! Secrets are read when a run starts, and stay in memory. They are no placeholders, so no command or file of a run can
-//! contain them, and the types that hold them do not implement `Debug`.
+//! Secrets are read when a run starts and are kept only in memory. They are not available as placeholders, so
+//! they cannot appear in a run's commands or files, and the types that hold them do not implement `Debug`.
 
 mod login;
 mod tls;
@@ -36,13 +36,15 @@ impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
 pub(crate) struct Access {
     pub user: Option<String>,
     pub password: Option<String>,
-    /// The value of the header `Authorization`, if the protocol is `http`.
+    /// The value of the `Authorization` header, if the protocol is `http`.
     pub authorization: Option<String>,
     pub tls: Option<Tls>,
-    /// The token that this etcd server gave out last. Each new one costs the server a proposal and a round of bcrypt.
+    /// The last token issued by this etcd server. Each new token costs the server a proposal and a round of
+    /// bcrypt.
     pub etcd_token: Mutex<Option<String>>,
     is_accepted: AtomicBool,
-    /// When the node first answered HTTP 403, and how long it may do so before the credentials count as wrong.
+    /// When the node first returned HTTP 403, and how long it may keep doing so before the credentials are
+    /// considered invalid.
     first_forbidden: OnceLock<Instant>,
     patience: Duration,
 }
@@ -58,7 +60,7 @@ pub(crate) enum AccessError {
     Content { key: &'static str, path: PathBuf, expected: &'static str },
     #[error("client.tls.server_name: expected a host name or an IP address, found {0:?}")]
     ServerName(String),
-    #[error("client.tls: the certificate and the key cannot be used: {0}")]
+    #[error("client.tls: cannot use the certificate and key: {0}")]
     Identity(#[from] tokio_rustls::rustls::Error),
 }
 
@@ -72,7 +74,7 @@ fn with_unicode_escapes(text: &str, is_escaped: fn(char) -> bool) -> String {
 }
 
 impl Access {
-    /// Reads the secrets and certificates that the file names, with the placeholders of this node.
+    /// Loads the secrets and certificates specified in the target file, expanding this node's placeholders.
     pub fn load(file: &Description, member: &Member) -> Result<Self, AccessError> {
         let client = &file.client;
         let read = |key, secret: &Option<Secret>| {
@@ -96,13 +98,14 @@ impl Access {
         })
     }
 
-    /// Whether the login before the load has succeeded. After that, a refusal is no mistake of the target file.
+    /// Returns whether the initial login succeeded. Later authentication errors are not blamed on the target
+    /// file.
     pub fn is_accepted(&self) -> bool {
         self.is_accepted.load(Ordering::Relaxed)
     }
 
-    /// Whether an HTTP status shows that the credentials are wrong. Some systems answer 403 until they have elected a
-    /// leader, so that status counts only if it persists.
+    /// Returns whether an HTTP status indicates invalid credentials. Some systems respond with 403 until they
+    /// have elected a leader, so that status is conclusive only if it persists.
     pub fn is_refused_by(&self, status: u16) -> bool {
         let is_on_trial = (self.authorization.is_some() || self.tls.is_some()) && !self.is_accepted();
         is_on_trial
@@ -110,7 +113,7 @@ impl Access {
                 || status == 403 && self.first_forbidden.get_or_init(Instant::now).elapsed() > self.patience)
     }
 
-    /// The password, and the token or the encoded password of the header, also as JSON loggers spell them.
+    /// Returns the password and the header's token or encoded password, including their JSON-escaped forms.
     pub fn secrets(&self) -> Vec<String> {
         let header = self.authorization.as_ref().and_then(|value| Some(value.split_once(' ')?.1));
         let mut spellings = Vec::new();
@@ -134,7 +137,7 @@ impl Access {
         }
     }
 
-    /// Removes the secrets from an error message. Some servers quote the request that they refuse, or its beginning.
+    /// Redacts the secrets in an error message. Some servers quote all or part of a rejected request.
     pub fn hide(&self, mut text: String) -> String {
         for secret in self.secrets() {
             let ends = SHORTEST_PREFIX.min(secret.len())..=secret.len();
@@ -145,7 +148,8 @@ impl Access {
         text
     }
 
-    /// Overwrites the secrets in a log with stars. Its length stays the same, because a run records offsets in it.
+    /// Overwrites the secrets in a log with asterisks. The log's length is preserved, because the run records
+    /// offsets into it.
     pub fn hide_in(&self, log: &Path) -> io::Result<()> {
         const STEP: u64 = 1 << 20;
         for secret in self.secrets().iter().map(String::as_bytes) {
@@ -165,12 +169,12 @@ impl Access {
         Ok(())
     }
 
-    /// Opens a connection, with TLS if the file asks for it.
+    /// Opens a connection, using TLS if it is configured.
     pub async fn open(&self, address: SocketAddr) -> io::Result<Box<dyn Stream>> {
         self.secure(connect(address).await?.into_inner()).await
     }
 
-    /// Starts TLS on a connection, if the file asks for it.
+    /// Starts TLS on a connection, if TLS is configured.
     pub async fn secure(&self, stream: TcpStream) -> io::Result<Box<dyn Stream>> {
         match &self.tls {
             Some(tls) => tls.start(stream, !self.is_accepted()).await,

@@ -1,4 +1,5 @@
-//! TLS for clients. The certificate of the server is always verified, against the authorities of the target file only.
+//! Client-side TLS. The server certificate is always verified, and only the CAs in the target file are
+//! trusted.
 
 use std::io;
 use std::sync::Arc;
@@ -26,7 +27,7 @@ const CERTIFICATES: &str = "certificates in PEM format";
 /// The settings of TLS for one node.
 pub(crate) struct Tls {
     connector: TlsConnector,
-    /// The name that the certificate of the node must have.
+    /// The name that the node's certificate must match.
     pub server_name: ServerName<'static>,
 }
 
@@ -83,12 +84,13 @@ impl Tls {
 pub(crate) fn explain(error: io::Error) -> io::Error {
     let why = match error.get_ref().and_then(|inner| inner.downcast_ref()) {
         Some(Error::InvalidCertificate(why)) => {
-            format!("the certificate of the server is not accepted: {why}; check `ca` and `server_name`")
+            format!("cannot verify the server certificate: {why}; check `ca` and `server_name`")
         }
         Some(Error::AlertReceived(alert)) if *alert != AlertDescription::InternalError => format!(
-            "the server refuses the certificate of the client, or the handshake: {alert:?}; check `certificate` and `key`"
+            "the server rejected the client certificate or the handshake: {alert:?}; check \
+             `certificate` and `key`"
         ),
-        Some(Error::InvalidMessage(_)) => "the server does not answer with TLS".to_owned(),
+        Some(Error::InvalidMessage(_)) => "the server did not respond with a TLS handshake".to_owned(),
         _ => return error,
     };
     ProtocolError::Tls(why).into()

@@ -1,4 +1,4 @@
-//! What an answer of HTTP or Redis means, according to the description.
+//! Interprets HTTP and Redis responses according to the target file.
 
 use std::{fmt, io};
 
@@ -17,16 +17,17 @@ use crate::excerpt;
 use crate::file::{Errors, Pattern, Pointer, RequestSpec};
 use crate::template::Values;
 
-/// An answer as it came.
+/// A raw response.
 #[derive(Debug, Default)]
 pub(crate) struct Answer {
-    /// The status of HTTP, or an integer reply of Redis.
+    /// The HTTP status code or Redis integer reply.
     pub number: Option<i64>,
     pub text: String,
     pub is_error: bool,
-    /// The header `Location`.
+    /// The `Location` header.
     pub location: Option<String>,
-    /// Whether the sender may have been killed before the end: the answer has no length, and is empty or incomplete JSON.
+    /// Whether the response may have been truncated by a kill: it declares no length, and is either empty or
+    /// incomplete JSON.
     pub may_be_cut: bool,
 }
 
@@ -81,7 +82,7 @@ impl Answer {
                     named.or(self.location.clone()).unwrap_or_else(|| excerpt(&self.text)),
                 ));
             }
-            // Some servers answer a scan of an empty range like a read of a missing key.
+            // Some servers treat a scan of an empty range like a read of a missing key.
             "scan" if is(&errors.absent) => {
                 return Some(Outcome::Done(Reply::Answer(Body::new(
                     &json!({"type": "scan_ok", "rows": []}),
@@ -95,7 +96,8 @@ impl Answer {
         Some(Outcome::Done(refused(code, self.to_string())))
     }
 
-    /// What it means for a request with these placeholders. The errors of the request come before those of all requests.
+    /// Interprets the response to a request with these placeholders. Request-specific errors take precedence
+    /// over shared ones.
     pub(super) fn outcome(
         &self,
         kind: &str,
@@ -109,7 +111,7 @@ impl Answer {
             return Ok(outcome);
         }
         if matches!(self.number, Some(401 | 403 | 407)) && self.is_error {
-            let text = format!("the server denies access: {self}");
+            let text = format!("the server denied access: {self}");
             return Ok(Outcome::Done(Reply::Lost(OpError::with_text(ACCESS_DENIED, text))));
         }
         if self.is_error {
@@ -130,11 +132,11 @@ impl Answer {
     }
 
     fn malformed(&self, kind: &str, why: &str) -> io::Error {
-        malformed(format!("the answer `{self}` does not fit [requests.{kind}]: {why}"))
+        malformed(format!("the response `{self}` does not match [requests.{kind}]: {why}"))
     }
 
     fn part(&self, kind: &str, pointer: &Pointer, values: &Values) -> io::Result<Value> {
-        let absent = || self.malformed(kind, &format!("it has nothing at {:?}", pointer.render(values)));
+        let absent = || self.malformed(kind, &format!("no value found at {:?}", pointer.render(values)));
         pointer.find(&self.text, values).ok_or_else(absent)
     }
 
@@ -159,7 +161,7 @@ impl Answer {
         Ok(Value::Array(listed))
     }
 
-    /// A single value of the answer in its canonical form.
+    /// Converts a single response value to its canonical form.
     fn decoded(&self, kind: &str, spec: &RequestSpec, mut value: Value) -> io::Result<Value> {
         let wrong = |why: String| self.malformed(kind, &why);
         if spec.base64 && !value.is_null() {
@@ -171,7 +173,7 @@ impl Answer {
         // No workload writes objects or empty texts. To take them for values would give a false alarm.
         match canonical(value.clone()) {
             Value::Object(fields) if kind == "read" || kind == "scan" => {
-                Err(wrong(format!("the value is an object with {:?}", Vec::from_iter(fields.keys()))))
+                Err(wrong(format!("the value is an object with the fields {:?}", Vec::from_iter(fields.keys()))))
             }
             form if form == "" => Err(wrong("the value is empty".to_owned())),
             // Ids are compared only with each other, and as numbers "1.1" and "1.10" would be equal.

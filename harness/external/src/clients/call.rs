@@ -1,4 +1,4 @@
-//! What the clients of all protocols have in common: a request, its outcome, and the connection that carries them.
+//! Types shared by all protocol clients: a request, its outcome, and the connection that carries them.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -14,7 +14,7 @@ use crate::error::impossible;
 use crate::file::{Description, RequestSpec};
 use crate::template::Values;
 
-/// What a node has answered.
+/// A node's response.
 #[derive(Debug, PartialEq)]
 pub(super) enum Outcome {
     Done(Reply),
@@ -22,7 +22,7 @@ pub(super) enum Outcome {
     Redirect(String),
 }
 
-/// The answer of a key-value store, or its refusal.
+/// A key-value store's response or rejection.
 pub(super) type Served = Result<KvAnswer, Refusal>;
 
 /// A request to a node.
@@ -49,17 +49,19 @@ pub(super) async fn still_open<C: Connection>(kept: Option<C>) -> Option<C> {
 }
 
 impl<'a> Call<'a> {
-    /// The description of the request, and the values of its placeholders: keys, the owner and the version as text, and other fields as JSON.
+    /// Returns the request's definition and its placeholder values. Keys, the owner and the version are plain
+    /// strings; other fields are JSON.
     pub fn described(&self) -> io::Result<(&'a RequestSpec, Values)> {
         let spec = self
             .file
             .requests
             .get(self.request.kind())
-            .ok_or_else(|| impossible("the file does not describe this request"))?;
+            .ok_or_else(|| impossible("the target file does not define this request"))?;
         let fields: BTreeMap<String, Value> = self.request.read().unwrap_or_default();
         if fields.contains_key("create_if_not_exists") {
             return Err(impossible(
-                "this workload needs a cas that creates its key, which a file cannot describe; try -w register or -w set",
+                "this workload requires a cas that creates missing keys, which a target file cannot \
+                 express; try -w register or -w set",
             ));
         }
         let text = |(name, value): (&String, &Value)| {

@@ -1,4 +1,4 @@
-//! Applies the rule for equal values to the answers of every protocol.
+//! Normalizes the values in responses, so that equivalent values compare equal in every protocol.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
@@ -10,7 +10,8 @@ use ordalia_runner::target::{Async, Client, canonical};
 
 use crate::lock;
 
-/// The fields of answers that hold stored values or offsets. A generated id is not among them: `"1.1"` and `"1.10"` differ.
+/// The response fields that hold stored values or offsets. Generated IDs are excluded, because `"1.1"` and
+/// `"1.10"` differ.
 const RESULTS: [&str; 7] = ["value", "rows", "messages", "txn", "offset", "offsets", "msgs"];
 
 /// The written values that are not in canonical form, such as the text `"17"`. A checker expects them back as they were.
@@ -51,7 +52,7 @@ impl Spellings {
     }
 }
 
-/// A client whose answers have the values in the form in which they were written.
+/// A client that returns values in the form in which they were written.
 pub(crate) struct EqualValues {
     pub client: Box<dyn Client>,
     /// Shared by all clients of a run.

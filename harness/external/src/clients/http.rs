@@ -25,7 +25,7 @@ pub(crate) struct Http {
     sender: SendRequest<Full<Bytes>>,
     host: String,
     access: Arc<Access>,
-    /// The value of the header `Authorization`.
+    /// The value of the `Authorization` header.
     pub authorization: Option<String>,
     _task: JoinSet<()>,
 }
@@ -87,7 +87,7 @@ impl Http {
             .map_err(|error| impossible(format!("{method} {path}: {error}")))?;
         let failed = |error: hyper::Error| {
             if error.is_parse() {
-                malformed(format!("the answer is not HTTP: {error}"))
+                malformed(format!("the response is not valid HTTP: {error}"))
             } else {
                 io::Error::other(error)
             }
@@ -96,7 +96,7 @@ impl Http {
         self.sender.send_request(request).await.map_err(failed)
     }
 
-    /// Sends a request whose response goes on for as long as the connection does.
+    /// Sends a request whose response is streamed until the connection closes.
     pub async fn post_for_lines(&mut self, path: &str, body: String) -> io::Result<BodyLines> {
         let headers = Values::from([("content-type".to_owned(), "application/json".to_owned())]);
         let body = self.begin("POST", path, &headers, Some(body)).await?.into_body();
@@ -147,7 +147,7 @@ impl BodyLines {
                 return Ok(Some(String::from_utf8_lossy(self.unread.drain(..=end).as_slice()).into_owned()));
             }
             if self.unread.len() > LONGEST {
-                return Err(io::Error::other(format!("a line of the answer has more than {LONGEST} bytes")));
+                return Err(io::Error::other(format!("a response line exceeds {LONGEST} bytes")));
             }
             let Some(frame) = self.body.frame().await else { return Ok(None) };
             self.unread.extend(frame.map_err(io::Error::other)?.into_data().unwrap_or_default());
@@ -171,7 +171,7 @@ impl Connection for Http {
                 self.send(&method, &path, &call.member.render_all(&call.file.client.headers), body).await?;
             let cut = |error| {
                 if answer.may_be_cut {
-                    io::Error::other("the answer ended before its body was complete")
+                    io::Error::other("the response ended before its body was complete")
                 } else {
                     error
                 }

@@ -1,4 +1,4 @@
-//! Maelstrom's requests as lines of JSON: to a node over TCP, or to a client program (`exec`).
+//! Sends Maelstrom requests as JSON lines, either to a node over TCP or to a client program (`exec`).
 
 use std::io::{self, ErrorKind};
 use std::time::Duration;
@@ -27,7 +27,7 @@ use crate::socket::is_quiet;
 /// The time limit for a client program to say that it is ready.
 const START_LIMIT: Duration = Duration::from_secs(20);
 
-/// Requests, with the field that their answers must have.
+/// Request types, each with the field that its response must contain.
 const RESULTS: [(&str, &str); 7] = [
     (Programs::REQUEST, "result"),
     ("acquire", "token"),
@@ -38,21 +38,21 @@ const RESULTS: [(&str, &str); 7] = [
     ("txn", "txn"),
 ];
 
-/// The reply in the body of an answer to a request of this kind. The error says what was expected.
+/// Parses the response body for a request of this type. The error describes what was expected.
 pub(crate) fn reply_of(kind: &str, body: &Value) -> Result<Reply, String> {
     let missing = RESULTS.iter().find(|(request, field)| *request == kind && body.get(field).is_none());
     match Body::deserialize(body) {
-        // The library for Go leaves out the code of a time-out, because it is 0.
+        // The Go library omits the timeout error code, because it is 0.
         Ok(body) if body.kind() == "error" && body.get("code").is_none() => {
             Ok(refused(ErrorCode::Timeout, "an error without a code".to_owned()))
         }
         Ok(body) if body.kind() == "error" => body
             .read()
             .map(Reply::Refused)
-            .map_err(|_| "expected an error with a number as \"code\", and a \"text\"".to_owned()),
+            .map_err(|_| "expected an error with a numeric \"code\" and a \"text\"".to_owned()),
         Ok(body) if body.kind().strip_suffix("_ok") == Some(kind) => missing
             .map_or(Ok(Reply::Answer(body)), |(_, field)| Err(format!("expected {field:?} in {kind}_ok"))),
-        _ => Err(format!("expected an answer of type \"{kind}_ok\" or \"error\"")),
+        _ => Err(format!("expected a response of type \"{kind}_ok\" or \"error\"")),
     }
 }
 
@@ -121,7 +121,8 @@ impl Connection for Wire {
     }
 }
 
-/// A client program. After a time-out it is killed, so that no late answer can be taken for the next one.
+/// A client program. It is killed after a timeout, so that a late response cannot be mistaken for the next
+/// one.
 pub(super) struct Exec {
     process: Process,
     input: Sender,
@@ -144,8 +145,8 @@ impl Exec {
                 }
                 _ => format!("it printed {}", excerpt(&first)),
             },
-            Ok(Err(_)) => "it ended".to_owned(),
-            Err(_) => format!("nothing came within {START_LIMIT:?}; does it flush its output?"),
+            Ok(Err(_)) => "it exited".to_owned(),
+            Err(_) => format!("it printed nothing within {START_LIMIT:?}; does it flush its output?"),
         };
         let log = exec.process.last_words().await;
         Err(impossible(format!(
@@ -174,7 +175,7 @@ impl Exec {
         self.lines += 1;
         if self.has_more() {
             return Err(malformed(format!(
-                "the client printed line {} without a request; expected one line for each",
+                "the client printed line {} without a request; expected one line per request",
                 self.lines
             )));
         }

@@ -1,9 +1,10 @@
-//! The clients of all protocols, with one rule for what is definite.
+//! Clients for all protocols, which share one rule for classifying errors as definite.
 //!
-//! A request *certainly* had no effect only if no connection was opened, or if the answer says so. From the first byte on,
-//! every other failure leaves its outcome unknown. So nothing is ever sent twice, except after a redirect, and a connection
-//! that has failed is not used again. So a client library is used only as a single connection, without its pool. The clients
-//! of NATS and ZooKeeper are our own, because those libraries reconnect by themselves.
+//! A request *definitely* had no effect only if no connection was opened or the response says so. Once the
+//! first byte has been sent, any other failure is indeterminate. Requests are therefore never resent, except
+//! after a redirect, and a failed connection is never reused. For the same reason, client libraries are used
+//! without their connection pools. The NATS and ZooKeeper clients are implemented here, because the existing
+//! libraries reconnect automatically.
 
 mod answer;
 mod call;
@@ -45,7 +46,7 @@ use crate::error::{ProtocolError, impossible};
 use crate::file::Protocol;
 use crate::socket::connect;
 
-/// The most nodes that one request is sent to.
+/// The maximum number of nodes that one request is sent to.
 const HOPS: usize = 3;
 
 /// The client of one node.

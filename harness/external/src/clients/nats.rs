@@ -54,7 +54,7 @@ pub(crate) async fn create_bucket(address: SocketAddr, nodes: usize, limit: Dura
         match timeout(Duration::from_secs(2), attempt).await {
             Ok(Ok((_, answer))) if answer.get("config").is_some() => return Ok(()),
             other if begun.elapsed() > limit => {
-                return Err(format!("the bucket cannot be created: {other:?}"));
+                return Err(format!("cannot create the bucket: {other:?}"));
             }
             _ => sleep(Duration::from_millis(100)).await,
         }
@@ -71,7 +71,7 @@ impl Nats {
         Ok(Self { stream, inbox, sent: 0 })
     }
 
-    /// Returns the headers of the answer, and its JSON.
+    /// Returns the response headers and JSON body.
     async fn request(&mut self, subject: &str, headers: &str, body: &str) -> io::Result<(String, Value)> {
         self.sent += 1;
         let inbox = format!("{}.{}", self.inbox, self.sent);
@@ -95,7 +95,7 @@ impl Nats {
         }
     }
 
-    /// A *direct* get is answered by any replica, the other one by the leader of the stream.
+    /// Any replica can serve a *direct* get; other gets are served by the stream leader.
     async fn get(&mut self, key: &Key, is_direct: bool) -> io::Result<Entry> {
         let subject = format!("$JS.API.{}.GET.{STREAM}", if is_direct { "DIRECT" } else { "STREAM.MSG" });
         let (headers, answer) =

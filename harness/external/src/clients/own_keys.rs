@@ -1,6 +1,7 @@
-//! Keeps a run apart from all other data of a system that does not start empty.
+//! Isolates a run's keys from existing data in a system that does not start empty.
 //!
-//! Otherwise it would overwrite what is there, and a value of an earlier run would look like one that nobody has written.
+//! Otherwise the run would overwrite that data, and a value left by an earlier run would appear never to have
+//! been written.
 
 use std::time::Duration;
 
@@ -10,7 +11,7 @@ use ordalia_runner::target::{Async, Client};
 use ordalia_vocabulary::revisions::{RevisionAnswer, WatchResponse};
 use serde_json::Map;
 
-/// A client whose keys are those of one run. The history has them as the workload has chosen them.
+/// A client whose keys are scoped to one run. The history records the workload's original keys.
 pub(crate) struct OwnKeys {
     pub client: Box<dyn Client>,
     /// The token of the run: 16 hexadecimal digits.
@@ -32,7 +33,8 @@ fn own(token: &str, key: &Value) -> Value {
     }
 }
 
-/// The keys of a request or an answer: its own, the bounds of its range, or those of the steps of its transaction.
+/// Returns the keys in a request or response: its key, its range bounds, or the keys of its transaction
+/// steps.
 fn keys(fields: &mut Map<String, Value>) -> impl Iterator<Item = &mut Value> {
     fields.iter_mut().flat_map(|(name, value)| match (name.as_str(), value) {
         ("key" | "start_key" | "end_key", key) => vec![key],
@@ -48,7 +50,7 @@ fn keys_of_step(step: &mut Value) -> Vec<&mut Value> {
     if is_range { key.as_array_mut().into_iter().flatten().skip(1).collect() } else { vec![key] }
 }
 
-/// The lists of rows in an answer: that of a scan, or those of the predicate reads of a transaction.
+/// Returns the row lists in a response, from either a scan or a transaction's predicate reads.
 fn lists_of_rows(fields: &mut Map<String, Value>) -> impl Iterator<Item = &mut Value> {
     fields.iter_mut().flat_map(|(name, value)| match (name.as_str(), value) {
         ("rows", rows) => vec![rows],
@@ -87,7 +89,7 @@ impl Client for OwnKeys {
         Box::pin(async move {
             let mut fields: Map<String, Value> = request.read().unwrap_or_default();
             let mut renamed = Vec::new();
-            // The answers of a log name its keys in other places.
+            // Log responses carry their keys in different fields.
             if request.kind() != "send" {
                 for key in keys(&mut fields) {
                     let sent = own(&self.token, key);

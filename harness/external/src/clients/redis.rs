@@ -1,4 +1,4 @@
-//! Redis, with the commands of the target file.
+//! A Redis client that sends the commands defined in the target file.
 
 use std::io;
 use std::net::SocketAddr;
@@ -82,12 +82,12 @@ impl Redis {
         Ok(own)
     }
 
-    /// Sends a command. In the text of the answer, arrays and nil are JSON.
+    /// Sends a command. Arrays and nil are rendered as JSON in the response text.
     pub async fn send(&mut self, words: &[String]) -> io::Result<Answer> {
         self.received.store(0, Relaxed);
         let reply = self.connection.send_packed_command(Cmd::new().arg(words)).await;
         if self.received.load(Relaxed) > LONGEST {
-            return Err(malformed("the answer is longer than 16 MB"));
+            return Err(malformed("the response is longer than 16 MB"));
         }
         let reply = reply.map_err(failed)?;
         let is_error = matches!(reply, redis::Value::ServerError(_));
@@ -106,9 +106,9 @@ fn failed(error: RedisError) -> io::Error {
     match error.kind() {
         // A node that is killed may have sent only a part of its reply.
         ErrorKind::Parse if error.to_string().to_lowercase().contains("end of input") => {
-            io::Error::other("the connection ended in the middle of an answer")
+            io::Error::other("the connection closed in the middle of a response")
         }
-        ErrorKind::Parse => malformed(format!("the answer is not RESP: {}", excerpt(&error.to_string()))),
+        ErrorKind::Parse => malformed(format!("the response is not RESP: {}", excerpt(&error.to_string()))),
         _ => io::Error::other(error),
     }
 }
@@ -126,7 +126,7 @@ fn to_json(reply: redis::Value) -> io::Result<Value> {
             format!("{} {}", error.code(), error.details().unwrap_or_default()).trim_end().into()
         }
         other => {
-            return Err(malformed(format!("the answer is not RESP2: {}", excerpt(&format!("{other:?}")))));
+            return Err(malformed(format!("the response is not RESP2: {}", excerpt(&format!("{other:?}")))));
         }
     })
 }
@@ -222,7 +222,7 @@ mod tests {
             assert_eq!(redis.send(&command).await.unwrap().text.len(), length);
         }
         let error = redis.send(&command).await.unwrap_err();
-        assert_eq!(error.to_string(), "the answer is longer than 16 MB");
+        assert_eq!(error.to_string(), "the response is longer than 16 MB");
         drop(redis);
         assert!(server.await.unwrap().is_err(), "the client has read the whole reply");
     }

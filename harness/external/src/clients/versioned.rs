@@ -1,4 +1,4 @@
-//! A cas for stores that compare the version of a key, and not its value.
+//! Compare-and-set for stores that compare a key's version rather than its value.
 
 use std::time::Duration;
 

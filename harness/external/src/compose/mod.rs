@@ -1,4 +1,4 @@
-//! Compose files as targets. Their section `x-ordalia` has the keys of a target file, and `nodes`.
+//! Compose files as targets. The `x-ordalia` section accepts the target file keys, plus `nodes`.
 
 mod resolve;
 mod section;

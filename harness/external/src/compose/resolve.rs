@@ -1,4 +1,4 @@
-//! The project of a Compose file as `compose up` would see it.
+//! Resolves a Compose project the way `compose up` would.
 
 use std::path::{Path, PathBuf};
 
@@ -39,7 +39,7 @@ pub(crate) fn resolve(settings: &ProjectSettings) -> Result<Value, String> {
         return Ok(written);
     }
     let wrong = |why| {
-        format!("{}: Compose must resolve its variables and the other files: {why}", settings.file.display())
+        format!("{}: cannot resolve its variables and referenced files with Compose: {why}", settings.file.display())
     };
     let mut files = vec![settings.file.clone()];
     files.extend(settings.override_file.clone());

@@ -1,4 +1,5 @@
-//! The section of a Compose file as a target file, so that both are read and checked by the same code.
+//! Converts the Ordalia section of a Compose file to a target file, so that the same code parses and
+//! validates both.
 
 use std::path::Path;
 
@@ -14,7 +15,7 @@ pub(crate) fn source(path: &Path) -> Result<Source, String> {
     let name = path.display().to_string();
     let Some(Value::Object(mut section)) = document.value.get(SECTION).cloned() else {
         return Err(format!(
-            "{name}: expected a section {SECTION}; `ordalia target new --from {name}` writes one"
+            "{name}: expected an {SECTION} section; run `ordalia target new --from {name}` to add one"
         ));
     };
     let mut source = Source { name, text: String::new(), lines: Vec::new() };
@@ -62,7 +63,7 @@ fn flatten(source: &mut Source, document: &Document, keys: &[String], value: &Va
 fn add(source: &mut Source, keys: &[String], value: &Value, line: usize) -> Result<(), String> {
     let missing = || {
         format!(
-            "{}:{line}: expected a value of {}; a text that begins with {{ needs quotes",
+            "{}:{line}: expected a value for {}; a string that starts with {{ must be quoted",
             source.name,
             keys.join(".")
         )
@@ -113,11 +114,11 @@ mod tests {
     fn mistakes_have_the_lines_of_the_compose_file() {
         assert_eq!(error("  port: 1\n  client:\n    protocol: etcd\n"), "");
         assert!(error("  port: 1\n  client:\n    protocol: etdc\n").starts_with(":7: "));
-        assert!(error("  client: {protocol: etcd}\n").starts_with(":4: expected the `port`"));
+        assert!(error("  client: {protocol: etcd}\n").starts_with(":4: expected `port`"));
         assert!(
             error("  port: 1\n  client: {protocol: etcd}\n  durable: true\n")
-                .starts_with(":7: durable has no meaning")
+                .starts_with(":7: durable does not apply")
         );
-        assert!(error("  port:\n").starts_with(":5: expected a value of port"));
+        assert!(error("  port:\n").starts_with(":5: expected a value for port"));
     }
 }

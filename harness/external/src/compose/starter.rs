@@ -1,4 +1,4 @@
-//! Writes a first section for a Compose file, from the images and ports of its services.
+//! Generates a starter section for a Compose file, based on its services' images and ports.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -11,7 +11,7 @@ use super::{Document, SECTION, read};
 
 const ETCD: &str = "  client:
     protocol: etcd
-    local_reads: false # true tests serializable reads, which may be stale
+    local_reads: false # set to true to test serializable reads, which may be stale
 ";
 
 const ZOOKEEPER: &str = "  start_timeout: 60s
@@ -19,7 +19,7 @@ const ZOOKEEPER: &str = "  start_timeout: 60s
   client:
     protocol: zookeeper
     followers_refuse: false
-    local_reads: false # true tests reads without a sync, which may be stale
+    local_reads: false # set to true to test reads without a sync, which may be stale
 ";
 
 const REDIS: &str = "  node:
@@ -30,7 +30,7 @@ const REDIS: &str = "  node:
     read: { command: 'GET {key}' }
     write: { command: 'SET {key} {value}' }
   errors:
-    definite: [READONLY] # the answer of a replica to a write
+    definite: [READONLY] # a replica's response to a write
 ";
 
 const NATS: &str = "  client:\n    protocol: nats\n";
@@ -50,16 +50,16 @@ const MYSQL: &str = "  setup: [mysql, -e, 'CREATE DATABASE IF NOT EXISTS test; C
 
 /// The section for an image that says nothing about its protocol. It is refused until the user has chosen one.
 const UNKNOWN: &str = r#"  client:
-    # Ordalia does not know the protocol of this image. Write http, redis, etcd, zookeeper, nats, postgres or mysql here,
-    # or exec for a client of your own.
+    # Ordalia does not know which protocol this image uses. Specify http, redis, etcd, zookeeper, nats, postgres or mysql,
+    # or exec for a custom client.
     protocol: unknown
-  # With http, describe the requests like this. A {key} is a text such as k3, and a {value} is JSON, such as 17.
+  # For http, describe the requests as shown below. {key} is a string such as k3, and {value} is a JSON value such as 17.
   # requests:
-  #   read: { method: GET, path: '/kv/{key}', value: /value } # `value` points into the JSON of the answer
+  #   read: { method: GET, path: '/kv/{key}', value: /value } # `value` is a JSON pointer into the response
   #   write: { method: PUT, path: '/kv/{key}', body: '{"value": {value}}' }
   # errors:
-  #   absent: [404] # there is no such key
-  # With this, faults can aim at the leader.
+  #   absent: [404] # the key does not exist
+  # A leader probe lets faults target the leader.
   # leader: { http: /status, pointer: /role, contains: leader }
 "#;
 
@@ -79,15 +79,16 @@ const KNOWN: [(&str, u16, &str); 9] = [
     ("mariadb", 3306, MYSQL),
 ];
 
-/// Appends a section `x-ordalia` to a Compose file, and returns it. Its nodes are the largest group of services with one image.
+/// Appends an `x-ordalia` section to a Compose file and returns it. The largest group of services that share
+/// an image becomes the nodes.
 ///
 /// # Errors
-/// Fails if the file cannot be read or written, has no services, or has such a section already.
+/// Fails if the file cannot be read or written, defines no services, or already contains this section.
 pub fn add_section(path: &Path) -> Result<StarterSection, String> {
     let document = read(path)?;
     let name = path.display();
     if document.value.get(SECTION).is_some() {
-        return Err(format!("{name} has a section {SECTION} already"));
+        return Err(format!("{name} already has an {SECTION} section"));
     }
     let section =
         section(&document).ok_or_else(|| format!("{name}: expected a Compose file with `services`"))?;
@@ -95,7 +96,7 @@ pub fn add_section(path: &Path) -> Result<StarterSection, String> {
     let added = format!("{}\n{}", if text.ends_with('\n') { "" } else { "\n" }, section.text);
     if super::yaml::parse(&(text + &added)).is_err() {
         return Err(format!(
-            "{name} is written in a style to which nothing can be appended; add this by hand:\n{}",
+            "cannot append to {name} because of its YAML style; add this section manually:\n{}",
             section.text
         ));
     }
@@ -104,7 +105,7 @@ pub fn add_section(path: &Path) -> Result<StarterSection, String> {
     appended.map(|()| section).map_err(|error| format!("{name}: {error}"))
 }
 
-/// The section that [`add_section`] has written.
+/// The section written by [`add_section`].
 #[derive(Debug)]
 pub struct StarterSection {
     /// The section, as YAML.
@@ -130,10 +131,10 @@ fn section(document: &Document) -> Option<StarterSection> {
         }
     };
     let text = format!(
-        "# How Ordalia tests these services. It has the keys of a target file: harness/docs/reference/target-file.md in its repository.
+        "# Ordalia's test configuration. It accepts the target file keys; see harness/docs/reference/target-file.md in the Ordalia repository.
 {SECTION}:
-  nodes: [{}] # they get the requests and the faults; all other services just run
-  port: {port} # of their clients, inside of the containers
+  nodes: [{}] # these services receive requests and faults; all others run undisturbed
+  port: {port} # the client port inside the containers
   defaults: {{ rate: 200 }} # operations per second; add `failover-time: none` if the primary is fixed
 {talk}",
         nodes.join(", ")

@@ -1,11 +1,13 @@
-//! YAML as Compose reads it: one document, with anchors and merge keys. The lines of its keys are kept for errors.
+//! Parses YAML the way Compose does: a single document, with anchors and merge keys. Line numbers are
+//! retained for error messages.
 
 use std::collections::BTreeMap;
 
 use saphyr_parser::{Event, Parser, ScalarStyle, StrInput};
 use serde_json::{Map, Value};
 
-/// The deepest nesting, and the most bytes that aliases may repeat. A small file could otherwise take all memory.
+/// Limits on nesting depth and on bytes expanded from aliases. Without them, a small file could exhaust
+/// memory.
 const DEEPEST: usize = 64;
 const MAX_REPEATED: usize = 1 << 24;
 
@@ -71,7 +73,7 @@ impl<'t> Reader<'t> {
 
     fn value(&mut self, first: Event<'_>, keys: &[String]) -> Result<Value, Mistake> {
         let (value, anchor) = match first {
-            _ if keys.len() > DEEPEST => return self.wrong("this is nested too deeply"),
+            _ if keys.len() > DEEPEST => return self.wrong("this value is nested too deeply"),
             Event::Scalar(text, ScalarStyle::Plain, anchor, None) => (plain(&text), anchor),
             Event::Scalar(text, _, anchor, _) => (text.into(), anchor),
             Event::SequenceStart(anchor, _) => (self.sequence(keys)?, anchor),
@@ -88,11 +90,11 @@ impl<'t> Reader<'t> {
 
     fn alias(&mut self, anchor: usize, level: usize) -> Result<Value, Mistake> {
         let Some(value) = self.anchors.get(&anchor) else {
-            return self.wrong("this alias is within its own anchor");
+            return self.wrong("this alias refers to an anchor that contains it");
         };
         self.repeated += value.to_string().len();
         match self.repeated > MAX_REPEATED || level + depth(value) > DEEPEST {
-            true => self.wrong("the aliases repeat too much"),
+            true => self.wrong("alias expansion exceeds the size or depth limit"),
             false => Ok(value.clone()),
         }
     }
@@ -114,8 +116,8 @@ impl<'t> Reader<'t> {
             let key = match self.next()? {
                 Event::MappingEnd => break,
                 Event::Scalar(key, ..) if !own.contains_key(key.as_ref()) => key.into_owned(),
-                Event::Scalar(key, ..) => return self.wrong(&format!("the key {key} is given twice")),
-                _ => return self.wrong("expected a text as a key; a value that begins with { needs quotes"),
+                Event::Scalar(key, ..) => return self.wrong(&format!("the {key} key appears twice")),
+                _ => return self.wrong("expected a string key; a value that starts with { must be quoted"),
             };
             let keys = [keys, std::slice::from_ref(&key)].concat();
             self.lines.insert(keys.clone(), self.line);

@@ -1,4 +1,4 @@
-//! What the types of a description cannot check: its placeholders, and keys that need each other.
+//! Target file validation that the types cannot express: placeholders, and dependencies between keys.
 
 use std::collections::BTreeSet;
 
@@ -126,7 +126,7 @@ impl Check<'_> {
     }
 
     fn names(&self) -> Result<(), Mistake> {
-        const NAME: &str = "expected a name of letters, digits, - and _";
+        const NAME: &str = "expected a name that contains only letters, digits, - and _";
         self.demand(self.file.name.as_deref().is_none_or(is_name), &["name"], NAME)?;
         for (name, option) in &self.file.options {
             let is_field = RequestSpec::TYPES.iter().any(|(_, fields, _)| fields.contains(&name.as_str()));
@@ -140,11 +140,11 @@ impl Check<'_> {
             self.demand(
                 !is_taken,
                 &["options", name],
-                format!("{name:?} has a meaning already; choose another name"),
+                format!("{name:?} is already in use; choose another name"),
             )?;
             let is_listed = option.values.is_empty()
                 || option.usual().is_some_and(|default| option.values.contains(default));
-            self.demand(is_listed, &["options", name, "default"], "expected one of its values")?;
+            self.demand(is_listed, &["options", name, "default"], "the default must be one of the option's values")?;
         }
         for (name, role) in
             self.file.lists.iter().filter_map(|(name, list)| Some((name, list.role.as_ref()?)))
@@ -195,7 +195,8 @@ impl Check<'_> {
         for (name, encoding) in placeholders(entry.text) {
             let why = match encoding {
                 _ if name == "version" && !known.contains(&name) => {
-                    "{version} needs `version` in [requests.read], and has a value only in [requests.cas]"
+                    "{version} requires `version` in [requests.read] and is available only in \
+                     [requests.cas]"
                         .to_owned()
                 }
                 _ if !known.contains(&name) => unknown("placeholder", name, known),
@@ -220,12 +221,12 @@ impl Check<'_> {
         self.demand(
             roles.iter().filter(|role| role.count.is_none()).count() <= 1,
             &[table],
-            "only one role may have no count",
+            "only one role may omit `count`",
         )?;
         self.demand(
             roles.iter().any(|role| role.takes_clients()),
             &[table],
-            "expected a role that takes clients",
+            "expected at least one role that serves clients",
         )?;
 
         // A node must learn its address from a placeholder or a list, unless it needs none or has a fixed port.
@@ -238,7 +239,8 @@ impl Check<'_> {
             || client.protocol == Protocol::Exec
             || port.is_some()
             || self.file.listed_nodes().is_some();
-        let why = "the nodes are not told where to listen; use {listen} or {port}, or name their fixed port: port = 8080";
+        let why = "the nodes are not told where to listen; use {listen} or {port}, or specify a fixed port, \
+             as in port = 8080";
         self.demand(is_told || is_listed || needs_none, &[table, "command"], why)?;
 
         // Check the files, the probes and the name of each role.
@@ -247,7 +249,7 @@ impl Check<'_> {
                 self.demand(
                     is_name(name),
                     &[table, "files", name],
-                    "expected the name of a file, without a directory",
+                    "expected a file name without a directory",
                 )?;
             }
             self.probe(role.ready.as_ref(), &[table, "ready"])?;
@@ -260,7 +262,7 @@ impl Check<'_> {
                 !is_reserved,
                 &[table],
                 format!(
-                    "a role cannot have the name {:?}, which selects nodes in the names of faults",
+                    "a role cannot be named {:?}, which is reserved as a node selector in fault names",
                     role.name
                 ),
             )?;
@@ -268,19 +270,20 @@ impl Check<'_> {
             self.demand(
                 is_unique || role.name.is_empty(),
                 &[table],
-                format!("two roles have the name {:?}", role.name),
+                format!("two roles are named {:?}", role.name),
             )?;
             self.demand(
                 role.leader.is_none() || !role.name.is_empty(),
                 &[table, "leader"],
-                "a role with a leader of its own needs a name; for all nodes, use [leader]",
+                "a role that elects its own leader must have a name; for a cluster-wide leader, use \
+                 [leader]",
             )?;
         }
 
         self.demand(
             self.file.node.leader.is_none(),
             &["node", "leader"],
-            "expected this probe in [leader], or in a role",
+            "this probe belongs in [leader] or in a role",
         )?;
         self.probe(leader.as_ref(), &["leader"])
     }
@@ -292,7 +295,7 @@ impl Check<'_> {
         self.demand(
             upload.iter().all(is_within),
             &["upload"],
-            "expected paths within the directory of this file",
+            "expected paths within the target file's directory",
         )?;
 
         // The remaining checks apply only to [compose] and [running].
@@ -323,13 +326,13 @@ impl Check<'_> {
                 ["port" | "watchdog"] | [.., "log"] => compose.is_some(),
                 _ => true,
             };
-            self.demand(has_meaning, keys, format!("{} has no meaning for {what}", keys.join(".")))?;
+            self.demand(has_meaning, keys, format!("{} does not apply to {what}", keys.join(".")))?;
         }
 
         // Each node of [compose] needs a port for the clients, and a service of its own.
         let Some(services) = compose.as_ref().map(|compose| &compose.nodes) else { return Ok(()) };
         let has_ports = port.is_some() || services.iter().all(|service| service.port.is_some());
-        self.demand(has_ports, &[table], "expected the `port` of the clients, inside of the containers")?;
+        self.demand(has_ports, &[table], "expected `port`, the client port inside the containers")?;
         self.demand(
             BTreeSet::from_iter(services.iter().map(|service| &service.name)).len() == count,
             &[table],
@@ -346,7 +349,8 @@ impl Check<'_> {
             &["running"],
             "expected both `stop` and `start`, or neither",
         )?;
-        let why = "expected `cut`, `heal` and `reaches`, or none of them; only `reaches` shows that a cut has had an effect";
+        let why = "expected all of `cut`, `heal` and `reaches`, or none of them; `reaches` is required to \
+             verify that a cut took effect";
         self.demand(cut.is_some() == heal.is_some() && cut.is_some() == reaches.is_some(), &["running"], why)
     }
 
@@ -372,7 +376,8 @@ impl Check<'_> {
             let texts = self.entries.iter().filter(|entry| entry.keys.starts_with(&["requests", kind]));
             let is_used = texts.flat_map(|entry| placeholders(entry.text)).any(|(found, _)| found == name);
             let why = format!(
-                "expected {{{name}}} in the request {kind}; without it a run would use data that is not its own"
+                "expected {{{name}}} in the {kind} request; without it, a run would access data that \
+                 it does not own"
             );
             self.demand(is_used || is_reset && name == "token", &["requests", kind], why)?;
         }
@@ -381,7 +386,7 @@ impl Check<'_> {
         self.demand(
             is_reset,
             &["client", "operations"],
-            format!("{kind} has no key, so a run would see the data of earlier ones"),
+            format!("{kind} has no key, so a run would see data from earlier runs"),
         )
     }
 
@@ -389,16 +394,16 @@ impl Check<'_> {
         let Description { faults, upgrade, leader, client, roles, .. } = self.file;
         for (name, fault) in &faults.custom {
             let is_free = name != "none" && !Profile::known().contains(name);
-            self.demand(is_name(name), &["faults", name], "expected a name of letters, digits, - and _")?;
+            self.demand(is_name(name), &["faults", name], "expected a name that contains only letters, digits, - and _")?;
             self.demand(
                 is_free,
                 &["faults", name],
-                format!("{name:?} has a meaning already; choose another name"),
+                format!("{name:?} is already in use; choose another name"),
             )?;
             let has_leader = leader.is_some() || client.protocol == Protocol::Etcd;
             let is_leader = fault.nodes == ordalia_nemesis::Selection::Leader;
-            self.demand(has_leader || !is_leader, &["faults", name, "nodes"], "this needs a [leader] probe")?;
-            let why = "expected either a `proof`, or `exits = true` for a fault that ends its node";
+            self.demand(has_leader || !is_leader, &["faults", name, "nodes"], "this setting requires a [leader] probe")?;
+            let why = "expected either a `proof`, or `exits = true` for a fault that terminates its node";
             self.demand(fault.proof.is_some() != fault.exits, &["faults", name], why)?;
             self.probe(fault.proof.as_ref(), &["faults", name, "proof"])?;
         }
@@ -407,7 +412,7 @@ impl Check<'_> {
         self.demand(
             is_one,
             &["upgrade"],
-            "expected either the `program` or the whole `command` of the new version",
+            "expected either `program` or a complete `command` for the new version",
         )?;
         let names = || roles.iter().map(|role| role.name.as_str());
         match &upgrade.role {
@@ -419,7 +424,7 @@ impl Check<'_> {
             None => self.demand(
                 upgrade.command.is_none() || roles.len() == 1,
                 &["upgrade", "command"],
-                "expected the `role` that gets this command",
+                "specify the `role` that this command applies to",
             ),
         }?;
         self.probe(upgrade.version.as_ref(), &["upgrade", "version"])
@@ -431,7 +436,7 @@ impl Check<'_> {
         self.demand(
             !(has_term && *several_leaders),
             &["leader", "term"],
-            "a term has one leader, so this contradicts several_leaders",
+            "`term` implies one leader per term, which contradicts several_leaders",
         )?;
         let is_plausible = |timeout: super::Span| (10..=60_000).contains(&timeout.0.as_millis());
         self.demand(
@@ -442,7 +447,7 @@ impl Check<'_> {
         self.demand(
             self.file.election_timeout.is_none() || leader.is_some(),
             &["election_timeout"],
-            "faults that follow elections need [leader] too",
+            "timing faults around elections also requires [leader]",
         )?;
         let is_whole = |state: &Probe| state.index.is_some() && state.hash.is_some();
         self.demand(state.as_ref().is_none_or(is_whole), &["state"], "expected both `index` and `hash`")?;
@@ -453,14 +458,14 @@ impl Check<'_> {
         for (name, probe) in &self.file.triggers {
             let keys = ["triggers", name];
             let is_free = ![TimedFault::NEW_LEADER, TimedFault::MESSAGE].contains(&name.as_str());
-            self.demand(is_name(name), &keys, "expected a name of letters, digits, - and _")?;
-            self.demand(is_free, &keys, format!("{name:?} has a meaning already; choose another name"))?;
+            self.demand(is_name(name), &keys, "expected a name that contains only letters, digits, - and _")?;
+            self.demand(is_free, &keys, format!("{name:?} is already in use; choose another name"))?;
             let is_plain =
                 |text: &String| !text.is_empty() && probe.contains.is_none() && probe.pointer.is_none();
             self.demand(
                 probe.log.as_ref().is_none_or(is_plain),
                 &keys,
-                "expected the whole text to wait for in `log`",
+                "`log` must contain the complete text to wait for",
             )?;
             self.probe(Some(probe), &keys)?;
         }
@@ -489,12 +494,12 @@ impl Check<'_> {
         self.demand(
             client.is_none() || self.file.client.protocol == Protocol::Exec,
             keys,
-            "a `client` probe needs a client program; expected protocol = \"exec\" in [client]",
+            "a `client` probe requires a client program; set protocol = \"exec\" in [client]",
         )?;
         self.demand(
             http.as_ref().is_none_or(|path| path.starts_with('/')),
             keys,
-            "http: expected a path such as /health; tcp names another address",
+            "http: expected a path such as /health; use `tcp` to probe a different address",
         )
     }
 
@@ -503,12 +508,12 @@ impl Check<'_> {
         self.demand(
             protocol != Protocol::Exec || self.file.client.command.is_some(),
             &["client"],
-            "expected the `command` of the client, because its protocol is exec",
+            "the exec protocol requires a client `command`",
         )?;
         self.demand(
             !self.file.operations().is_empty(),
             &["client"],
-            "expected at least one request, such as `read`, in the table `requests` beside `client`",
+            "expected at least one request, such as `read`, in a `requests` table alongside `client`",
         )?;
 
         // Reject each key that the chosen protocol would ignore.
@@ -536,7 +541,7 @@ impl Check<'_> {
             self.demand(
                 fits,
                 keys,
-                format!("{} has no meaning with the protocol {protocol:?}", keys.join(".")).to_lowercase(),
+                format!("{} does not apply to the {protocol:?} protocol", keys.join(".")).to_lowercase(),
             )?;
         }
         Ok(())
@@ -545,18 +550,18 @@ impl Check<'_> {
     fn programs(&self) -> Result<(), Mistake> {
         let Description { workload, model, checkers, client, .. } = self.file;
         for name in checkers.keys() {
-            self.demand(is_name(name), &["checkers", name], "expected a name of letters, digits, - and _")?;
+            self.demand(is_name(name), &["checkers", name], "expected a name that contains only letters, digits, - and _")?;
         }
         let is_judged = model.is_some() || !checkers.is_empty();
         self.demand(
             workload.is_none() || is_judged,
             &["workload"],
-            "expected a [model] or [checkers.NAME] to judge its history",
+            "a custom workload requires a [model] or [checkers.NAME] to check its history",
         )?;
         self.demand(
             workload.is_none() || matches!(client.protocol, Protocol::Exec | Protocol::Maelstrom),
             &["workload"],
-            "its operations need a client of your own: protocol = \"exec\" in [client]",
+            "a custom workload requires a custom client; set protocol = \"exec\" in [client]",
         )
     }
 
@@ -572,18 +577,18 @@ impl Check<'_> {
         self.demand(
             !has_user || has_password || matches!(protocol, Protocol::Postgres | Protocol::Mysql),
             &["client", "user"],
-            "expected the password of this user",
+            "expected a password for this user",
         )?;
         self.demand(
             !has_password || has_user || !matches!(protocol, Protocol::Http | Protocol::Etcd),
             &["client", "password"],
-            "expected the user of this password",
+            "expected a user for this password",
         )?;
         self.demand(
             !has_password && token.is_none()
                 || !headers.keys().any(|name| name.eq_ignore_ascii_case("authorization")),
             &["client", "headers"],
-            "the header Authorization would replace the password or the token",
+            "the Authorization header would override the password or token",
         )?;
         self.demand(
             tls.as_ref().is_none_or(|tls| tls.certificate.is_some() == tls.key.is_some()),

@@ -1,4 +1,4 @@
-//! The tables `[client]`, `[errors]` and `[requests.NAME]`.
+//! The `[client]`, `[errors]` and `[requests.NAME]` tables.
 
 use std::collections::BTreeMap;
 
@@ -10,36 +10,38 @@ use super::{Pointer, Words};
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ClientSpec {
-    /// The protocol of the requests.
+    /// The protocol that clients use to send requests.
     pub protocol: Protocol,
-    /// The types of request that a client program understands.
+    /// The request types that the client program supports.
     pub operations: Option<Vec<String>>,
-    /// Further headers of each HTTP request.
+    /// Additional headers to send with every HTTP request.
     #[serde(default)]
     pub headers: BTreeMap<String, String>,
-    /// The client program of the protocol `exec`.
+    /// The client program to run when the protocol is `exec`.
     pub command: Option<Words>,
-    /// Whether a Maelstrom program uses its standard input and output.
+    /// Whether a Maelstrom program communicates over standard input and output.
     #[serde(default)]
     pub stdio: bool,
-    /// Whether reads are fast and may be stale.
+    /// Whether to use local reads, which are fast but may be stale.
     #[serde(default)]
     pub local_reads: bool,
-    /// Whether the holder of a lock believes the lock service, and does not check that it still has the lock.
+    /// Whether a lock holder trusts the lock service instead of verifying that it still holds the lock.
     #[serde(default)]
     pub unfenced_locks: bool,
-    /// Whether a node may refuse requests that another one serves. By default it may if the file has `[leader]`.
+    /// Whether a node may reject requests that another node would serve. Defaults to true if the file defines
+    /// `[leader]`.
     pub followers_refuse: Option<bool>,
     pub user: Option<String>,
     pub password: Option<Secret>,
-    /// The bearer token of HTTP.
+    /// The bearer token for HTTP requests.
     pub token: Option<Secret>,
     #[cfg_attr(not(any(feature = "postgres", feature = "mysql")), expect(dead_code))]
     pub database: Option<String>,
     pub tls: Option<TlsSpec>,
 }
 
-/// Where a password or a token comes from. It cannot be written in the target file, which runs store and show.
+/// The source of a password or token. Secrets cannot be written inline, because the target file is stored and
+/// displayed with each run.
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(
@@ -52,7 +54,7 @@ pub(crate) enum Secret {
     File { file: String },
 }
 
-/// The table `[client.tls]`. The files are in PEM format.
+/// The `[client.tls]` table. All files must be in PEM format.
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
@@ -78,30 +80,30 @@ pub(crate) enum Protocol {
     Mysql,
 }
 
-/// The answers that are not a success, by their meaning.
+/// Classifies error responses by their meaning.
 #[derive(Debug, Default, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Errors {
-    /// The outcome is unknown, even if a later list has the answer too.
+    /// Responses that mean the outcome is indeterminate. This list takes precedence over the other lists.
     pub unknown: Vec<Pattern>,
-    /// Another node must be asked.
+    /// Responses that redirect the client to another node.
     pub redirect: Vec<Pattern>,
-    /// There is no such key.
+    /// Responses that mean the key does not exist.
     pub absent: Vec<Pattern>,
-    /// A cas has found another value, or another client holds the lock.
+    /// Responses that mean a cas found a different value, or another client holds the lock.
     pub mismatch: Vec<Pattern>,
-    /// Nothing has happened, and nothing will.
+    /// Responses that mean the request did not take effect and never will.
     pub definite: Vec<Pattern>,
-    /// Where a redirect has the node to ask.
+    /// A JSON pointer to the destination node in a redirect response.
     pub leader: Option<Pointer>,
 }
 
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-#[serde(untagged, expecting = "expected a status such as 404, or a text that the answer contains")]
+#[serde(untagged, expecting = "expected a status such as 404, or a substring of the response")]
 pub(crate) enum Pattern {
-    /// An HTTP status, or an integer reply of Redis.
+    /// An HTTP status code or a Redis integer reply.
     Number(i64),
     Text(String),
 }
@@ -110,26 +112,26 @@ pub(crate) enum Pattern {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct RequestSpec {
-    /// The method of HTTP.
+    /// The HTTP method.
     pub method: Option<String>,
-    /// The path of HTTP, with placeholders such as `{key}`.
+    /// The HTTP path, which may contain placeholders such as `{key}`.
     pub path: Option<String>,
-    /// The body of HTTP, with placeholders such as `{value}`.
+    /// The HTTP request body, which may contain placeholders such as `{value}`.
     pub body: Option<String>,
-    /// The command of Redis.
+    /// The Redis command.
     pub command: Option<Words>,
     pub confirm: Option<Confirm>,
-    /// Where the answer has the result. The default is the whole answer.
+    /// A JSON pointer to the result in the response. Defaults to the whole response.
     pub value: Option<Pointer>,
-    /// Where the answer of a read has the version of the key, which a cas sends as `{version}`.
+    /// A JSON pointer to the key's version in a read response. A cas request sends this value as `{version}`.
     pub version: Option<Pointer>,
-    /// Whether the result is encoded.
+    /// Whether the result is base64-encoded.
     pub base64: bool,
-    /// As `[errors]`, for this request only.
+    /// Like `[errors]`, but applies only to this request.
     pub errors: Errors,
 }
 
-/// A second command of Redis, without whose answer the outcome is unknown.
+/// A second Redis command that confirms the first. Without this confirmation, the outcome is indeterminate.
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
@@ -139,12 +141,12 @@ pub(crate) struct Confirm {
 }
 
 impl ClientSpec {
-    /// Whether the file gives a user, a password, a token or TLS.
+    /// Returns whether the file configures a user, a password, a token or TLS.
     pub fn has_credentials(&self) -> bool {
         self.user.is_some() || self.password.is_some() || self.token.is_some() || self.tls.is_some()
     }
 
-    /// Says which cargo feature the protocol needs, if this program was built without it.
+    /// Returns an error message if the protocol requires a Cargo feature that this binary was built without.
     pub fn missing_feature(&self) -> Option<String> {
         let feature = match self.protocol {
             Protocol::Postgres if cfg!(not(feature = "postgres")) => "postgres",
@@ -152,13 +154,15 @@ impl ClientSpec {
             _ => return None,
         };
         Some(format!(
-            "this program was built without the client for {feature}; build it with: cargo build --release --features {feature}"
+            "Ordalia was built without the {feature} client; rebuild it with: cargo build --release \
+             --features {feature}"
         ))
     }
 }
 
 impl RequestSpec {
-    /// The requests that can be described: the type, its placeholders, and the field of its answer.
+    /// The requests that a target file can define, each with its type, its placeholders and its response
+    /// field.
     pub const TYPES: [(&str, &[&str], Option<&str>); 10] = [
         ("read", &["key"], Some("value")),
         ("write", &["key", "value"], None),

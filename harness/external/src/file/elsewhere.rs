@@ -1,4 +1,4 @@
-//! The tables for nodes that no `command` starts: `[compose]` and `[running]`.
+//! The `[compose]` and `[running]` tables, for nodes that are not started by a `command`.
 
 use std::num::NonZeroU16;
 
@@ -6,18 +6,19 @@ use serde::Deserialize;
 
 use super::Words;
 
-/// The nodes are services of a Compose file.
+/// Runs the services in a Compose file as nodes.
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ComposeSpec {
     pub file: String,
     pub nodes: Vec<ServiceSpec>,
-    /// The services that must end before the test begins. If this is absent, they are guessed.
+    /// The services that must run to completion before the test starts. If this key is omitted, Ordalia
+    /// infers them.
     pub jobs: Option<Vec<String>>,
 }
 
-/// `NAME`, or `NAME:PORT` for a service whose clients do not use the `port` of the description.
+/// A service, written as `NAME`, or as `NAME:PORT` if its client port differs from the top-level `port`.
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(try_from = "String")]
@@ -38,7 +39,7 @@ impl TryFrom<String> for ServiceSpec {
     }
 }
 
-/// The nodes run already. All commands run on the controller's machine.
+/// Describes a cluster that is already running. All commands run on the controller's machine.
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
@@ -46,17 +47,18 @@ pub(crate) struct RunningSpec {
     pub addresses: Vec<String>,
     pub stop: Option<Words>,
     pub start: Option<Words>,
-    /// These have the placeholders of the receiver, and as `peer_…` those of the sender.
+    /// The command that cuts a link. In link commands, the usual placeholders refer to the receiver, and the
+    /// `peer_…` placeholders refer to the sender.
     pub cut: Option<Words>,
     pub heal: Option<Words>,
     pub reaches: Option<Words>,
 }
 
 impl RunningSpec {
-    /// The placeholders of a node in its commands.
+    /// The placeholders available in a node's commands.
     pub const OF_NODE: &[&str] = &["id", "number", "index", "host", "port", "client", "directory"];
 
-    /// The same for the sender of a link.
+    /// The placeholders that refer to the sender in link commands.
     pub const OF_PEER: &[&str] =
         &["peer_id", "peer_number", "peer_index", "peer_host", "peer_port", "peer_client"];
 }

@@ -11,21 +11,22 @@ use serde::{Deserialize, Deserializer};
 
 use super::{Probe, Words};
 
-/// `faults`: a list of the allowed kinds, or a table with that list as `kinds` and with the custom faults.
+/// Either a list of allowed fault kinds, or a table that contains this list as `kinds` along with any custom
+/// faults.
 #[derive(Debug, Default)]
 pub(crate) struct Faults {
     pub kinds: Option<Vec<FaultKind>>,
     pub custom: BTreeMap<String, CustomSpec>,
 }
 
-/// `[faults.NAME]`.
+/// A custom fault, defined in a `[faults.NAME]` table.
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct CustomSpec {
     pub start: Words,
     pub stop: Option<Words>,
-    /// Absent if the fault `exits`.
+    /// A probe that confirms the fault took effect. Omit it if `exits` is true.
     pub proof: Option<Probe>,
     #[serde(default)]
     pub exits: bool,
@@ -34,7 +35,7 @@ pub(crate) struct CustomSpec {
     pub nodes: Selection,
 }
 
-/// The damage to its data that a system claims to detect.
+/// The kinds of data corruption that the system claims to detect.
 #[derive(Debug, Default, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
@@ -44,16 +45,18 @@ pub(crate) struct DiskSpec {
     pub damaged_nodes: Option<u16>,
 }
 
-/// What a system assumes of its file system.
+/// The system's assumptions about its file system.
 #[derive(Debug, Default, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PowerLossSpec {
-    /// `false` if it relies on a file system that saves names without a sync of their directory.
+    /// Set to `false` if the system relies on the file system to persist directory entries without an fsync
+    /// of the directory.
     pub directories: Option<bool>,
 }
 
-/// How nodes leave and join. The commands have the placeholders of that node, and as `peer_…` those of the member that is asked.
+/// How nodes leave and join the cluster. In these commands, the usual placeholders refer to the node that is
+/// leaving or joining, and the `peer_…` placeholders refer to the member that receives the request.
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
@@ -61,23 +64,25 @@ pub(crate) struct MembershipSpec {
     pub list: Words,
     pub listed_as: String,
     pub remove: Words,
-    /// Absent if a node joins by itself when it starts.
+    /// The command that adds a node to the cluster. Omit it if nodes join automatically on startup.
     pub add: Option<Words>,
     #[serde(default)]
     pub starts_first: bool,
-    /// What is added to the command and to the environment of a node that joins.
+    /// Extra command-line arguments for a node that is joining the cluster.
     pub arguments: Option<Words>,
+    /// Extra environment variables for a node that is joining the cluster.
     #[serde(default)]
     pub env: BTreeMap<String, String>,
 }
 
-/// The second version.
+/// The version to upgrade to.
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct UpgradeSpec {
     pub command: Option<Words>,
-    /// It replaces the first word of the command. If it is empty, as an option may be, there is no second version.
+    /// The new executable, which replaces the first word of the node's command. An empty value, such as an
+    /// empty option, means that there is no version to upgrade to.
     pub program: Option<String>,
     pub role: Option<String>,
     #[serde(default)]
@@ -96,7 +101,7 @@ impl<'de> Visitor<'de> for Faults {
     type Value = Self;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a list of kinds of fault, or tables such as [faults.NAME]")
+        f.write_str("a list of fault kinds, or tables such as [faults.NAME]")
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, kinds: A) -> Result<Self, A::Error> {

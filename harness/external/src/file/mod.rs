@@ -25,107 +25,112 @@ use serde::Deserialize;
 pub(crate) use source::Source;
 pub(crate) use values::{Pointer, Selector, Span, Words};
 
-/// A whole file, with the `[when]` tables of the chosen options merged into it.
+/// A complete target file, with the `[when]` tables for the selected options merged in.
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Description {
-    /// The name in reports. The default is the name of the file.
+    /// The name shown in reports. Defaults to the file name.
     pub name: Option<String>,
-    /// A description for reports.
+    /// A description shown in reports.
     pub about: Option<String>,
-    /// The directory that takes the place of that of the file, for a file that a program has written elsewhere.
+    /// The base directory to use instead of the target file's own directory. Intended for generated target
+    /// files that are stored elsewhere.
     pub directory: Option<std::path::PathBuf>,
     /// The programs or paths that must exist.
     #[serde(default)]
     pub requires: Vec<String>,
-    /// The command that installs what `requires` lists. It is shown, and never run.
+    /// The command that installs everything listed in `requires`. Ordalia prints it as a hint but never runs
+    /// it.
     pub install: Option<String>,
-    /// Further files and directories that are copied to hosts.
+    /// Additional files and directories to copy to remote hosts.
     #[serde(default)]
     pub upload: Vec<String>,
-    /// The nodes are services of a Compose file.
+    /// Runs the services in a Compose file as nodes.
     pub compose: Option<ComposeSpec>,
-    /// The nodes run already.
+    /// Tests a cluster that is already running.
     pub running: Option<RunningSpec>,
-    /// Whether the program refuses to run as root. Then root runs it as `nobody`.
+    /// Whether the program refuses to run as root. If this is set and Ordalia is running as root, the program
+    /// runs as `nobody`.
     #[serde(default)]
     pub not_as_root: bool,
-    /// Whether each node gets a PID namespace. By default it does, where the machine allows that.
+    /// Whether each node runs in its own PID namespace. Enabled by default on machines that allow it.
     pub pid_namespace: Option<bool>,
-    /// The claim of its transactions, unless `[defaults]` has one for them.
+    /// The isolation level that the system claims for transactions, unless `[defaults]` specifies a
+    /// transactional claim.
     pub level: Option<String>,
-    /// How links are cut: in proxies, or between network namespaces.
+    /// Whether network faults are injected using proxies or network namespaces.
     #[serde(default)]
     pub network: Network,
-    /// A fixed `{client_port}`. The other ports follow it.
+    /// A fixed value for `{client_port}`. The node's other ports are numbered consecutively after it.
     pub port: Option<NonZeroU16>,
-    /// The kinds of fault that the system supports, or faults of your own. The default is all kinds that are possible.
+    /// The fault kinds that the system supports, or custom fault definitions. Defaults to every kind that can
+    /// be injected.
     #[serde(default)]
     pub faults: Faults,
-    /// Lines of the log, or probes, at which faults can begin.
+    /// Log messages or probes that can trigger a fault.
     #[serde(default)]
     pub triggers: BTreeMap<String, Probe>,
     /// Whether the system claims that acknowledged writes survive a power loss.
     #[serde(default)]
     pub durable: bool,
-    /// What the system assumes of its file system.
+    /// The system's assumptions about its file system.
     #[serde(default)]
     pub power_loss: PowerLossSpec,
-    /// The damage to its data that the system claims to detect.
+    /// The kinds of data corruption that the system claims to detect.
     pub disk: Option<DiskSpec>,
-    /// How nodes leave and join.
+    /// How nodes leave and join the cluster.
     pub membership: Option<MembershipSpec>,
-    /// A second version of the program.
+    /// A second version of the program, used to test upgrades.
     pub upgrade: Option<UpgradeSpec>,
-    /// Whether a node that ends by itself is started again.
+    /// Whether to restart a node that exits on its own.
     #[serde(default)]
     pub watchdog: Option<bool>,
-    /// How long a node may take until it is ready.
+    /// How long to wait for a node to become ready.
     pub start_timeout: Option<Span>,
-    /// The shortest time after which a follower starts an election.
+    /// The minimum time that a follower waits before starting an election.
     pub election_timeout: Option<Span>,
     /// A command that runs before the first test.
     pub build: Option<Words>,
-    /// A command that runs once, when all nodes are ready for the first time.
+    /// A command that runs once, after all nodes first become ready.
     pub setup: Option<Words>,
-    /// The settings of a test, under the names of their flags.
+    /// Default test settings, keyed by command-line flag name.
     #[serde(default)]
     #[cfg_attr(test, schemars(schema_with = "schema::settings"))]
     pub defaults: SettingsTable,
-    /// Flags of this target. Each is also a placeholder.
+    /// Target-specific command-line flags. Each is also available as a placeholder.
     #[serde(default)]
     pub options: BTreeMap<String, OptionSpec>,
-    /// Placeholders that have a part for each of some nodes.
+    /// Placeholders that expand to a list with one entry per selected node.
     #[serde(default)]
     pub lists: BTreeMap<String, List>,
     /// How a node is started.
     #[serde(default)]
     pub node: Role,
-    /// The roles, in the order of their start. Each gets the keys of `node` that it lacks.
+    /// The node roles, in startup order. A role inherits any keys that it does not set from `node`.
     // After reading, there is at least one.
     #[serde(default)]
     pub roles: Vec<Role>,
-    /// The probe that only the leader passes.
+    /// A probe that passes only on the leader.
     pub leader: Option<Probe>,
-    /// The probe that gives the index and the hash of a replica.
+    /// A probe that returns a replica's index and state hash.
     pub state: Option<Probe>,
-    /// Whether several nodes may lead at once, as in a system with shards.
+    /// Whether several nodes may be leaders at the same time, as in a sharded system.
     #[serde(default)]
     pub several_leaders: bool,
     /// How clients talk to a node.
     pub client: ClientSpec,
-    /// What the answers mean that are not a success.
+    /// How to interpret error responses.
     #[serde(default)]
     pub errors: Errors,
     /// How each type of request is sent.
     #[serde(default)]
     pub requests: BTreeMap<String, RequestSpec>,
-    /// A program that makes the operations.
+    /// A program that generates operations.
     pub workload: Option<programs::WorkloadSpec>,
-    /// A program that says which results are right.
+    /// A program that defines which operation results are legal.
     pub model: Option<programs::JudgeSpec>,
-    /// Programs that judge the history.
+    /// Programs that check the history.
     #[serde(default)]
     pub checkers: BTreeMap<String, programs::JudgeSpec>,
     /// The placeholders in the commands, files and environments of the nodes.
@@ -134,10 +139,10 @@ pub(crate) struct Description {
     /// The texts of all commands and environments that are used on the machine of a node.
     #[serde(skip)]
     pub words_on_nodes: Vec<String>,
-    /// All texts that may name a program or a file of the system.
+    /// All strings that may refer to one of the system's programs or files.
     #[serde(skip)]
     pub references: Vec<String>,
-    /// Why its requests do not suit a system that has other data too, if they do not.
+    /// The reason, if any, why the requests are unsafe on a system that also holds other data.
     #[serde(skip)]
     pub shares_data: Option<String>,
 }
@@ -156,26 +161,26 @@ pub(crate) enum Network {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct OptionSpec {
-    /// The possible values. The first is the default.
+    /// The allowed values. The first is the default.
     pub values: Vec<String>,
-    /// The default of an option that takes any value.
+    /// The default for an option that accepts arbitrary values.
     pub default: Option<String>,
     /// The help text.
     pub about: String,
 }
 
-/// A placeholder whose value has a part for each of some nodes.
+/// A placeholder that expands to a list with one entry per selected node.
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct List {
-    /// The part for one node, with placeholders such as `{peer_addr}`.
+    /// The template for each node's entry, which may contain placeholders such as `{peer_addr}`.
     pub each: String,
-    /// The text between two parts.
+    /// The separator between entries.
     pub join: String,
-    /// The only role whose nodes are listed.
+    /// Restricts the list to nodes with this role.
     pub role: Option<String>,
-    /// Whether a node is in its own list.
+    /// Whether a node is included in its own list.
     pub with_self: bool,
 }
 
@@ -183,64 +188,68 @@ pub(crate) struct List {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Role {
-    /// The name of the role, which faults can use.
+    /// The role's name, which faults can use to select its nodes.
     pub name: String,
-    /// A fixed number of nodes.
+    /// The exact number of nodes with this role.
     pub count: Option<NonZeroU16>,
-    /// Whether clients send requests to these nodes. By default they do.
+    /// Whether clients send requests to these nodes. Defaults to true.
     pub clients: Option<bool>,
-    /// The command that starts a node in the foreground, also after a kill.
+    /// The command that runs a node in the foreground. The same command restarts the node after a kill.
     pub command: Option<Words>,
     /// A command that runs for each node before a test.
     pub reset: Option<Words>,
-    /// Further environment variables.
+    /// Additional environment variables.
     pub env: BTreeMap<String, String>,
-    /// The names and texts of files that are written to `{data}` before the first start.
+    /// Files to create in `{data}` before the node first starts, as a map from file name to contents.
     pub files: BTreeMap<String, String>,
-    /// By default the directory of the file.
+    /// The node's working directory. Defaults to the target file's directory.
     pub working_directory: Option<String>,
-    /// Another path for `{data}`.
+    /// Overrides the `{data}` path.
     pub data: Option<String>,
-    /// Another path for `{log}`.
+    /// Overrides the `{log}` path.
     pub log: Option<String>,
-    /// The probe for the start of a node. By default its client port must be open.
+    /// The readiness probe. By default, a node is ready once its client port is open.
     pub ready: Option<Probe>,
-    /// A probe that must pass before the load, and after the last fault.
+    /// A probe that must pass before the load phase and again after the last fault.
     pub healthy: Option<Probe>,
-    /// With this probe, the nodes of the role elect a leader of their own.
+    /// The leader probe for a role whose nodes elect their own leader.
     pub leader: Option<Probe>,
 }
 
-/// A question to a node, and what the answer must contain. Without a question, it is enough that a connection opens.
+/// A query to send to a node, and what the response must contain. If no query is specified, the probe passes
+/// as soon as a connection succeeds.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields, expecting = r#"a probe such as { http = "/status" } or { log = "some text" }"#)]
 pub(crate) struct Probe {
-    /// Another address than `{client}`.
+    /// The address to probe instead of `{client}`.
     pub tcp: Option<String>,
-    /// A text that is sent over TCP.
+    /// A string to send over TCP.
     pub send: Option<String>,
-    /// A path whose status must be 2xx.
+    /// An HTTP path that must return a 2xx status.
     pub http: Option<String>,
-    /// A command of Redis that must not fail.
+    /// A Redis command that must succeed.
     pub redis: Option<Words>,
-    /// A command whose status must be 0.
+    /// A command that must exit with status 0.
     pub command: Option<Words>,
-    /// The type of a request to which the client program must respond without an error. The program keeps running.
+    /// A request type that the client program must handle without an error. The program keeps running between
+    /// probes.
     pub client: Option<String>,
-    /// A text that the log must have since the last start.
+    /// A string that must have appeared in the log since the node last started.
     pub log: Option<String>,
-    /// The part of the answer that must equal `contains`, or be `true`.
+    /// A JSON pointer to the part of the response that must either equal `contains` or be `true`.
     pub pointer: Option<Pointer>,
-    /// A text that the answer must have.
+    /// A string that the response must contain.
     pub contains: Option<String>,
-    /// Only in `[leader]`. They are in its answer, so they are from the same moment as the role.
+    /// Selects the term from the `[leader]` probe's response, so that the term and the role are read at the
+    /// same instant. Valid only in `[leader]`.
     pub term: Option<Selector>,
-    /// Where the answer of `[leader]` has the commit index.
+    /// Selects the commit index from the `[leader]` probe's response.
     pub commit_index: Option<Selector>,
-    /// Only in `[state]`, which has both.
+    /// Selects the replica's index from the response. Valid only in `[state]`, which requires both `index`
+    /// and `hash`.
     pub index: Option<Selector>,
-    /// Where the answer of `[state]` has the hash of the replica.
+    /// Selects the replica's state hash from the `[state]` probe's response.
     pub hash: Option<Selector>,
 }
 
@@ -257,7 +266,7 @@ impl OptionSpec {
 }
 
 impl Role {
-    /// Whether the role takes no clients, and is not told any address at which it could listen.
+    /// Returns whether the role serves no clients and is not given an address to listen on.
     pub fn is_portless(&self) -> bool {
         const ADDRESSES: [&str; 6] = ["host", "listen", "port", "peer_addr", "client", "client_port"];
         let Some(Words(command)) = &self.command else { return false };
@@ -282,13 +291,15 @@ impl Role {
         }
     }
 
-    /// Whether its nodes start with the data of earlier runs: their `data` is the same in each run, and no `reset` empties it.
+    /// Returns whether the role's nodes start with data from earlier runs, because `data` is a fixed path and
+    /// no `reset` clears it.
     pub fn keeps_data(&self) -> bool {
         let is_fixed = |data: &String| !data.contains("{data}") && !data.contains("{token}");
         self.reset.is_none() && self.data.as_ref().is_some_and(is_fixed)
     }
 
-    /// Whether its nodes have files outside of their run. A `reset` that does not name `{data}` must be for such files.
+    /// Returns whether the role's nodes keep files outside the run directory. A `reset` that does not mention
+    /// `{data}` implies that they do.
     pub fn has_fixed_files(&self) -> bool {
         let is_elsewhere = |reset: &Words| reset.0.iter().all(|word| !word.contains("{data}"));
         self.data.is_some() || self.log.is_some() || self.reset.as_ref().is_some_and(is_elsewhere)
@@ -307,7 +318,7 @@ impl Description {
         self.lists.entry("peers".to_owned()).or_default();
     }
 
-    /// The probe that asks a node of this role whether it leads: that of the role, or else `[leader]` if the role takes clients.
+    /// Returns the role's own leader probe, falling back to `[leader]` if the role serves clients.
     pub fn leader_probe<'a>(&'a self, role: &'a Role) -> Option<&'a Probe> {
         match &role.leader {
             Some(own) => Some(own),
@@ -316,8 +327,9 @@ impl Description {
         }
     }
 
-    /// A group for each role that has nodes in a cluster of this size. Those that take clients come first, because they hold the
-    /// data that faults damage. The roles that take clients and have no leader of their own are one replica set.
+    /// Returns one group per role that has nodes in a cluster of this size. Client-facing roles come first,
+    /// because they hold the data that faults damage. All client-facing roles without their own leader form a
+    /// single replica set.
     pub fn groups(&self, nodes: u16) -> Vec<Group> {
         let is_in_main_set = |role: &Role| role.takes_clients() && role.leader.is_none();
         let shares_main_set = self.roles.iter().filter(|role| is_in_main_set(role)).count() > 1;
@@ -344,12 +356,12 @@ impl Description {
         groups
     }
 
-    /// The names of the claims that the file makes, the one in `[defaults]` first.
+    /// Returns the names of the file's claims, starting with the claim in `[defaults]`.
     pub fn claims(&self) -> Vec<String> {
         self.defaults.0.claim.iter().chain(&self.level).cloned().collect()
     }
 
-    /// What the probes say of the nodes, beside their roles.
+    /// Returns what the probes report about the nodes in addition to their roles.
     pub fn reported(&self) -> Vec<Reported> {
         let of_leader =
             |has: fn(&Probe) -> bool| self.roles.iter().filter_map(|role| self.leader_probe(role)).any(has);
@@ -370,7 +382,8 @@ impl Description {
         }
     }
 
-    /// The nodes of all roles that have a `count`, and whether another role takes the rest.
+    /// Returns the sum of all roles' `count` values, and whether another role is assigned the remaining
+    /// nodes.
     pub fn counted(&self) -> (u16, bool) {
         let counts = self.roles.iter().filter_map(|role| role.count).map(NonZeroU16::get);
         (counts.fold(0, u16::saturating_add), self.roles.iter().any(|role| role.count.is_none()))
@@ -397,7 +410,7 @@ impl Description {
             .any(|(name, _)| names.contains(&name))
     }
 
-    /// How long a node may take until it is ready.
+    /// Returns how long to wait for a node to become ready.
     pub fn start_limit(&self) -> Duration {
         self.start_timeout.map_or(Timing::default().start, |span| span.0)
     }
@@ -407,7 +420,7 @@ impl Description {
         self.requests.get("read").is_some_and(|read| read.version.is_some())
     }
 
-    /// The types of request that the nodes understand.
+    /// Returns the request types that the nodes support.
     pub fn operations(&self) -> Vec<String> {
         if self.workload.is_some() {
             return self

@@ -1,4 +1,4 @@
-//! The tables `[workload]`, `[model]` and `[checkers.NAME]`.
+//! The `[workload]`, `[model]` and `[checkers.NAME]` tables.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -14,7 +14,7 @@ use crate::template::Values;
 #[serde(deny_unknown_fields)]
 pub(crate) struct WorkloadSpec {
     pub command: Words,
-    /// The names of the operations that need not succeed in each run.
+    /// The names of operations that are not required to succeed in every run.
     #[serde(default)]
     pub rare: BTreeSet<String>,
 }
@@ -28,7 +28,7 @@ pub(crate) struct JudgeSpec {
 }
 
 impl Description {
-    /// The programs with the values of the options. They run in the directory of the file.
+    /// Returns the programs with option values substituted. They run in the target file's directory.
     pub fn programs(&self, values: &Values, directory: &Path) -> Programs {
         let program =
             |command: &Words| Program { words: command.render(values), directory: directory.to_owned() };

@@ -41,11 +41,12 @@ impl JsonSchema for Faults {
 fn the_published_schema_is_that_of_the_types() {
     let generator = SchemaSettings::draft07().into_generator();
     let mut schema = Value::from(generator.into_root_schema_for::<Description>());
-    schema["title"] = "A target file of Ordalia".into();
-    schema["description"] = "How Ordalia starts a system, and how it talks to the system.".into();
+    schema["title"] = "Ordalia target file".into();
+    schema["description"] = "Describes how Ordalia starts a system and sends requests to it.".into();
     // These tables are merged into the others before the types see them.
     schema["properties"]["when"] = json!({
-        "description": "The keys that a value of an option changes, in tables such as [when.OPTION.VALUE].",
+        "description": "Overrides that apply when an option has a given value, written as [when.OPTION.VALUE] \
+             tables.",
         "type": "object",
         "additionalProperties": {"type": "object", "additionalProperties": {"type": "object"}},
     });
@@ -54,6 +55,6 @@ fn the_published_schema_is_that_of_the_types() {
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         std::fs::write(concat!(env!("CARGO_MANIFEST_DIR"), "/target.schema.json"), text).unwrap();
     } else {
-        assert!(text == crate::SCHEMA, "UPDATE_GOLDEN=1 writes it again");
+        assert!(text == crate::SCHEMA, "set UPDATE_GOLDEN=1 to regenerate the schema");
     }
 }

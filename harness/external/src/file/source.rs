@@ -1,4 +1,4 @@
-//! Reads a target file. Every error has the file and the line.
+//! Parses a target file. Every error includes the file name and line number.
 
 use ordalia_store::plan::unknown;
 use serde::Deserialize;
@@ -11,10 +11,10 @@ use crate::template::Values;
 /// The text of a file.
 #[derive(Clone, Debug)]
 pub(crate) struct Source {
-    /// Its path, for errors.
+    /// The file's path, for error messages.
     pub name: String,
     pub text: String,
-    /// If the text was made from another file: the line there of each of its lines.
+    /// Maps each line to its original line number, if the text was generated from another file.
     pub lines: Vec<usize>,
 }
 
@@ -23,7 +23,7 @@ impl Source {
         Self { name, text, lines: Vec::new() }
     }
 
-    /// The description with these options, and the usual values of the others.
+    /// Parses the file with the given option values, using defaults for the remaining options.
     pub fn read(&self, given: &Values) -> Result<Description, String> {
         self.try_read(given).map_err(|(at, why)| {
             let line = self.text.bytes().take(at).filter(|byte| *byte == b'\n').count();
@@ -107,10 +107,10 @@ fn mistake(error: &toml::de::Error) -> Mistake {
         (Some("unknown field"), Some(name)) => unknown("key", name, names),
         (Some("unknown variant"), Some(name)) => unknown("value", name, names),
         (Some("missing field"), Some(name)) => {
-            format!("{name:?} is missing; `ordalia target new NAME` writes an example")
+            format!("{name:?} is missing; run `ordalia target new NAME` to generate an example")
         }
         _ if message.starts_with("cannot extend value of type array") => {
-            format!("{message}; beside [faults.NAME], the list `faults` must be `kinds` in [faults]")
+            format!("{message}; to use [faults.NAME] tables, move the `faults` list to `kinds` in [faults]")
         }
         _ => message.to_owned(),
     };

@@ -1,4 +1,4 @@
-//! Values that are checked while they are read, so that an error has their line.
+//! Values that are validated during parsing, so that errors include a line number.
 
 use std::time::Duration;
 
@@ -8,7 +8,8 @@ use serde::Deserialize;
 use crate::big_integers;
 use crate::template::{Values, render, render_pointer};
 
-/// A command. It is split before its placeholders are replaced, so a path with spaces stays one word.
+/// A command line. It is split into words before placeholders are expanded, so a path that contains spaces
+/// remains a single argument.
 #[derive(Clone, Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(try_from = "Command")]
@@ -16,7 +17,7 @@ pub(crate) struct Words(pub Vec<String>);
 
 #[derive(Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-#[serde(untagged, expecting = "expected a command, as one text or as a list of texts")]
+#[serde(untagged, expecting = "expected a command, as a string or a list of strings")]
 enum Command {
     Line(String),
     Words(Vec<String>),
@@ -27,11 +28,11 @@ impl TryFrom<Command> for Words {
 
     fn try_from(command: Command) -> Result<Self, Self::Error> {
         let words = match command {
-            Command::Line(line) => shlex::split(&line).ok_or("a quote in this command is not closed")?,
+            Command::Line(line) => shlex::split(&line).ok_or("this command has an unclosed quote")?,
             Command::Words(words) => words,
         };
         if words.iter().any(|word| ["&&", "||", "|", ">", ">>", "&", "2>&1"].contains(&word.as_str())) {
-            return Err(r#"no shell reads this command; for that, write ["sh", "-c", "…"]"#);
+            return Err(r#"this command is not run by a shell; to use shell syntax, write ["sh", "-c", "…"]"#);
         }
         if words.is_empty() { Err("expected a command, found nothing") } else { Ok(Self(words)) }
     }
@@ -57,7 +58,7 @@ impl TryFrom<String> for Span {
     }
 }
 
-/// A JSON pointer (RFC 6901), which may have placeholders.
+/// A JSON pointer (RFC 6901), which may contain placeholders.
 #[derive(Clone, Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(try_from = "String")]
@@ -70,7 +71,7 @@ impl TryFrom<String> for Pointer {
         match text.is_empty() || text.starts_with('/') {
             true => Ok(Self(text)),
             false => Err(format!(
-                "expected a JSON pointer, which begins with /; did you mean \"/{}\"?",
+                "expected a JSON pointer starting with /; did you mean \"/{}\"?",
                 text.trim_start_matches(['$', '.']).replace('.', "/")
             )),
         }
@@ -82,15 +83,16 @@ impl Pointer {
         render_pointer(&self.0, values)
     }
 
-    /// What it points to in a text; `None` if that is not there, or if the text is not JSON. An integer of
-    /// more than 64 bits is returned as a string of its digits.
+    /// Returns the value at this pointer, or `None` if it is missing or the text is not JSON. Integers wider
+    /// than 64 bits are returned as strings.
     pub fn find(&self, text: &str, values: &Values) -> Option<serde_json::Value> {
         let mut whole: serde_json::Value = serde_json::from_str(&big_integers::quote(text)).ok()?;
         whole.pointer_mut(&self.render(values)).map(serde_json::Value::take)
     }
 }
 
-/// Where a value is in an answer: a JSON pointer, or the first group of a regular expression.
+/// Selects a value from a response, using either a JSON pointer or the first capture group of a regular
+/// expression.
 #[derive(Clone, Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(try_from = "String")]
@@ -114,7 +116,7 @@ impl TryFrom<String> for Selector {
 }
 
 impl Selector {
-    /// The value as text; `None` if the answer does not have it.
+    /// Returns the selected value as a string, or `None` if the response does not contain it.
     pub fn text(&self, answer: &str, values: &Values) -> Option<String> {
         match self {
             Self::Pointer(pointer) => match pointer.find(answer, values)? {

@@ -1,4 +1,4 @@
-//! A running program that answers each line with one line.
+//! A running program that prints one response line per request line.
 
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::os::fd::OwnedFd;
@@ -27,7 +27,7 @@ const GRACE: Duration = Duration::from_secs(2);
 /// How often a wait for a response checks for Ctrl-C.
 const INTERRUPT_PERIOD: Duration = Duration::from_millis(100);
 
-/// The most bytes of an answer.
+/// The maximum response size, in bytes.
 const LONGEST: u64 = 1 << 30;
 
 /// How many bytes of the standard error are kept, from its end.
@@ -51,7 +51,7 @@ impl Channel {
     pub fn start(role: &str, program: &Program) -> Result<(Self, Ready), String> {
         let name = format!("the {role} `{program}`");
         let mut channel = Self::spawn(name.clone(), program)
-            .map_err(|error| format!("{name} cannot be started: {error}"))?;
+            .map_err(|error| format!("cannot start {name}: {error}"))?;
         let expected = format!(r#"{{"type": "ready", "version": {VERSION}}} first"#);
         channel.receive(&expected, START_LIMIT)?;
         let first: Value = serde_json::from_str(&channel.line).unwrap_or_default();
@@ -87,14 +87,14 @@ impl Channel {
         Ok(channel)
     }
 
-    /// Sends a request, and returns what `take` makes of the answer. `expected` is the type of that answer.
+    /// Sends a request and converts the response with `take`. `expected` is the expected response type.
     pub fn ask<T>(
         &mut self,
         request: &Request<'_>,
         (expected, limit): (&str, Duration),
         take: fn(Answer) -> Option<T>,
     ) -> Result<T, String> {
-        let expected = format!("an answer of type {expected:?}");
+        let expected = format!("a response of type {expected:?}");
         let mut line = serde_json::to_vec(request).map_err(|error| error.to_string())?;
         line.push(b'\n');
         let mut socket = self.stream.get_ref();
@@ -150,10 +150,11 @@ impl Channel {
             ErrorKind::WouldBlock | ErrorKind::TimedOut => {
                 // At this signal Go, the JVM and our package for Python print where they are.
                 self.signal(Signal::SIGQUIT);
-                format!("nothing came within {limit:?}; it hangs, or does not flush its output")
+                format!("it printed nothing within {limit:?}; it is either hanging or not flushing its \
+                     output")
             }
             ErrorKind::UnexpectedEof | ErrorKind::BrokenPipe | ErrorKind::ConnectionReset => {
-                "it ended".to_owned()
+                "it exited".to_owned()
             }
             _ => error.to_string(),
         };
@@ -161,7 +162,7 @@ impl Channel {
         self.fail(&format!("expected {expected}, but {what}"))
     }
 
-    /// Ends the program, and returns the error for a mistake of it.
+    /// Terminates the program and returns an error message that describes its failure.
     pub fn fail(&mut self, why: &str) -> String {
         self.signal(Signal::SIGKILL);
         let _ = self.errors_ended.recv_timeout(GRACE);
@@ -222,11 +223,11 @@ mod tests {
     #[test]
     fn each_way_to_break_the_protocol_is_named() {
         let first = r#"expected {"type": "ready", "version": 1} first, but"#;
-        assert_eq!(error_of("echo oh no >&2"), format!("{first} it ended\n    oh no"));
+        assert_eq!(error_of("echo oh no >&2"), format!("{first} it exited\n    oh no"));
         assert_eq!(error_of("echo hello; read line"), format!("{first} it printed hello"));
         let other_version = error_of(r#"echo '{"type": "ready", "version": 2, "new": 1}'; read line"#);
-        assert_eq!(other_version, r#"expected "version": 1 of the protocol, found 2"#);
-        assert!(error_of(&format!("{READY}; read one; read two")).contains("nothing came within 300ms"));
+        assert_eq!(other_version, r#"expected protocol "version": 1, found 2"#);
+        assert!(error_of(&format!("{READY}; read one; read two")).contains("it printed nothing within 300ms"));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! A checker that is a program: it gets the whole history, and returns findings.
+//! A checker implemented as an external program, which receives the whole history and returns findings.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -13,10 +13,10 @@ use super::channel::Channel;
 use super::not_judged;
 use super::protocol::{Answer, CheckedOperation, Reported, Request};
 
-/// The most findings of one kind that are described.
+/// The maximum number of findings described per kind.
 const DESCRIBED: usize = 5;
 
-/// A checker of the user. Its program is started for each check, and must answer within the time of the budget.
+/// A custom checker. Its program is started for each check and must respond within the time budget.
 #[derive(Debug)]
 pub struct OwnChecker {
     name: String,
@@ -30,7 +30,7 @@ pub(super) fn start(program: &Program) -> Result<(Channel, Option<String>), Stri
 }
 
 impl OwnChecker {
-    /// A checker with this name in the verdict.
+    /// Creates a checker that appears under `name` in the verdict.
     pub fn new(name: &str, program: Program) -> Self {
         Self { name: name.to_owned(), program, failure: OnceLock::new() }
     }
@@ -53,7 +53,7 @@ impl OwnChecker {
         if observed == 0 && judgement.valid == Verdict::Valid {
             judgement.unknown(
                 "nothing-observed",
-                "no result has shown the effect of another operation to this checker",
+                "this checker found no operation that observed the effect of another operation",
             );
         }
         judgement.detail("observed", observed);
@@ -64,7 +64,7 @@ impl OwnChecker {
 /// The finding with the facts of its operations, from which the report takes its picture and its faults.
 fn finding(reported: &Reported, history: &[Operation]) -> Result<Finding, String> {
     let unknown =
-        |index| format!("a finding cites the operation {index}, but the history has {}", history.len());
+        |index| format!("a finding cites operation {index}, but the history contains only {}", history.len());
     let cited = reported.operations.iter().map(|index| history.get(*index).ok_or_else(|| unknown(index)));
     let cited = cited.collect::<Result<Vec<_>, _>>()?;
     let text = Message::from(reported.text.trim_end_matches('.'));

@@ -1,7 +1,8 @@
-//! Workloads, models and checkers that are programs of the user, in any language.
+//! Custom workloads, models and checkers, implemented as external programs in any language.
 //!
-//! They exchange lines of JSON with the controller, as `harness/docs/reference/protocol.md` describes. A program that fails, hangs or breaks
-//! the protocol never leads to a verdict: the workload or checker reports a failure, and its caller ends as for wrong usage.
+//! They exchange JSON lines with the controller, as described in `harness/docs/reference/protocol.md`. A
+//! program that fails, hangs or violates the protocol never produces a verdict. Instead, the workload or
+//! checker reports a failure, which the caller treats as a usage error.
 
 mod channel;
 mod checker;
@@ -24,8 +25,8 @@ use ordalia_store::record::{Program, Programs};
 pub(crate) use protocol::check_version;
 pub use workload::OwnWorkload;
 
-/// The program that a word on the command line names: a path or a whole command. `None` for a plain name, such as that of a
-/// built-in model. A file that ends in `.py` is run by Python.
+/// Parses a command-line argument as a program path or a complete command. Returns `None` for a plain name,
+/// such as a built-in model's name. Files ending in `.py` are run with Python.
 pub fn named(text: &str) -> Option<Program> {
     if !text.contains(['/', ' ', '.']) {
         return None;
@@ -42,7 +43,7 @@ pub fn named(text: &str) -> Option<Program> {
     Some(Program { words, directory: ".".into() })
 }
 
-/// The interpreter beside this executable, which is that of its virtual environment, or else the one in `PATH`.
+/// Returns the interpreter alongside this executable (in its virtual environment), falling back to `PATH`.
 fn python() -> String {
     let beside = std::env::current_exe().map(|path| path.with_file_name("python3"));
     beside
@@ -51,8 +52,8 @@ fn python() -> String {
         .map_or_else(|| "python3".to_owned(), |path| path.display().to_string())
 }
 
-/// A workload whose history is also judged by the model and the checkers among `programs`. The model takes the place of a
-/// built-in one.
+/// Wraps a workload so that its history is also checked by the model and checkers in `programs`. A custom
+/// model replaces the built-in model.
 pub fn judged_by(workload: Box<dyn Workload>, programs: &Programs) -> Box<dyn Workload> {
     match programs.judges().next() {
         Some(_) => Box::new(Judged { workload, programs: programs.clone() }),
@@ -86,7 +87,7 @@ impl Workload for Judged {
         names.extend(ordalia_judge::JUDGEMENTS.map(|(name, _)| name.to_owned()));
         for (name, program) in &self.programs.checkers {
             if names.iter().filter(|other| *other == name).count() > 1 {
-                return Err(format!("[checkers.{name}]: the verdict has this name already; choose another"));
+                return Err(format!("[checkers.{name}]: this name is already used in the verdict; choose another"));
             }
             checker::start(program)?;
         }

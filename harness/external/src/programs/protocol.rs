@@ -17,99 +17,102 @@ fn empty_if_null<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(from:
 pub(crate) fn check_version(found: &Value) -> Result<(), String> {
     match *found == VERSION {
         true => Ok(()),
-        false => Err(format!("expected \"version\": {VERSION} of the protocol, found {found}")),
+        false => Err(format!("expected protocol \"version\": {VERSION}, found {found}")),
     }
 }
 
-/// A line from Ordalia to a program.
+/// A message from Ordalia to a program.
 #[derive(Debug, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub(super) enum Request<'a> {
-    /// The first request to a workload. The answer is `start_ok`.
+    /// The first request sent to a workload, which responds with `start_ok`.
     Start {
-        /// The source of all random choices of the workload.
+        /// The seed for all of the workload's random choices.
         seed: u64,
         /// The number of concurrent clients.
         clients: usize,
         /// The number of nodes.
         nodes: u16,
-        /// The number of keys that should be in use at a time, if the user or a search has chosen one.
+        /// The number of keys to use concurrently, if the user or a search specified one.
         keys: Option<u64>,
     },
-    /// Asks a workload for the next operations of the load. The answer is `next_ok`.
+    /// Requests the next batch of operations from a workload, which responds with `next_ok`.
     Next {
-        /// The most operations of the answer. It needs at least one.
+        /// The maximum number of operations to return. The response must contain at least one.
         count: usize,
     },
-    /// Asks the script of a client for its next step. The answer is `resume_ok` or `wait`.
+    /// Requests the next step of a client's script. The workload responds with `resume_ok` or `wait`.
     Resume {
-        /// The number of the client, from 0. It stays the same after an unknown outcome.
+        /// The zero-based client number. It does not change after an indeterminate outcome.
         client: usize,
-        /// How the last operation of this client has ended. Null at the first step, and after a wait.
+        /// The outcome of this client's previous operation. Null for the first step and after a wait.
         completion: Option<&'a Completed>,
     },
-    /// Asks a workload for the operations that follow the heal. The answer is `final_ok`.
+    /// Requests the operations to run after all faults are healed. The workload responds with `final_ok`.
     Final {
-        /// The keys of all operations that were invoked, each once.
+        /// The distinct keys of all operations invoked so far.
         keys: &'a [Value],
     },
-    /// Asks a client to perform an operation. The answer is `invoke_ok` or `error`.
+    /// Tells a client to perform an operation. The client responds with `invoke_ok` or `error`.
     Invoke {
         /// The name of the operation.
         f: &'a str,
-        /// The object, if the workload has named one.
+        /// The key to operate on, if the workload specified one.
         #[serde(skip_serializing_if = "Option::is_none")]
         key: Option<&'a Value>,
-        /// The arguments.
+        /// The operation's arguments.
         value: &'a Value,
-        /// The process in the history. A number is not used again after an unknown outcome.
+        /// The process number in the history. A process number is never reused after an indeterminate
+        /// outcome.
         process: u64,
     },
-    /// Asks a model for transitions. The answer is `step_ok`.
+    /// Requests state transitions from a model, which responds with `step_ok`.
     Step {
-        /// States that the model has given before.
+        /// States that the model returned earlier.
         states: Vec<&'a Value>,
-        /// Operations of the history.
+        /// Operations from the history.
         operations: Vec<&'a ModelOperation>,
-        /// Pairs of a position in `states` and a position in `operations`.
+        /// The steps to evaluate. Each pairs an index into `states` with an index into `operations`.
         steps: Vec<[usize; 2]>,
     },
-    /// Asks a checker to judge a history. The answer is `check_ok`.
+    /// Sends a history to a checker for analysis. The checker responds with `check_ok`.
     Check {
-        /// The operations of the clients, in order of invocation.
+        /// The client operations, in invocation order.
         operations: Vec<CheckedOperation<'a>>,
     },
 }
 
-/// The first line of a program.
+/// The first message that a program prints.
 #[derive(Debug, Default, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(super) struct Ready {
-    /// The version of the protocol: 1.
+    /// The protocol version, which must be 1.
     #[expect(
         dead_code,
         reason = "it is checked before the other fields, which another version may not have"
     )]
     pub version: u64,
-    /// Only of a model: the state of each object before its first operation. The default is null.
+    /// Models only: the initial state of each object. Defaults to null.
     #[serde(default)]
     pub init: Value,
-    /// Only of a model: the names of the operations that never change the state.
+    /// Models only: the names of operations that never change the state.
     #[serde(default, deserialize_with = "empty_if_null")]
     pub reads: BTreeSet<String>,
-    /// Only of a model: the names of the operations that it also gets if the system has refused them because of the state.
+    /// Models only: the names of operations that are passed to the model even when the system rejected them
+    /// because of its current state.
     #[serde(default, deserialize_with = "empty_if_null")]
     pub refusals: BTreeSet<String>,
-    /// Only of a model: the further fields that its operations must have.
+    /// Models only: additional fields to include in each operation.
     #[serde(default, deserialize_with = "empty_if_null")]
     pub needs: BTreeSet<Field>,
-    /// Only of a checker: what it demands, as a sentence.
+    /// Checkers only: a one-sentence description of the property being checked.
     pub about: Option<String>,
 }
 
-/// A field that a model gets only if it asks for it, because equal operations share their transitions.
+/// An operation field that is sent to a model only on request, because identical operations share cached
+/// transitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
@@ -122,144 +125,148 @@ pub(super) enum Field {
     Time,
 }
 
-/// A line from a program to Ordalia.
+/// A message from a program to Ordalia.
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "snake_case", deny_unknown_fields)]
 pub(super) enum Answer {
     /// The program has started.
     Ready(Ready),
-    /// The workload has taken its settings.
+    /// The workload has accepted its settings.
     StartOk {
-        /// Whether each client has a script of its own. The workload then gets `resume` in place of `next`.
+        /// Whether each client runs its own script. If so, the workload receives `resume` requests instead of
+        /// `next` requests.
         #[serde(default)]
         scripts: bool,
     },
-    /// The next operations of the load.
+    /// The next batch of operations for the load phase.
     NextOk {
         /// At least one operation.
         operations: Vec<Invocation>,
     },
-    /// The next step of a script is an operation.
+    /// The script's next step is an operation.
     ResumeOk {
-        /// The operation, which the client invokes as soon as the rate allows it.
+        /// The operation, which the client invokes as soon as the rate limit allows.
         operation: Invocation,
     },
-    /// The next step of a script is a wait, after which it is resumed.
+    /// The script pauses, and is resumed after the specified time.
     Wait {
-        /// The length of the wait, in milliseconds.
+        /// How long to wait, in milliseconds.
         ms: u64,
     },
-    /// The operations that follow the heal. Each is repeated until it succeeds.
+    /// The operations to run after all faults are healed. Each is retried until it succeeds.
     FinalOk {
-        /// Any number of operations. They may be invoked at the same time.
+        /// Zero or more operations, which may be invoked concurrently.
         #[serde(deserialize_with = "empty_if_null")]
         operations: Vec<Invocation>,
     },
-    /// The operation has taken effect.
+    /// The operation took effect.
     #[cfg(test)]
     #[expect(dead_code, reason = "clients have their own reader, for all types of request")]
     InvokeOk {
-        /// What the operation has returned, or null.
+        /// The operation's return value, or null.
         result: Value,
     },
-    /// Only of a client: the operation has not succeeded.
+    /// The operation did not succeed. Only clients send this message.
     #[cfg(test)]
     #[expect(dead_code, reason = "clients have their own reader, for all types of request")]
     Error {
-        /// 11 or 14 if the operation has certainly had no effect, and 13 if that is unknown.
+        /// The error code: 11 or 14 if the operation definitely had no effect, or 13 if its outcome is
+        /// indeterminate.
         code: u32,
-        /// The reason. For an exception it is `TYPE: MESSAGE`.
+        /// The error message. For an exception, the format is `TYPE: MESSAGE`.
         text: String,
-        /// If the client has caught an exception that it did not expect: `assertion`, `connection`, or `exception` for any other.
+        /// Set if the client caught an unexpected exception: `assertion`, `connection`, or `exception` for
+        /// all other kinds.
         cause: Option<String>,
     },
-    /// The transitions of a model.
+    /// The transitions computed by a model.
     StepOk {
-        /// One result for each step, in the same order.
+        /// One result per step, in request order.
         results: Vec<Transition>,
     },
-    /// The judgement of a checker.
+    /// A checker's results.
     CheckOk {
-        /// The number of operations whose result has shown the effect of another one. With 0 the verdict is not valid.
+        /// The number of operations that observed the effect of another operation. If this is 0, the verdict
+        /// cannot be valid.
         observed: u64,
-        /// The violations, and the reasons why the checker cannot decide.
+        /// Any violations found, and any reasons why the checker could not reach a verdict.
         #[serde(deserialize_with = "empty_if_null")]
         findings: Vec<Reported>,
     },
 }
 
-/// An operation of a workload.
+/// An operation generated by a workload.
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(super) struct Invocation {
     /// The name of the operation.
     pub f: String,
-    /// The object. Operations on different keys must not affect each other.
+    /// The key to operate on. Operations on different keys must not affect each other.
     pub key: Option<Value>,
-    /// The arguments.
+    /// The operation's arguments.
     #[serde(default)]
     pub value: Value,
 }
 
-/// The outcome of an operation, with Jepsen's names.
+/// The outcome of an operation, using Jepsen's terminology.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Ended {
-    /// It has taken effect.
+    /// The operation took effect.
     Ok,
-    /// It has certainly not taken effect.
+    /// The operation definitely did not take effect.
     Fail,
-    /// It may have taken effect, or may do so at any later time.
+    /// The operation may have taken effect, or may still take effect at any later time.
     Info,
 }
 
-/// The end of an operation, as its script gets it.
+/// An operation's completion, as reported to the script that invoked it.
 #[derive(Debug, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct Completed {
-    /// Whether the operation has taken effect.
+    /// Whether the operation took effect.
     outcome: Ended,
-    /// What the operation has returned. Null unless it is ok.
+    /// The operation's return value. Null unless the outcome is `ok`.
     result: Value,
-    /// Why it is not ok.
+    /// The error, if the outcome is not `ok`.
     error: Option<String>,
 }
 
-/// An operation as a model gets it.
+/// An operation, as passed to a model.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct ModelOperation {
     /// The name of the operation.
     pub f: String,
-    /// The arguments.
+    /// The operation's arguments.
     pub value: Value,
-    /// What the operation has returned. Null unless it is ok.
+    /// The operation's return value. Null unless the outcome is `ok`.
     pub result: Value,
-    /// It is `fail` only for the `refusals` of the model.
+    /// The operation's outcome. It can be `fail` only for operations listed in the model's `refusals`.
     pub outcome: Ended,
-    /// What the model has asked for with `needs`.
+    /// The fields that the model requested in `needs`.
     #[serde(flatten)]
     pub needed: Option<Box<Needed>>,
 }
 
-/// The fields of an operation that a model can ask for.
+/// The optional operation fields that a model can request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct Needed {
-    /// The object.
+    /// The operation's key.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<Value>,
-    /// The process that has invoked the operation.
+    /// The process that invoked the operation.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, schemars(with = "Option<u64>"))]
     pub process: Option<Process>,
-    /// The time of the invocation, in nanoseconds.
+    /// The invocation time, in nanoseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub invoked_ns: Option<u64>,
-    /// The time of the completion, in nanoseconds. It is absent if the outcome is unknown.
+    /// The completion time, in nanoseconds. Omitted for an indeterminate operation.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub completed_ns: Option<u64>,
 }
@@ -269,59 +276,63 @@ pub(super) struct Needed {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(untagged, expecting = "expected false, [true, state], [false, anything] or {\"error\": text}")]
 pub(super) enum Transition {
-    /// `false`, as a short form of `[false, null]`.
+    /// `false`, which is shorthand for `[false, null]`.
     Short(bool),
-    /// Whether the operation can have its result in this state, and the next state if so.
+    /// Whether the operation's result is legal in this state and, if so, the next state.
     Pair(bool, Value),
-    /// The model has failed on this step. That ends the check only if the search needs the step.
+    /// The model raised an error on this step. The check is aborted only if the search actually needs the
+    /// step.
     Failed {
         /// The traceback.
         error: String,
     },
 }
 
-/// An operation as a checker gets it.
+/// An operation, as passed to a checker.
 #[derive(Debug, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(super) struct CheckedOperation<'a> {
-    /// The position of the operation in the request, from 0.
+    /// The operation's zero-based index in the request.
     index: usize,
-    /// The process that has invoked the operation.
+    /// The process that invoked the operation.
     #[cfg_attr(test, schemars(with = "u64"))]
     process: Process,
     /// The name of the operation.
     f: &'a str,
-    /// The object, or null.
+    /// The operation's key, or null.
     key: &'a Option<Value>,
-    /// The arguments.
+    /// The operation's arguments.
     value: &'a Value,
-    /// What the operation has returned. Null unless it is ok.
+    /// The operation's return value. Null unless the outcome is `ok`.
     result: &'a Value,
-    /// Whether the operation has taken effect.
+    /// Whether the operation took effect.
     outcome: Ended,
-    /// Why it is not ok.
+    /// The error, if the outcome is not `ok`.
     error: Option<String>,
-    /// The node that was asked.
+    /// The node that the request was sent to.
     node: Option<&'a str>,
-    /// The time of the invocation, in nanoseconds.
+    /// The invocation time, in nanoseconds.
     invoked_ns: u64,
-    /// The time of the completion, in nanoseconds. Null if the outcome is unknown, because the effect may come at any later time.
+    /// The completion time, in nanoseconds. Null for an indeterminate operation, which may take effect at any
+    /// later time.
     completed_ns: Option<u64>,
 }
 
-/// A finding of a checker.
+/// A finding reported by a checker.
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(deny_unknown_fields)]
 pub(super) struct Reported {
-    /// The kind of anomaly, always the same word for the same kind. Shrinking keeps it.
+    /// A stable identifier for the kind of anomaly. Shrinking preserves this kind.
     pub kind: String,
-    /// What has happened, as a sentence.
+    /// A one-sentence description of what happened.
     pub text: String,
-    /// The `index` of each operation that shows the finding. The last one has the wrong result.
+    /// The `index` of each operation involved in the finding. The operation with the incorrect result comes
+    /// last.
     #[serde(default, deserialize_with = "empty_if_null")]
     pub operations: Vec<usize>,
-    /// Whether this is no violation, but a reason why the checker cannot decide.
+    /// True if the finding explains why the checker could not reach a verdict, rather than reporting a
+    /// violation.
     #[serde(default)]
     pub unknown: bool,
 }
@@ -336,7 +347,8 @@ impl From<Outcome> for Ended {
     }
 }
 
-/// The result of an operation. Other completions repeat the arguments, which a program could take for a result.
+/// Returns an operation's result. Other completions echo the arguments, which a program could mistake for a
+/// result.
 fn result_of(operation: &Operation) -> &Value {
     if operation.outcome == Outcome::Ok { &operation.output } else { &Value::Null }
 }
@@ -414,6 +426,6 @@ mod tests {
         if std::env::var_os("UPDATE_GOLDEN").is_some() {
             std::fs::write(path, &schema).unwrap();
         }
-        assert!(std::fs::read_to_string(path).unwrap() == schema, "UPDATE_GOLDEN=1 writes it again");
+        assert!(std::fs::read_to_string(path).unwrap() == schema, "set UPDATE_GOLDEN=1 to regenerate the schema");
     }
 }

@@ -1,4 +1,4 @@
-//! `stats` for a workload of which nothing is known but its history.
+//! The `stats` checker for a custom workload, based only on its history.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,11 +6,12 @@ use ordalia_checker::{Budget, Checker, Judgement, View};
 use ordalia_judge::Stats;
 use ordalia_judge::judge_opaque_keys;
 
-/// A kind of operation that was invoked less often, such as a final read, cannot reach the usual number of answers.
+/// An operation type with fewer invocations than this, such as a final read, cannot reach the usual number of
+/// responses.
 const FEW: usize = 30;
 
-/// Demands the usual number of answers for each frequent kind of operation, and one for each other kind, on most keys. Whether anything was
-/// observed is for the model or the checker to say.
+/// Requires the usual number of responses for each frequent operation type, and one for every other type, on
+/// most keys. The model or checker decides whether anything was observed.
 pub(super) struct OwnStats {
     /// The kinds that need not succeed at all.
     pub rare: BTreeSet<String>,

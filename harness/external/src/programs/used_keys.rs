@@ -23,7 +23,7 @@ impl UsedKeys {
         self.operations[position].push(op.clone());
     }
 
-    /// Each key once, in the order of their first use.
+    /// Returns the distinct keys in order of first use.
     pub fn keys(&self) -> Vec<Value> {
         self.operations.iter().filter_map(|operations| operations[0].key.clone()).collect()
     }

@@ -1,6 +1,8 @@
-//! A workload that is a program. Its load is a [`Stream`] of operations, or [`Scripts`] that react to results.
+//! A workload implemented as an external program. It generates either a [`Stream`] of operations or
+//! [`Scripts`] that react to results.
 //!
-//! The program is started, and gives its first operations, before the nodes are. From then on only its [`Worker`] waits for it.
+//! The program is started and returns its first operations before the nodes start. After that, only its
+//! [`Worker`] blocks on it.
 
 mod requests;
 mod scripts;
@@ -31,7 +33,7 @@ use super::stats::OwnStats;
 use super::used_keys::UsedKeys;
 use crate::lock;
 
-/// The workload of the user. It has only the checker `stats`; [`judged_by`](super::judged_by) adds the others.
+/// A custom workload. It includes only the `stats` checker; [`judged_by`](super::judged_by) adds the others.
 pub struct OwnWorkload {
     programs: Programs,
     settings: WorkloadSettings,
@@ -70,7 +72,8 @@ impl OwnWorkload {
         }
     }
 
-    /// The workload of `programs`. Nothing is started before [`Workload::prepare`].
+    /// Creates the workload defined in `programs`. No process is started until [`Workload::prepare`] is
+    /// called.
     pub fn new(programs: &Programs, settings: &WorkloadSettings) -> Self {
         Self { programs: programs.clone(), settings: *settings, source: Mutex::default() }
     }
@@ -165,7 +168,7 @@ fn are_reads(operations: &[Op]) -> bool {
 impl Workload for OwnWorkload {
     fn prepare(&self) -> Result<(), String> {
         let program =
-            self.programs.workload.as_ref().ok_or("the workload own needs [workload] in a target file")?;
+            self.programs.workload.as_ref().ok_or("the `own` workload requires a [workload] table in a target file")?;
         let source = Source::start(program, &self.settings)?;
         *lock(&self.source) = Some(Arc::new(Mutex::new(source)));
         Ok(())

@@ -1,4 +1,4 @@
-//! The requests that nodes have got, and the answers that are allowed.
+//! Tracks the requests sent to nodes and validates their responses.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ use crate::clients::reply_of;
 /// A node and the number of its start.
 pub(super) type Incarnation = (NodeId, u32);
 
-/// So many of the latest requests are remembered at least. A late answer to an older one is dropped without a check.
+/// The minimum number of recent requests to remember. Late responses to older requests are dropped unchecked.
 const REMEMBERED: usize = 1 << 15;
 
 struct Call {
@@ -31,7 +31,7 @@ pub(super) struct Calls {
     /// The latest requests, and those for which a client still waits.
     remembered: BTreeMap<u64, Call>,
     count: u64,
-    /// Whether a fault has repeated a message. A forwarded request may then be answered twice.
+    /// Whether a fault has duplicated a message, in which case a forwarded request may receive two responses.
     pub has_duplicates: bool,
     served: u64,
     ended: u64,
@@ -66,14 +66,16 @@ impl Calls {
         self.remembered.get_mut(&id)
     }
 
-    /// Gives a client its reply, unless it has one, or has given up.
+    /// Delivers a reply to a client, unless the client already has one or has timed out.
     pub fn complete(&mut self, id: u64, reply: Reply) {
         let _ = self.get(id).and_then(|call| call.waiting.take()).map(|waiting| waiting.send(reply));
     }
 
-    /// Takes a message to a client, and returns the id of its request. The error says why it is no answer.
+    /// Handles a message addressed to a client and returns the request ID. Fails if the message is not a
+    /// valid response.
     ///
-    /// Any node may answer, and a new leader may answer again. Only one process that answers twice is wrong.
+    /// Any node may respond, and a new leader may respond again. A second response is an error only if it
+    /// comes from the same process.
     pub fn answer(&mut self, from: Incarnation, client: &str, body: &Value) -> Result<u64, String> {
         let id = body["in_reply_to"]
             .as_u64()
@@ -85,9 +87,9 @@ impl Calls {
         let call = self
             .get(id)
             .filter(|call| call.client == client)
-            .ok_or_else(|| format!("it answers msg_id {id}, which {client} has never sent"))?;
+            .ok_or_else(|| format!("it responded to msg_id {id}, which {client} never sent"))?;
         if call.answered_by.replace(from) == Some(from) && !has_duplicates {
-            return Err(format!("it answers the {} request with msg_id {id} twice", call.kind));
+            return Err(format!("it responded twice to the {} request with msg_id {id}", call.kind));
         }
         let reply = match reply_of(&call.kind, body) {
             // The runner decides whether the program has never understood this request, or has broken its own format.
@@ -101,7 +103,7 @@ impl Calls {
         Ok(id)
     }
 
-    /// Ends the requests that wait for a node.
+    /// Abandons all requests that are pending on a node.
     pub fn abandon(&mut self, node: NodeId) {
         for waiting in self
             .remembered
@@ -111,7 +113,7 @@ impl Calls {
         {
             let _ = waiting.send(Reply::Lost(OpError::with_text(
                 "connection-closed",
-                "the node ended before it answered",
+                "the node exited before responding",
             )));
         }
     }
@@ -123,7 +125,7 @@ impl Calls {
         self.served += u64::from(reply.is_answered() && !is_aborted);
     }
 
-    /// How many requests of clients were served, of how many.
+    /// Returns the number of client requests served, and the total number of requests.
     pub fn served(&self) -> (u64, u64) {
         (self.served, self.ended)
     }

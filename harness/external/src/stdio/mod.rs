@@ -36,7 +36,7 @@ use tokio::time::{sleep, timeout};
 use crate::lines::{line, output_line};
 use crate::{excerpt, lock};
 
-/// The most lines that wait for a node or a link. Further ones are lost, as in a network.
+/// The maximum number of lines queued for a node or link. Excess lines are dropped, as in a network.
 const QUEUE: usize = 100_000;
 
 type Queue = mpsc::Sender<String>;
@@ -91,11 +91,12 @@ impl Hub {
     }
 
     pub fn is_ready(&self, node: NodeId) -> Result<(), String> {
-        let why = "it has not answered init with init_ok; does it end each message with a newline, and flush its output?";
+        let why = "it has not responded to init with init_ok; does it end each message with a newline and \
+             flush its output?";
         if lock(&self.switch).is_ready(node) { Ok(()) } else { Err(why.to_owned()) }
     }
 
-    /// The violation of `--availability`.
+    /// Returns a finding if the `--availability` requirement was not met.
     pub fn unavailability(&self) -> Option<Finding> {
         let (served, total) = lock(&self.switch).calls.served();
         let required = self.settings.availability;

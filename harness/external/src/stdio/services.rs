@@ -47,7 +47,7 @@ fn error(code: ErrorCode, text: &str) -> Value {
     json!({"type": "error", "code": code, "text": text})
 }
 
-/// The answer to a request for a key with this value, and the value that it writes.
+/// Returns the response to a request for a key with this value, and the value to write.
 fn apply(request: &Value, value: Option<&Value>) -> (Value, Option<Value>) {
     let swapped = || (json!({"type": "cas_ok"}), Some(request["to"].clone()));
     match (request["type"].as_str().unwrap_or_default(), value) {
@@ -65,7 +65,7 @@ fn apply(request: &Value, value: Option<&Value>) -> (Value, Option<Value>) {
 }
 
 impl Services {
-    /// The body of the answer.
+    /// Handles a request and returns the response body.
     pub fn answer(&mut self, service: &str, node: NodeId, request: &Value, rng: &mut impl Rng) -> Value {
         let key = &request["key"];
         match service {

@@ -1,4 +1,4 @@
-//! The options of `maelstrom test` that concern the network.
+//! The network-related options of `maelstrom test`.
 
 use std::time::Duration;
 
@@ -14,12 +14,12 @@ pub(crate) struct Settings {
     distribution: fn(f64) -> f64,
     /// Whether two of so many nodes are neighbours. The first is the lower one.
     are_near: fn(usize, usize, usize) -> bool,
-    /// The share of the requests that must be served.
+    /// The fraction of requests that must be served.
     pub availability: f64,
 }
 
 impl Settings {
-    /// From the options of a file. Those that it does not have are as in Maelstrom.
+    /// Builds the settings from a target file's options, using Maelstrom's defaults for any that are missing.
     pub fn new(options: &Values) -> Result<Self, String> {
         let text = |name: &str| options.get(name).map_or("none", String::as_str);
         let number = |name: &str, max: f64| match text(name) {

@@ -1,4 +1,4 @@
-//! Decides where each message goes, and checks that nodes keep to the protocol. It never waits.
+//! Routes each message and checks that nodes follow the protocol. It never blocks.
 
 use std::collections::VecDeque;
 use std::io;
@@ -50,7 +50,8 @@ struct Slot {
     starts: u32,
     is_ready: bool,
     has_topology: bool,
-    /// Lines of peers that wait until it has answered init. Many programs handle messages in parallel.
+    /// Lines from peers, held until the node has responded to init. Many programs handle messages in
+    /// parallel.
     early: Vec<String>,
     output: Meter,
 }
@@ -95,7 +96,7 @@ impl Meter {
         let requests = calls - self.calls;
         match lines >= FLOOD_LINES && lines > 100 * requests || self.bytes > FLOOD_BYTES {
             true => Err(format!(
-                "it floods: {lines} lines with {} MB in {:.1?}, for {requests} requests",
+                "it is flooding the network: {lines} lines ({} MB) in {:.1?} for {requests} requests",
                 self.bytes >> 20,
                 self.since.elapsed()
             )),
@@ -158,7 +159,7 @@ impl Switch {
         slot.input = None;
         slot.is_ready = false;
         self.calls.abandon(node);
-        self.trace.add(|| Happened::Down { node, why: "its output ended".to_owned() });
+        self.trace.add(|| Happened::Down { node, why: "its output was closed".to_owned() });
     }
 
     fn give(&self, node: NodeId, text: String) -> bool {
@@ -212,14 +213,15 @@ impl Switch {
         (call, answer)
     }
 
-    /// Records the end of a client's request in the trace, and counts it for `--availability`. `call` is the number that `ask`
-    /// has returned.
+    /// Records the completion of a client request in the trace and counts it towards `--availability`. `call`
+    /// is the number returned by `ask`.
     ///
-    /// Returns the reply for the workload, which is unchanged except for `topology_ok`. `ask` replaces the client's topology by
-    /// that of the settings, so this answer gets the topology that the node was really told, and the history records that one.
+    /// Returns the reply for the workload, unchanged except for `topology_ok`. Because `ask` replaces the
+    /// client's topology with the configured one, that response carries the topology that the node actually
+    /// received, so that the history records it.
     pub fn end(&mut self, thread: usize, call: u64, reply: Reply) -> Reply {
         let (outcome, text) = match &reply {
-            // The diagram shows no result for "null". The answer itself is traced as `Happened::Replied`.
+            // The diagram shows no result for "null". The response itself is traced as `Happened::Replied`.
             Reply::Answer(_) => (EventType::Ok, "null".to_owned()),
             Reply::Refused(refusal) if refusal.code.is_definite() => (EventType::Fail, refusal.to_string()),
             Reply::Refused(refusal) => (EventType::Info, refusal.to_string()),
@@ -237,7 +239,7 @@ impl Switch {
         }
     }
 
-    /// Takes a line that a node has printed. The error says how it breaks the protocol.
+    /// Routes a line printed by a node. The error describes any protocol violation.
     pub fn route(&mut self, node: NodeId, text: &str) -> Result<Onward, String> {
         self.slots[node.index()].output.count(text, self.calls.count())?;
         if text.is_empty() {
@@ -292,7 +294,7 @@ impl Switch {
     fn answer(&mut self, node: NodeId, client: &str, body: &Value) -> Result<(), String> {
         let call = self.calls.answer((node, self.slots[node.index()].starts), client, body)?;
         match client {
-            OWN_CLIENT if body["type"] == "error" => return Err("it refuses init or topology".to_owned()),
+            OWN_CLIENT if body["type"] == "error" => return Err("it rejected the init or topology request".to_owned()),
             OWN_CLIENT => self.slots[node.index()].is_ready = true,
             _ => self.trace.add(|| Happened::Replied { node, call, text: summary(body) }),
         }
@@ -303,7 +305,8 @@ impl Switch {
         Ok(())
     }
 
-    /// Takes a line that has come over a link. It is lost if the node is down, or if a stranger has sent it.
+    /// Handles a line that arrived over a link. The line is dropped if the node is down or the sender is
+    /// unknown.
     pub fn arrive(&mut self, node: NodeId, line: &str) -> Option<()> {
         let (number, text) = line.strip_prefix(&self.token)?.trim_start().split_once(' ')?;
         let slot = &mut self.slots[node.index()];
@@ -330,7 +333,7 @@ fn parse(text: &str) -> Result<Value, String> {
         return Err("this is not a message; if it is a log line, print it to standard error".to_owned());
     }
     let message: Value = serde_json::from_str(&big_integers::wrap(text)).map_err(|error| {
-        format!("expected one message a line, but its JSON is broken at column {}", error.column())
+        format!("expected one message per line, found invalid JSON at column {}", error.column())
     })?;
     match message["src"].is_string() && message["dest"].is_string() && message["body"].is_object() {
         true => Ok(message),

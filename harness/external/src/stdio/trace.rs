@@ -1,4 +1,4 @@
-//! Writes `trace.jsonl`, from which the report draws the space–time diagram.
+//! Writes `trace.jsonl`, from which the report renders the space–time diagram.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
@@ -11,7 +11,7 @@ use ordalia_store::record::{Happened, TraceEvent};
 use crate::clients::plain;
 use crate::excerpt;
 
-/// The most entries of a trace, which take about 30 MB.
+/// The maximum number of trace entries (about 30 MB).
 const MAX_EVENTS: u64 = 200_000;
 
 pub(super) struct Trace {
@@ -41,7 +41,7 @@ impl Trace {
             term: None,
             node: NodeId::new(1),
             event: "trace-full".to_owned(),
-            detail: "later events are left out".to_owned(),
+            detail: "later events are omitted".to_owned(),
         };
         let event = TraceEvent {
             at: self.begun.elapsed().as_nanos() as u64,

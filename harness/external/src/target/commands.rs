@@ -1,4 +1,4 @@
-//! The commands of a file that change the members, and those of its own faults.
+//! Runs a target file's commands for membership changes and custom faults.
 
 use std::time::Duration;
 
@@ -23,11 +23,11 @@ impl External {
     }
 
     fn membership(&self) -> Result<&MembershipSpec, String> {
-        self.file.membership.as_ref().ok_or_else(|| "the file has no table [membership]".to_owned())
+        self.file.membership.as_ref().ok_or_else(|| "the target file has no [membership] table".to_owned())
     }
 
     fn custom(&self, name: &str) -> Result<&CustomSpec, String> {
-        self.file.faults.custom.get(name).ok_or_else(|| format!("the file has no table [faults.{name}]"))
+        self.file.faults.custom.get(name).ok_or_else(|| format!("the target file has no [faults.{name}] table"))
     }
 
     /// Asks a probe for a value. With a pointer and without `contains`, it passes if there is any value.
@@ -68,11 +68,11 @@ impl Administrator for External {
             // A pipeline can succeed without any output. A member knows at least of itself.
             match (has_word(&listing, &name(via)), node != via && name(node) == name(via)) {
                 (_, true) => {
-                    Err("`listed_as` is the same for all nodes; expected a text such as {id}".to_owned())
+                    Err("`listed_as` is the same for all nodes; expected a per-node value such as {id}".to_owned())
                 }
                 (true, _) => Ok(has_word(&listing, &name(node))),
                 (false, _) => {
-                    Err(format!("expected {:?} in its list, found {:?}", name(via), excerpt(&listing)))
+                    Err(format!("expected {:?} in its member list, found {:?}", name(via), excerpt(&listing)))
                 }
             }
         })
@@ -107,7 +107,7 @@ impl CustomFaults for External {
 
     fn prove<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<Proof, String>> {
         Box::pin(
-            async move { self.look(node, self.custom(name)?.proof.as_ref().ok_or("it has no proof")?).await },
+            async move { self.look(node, self.custom(name)?.proof.as_ref().ok_or("the fault has no `proof` probe")?).await },
         )
     }
 }

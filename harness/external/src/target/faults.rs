@@ -130,13 +130,13 @@ mod tests {
     #[test]
     fn mistakes_in_the_tables_of_faults_have_their_line() {
         for (keys, error) in [
-            ("\nfaults.kill = { start = 'x', proof.log = 'y' }", "t.toml:2: \"kill\" has a meaning already"),
+            ("\nfaults.kill = { start = 'x', proof.log = 'y' }", "t.toml:2: \"kill\" is already in use"),
             ("[faults.x]\nstart = 'x'", "expected either a `proof`"),
             ("[faults.x]\nstart = 'x'\nprove = 'y'", "t.toml:3: unknown key \"prove\""),
-            ("faults.x = { start = 'x', proof.log = 'y', nodes = 'leader' }", "needs a [leader] probe"),
-            ("faults = ['kill']\n[faults.x]", "must be `kinds` in [faults]"),
+            ("faults.x = { start = 'x', proof.log = 'y', nodes = 'leader' }", "requires a [leader] probe"),
+            ("faults = ['kill']\n[faults.x]", "list to `kinds` in [faults]"),
             ("faults = ['kil']", "t.toml:1: unknown value \"kil\""),
-            ("upgrade.downgrade = true", "either the `program` or the whole `command`"),
+            ("upgrade.downgrade = true", "either `program` or a complete `command`"),
         ] {
             let found = read(keys).unwrap_err();
             assert!(found.contains(error), "{found}");

@@ -87,7 +87,7 @@ impl External {
         file.client.missing_feature().map_or(Ok(()), Err)?;
         let unpacked = unpack(system.beside).map_err(|error| {
             format!(
-                "the programs of {} cannot be written to $TMPDIR, or else /tmp: {error}",
+                "cannot write the programs for {} to $TMPDIR (default /tmp): {error}",
                 system.info.name
             )
         })?;
@@ -97,7 +97,7 @@ impl External {
             let value = given
                 .get(name)
                 .or(option.usual())
-                .ok_or_else(|| format!("{} needs --{name}: {}", system.info.name, option.about))?;
+                .ok_or_else(|| format!("{} requires --{name}: {}", system.info.name, option.about))?;
             common.insert(name.clone(), value.clone());
         }
         let site = site::from_description(&file, &common, plan)?;
@@ -106,7 +106,7 @@ impl External {
         let (transport, note) = match network::choose(&file, &site, NETWORK.text(given), plan.deterministic)?
         {
             network::Links::Controlled(transport) => (Some(transport), None),
-            network::Links::Direct(why) => (None, Some(format!("no link faults, because {why}"))),
+            network::Links::Direct(why) => (None, Some(format!("link faults are unavailable because {why}"))),
         };
         let name = system.info.name.clone();
         let options = given.clone();
@@ -233,7 +233,7 @@ impl Setup for External {
             Arc::new(Deployment::new(&self.file, &self.common, &self.info.site, places, placement));
         self.deployment
             .set(Arc::clone(&deployment))
-            .map_err(|_| io::Error::other("this target has run already"))?;
+            .map_err(|_| io::Error::other("this target has already been run"))?;
         let hub = stdio
             .map(|settings| Hub::start(settings, places, Arc::clone(&deployment.protocol_error)))
             .transpose()?;
@@ -404,7 +404,7 @@ impl Inspector for External {
             .protocol_error
             .get()
             .cloned()
-            .or(flooding.map(|(node, _)| format!("{node} floods its log, which has more than 1 GB")))
+            .or(flooding.map(|(node, _)| format!("{node} is flooding its log, which exceeds 1 GB")))
     }
 
     fn findings(&self) -> Vec<Finding> {
@@ -482,7 +482,7 @@ impl Target for External {
     ) -> Async<'a, Result<NodeReport, String>> {
         Box::pin(async move {
             let member = self.deployment().members.values().find(|member| member.place.listen == address);
-            let member = member.ok_or_else(|| format!("no node is at {address}"))?;
+            let member = member.ok_or_else(|| format!("no node has the address {address}"))?;
             Ok(NodeReport { pid: None, fsyncs: None, status: self.poll(kept, member, within).await? })
         })
     }

@@ -23,21 +23,22 @@ pub(super) fn choose(
     let is_told = file.lists_any(&["peer_addr", "peer_port"]);
     let needs_userns =
         file.network == Network::Userns || !is_told && file.lists_any(&["peer_host", "peer_client"]);
-    // The deterministic engine has a network of its own. The right to make namespaces is acquired anyway, while this process has
-    // no threads, because a finding is later tried with ordinary processes.
+    // The deterministic engine has its own network. The right to create namespaces is still acquired now,
+    // while this process is single-threaded, because findings are later cross-checked under native execution.
     let userns = || match ordalia_runner::network::namespaces::acquire() {
         Err(why) if !is_deterministic => Err(why),
         _ => Ok(Links::Controlled(Transport::Packets)),
     };
     match option {
         "auto" if !site.is_here() => Ok(Links::Controlled(Transport::Packets)),
-        _ if !site.is_here() => Err(format!("--network {option}: nodes on hosts use the network of the hosts")),
+        _ if !site.is_here() => Err(format!("--network {option}: nodes on remote hosts always use the hosts' own network")),
         "userns" if file.client.stdio => Err("--network userns: these nodes talk over standard input and output, not over a network".to_owned()),
         _ if file.client.stdio => Ok(Links::Controlled(Transport::Datagrams)),
         "userns" => userns().map_err(|why| format!("--network userns: {why}")),
-        "proxy" if needs_userns => Err("--network proxy: these nodes would find each other's addresses, and go around the proxies; use userns".to_owned()),
+        "proxy" if needs_userns => Err("--network proxy: these nodes would discover each other's addresses and bypass the \
+             proxies; use userns".to_owned()),
         _ if needs_userns => Ok(userns().unwrap_or_else(Links::Direct)),
         _ if is_told => Ok(Links::Controlled(Transport::Streams)),
-        _ => Ok(Links::Direct("the nodes are not told their {peers}".to_owned())),
+        _ => Ok(Links::Direct("{peers} is not passed to the nodes".to_owned())),
     }
 }

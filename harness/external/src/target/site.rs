@@ -19,7 +19,7 @@ use crate::template::{Values, render};
 pub(crate) const ENGINE: OptionInfo = OptionInfo::one_of(
     "engine",
     &["auto", "docker", "podman"],
-    "what runs the containers; auto is Docker if it answers",
+    "the container engine to use; auto selects Docker if it is available",
 );
 
 /// Decides where the nodes of a description run under this plan. `common` has the values of the options and `{directory}`.
@@ -46,7 +46,8 @@ pub(super) fn from_description(file: &Description, common: &Values, plan: &TestP
             install: file.install.clone(),
         })),
         (.., false) => Err(
-            "--hosts: this file lists its nodes already; hosts need a target file with a `command` in [node]"
+            "--hosts: this file already lists its nodes; remote hosts require a target file with a \
+             `command` in [node]"
                 .to_owned(),
         ),
     }
@@ -56,7 +57,7 @@ pub(super) fn from_description(file: &Description, common: &Values, plan: &TestP
 pub(super) fn missing_commands(file: &Description) -> Option<String> {
     let RunningSpec { stop, cut, .. } = file.running.as_ref()?;
     let needs =
-        [(stop, "kills need `stop` and `start`"), (cut, "partitions need `cut`, `heal` and `reaches`")];
+        [(stop, "kills require `stop` and `start`"), (cut, "partitions require `cut`, `heal` and `reaches`")];
     let missing =
         Vec::from_iter(needs.iter().filter(|(command, _)| command.is_none()).map(|(_, text)| *text));
     (!missing.is_empty()).then(|| format!("in [running], {}", missing.join(", and ")))
@@ -112,7 +113,7 @@ fn containers(
     if project.keeps_data
         && let Some(why) = &file.shares_data
     {
-        return Err(wrong(format!("a writable mount may have data from before the run, so {why}")));
+        return Err(wrong(format!("a writable mount may contain data from before the run: {why}")));
     }
     Ok(project)
 }
@@ -137,7 +138,7 @@ fn already_running(
     };
     let nodes: Vec<RunningNode> = ids.iter().map(node).collect::<Result<_, String>>()?;
     if BTreeSet::from_iter(nodes.iter().map(|node| node.address)).len() < nodes.len() {
-        return Err("[running]: expected another address for each node".to_owned());
+        return Err("[running]: expected a distinct address for each node".to_owned());
     }
     let link = |link: Link| {
         let mut values = values(link.to);
@@ -185,7 +186,7 @@ fn resolve(address: &str) -> Result<SocketAddr, String> {
         .to_socket_addrs()
         .map_err(|error| wrong(&error))?
         .min_by_key(SocketAddr::is_ipv6)
-        .ok_or_else(|| wrong(&"it has none"))
+        .ok_or_else(|| wrong(&"the name does not resolve to an address"))
 }
 
 #[cfg(test)]
@@ -210,7 +211,7 @@ mod tests {
             crate::load(&file).unwrap().target(&TestPlan::default()).err()
         };
         assert_eq!([error("/data", "sum"), error("./data:/data", "{token}")], [None, None]);
-        assert!(error("./data:/data", "sum").unwrap().contains("expected {token} in the request read"));
+        assert!(error("./data:/data", "sum").unwrap().contains("expected {token} in the read request"));
     }
 
     #[test]

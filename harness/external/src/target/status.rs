@@ -1,4 +1,4 @@
-//! What a node says of itself: its role, its term, its commit index and the hash of its state.
+//! A node's self-reported status: its role, term, commit index and state hash.
 
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -115,7 +115,7 @@ impl External {
             let Some(role) = own.first().map(|member| &member.role) else { continue };
             let Some(probe) = self.file.leader_probe(role) else { continue };
             let name = match role.leader {
-                Some(_) => format!("`leader` of the role {}", set.name),
+                Some(_) => format!("`leader` of role {}", set.name),
                 None => "[leader]".to_owned(),
             };
             self.check_one_leader(&own, probe, &name).await?;
@@ -132,7 +132,7 @@ impl External {
             match self.status_of(member, PROBE_TIMEOUT).await {
                 Ok(status) if status.is_leader() => leaders.push((node.to_string(), status.term)),
                 Ok(status) => {
-                    others.extend(status.fields.get("answer").map(|text| format!("{node} answers {text}")))
+                    others.extend(status.fields.get("answer").map(|text| format!("{node} responded with {text}")))
                 }
                 Err(why) => others.push(format!("{node}: {why}")),
             }
@@ -141,7 +141,7 @@ impl External {
         let found = match &leaders[..] {
             // Later, a missing term must not look like a cluster that has not recovered.
             [(node, None)] if needs_term && !self.has_seen_term.load(Ordering::Relaxed) => {
-                return Err(format!("{name}: `term` selects no number in the answer of {node}"));
+                return Err(format!("{name}: `term` does not select a number in the response from {node}"));
             }
             [(_, term)] => {
                 self.has_seen_term.fetch_or(term.is_some(), Ordering::Relaxed);
@@ -150,7 +150,7 @@ impl External {
             [] => ["none".to_owned()].into_iter().chain(others).collect::<Vec<_>>().join("; "),
             _ => Vec::from_iter(leaders.into_iter().map(|(node, _)| node)).join(", "),
         };
-        Err(format!("expected one node that passes the probe {name}, found {found}"))
+        Err(format!("expected one node to pass the probe defined in {name}, found {found}"))
     }
 
     pub(super) async fn state_of(&self, member: &Member, probe: &Probe) -> Result<StateHash, String> {

@@ -1,4 +1,4 @@
-//! An incoming connection of a peer or a client.
+//! An incoming connection from a peer or client.
 
 use std::cell::{Cell, RefCell};
 use std::io;
@@ -56,7 +56,7 @@ impl Connection {
         }
     }
 
-    /// A ticket for a request; `None` if too many requests are unanswered.
+    /// Issues a ticket for a request, or returns `None` if too many requests are pending.
     pub(super) fn ticket(&self, client: &str, msg_id: u64) -> Option<Ticket> {
         self.tickets.issue(PendingRequest { client: self.intern(client), msg_id })
     }
@@ -84,7 +84,7 @@ impl Connection {
         name.clone()
     }
 
-    /// Whether the client has closed its sending direction and all requests were answered.
+    /// Whether the client has shut down its write half and no requests are pending.
     fn is_over(&self) -> bool {
         self.half_closed.get() && self.tickets.all_answered()
     }
@@ -102,9 +102,9 @@ pub(super) async fn serve(stream: TcpStream, remote: SocketAddr, router: Rc<Rout
     router.leave(connection.number);
     match ended {
         Err(error) if error.kind() == io::ErrorKind::InvalidData => {
-            tracing::error!(%remote, %error, "a connection is closed because of invalid input");
+            tracing::error!(%remote, %error, "closing a connection because of invalid input");
         }
-        ended => tracing::trace!(%remote, ?ended, "a connection has ended"),
+        ended => tracing::trace!(%remote, ?ended, "connection closed"),
     }
 }
 

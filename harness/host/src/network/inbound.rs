@@ -12,7 +12,7 @@ pub(super) struct Line<'a> {
     /// Empty if absent: a person at a terminal needs no name.
     #[serde(borrow, default)]
     pub(super) src: Cow<'a, str>,
-    /// Empty if absent: any node may answer.
+    /// Empty if absent, in which case any node may respond.
     #[serde(borrow, default)]
     pub(super) dest: Cow<'a, str>,
     /// The token of the run, in messages of peers.

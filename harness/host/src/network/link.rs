@@ -144,7 +144,7 @@ pub(super) async fn keep(link: std::rc::Rc<Link>) {
                 tracing::debug!(%node, %peer, "connected");
                 let since = Instant::now();
                 let ended = link.serve(stream).await;
-                tracing::debug!(%node, %peer, ?ended, "the connection is lost");
+                tracing::debug!(%node, %peer, ?ended, "connection lost");
                 // A proxy accepts the connection even if the peer is down, and closes it at once.
                 if since.elapsed() > LAST_PAUSE {
                     attempt = 0;

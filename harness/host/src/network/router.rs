@@ -70,7 +70,7 @@ impl Router {
         if let Some(count) = self.strangers.occur() {
             let node = self.me;
             let remote = connection.remote;
-            tracing::warn!(%node, %remote, count, "refused to hear {from}: the token of this run is missing");
+            tracing::warn!(%node, %remote, count, "rejected a message from {from}: the run's token is missing");
         }
         connection.close();
     }
@@ -137,7 +137,7 @@ impl Router {
         inbound: impl FnOnce(Ticket) -> Inbound,
     ) {
         let Some(ticket) = connection.ticket(client, msg_id) else {
-            self.warn(connection, "too many unanswered requests; the connection is closed");
+            self.warn(connection, "too many pending requests; closing the connection");
             return connection.close();
         };
         if self.push(inbound(ticket)).is_err()
@@ -215,7 +215,7 @@ impl Router {
         }
     }
 
-    /// Removes a connection with its unanswered requests.
+    /// Removes a connection and its pending requests.
     pub(super) fn leave(&self, number: u32) {
         self.connections.borrow_mut().remove(&number);
     }
@@ -278,11 +278,11 @@ impl Router {
         match connection.outbox.push(|bytes| serde_json::to_writer(bytes, &envelope)) {
             Ok(()) | Err(NotTaken::Down) => {}
             Err(NotTaken::Full) => {
-                self.warn(connection, "the client does not read its replies; the connection is closed");
+                self.warn(connection, "the client is not reading its replies; closing the connection");
                 connection.close();
             }
             Err(NotTaken::Unwritable(error)) => {
-                self.warn(connection, &format!("a reply cannot be written as JSON: {error}"));
+                self.warn(connection, &format!("cannot serialize a reply as JSON: {error}"));
             }
             Err(NotTaken::TooLong(bytes)) => {
                 self.warn(connection, &format!("a reply is too long: {bytes} bytes"));

@@ -1,4 +1,4 @@
-//! The unanswered requests of a connection.
+//! A connection's pending requests.
 
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use ordalia_node::Ticket;
 
-/// The maximum number of unanswered requests. Beyond it the connection is closed.
+/// The maximum number of pending requests. Exceeding it closes the connection.
 const MAX_UNANSWERED: usize = 64 * 1024;
 
 /// The client of a request, and its `msg_id`.
@@ -30,7 +30,7 @@ impl Tickets {
         Self { connection, next: Cell::new(0), unanswered: RefCell::default() }
     }
 
-    /// A ticket for a request; `None` if too many requests are unanswered.
+    /// Issues a ticket for a request, or returns `None` if too many requests are pending.
     pub(crate) fn issue(&self, pending: PendingRequest) -> Option<Ticket> {
         let mut unanswered = self.unanswered.borrow_mut();
         if unanswered.len() >= MAX_UNANSWERED {
@@ -47,12 +47,12 @@ impl Tickets {
         (ticket.0 >> 32) as u32
     }
 
-    /// Removes the request of a ticket; `None` if it was answered before.
+    /// Removes a ticket's request, or returns `None` if it has already received a response.
     pub(crate) fn redeem(&self, ticket: Ticket) -> Option<PendingRequest> {
         self.unanswered.borrow_mut().remove(&(ticket.0 as u32))
     }
 
-    /// Whether all requests were answered.
+    /// Whether no requests are pending.
     pub(crate) fn all_answered(&self) -> bool {
         self.unanswered.borrow().is_empty()
     }

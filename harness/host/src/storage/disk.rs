@@ -9,17 +9,17 @@ use std::path::{Path, PathBuf};
 /// The storage accesses files only through these operations. So a disk fault (full, slow, or losing data that was not
 /// synced) can be a wrapper around another disk.
 pub trait Disk: Send {
-    /// The names of all files, in any order.
+    /// Returns the names of all files, in any order.
     ///
     /// # Errors
     /// Fails if the directory cannot be read.
     fn list(&mut self) -> io::Result<Vec<String>>;
-    /// The content of a file.
+    /// Returns the contents of a file.
     ///
     /// # Errors
     /// Fails if the file does not exist or cannot be read.
     fn read(&mut self, file: &str) -> io::Result<Vec<u8>>;
-    /// Creates an empty file, and replaces an existing one.
+    /// Creates an empty file, replacing any existing file with that name.
     ///
     /// # Errors
     /// Fails if the file cannot be created.
@@ -55,13 +55,13 @@ pub trait Disk: Send {
     /// # Errors
     /// Fails if the file system reports an error.
     fn sync_directory(&mut self) -> io::Result<()>;
-    /// The name of a file for messages.
+    /// Returns a file's display name for error messages.
     fn describe(&self, file: &str) -> String {
         file.to_owned()
     }
 }
 
-/// A directory of the real file system.
+/// A disk backed by a directory on the real file system.
 #[derive(Debug)]
 pub struct Directory {
     path: PathBuf,

@@ -1,13 +1,13 @@
-//! Errors of the durable storage.
+//! Durable storage errors.
 
 use std::io;
 
 use thiserror::Error;
 
-/// The durable state is damaged, or can no longer be written. This ends the node.
+/// A fatal error indicating that the durable state is damaged or can no longer be written.
 #[derive(Debug, Error)]
 pub enum StorageError {
-    /// An error of the file system.
+    /// A file system error.
     #[error("cannot {action} {file}: {source}")]
     Io {
         /// The attempted operation, as a verb.
@@ -36,12 +36,12 @@ pub enum StorageError {
         because: String,
     },
     /// A record or a snapshot is too long for a frame.
-    #[error("{bytes} bytes are too many for one record or snapshot; expected fewer than 4 GiB")]
+    #[error("a record or snapshot of {bytes} bytes is too large; expected less than 4 GiB")]
     TooLong {
         /// The length of the record or snapshot, in bytes.
         bytes: usize,
     },
     /// A record cannot be serialized as JSON.
-    #[error("a record cannot be written as JSON: {0}")]
+    #[error("cannot serialize a record as JSON: {0}")]
     Encode(serde_json::Error),
 }

@@ -1,19 +1,19 @@
 //! Durable storage: an append-only log of records, and snapshots that replace it.
 //!
-//! The directory has one *generation* of files: `log-G`, a sequence of frames with one JSON record each, and
-//! `snapshot-G`, one frame with the state of the node. Generation 0 has no snapshot.
+//! The directory holds one *generation* of files: `log-G`, a sequence of frames containing one JSON record
+//! each, and `snapshot-G`, a single frame containing the node's state. Generation 0 has no snapshot.
 //!
-//! A snapshot begins the next generation: first `log-G` with the remaining records is written and synced, then
-//! `snapshot-G.tmp`, which is then renamed to `snapshot-G`. The rename is the commit point. Files of other generations
-//! remain only after a crash, and are removed.
+//! Taking a snapshot starts the next generation. The remaining records are written to `log-G` and synced, and
+//! the state is written to `snapshot-G.tmp`, synced, and renamed to `snapshot-G`. The rename is the commit
+//! point. Files from other generations are left behind only by a crash, and are removed.
 //!
-//! Records that are written behind stay in the memory of this process until the next commit, so `kill -9` loses them
-//! like a power failure.
+//! Write-behind records stay in process memory until the next commit, so `kill -9` loses them just as a power
+//! loss would.
 //!
-//! A crash during a write leaves a torn frame at the end of the log, which is truncated with a warning. Damage before
-//! the end, a damaged snapshot and a missing file are errors; they are never treated as "no state". There are two
-//! limits: a flipped bit in the last record looks like a torn write, and if a power failure loses an earlier page of a
-//! write but not a later one, this is reported as damage.
+//! A crash during a write leaves a torn frame at the end of the log, which is truncated with a warning.
+//! Damage earlier in the log, a damaged snapshot and a missing file are errors; they are never treated as "no
+//! state". There are two limitations: a flipped bit in the last record looks like a torn write, and a power
+//! loss that drops an earlier page of a write but keeps a later one is reported as damage.
 
 mod disk;
 mod error;
@@ -48,10 +48,10 @@ pub struct Storage<D> {
 }
 
 impl<D: Disk> Storage<D> {
-    /// Opens the durable state, or creates an empty one if there is none. `parse` reads the JSON text of a record.
+    /// Opens the durable state, creating it if it does not exist. `parse` deserializes a record from JSON.
     ///
     /// # Errors
-    /// The state is damaged, or the file system returned an error.
+    /// Fails if the state is damaged or the file system returns an error.
     pub fn open<R>(
         disk: D,
         parse: impl Fn(&str) -> serde_json::Result<R>,
@@ -82,36 +82,37 @@ impl<D: Disk> Storage<D> {
         Ok((storage, Recovered { snapshot, records }))
     }
 
-    /// The disk.
+    /// Returns a mutable reference to the underlying disk.
     pub fn disk_mut(&mut self) -> &mut D {
         &mut self.disk
     }
 
-    /// The number of fsync calls since the state was opened, including those of opening it.
+    /// Returns the number of fsync calls so far, including calls made while opening the storage.
     pub fn fsyncs(&self) -> u64 {
         self.fsyncs
     }
 
-    /// Adds a record. It becomes durable after [`require_commit`](Storage::require_commit) and
+    /// Stages a record. It becomes durable after [`require_commit`](Storage::require_commit) and
     /// [`commit`](Storage::commit).
     ///
     /// # Errors
-    /// The record cannot be serialized, or is too long.
+    /// Fails if the record cannot be serialized or is too long.
     pub fn stage(&mut self, record: &Payload) -> Result<(), StorageError> {
         let start = frame::begin(&mut self.staged);
         record.write_json(&mut self.staged).map_err(StorageError::Encode)?;
         frame::seal(&mut self.staged, start).map_err(|bytes| StorageError::TooLong { bytes })
     }
 
-    /// The next commit must make all records so far durable.
+    /// Requires the next commit to make all records staged so far durable.
     pub fn require_commit(&mut self) {
         self.required = self.staged.len();
     }
 
-    /// Replaces all records so far by a state and the records that follow it. The next commit must make them durable.
+    /// Replaces all existing records with a snapshot and the records that follow it. The next commit makes
+    /// them durable.
     ///
     /// # Errors
-    /// As [`stage`](Storage::stage).
+    /// Fails for the same reasons as [`stage`](Storage::stage).
     pub fn stage_snapshot(&mut self, state: &[u8], records: &[Payload]) -> Result<(), StorageError> {
         let mut snapshot = Vec::with_capacity(state.len() + frame::HEADER);
         let start = frame::begin(&mut snapshot);
@@ -126,15 +127,17 @@ impl<D: Disk> Storage<D> {
         Ok(())
     }
 
-    /// Whether a commit is required.
+    /// Returns whether a commit is required.
     pub fn needs_commit(&self) -> bool {
         self.required > 0 || self.snapshot.is_some()
     }
 
-    /// Makes the required records durable: with one write and one fsync, or with a new generation.
+    /// Makes the required records durable, either with one write and one fsync or by starting a new
+    /// generation.
     ///
     /// # Errors
-    /// The file system returned an error. The storage must not be used any more, because it is unknown what is durable.
+    /// Fails if the file system returns an error. The storage must not be used afterwards, because its
+    /// durable state is unknown.
     pub fn commit(&mut self) -> Result<(), StorageError> {
         if let Some(snapshot) = self.snapshot.take() {
             self.begin_generation(&snapshot)?;
@@ -233,7 +236,7 @@ impl<D: Disk> Storage<D> {
                 Found::Frame { payload, next } => {
                     let record = str::from_utf8(payload).map_err(serde::de::Error::custom).and_then(&parse);
                     let record = record.map_err(|error| {
-                        damaged(&self.disk, offset, format!("expected a record of this node: {error}"))
+                        damaged(&self.disk, offset, format!("expected a valid record for this node: {error}"))
                     })?;
                     records.push(record);
                     offset = next;
@@ -260,7 +263,7 @@ impl<D: Disk> Storage<D> {
             offset,
             bytes = length - offset,
             problem,
-            "the last record is torn and is removed"
+            "discarding a torn record at the end of the log"
         );
         let truncated = self.disk.truncate(log, offset as u64);
         truncated.map_err(|source| failed(&self.disk, "truncate", log, source))?;

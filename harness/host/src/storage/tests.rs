@@ -110,7 +110,7 @@ fn a_frame_that_is_not_a_record_of_this_node_is_an_error() {
     storage.require_commit();
     storage.commit().unwrap();
     let error = open(directory.path()).unwrap_err().to_string();
-    assert!(error.contains("log-0 is damaged at offset 0: expected a record of this node"), "{error}");
+    assert!(error.contains("log-0 is damaged at offset 0: expected a valid record for this node"), "{error}");
 }
 
 /// Writes a snapshot with the state `b"state"`, followed by the records 4 and 5; returns the bytes of its file.

@@ -1,4 +1,4 @@
-//! A disk in memory that knows what is durable, and can fail at a chosen point.
+//! An in-memory disk that tracks which data is durable and can fail at a chosen point.
 
 use std::collections::BTreeMap;
 use std::io;

@@ -1,7 +1,7 @@
-//! The driver of a host without a network, in virtual time and with a disk in memory. For the conformance tests.
+//! A host for conformance tests, which runs in virtual time with an in-memory disk and no network.
 //!
-//! It uses the driver, inbox, timers, storage and tickets of the host; only the sockets, the file system and the clock
-//! are replaced. The test decides when the driver runs.
+//! It uses the real host's node loop, inbox, timers, storage and tickets; only the sockets, file system and
+//! clock are replaced. The test controls when the node loop runs.
 
 mod memory;
 
@@ -25,7 +25,7 @@ use crate::storage::Storage;
 /// The maximum number of waiting inputs.
 const INBOX: usize = 1024;
 
-/// An event of a host.
+/// An event emitted by a test host.
 #[derive(Clone, Debug)]
 pub enum Event<N: Node> {
     /// A message was sent.
@@ -39,19 +39,19 @@ pub enum Event<N: Node> {
     Replied {
         /// The number of the [request](TestHost::request).
         request_id: u64,
-        /// The answer, or the refusal.
+        /// The response body or error.
         result: Result<Body, Refusal>,
     },
     /// The node added an event to the history.
     NodeEvent(NodeEvent),
     /// The node sent an HTTP call.
     HttpCall {
-        /// The number that the node gave to the call.
+        /// The ID that the node assigned to the call.
         call: u64,
         /// The URL that the node called.
         url: String,
     },
-    /// A write became durable. This is the state after a crash.
+    /// A write became durable. Contains the state that would be recovered after a crash.
     Durable(Recovered<N::Record>),
 }
 
@@ -80,7 +80,7 @@ pub struct TestHost<N: Node> {
 }
 
 impl<N: Node> TestHost<N> {
-    /// A host with an empty disk. Its process is not started yet.
+    /// Creates a host with an empty disk, without starting its process.
     pub fn new(config: NodeConfig) -> Self {
         let journal = Journal::default();
         let disk = MemoryDisk::new(Arc::clone(&journal));
@@ -122,7 +122,7 @@ impl<N: Node> TestHost<N> {
         Ok(())
     }
 
-    /// Whether the process runs.
+    /// Returns whether the process is running.
     pub fn is_up(&self) -> bool {
         self.process.is_some()
     }
@@ -132,17 +132,17 @@ impl<N: Node> TestHost<N> {
         self.clock.advance(span);
     }
 
-    /// The node's clock.
+    /// Returns the current time on the node's clock.
     pub fn now(&self) -> Time {
         self.clock.now()
     }
 
-    /// The deadline of the next timer.
+    /// Returns the next timer's deadline.
     pub fn next_deadline(&self) -> Option<Time> {
         self.process.as_ref()?.0.next_deadline()
     }
 
-    /// Adds a client's request to the inbox. [`Event::Replied`] repeats its `request_id`.
+    /// Adds a client request to the inbox. [`Event::Replied`] echoes its `request_id`.
     pub fn request(&self, request_id: u64, request: Body) -> Option<Ticket> {
         let (_, inbox, tickets) = self.process.as_ref()?;
         let ticket = tickets.issue(PendingRequest { client: "test".into(), msg_id: request_id })?;
@@ -164,7 +164,7 @@ impl<N: Node> TestHost<N> {
         }
     }
 
-    /// Lets the driver handle all waiting inputs as one batch.
+    /// Processes all pending inputs as one batch.
     pub fn batch(&mut self) {
         let Some((mut driver, inbox, tickets)) = self.process.take() else { return };
         let outcome = guarded(|| driver.batch(&inbox));
@@ -178,7 +178,7 @@ impl<N: Node> TestHost<N> {
         }
     }
 
-    /// The status of the node, if it runs. This needs a batch, so the inbox must be empty.
+    /// Returns the node's status if it is running. This processes a batch, so the inbox must be empty.
     pub fn status(&mut self) -> Option<Status> {
         let (_, inbox, tickets) = self.process.as_ref()?;
         let ticket = tickets.issue(PendingRequest { client: "test".into(), msg_id: u64::MAX })?;
@@ -195,8 +195,8 @@ impl<N: Node> TestHost<N> {
         }
     }
 
-    /// Interrupts the next write and kills the process. The number chooses the point. With a number beyond all points
-    /// the process is killed after the write.
+    /// Interrupts the next write at the crash point selected by `number`, and kills the process. If `number`
+    /// is out of range, the process is killed after the write.
     pub fn fail_next_write(&mut self, number: u32) {
         self.disk.fail_next_write(number);
     }

@@ -1,7 +1,9 @@
-//! Ends a run whose clients cannot work with an external system, so that their mistake is not reported as one of the system.
+//! Aborts a run whose clients cannot talk to an external system, so that a client bug is not reported as a
+//! bug in the system.
 //!
-//! A client program that breaks its protocol ends the run at once. Other errors are suspect only as long as no answer has
-//! shown that the clients work ([`MatchedAnswers`]). After that, the verdict judges them.
+//! A client program that violates its protocol aborts the run immediately. Other errors are suspect only
+//! until some response shows that the clients work ([`MatchedAnswers`]). After that, they count towards the
+//! verdict.
 
 use ordalia_generator::Completion;
 use ordalia_history::verdict::text::shorten;
@@ -12,9 +14,10 @@ use crate::load::clients::Job;
 use crate::target::ClientKind;
 use crate::world::World;
 
-/// The load ends early after so many suspect errors. A single one may come just before the first answer that fits.
+/// The load stops early after this many suspect errors. A single one may occur just before the first
+/// well-formed response.
 const MAX_SUSPECTS: usize = 10;
-/// The most characters of a request or an answer in a message.
+/// The maximum length of a request or response quoted in a message, in characters.
 const SHOWN: usize = 200;
 
 /// Watches the completions of a run.
@@ -44,7 +47,8 @@ impl<'a> Audit<'a> {
         }
     }
 
-    /// Looks at a completion before it is recorded. An answer that the workload cannot read becomes a malformed one.
+    /// Inspects a completion before it is recorded, and marks responses that the workload cannot parse as
+    /// malformed.
     pub(crate) fn inspect(&mut self, job: &Job, completion: &mut Completion, now_ns: u64) {
         if !self.is_external {
             return;
@@ -57,7 +61,7 @@ impl<'a> Audit<'a> {
             Some(error) if error.kind == Completion::UNEXPECTED_ANSWER => {
                 let answer = shorten(error.text.as_deref().unwrap_or_default(), SHOWN);
                 let text = format!(
-                    "the answer {answer} lacks the result of this request, or has it in another form"
+                    "the response {answer} does not contain this request's result in the expected format"
                 );
                 *error = OpError::with_text(MALFORMED_ANSWER, text);
                 self.suspect(job, error);

@@ -1,4 +1,4 @@
-//! Asks the supervisors whether they have treated their nodes as no real machine does.
+//! Checks whether any supervisor exposed its node to behaviour that is impossible on a real machine.
 
 use std::collections::BTreeMap;
 

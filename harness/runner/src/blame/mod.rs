@@ -1,10 +1,11 @@
-//! Evidence of who has failed: the clients, the controller, or the nodes.
+//! Collects evidence for attributing a failure to the clients, the controller or the nodes.
 //!
-//! # A finding about time needs a harness that worked
-//! A missing answer looks the same whether the node hangs, the client gave up, or the controller did not run. So the runner
-//! records its own stalls, and repeats requests that timed out with more time, after the history has ended.
-//! The judge then replaces the findings about time that this explains by one unknown finding. It is a separate
-//! step, so that a checker needs to know nothing about the harness, and it never touches safety.
+//! # Timing findings require a healthy harness
+//! A missing response looks the same whether the node hung, the client gave up or the controller stalled. The
+//! runner therefore records its own stalls and, after the history ends, retries timed-out requests with a
+//! longer timeout. The judge replaces any timing findings that this evidence explains with a single unknown
+//! finding. This is a separate step, so checkers need no knowledge of the harness, and it never affects
+//! safety findings.
 
 pub(crate) mod audit;
 mod interference;

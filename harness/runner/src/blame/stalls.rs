@@ -42,7 +42,7 @@ impl StallMeter {
         let shared = Arc::clone(&log);
         let clock = Arc::clone(recorder);
         let mut task = JoinSet::new();
-        // A task of its own waits in the same queue as those of clients and proxies.
+        // A separate task waits in the same queue as the client and proxy tasks.
         task.spawn(async move {
             loop {
                 lock(&shared).wake(clock.now_ns());

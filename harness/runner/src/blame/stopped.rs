@@ -1,7 +1,8 @@
-//! What clients and probes see of a node while its processes are killed or paused.
+//! Tracks what clients and probes observe while a node's processes are killed or paused.
 //!
-//! A signal proves only what happened to our own processes. If the command of a node is a wrapper, as `docker run` and `ssh`
-//! are, the server goes on. So a node that answers a request that was sent after the signal was not hit by the fault.
+//! A signal only proves what happened to the processes that Ordalia started. If a node's command is a wrapper
+//! such as `docker run` or `ssh`, the server keeps running. If a node responds to a request sent after the
+//! signal, the fault did not reach it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -22,10 +23,10 @@ pub(crate) const GRACE: Duration = Duration::from_millis(100);
 /// After this time a stopped node has been probed, if it can be.
 const ENOUGH_TIME: Duration = GRACE.saturating_mul(3);
 
-/// The answers of a stopped node.
+/// Responses from a stopped node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Answers {
-    /// Requests and probes that this node has certainly answered.
+    /// Requests and probes that this node definitely responded to.
     own: u64,
     /// Requests for which a client program may have asked another node.
     unattributed: u64,
@@ -66,9 +67,9 @@ impl Stopped {
         }
     }
 
-    /// Notes that a node has just answered a request that was sent at that time.
+    /// Records that a node has just responded to a request sent at `sent`.
     pub(crate) fn note_answer(&self, node: NodeId, request: &Body, sent: Instant) {
-        // The harness answers a repeated topology for a Maelstrom program.
+        // The harness responds to a repeated topology request on a Maelstrom program's behalf.
         if !self.is_external || request.kind() == "topology" {
             return;
         }
@@ -127,8 +128,8 @@ impl World<'_> {
         }
     }
 
-    /// Call this before a node is started or continued. Returns the number of requests that it has answered while it was
-    /// stopped.
+    /// Call this before starting or resuming a node. Returns the number of requests that it responded to
+    /// while stopped.
     pub(crate) async fn end_stop(&self, node: NodeId) -> u64 {
         // A short fault ends before any request can prove anything. If the node still listens, it gets the time for that.
         if let Some(rest) = self.stopped.time_until_probed(node, Instant::now())

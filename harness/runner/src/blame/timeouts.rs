@@ -1,13 +1,14 @@
-//! Tells a slow node from one that hangs.
+//! Distinguishes a slow node from a hung node.
 //!
-//! A client that gives up cannot know whether the answer would have come. So requests that timed out are sent once more, and
-//! get more time. That happens after the last operation of the history, so no checker can see their effect.
+//! A client that gives up cannot know whether a response would have arrived. Timed-out requests are therefore
+//! retried once with a longer timeout. This happens after the last operation in the history, so no checker
+//! sees their effects.
 //!
-//! By then a slow server with one thread has a long queue of abandoned requests, and looks like one that hangs. So a read, which
-//! has no effect, is also repeated as soon as it has timed out, while that queue is short.
+//! By then, a slow single-threaded server has a long queue of abandoned requests and appears hung. Reads have
+//! no side effects, so they are also retried as soon as they time out, while that queue is still short.
 //!
-//! A kind of request that never got a response may just be slow. So a node with timeouts is also sent one request of each kind
-//! that it did respond to earlier. If that times out too, the node hangs.
+//! A request type that never received a response may simply be slow. A node with timeouts is therefore also
+//! sent one request of each type that it responded to earlier. If that also times out, the node is hung.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -24,19 +25,19 @@ use crate::load::clients::Job;
 use crate::target::Client;
 use crate::world::World;
 
-/// An early retry costs no time, because the run goes on beside it.
+/// An early retry costs no time, because the run continues concurrently.
 const EARLY_PATIENCE: Duration = Duration::from_secs(3_600);
 
-/// For each node and kind of operation, the last request that timed out, unless a later one was answered.
+/// The last timed-out request per node and operation type, unless a later one received a response.
 #[derive(Debug)]
 pub(crate) struct Timeouts {
     timeout: Duration,
     requests: BTreeMap<(NodeId, &'static str), Body>,
     /// For each node and kind of operation, the first request that got a response.
     controls: BTreeMap<(NodeId, &'static str), Body>,
-    /// For each node, the retry of a read that timed out after the node's last answer to a client.
+    /// For each node, the retry of a read that timed out after the node's last response to a client.
     early: BTreeMap<NodeId, EarlyRetry>,
-    /// Whether any request of the run was answered.
+    /// Whether any request in the run received a response.
     pub(crate) has_answers: bool,
 }
 
@@ -48,7 +49,7 @@ enum EarlyRetry {
 }
 
 impl EarlyRetry {
-    /// Takes the result if there is one. Returns false if the retry has ended without an answer.
+    /// Collects the result, if any. Returns false if the retry finished without a response.
     fn update(&mut self) -> bool {
         let Self::Waiting(task) = self else { return true };
         if !task.is_finished() {
@@ -101,8 +102,8 @@ impl Timeouts {
         });
     }
 
-    /// Repeats the requests, each with ten times the timeout of the clients, but with no more than `limit`. The result includes
-    /// the early retries that were answered.
+    /// Retries the requests with ten times the client timeout, capped at `limit`. The result includes early
+    /// retries that received a response.
     pub(crate) async fn retry(&mut self, world: &World<'_>, limit: Duration) -> Vec<Retry> {
         let patience = self.timeout.saturating_mul(10).min(limit).max(self.timeout);
         let never_served = self.requests.keys().filter(|kind| !self.controls.contains_key(kind));

@@ -1,4 +1,4 @@
-//! Finds the nodes that accept connections and never answer, as after a deadlock.
+//! Finds nodes that accept connections but never respond, for example because of a deadlock.
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ impl World<'_> {
         !matches!(timeout(CONNECT_TIMEOUT, TcpStream::connect(self.addresses[&node])).await, Ok(Err(_)))
     }
 
-    /// Replaces the error of a start by its cause, if the probes of nodes get no answer.
+    /// Replaces a startup error with its cause if nodes do not respond to probes.
     pub(crate) async fn explain(&self, error: RunError) -> RunError {
         let Some(probes) = self.target.probes() else { return error };
         let hangs = async |node: &NodeId| {
@@ -38,7 +38,7 @@ impl World<'_> {
         }
     }
 
-    /// The nodes that answered none of their retries.
+    /// Returns the nodes that responded to none of their retries.
     pub(crate) async fn unresponsive_to(&self, retries: &[Retry]) -> Vec<NodeLog> {
         let hangs = |node: &NodeId| {
             let mut own = retries.iter().filter(|retry| retry.node == node.to_string()).peekable();
@@ -47,7 +47,7 @@ impl World<'_> {
         self.logs_of_listening(self.nodes.iter().copied().filter(hangs).collect()).await
     }
 
-    /// The logs of those of these nodes that listen. Logs with a traceback come first.
+    /// Returns the logs of whichever of these nodes are listening. Logs with a traceback come first.
     async fn logs_of_listening(&self, nodes: Vec<NodeId>) -> Vec<NodeLog> {
         let listening = join_all(nodes.iter().map(|node| self.listens(*node))).await;
         let mut logs = Vec::new();

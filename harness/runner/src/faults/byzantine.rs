@@ -1,4 +1,4 @@
-//! Byzantine faults. Of two that overlap on a node, the later one replaces the earlier one.
+//! Byzantine faults. If two overlap on the same node, the later fault replaces the earlier one.
 
 use std::path::PathBuf;
 

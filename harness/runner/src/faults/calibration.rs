@@ -1,6 +1,7 @@
-//! What is special about the faults of a calibration: they end at the first wait that times out.
+//! Fault handling during calibration, which stops injecting faults as soon as a wait times out.
 //!
-//! A fault in a cluster that has not recovered would measure the wrong thing, and each further wait would take minutes.
+//! Injecting a fault into a cluster that has not recovered would distort the measurement, and each further
+//! wait would take minutes.
 
 use std::cell::Cell;
 use std::time::Duration;

@@ -1,6 +1,8 @@
-//! Crashes of unmodified programs. The supervisor stops a node at a crash point, and this injector kills it there.
+//! Crash faults for unmodified programs. The supervisor stops a node at a crash point, and this injector
+//! kills it there.
 //!
-//! The node is restarted at once, as by a service manager, so that its peers are still in the middle of what they were doing.
+//! The node is restarted immediately, as a service manager would do, so that its peers still have work in
+//! progress.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -1,8 +1,9 @@
-//! Faults that a target defines with commands.
+//! Custom faults, which a target defines using commands.
 //!
-//! A command that succeeds shows nothing. Only the proof does: it must pass after the start and not before. The proof of a single
-//! event may still pass from the previous one. Then it must have had one answer before the start, and another one after it.
-//! The evidence of a failpoint that ends its node is that exit.
+//! A successful command does not show that the fault took effect. That requires the proof probe, which must
+//! pass after the fault starts but not before. For a one-off event, the proof may still pass because of the
+//! previous occurrence, in which case its response must be stable before the fault starts and different
+//! afterwards. For a failpoint that terminates its node, the exit itself is the evidence.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -27,14 +28,14 @@ use crate::world::World;
 /// How long a fault may take to show its effect.
 const EFFECT_LIMIT: Duration = Duration::from_secs(3);
 
-/// How long a proof that passes already must be steady before the start, and may take to change after it. It is longer than a
-/// second, because an answer may have a time in seconds.
+/// How long an already passing proof must be stable before the fault starts, and how long it may take to
+/// change afterwards. This exceeds one second because a response may contain a time in seconds.
 const STEADY: Duration = Duration::from_millis(1100);
 
 /// The time between two looks at a proof.
 const PERIOD: Duration = Duration::from_millis(200);
 
-/// The most characters of an answer in the evidence.
+/// The maximum length of a response quoted as evidence, in characters.
 const SHOWN: usize = 200;
 
 /// For each name and node, the number of the fault that has started it.
@@ -60,7 +61,7 @@ impl Started {
             }
             match lock(&self.0).entry((name.to_owned(), node)) {
                 Entry::Vacant(free) => free.insert(fault),
-                Entry::Occupied(_) => return superseded(node, "has this fault already"),
+                Entry::Occupied(_) => return superseded(node, "already has this fault"),
             };
             // Another fault may be in its way. If none of this name has an effect, the run is unknown.
             let missed = |why| Outcome { error: Some(format!("{node}: {why}")), ..Outcome::default() };
@@ -105,7 +106,7 @@ impl Started {
             stopped.unwrap_or_else(|why| {
                 // The system would be blamed for what the fault still does to it.
                 Outcome::failed(
-                    world.client_error.get_or_init(|| format!("{name} cannot be stopped on {node}: {why}")),
+                    world.client_error.get_or_init(|| format!("cannot stop {name} on {node}: {why}")),
                 )
             })
         };
@@ -130,7 +131,7 @@ impl Instance<'_> {
     async fn declare_durable(&self) -> Result<(), String> {
         if self.world.is_supervised {
             let declared = self.world.placement.order(self.node, Order::DeclareDurable).await;
-            declared.map_err(|error| format!("its supervisor cannot be reached: {error}"))?;
+            declared.map_err(|error| format!("cannot reach its supervisor: {error}"))?;
         }
         Ok(())
     }
@@ -146,13 +147,13 @@ impl Instance<'_> {
         let before = self.prove().await?;
         if before.passes && self.faults.shape(self.name) == Shape::State {
             return Err(
-                "the proof passes before the start; it must pass only while the fault lasts".to_owned()
+                "the proof passes before the fault starts; it must pass only while the fault is active".to_owned()
             );
         }
         if before.passes {
             sleep(STEADY).await;
             if self.prove().await? != before {
-                return Err("the answer of the proof changes without the fault".to_owned());
+                return Err("the proof's response changes even without the fault".to_owned());
             }
         }
         Ok(before)
@@ -174,7 +175,7 @@ impl Instance<'_> {
                 after => {
                     started.map_err(|why| format!("start: {why}"))?;
                     return Err(format!(
-                        "the proof shows no effect; it answers {:?}",
+                        "the proof shows no effect; its response was {:?}",
                         shorten(&after?.answer, SHOWN)
                     ));
                 }
@@ -187,8 +188,8 @@ impl Instance<'_> {
         Ok(shown(self.node, false, &json!({"stopped": true})))
     }
 
-    /// A restart of the node may have ended the fault, and then the command may fail. So only the proof counts, but not that of
-    /// a node that is down or starting.
+    /// A node restart may already have ended the fault, causing the command to fail. Only the proof matters,
+    /// therefore, and it is ignored for a node that is down or starting.
     async fn try_to_stop(&self) -> Result<(), String> {
         let Self { world, node, .. } = *self;
         let will_start = world.info.has_watchdog || world.holds.is_down(node) || world.holds.is_excused(node);
@@ -204,7 +205,7 @@ impl Instance<'_> {
         let ready = world.is_ready(node).await;
         match self.prove().await?.passes {
             true => stopped.and(Err("the proof still passes".to_owned())),
-            false if world.placement.pid(node) != pid => Err("its process has ended".to_owned()),
+            false if world.placement.pid(node) != pid => Err("its process has exited".to_owned()),
             false => ready.map_err(|why| stopped.err().unwrap_or(format!("it is not ready: {why}"))),
         }
     }

@@ -1,8 +1,9 @@
-//! Disk faults: calls that are slow or fail while a node runs, and damage to its files while it is down.
+//! Disk faults: slow or failing system calls while a node is running, and file corruption while it is down.
 //!
-//! # Damage is undone when a node refuses it
-//! Such a node is right, but without it the run could not show that the cluster recovers. Only the damage itself is undone,
-//! because an older copy of the files would take away what the node has written since.
+//! # Corruption is undone when a node detects it
+//! A node is right to refuse corrupt data, but the run needs that node to show that the cluster recovers.
+//! Only the corruption itself is undone, because restoring an older copy of the files would discard the
+//! node's later writes.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -114,7 +115,7 @@ async fn damage_one(
     what: DiskFault,
 ) -> Result<Outcome, Outcome> {
     if world.placement.pid(node).is_some() {
-        return Ok(shown(node, false, &json!({"left_alone": "its kill has not ended"})));
+        return Ok(shown(node, false, &json!({"left_alone": "its kill did not complete"})));
     }
     let files = world.info.data.damaged_files.clone();
     let spared = world.launches[&node].files.keys();
@@ -131,9 +132,9 @@ async fn damage_one(
     else {
         let why = match what {
             DiskFault::Rollback => {
-                format!("no file of {node} has changed; does it store its data in {{data}}?")
+                format!("none of {node}'s files changed; does it store its data in {{data}}?")
             }
-            _ => format!("{node} has no file with data that may be damaged; see `files` in [disk]"),
+            _ => format!("{node} has no data file that is eligible for corruption; see `files` in [disk]"),
         };
         return Ok(Outcome { error: Some(why), ..Outcome::default() });
     };

@@ -52,7 +52,7 @@ pub(crate) enum NotTested {
     Shell,
     #[error("the node communicates over standard input")]
     Piped,
-    #[error("the node's data is not in a new directory of this run")]
+    #[error("the node's data is not in a directory created for this run")]
     ForeignData,
     #[error("the node does not start, or does not restart, without its peers")]
     NeedsPeers,

@@ -1,4 +1,4 @@
-//! Faults that a built-in node carries out itself: a wrong clock, and a crash between two effects.
+//! Faults that a built-in node injects into itself: clock skew, and a crash between two effects.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

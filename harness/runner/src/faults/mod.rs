@@ -54,8 +54,8 @@ use crate::{RunError, lock};
 /// The timeout of a status request for a role or a trigger.
 const ROLE_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// The same for nodes elsewhere, where a request may need several round trips. Local nodes get it too if no leader has answered in
-/// time: on a busy machine, the leader is the slowest node.
+/// The role timeout for remote nodes, where a request may need several round trips. It also applies to local
+/// nodes if no leader responded in time: on a busy machine, the leader is the slowest node.
 const PATIENT_ROLE_TIMEOUT: Duration = Duration::from_millis(400);
 
 /// How long before its time a fault gets its first step, so that its own timer decides when it begins.
@@ -105,7 +105,7 @@ async fn check_data(world: &World<'_>) -> Result<(), RunError> {
     let check = async |node: NodeId, foreign| {
         let data = world.launches[&node].data_directory.clone();
         let checked = world.placement.order(node, placement::Order::CheckData { data, foreign }).await;
-        checked.map_err(|why| RunError::Settings(format!("{node} cannot have these faults: {why}")))
+        checked.map_err(|why| RunError::Settings(format!("cannot inject these faults into {node}: {why}")))
     };
     let mut here = Vec::new();
     for &node in &world.nodes {
@@ -149,13 +149,13 @@ async fn sleep_unless_zero(wait: Duration) {
 /// Carries out what the nemesis of a real run decides.
 pub(crate) struct Driver<'a> {
     pub world: &'a World<'a>,
-    /// The state machine that decides. It is never borrowed across an `await`.
+    /// The state machine that schedules faults. It is never borrowed across an `await`.
     pub nemesis: RefCell<Nemesis>,
     journal: &'a Journal,
     start: Instant,
-    /// A cluster has recovered if it works at both ends of this time.
+    /// A cluster is considered recovered if it works at both the start and the end of this interval.
     pub steady_time: Duration,
-    /// How long a recovery waits for a node that took writes before the first fault and does not take any now.
+    /// How long recovery waits for a node that accepted writes before the first fault but no longer does.
     pub rejoin_time: Duration,
     /// Present during a calibration.
     pub calibration: Option<Calibration>,
@@ -297,7 +297,8 @@ impl<'a> Driver<'a> {
             let wait = self.advance(fault, input).await?.wait;
             let listener =
                 self.nemesis.borrow().listener(fault).map(|(timed, name)| (timed.clone(), name.to_owned()));
-            // A fault whose trigger has fired while no node had its role goes on listening until its end.
+            // If a fault's trigger fired while no node had the target role, keep listening until the fault
+            // ends.
             let until_end = Duration::from_millis(self.nemesis.borrow().end_ms(fault))
                 .saturating_sub(self.start.elapsed());
             let Some((wait, alarm)) = listener.as_ref().map(|_| (until_end, Alarm::GiveUp)).or(wait) else {
@@ -347,7 +348,7 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// True if the answers to the clients from `since_ns` on show a recovery, or if there are no clients.
+    /// Whether client responses since `since_ns` show recovery, or there are no clients.
     fn serves_again(&self, since_ns: u64) -> bool {
         let Some(service) = self.service else { return true };
         let service = service.borrow();

@@ -7,7 +7,7 @@ use tokio::time::sleep;
 /// The time between two attempts.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// Repeats attempts for a limited time. The time counts only from the end of all faults that may be in their way.
+/// Retries for a limited time, measured from the end of all faults that might interfere.
 pub(super) struct Patience<'a> {
     is_disturbed: &'a dyn Fn() -> bool,
     limit: Duration,
@@ -19,7 +19,7 @@ impl<'a> Patience<'a> {
         Self { is_disturbed, limit, calm_since: Instant::now() }
     }
 
-    /// Starts the time anew, for the next step.
+    /// Restarts the timer for the next step.
     pub(super) fn renew(&mut self) {
         self.calm_since = Instant::now();
     }
@@ -36,7 +36,7 @@ impl<'a> Patience<'a> {
         Ok(())
     }
 
-    /// Repeats an attempt until it succeeds. It gets the number of earlier attempts.
+    /// Retries an attempt until it succeeds, passing it the number of earlier attempts.
     pub(super) async fn retry(
         &mut self,
         mut attempt: impl AsyncFnMut(usize) -> Result<(), String>,

@@ -47,7 +47,7 @@ impl<'a> Processes<'a> {
         signal: Async<'_, Result<StopEvidence, PlacementError>>,
     ) -> Outcome {
         if !self.hold(node, |holds| first(&mut holds.killed_by, fault)) {
-            return superseded(node, "killed already by another fault");
+            return superseded(node, "already killed by another fault");
         }
         // The next process will run, so a later pause must stop it.
         self.hold(node, |holds| holds.paused_by.clear());
@@ -142,7 +142,7 @@ impl<'a> Processes<'a> {
                 return superseded(*node, "down because of another fault");
             }
             if !self.hold(*node, |holds| first(&mut holds.paused_by, fault)) {
-                return superseded(*node, "paused already by another fault");
+                return superseded(*node, "already paused by another fault");
             }
             let paused = self.world.placement.pause(*node).await;
             done(*node, paused.inspect(|_| self.world.stopped.begin(*node)))
@@ -192,13 +192,15 @@ pub(super) fn without_proof(killed: Outcome) -> Outcome {
     Outcome { effective: killed.effective.filter(|is| !is), ..killed }
 }
 
-/// The effect at the end of a fault. That of the signal was recorded when it began, but answers of the node refute it.
+/// Returns the effect at the end of a fault. The signal's effect was recorded at the start, but any response
+/// from the node refutes it.
 fn ended(node: NodeId, state: &str, answers: u64, effect: Outcome) -> Outcome {
     if answers == 0 {
         return Outcome { effective: None, ..effect };
     }
     let error = format!(
-        "{node} answered {} while its processes were {state}; its command may be a wrapper of a server that runs elsewhere",
+        "{node} responded to {} while its processes were {state}; its command may be a wrapper around \
+         a server that runs elsewhere",
         many(answers, "request")
     );
     Outcome {

@@ -1,4 +1,4 @@
-//! Faults that the supervisor of a node carries out: a power loss, a disk that fails, and a wrong wall clock.
+//! Faults injected by a node's supervisor: power loss, disk faults and clock skew.
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -17,8 +17,9 @@ use crate::placement::{Order, Report};
 use crate::target::DataInfo;
 use crate::world::{POLL_INTERVAL, World};
 
-/// Before a power loss no sync returns, as a disk may do. The power goes so long after the first sync has begun to wait. Then a
-/// node that answers before its sync has returned loses an answered write almost every time, and not only by luck.
+/// Syncs stall before a power loss, as they can on a real disk. Power is cut this long after the first sync
+/// blocks, so a node that responds before its sync returns almost always loses an acknowledged write, rather
+/// than only by chance.
 const LAST_MOMENTS: Duration = Duration::from_millis(50);
 
 /// The longest wait for that sync.
@@ -140,7 +141,8 @@ pub(super) async fn cut_power(
     if has_written {
         return outcome;
     }
-    let why = "no write to the data directory was seen after the start, so this was only a kill; does the node store its data in {data}?";
+    let why = "no writes to the data directory were observed after startup, so this fault was equivalent to \
+         a kill; does the node store its data in {data}?";
     Outcome { effective: outcome.effective.filter(|is| !is), error: Some(why.to_owned()), ..outcome }
 }
 
@@ -151,7 +153,7 @@ pub(super) async fn kill_silently(processes: &Processes<'_>, fault: u64, nodes: 
     let killed = processes.kill(fault, nodes).await;
     match muted.and(network.forget_connections(fault, nodes).await) {
         Ok(()) => killed,
-        Err(error) => Outcome::failed(&format!("the connections cannot be left half-open: {error}")),
+        Err(error) => Outcome::failed(&format!("cannot leave the connections half-open: {error}")),
     }
 }
 
@@ -171,7 +173,7 @@ pub(super) async fn lose(
     (loses, directories): (Unsynced, bool),
 ) -> Result<Outcome, Outcome> {
     if world.placement.pid(node).is_some() {
-        return Ok(shown(node, false, &json!({"left_alone": "its kill has not ended"})));
+        return Ok(shown(node, false, &json!({"left_alone": "its kill did not complete"})));
     }
     let loss = match loses {
         Unsynced::Everything => Loss::Everything,
@@ -194,13 +196,13 @@ pub(super) async fn lose(
 fn shortcoming(node: NodeId, lost: &Lost) -> Option<String> {
     if let Some(why) = &lost.unseen {
         return Some(format!(
-            "a system call of {node} could not be inspected, and counted as a sync: {why}; a process that is not dumpable \
-             can be watched only by root"
+            "a system call by {node} could not be inspected and was treated as a sync: {why}; only \
+             root can monitor a process that is not dumpable"
         ));
     }
     let mut sentences = Vec::new();
     for (path, why) in &lost.unfollowed {
-        sentences.push(format!("the file {path} of {node} keeps its unsynced data, because {why}"));
+        sentences.push(format!("{path} on {node} kept its unsynced data because {why}"));
     }
     (!sentences.is_empty()).then(|| sentences.join("; "))
 }

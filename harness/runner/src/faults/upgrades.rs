@@ -18,7 +18,7 @@ use crate::world::{POLL_INTERVAL, World};
 /// How long a node may take to shut down. Many systems can change their version only after a clean shutdown.
 const GRACE: Duration = Duration::from_secs(10);
 
-/// How long a node is asked for its version, if it does not answer.
+/// How long to keep querying an unresponsive node for its version.
 const PATIENCE: Duration = Duration::from_secs(3);
 
 /// Checks that the new version exists, and is another one.
@@ -31,11 +31,12 @@ pub(super) async fn check(world: &World<'_>) -> Result<(), RunError> {
             continue;
         }
         let ask = async |order| {
-            world.placement.order(node, order).await.map_err(RunError::system("a version cannot be read"))
+            world.placement.order(node, order).await.map_err(RunError::system("cannot read one of the program versions"))
         };
         if ask(Order::Find(new.program.clone())).await? == Report::Done {
             return Err(RunError::Target(format!(
-                "the new version {} does not exist; a program that is not in PATH needs a path such as ./server",
+                "the new version {} does not exist; for a program that is not in PATH, specify a path \
+                 such as ./server",
                 new.program.display()
             )));
         }
@@ -45,7 +46,7 @@ pub(super) async fn check(world: &World<'_>) -> Result<(), RunError> {
             || old.env != new.env
             || ask(Order::Digest(old.program)).await? != ask(Order::Digest(new.program)).await?;
     }
-    let why = "the fault upgrade needs two versions, but the old and the new one are the same program";
+    let why = "the upgrade fault requires two versions, but the old and new versions are the same program";
     if has_two_versions { Ok(()) } else { Err(RunError::Target(why.to_owned())) }
 }
 
@@ -75,7 +76,7 @@ impl Restarts {
                 _ if turn.is_err() => superseded(node, "another node is being restarted"),
                 _ if processes.world.holds.is_down(node) => superseded(node, "down because of another fault"),
                 Some(version) if launch(processes.world, node, version) == processes.world.launch(node) => {
-                    superseded(node, "has no other version to change to")
+                    superseded(node, "has no other version to switch to")
                 }
                 Some(version) => change_version(processes, fault, node, version).await,
                 None => {
@@ -110,7 +111,7 @@ async fn prove(
 ) -> Outcome {
     if world.dies_soon(node).await {
         let log = world.log_tail(node).await.join("\n    ");
-        world.doubt_new_version(node, &format!("{node} ended; the last lines of its log:\n    {log}"));
+        world.doubt_new_version(node, &format!("{node} exited; the last lines of its log:\n    {log}"));
         return Outcome::default();
     }
     if version == Version::New && world.placement.pid(node).is_some() {
@@ -120,13 +121,13 @@ async fn prove(
     match before.zip(ask_version(world, node).await) {
         None => shown(node, true, &json!({"version": version, "program": program})),
         Some((Ok(before), Ok(after))) if before == after => {
-            Outcome::failed(&format!("{node} still says that its version is {after}"))
+            Outcome::failed(&format!("{node} still reports version {after}"))
         }
         Some((Ok(before), Ok(after))) => {
             shown(node, true, &json!({"version": version, "from": before, "to": after}))
         }
         Some((Err(why), _) | (_, Err(why))) => {
-            Outcome { error: Some(format!("the version of {node} is unknown: {why}")), ..Outcome::default() }
+            Outcome { error: Some(format!("cannot determine {node}'s version: {why}")), ..Outcome::default() }
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Notices nodes that end by themselves, and starts them again for targets that count on a service manager.
+//! Detects nodes that exit on their own, and restarts them if the target relies on a service manager.
 
 use std::convert::Infallible;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Operations on request. They are recorded like those of a load.
+//! Interactive operations, which are recorded in the same way as generated operations.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -41,14 +41,14 @@ impl Calls<'_> {
         if let Some(kind) = [request.kind(), "write"].into_iter().find(is_missing) {
             let name = &info.settings.name;
             let supported = info.supports.join(", ");
-            return Err(Impossible(format!("{name} has no request {kind}; it has: {supported}")));
+            return Err(Impossible(format!("{name} does not support {kind} requests; it supports: {supported}")));
         }
         let address = match addresses.get(&node) {
             Some(address) if for_clients.contains(&node) => address,
             _ => {
                 let serving: Vec<String> = for_clients.iter().map(NodeId::to_string).collect();
                 return Err(Impossible(format!(
-                    "{node} serves no clients; ask one of {}",
+                    "{node} does not serve clients; use one of {}",
                     serving.join(", ")
                 )));
             }

@@ -1,4 +1,4 @@
-//! Faults that begin and end on request.
+//! Faults that are injected and healed interactively.
 
 use ordalia_nemesis::{Fault, FaultKind, Handle, Injection, Input, Roles, Schedule, TimedFault};
 use ordalia_node::NodeId;
@@ -10,13 +10,13 @@ pub(crate) struct Faults<'a> {
     pub driver: &'a Driver<'a>,
     /// The end of the load in milliseconds. A fault lasts until then unless it is healed.
     pub limit_ms: u64,
-    /// Stores the schedule after each change, so that a killed controller leaves one that fits its records.
+    /// Saves the schedule after each change, so that it matches the records even if the controller is killed.
     pub changed: &'a dyn Fn(&Schedule) -> std::io::Result<()>,
     pub active: Vec<(Handle, Fault, Injection)>,
 }
 
 impl Faults<'_> {
-    /// Begins a fault, and returns its label.
+    /// Injects a fault and returns its label.
     pub async fn inject(&mut self, fault: Fault) -> Result<String, OrderError> {
         let world = self.driver.world;
         let kind = fault.kind();
@@ -25,7 +25,7 @@ impl Faults<'_> {
             let name = &world.info.settings.name;
             let possible = possible.join(", ");
             return Err(Impossible(format!(
-                "{name} does not support the fault {kind} here; it supports: {possible}"
+                "{name} does not support the {kind} fault here; it supports: {possible}"
             )));
         }
         let alone = Schedule::new(world.nodes.len() as u16, None, vec![TimedFault::new(0, 1, fault.clone())]);
@@ -34,11 +34,11 @@ impl Faults<'_> {
         let injection = injection.ok_or_else(|| Impossible("expected nodes, found a role".to_owned()))?;
         let label = fault.label(Some(&injection));
         if self.active.iter().any(|(_, active, _)| *active == fault) {
-            return Err(Impossible(format!("{label} is in force already")));
+            return Err(Impossible(format!("{label} is already active")));
         }
         let mut current = self.driver.in_force().1.into_iter();
         if current.any(|other| matches!(other, Injection::Kill(_)) && other.nodes() == injection.nodes()) {
-            return Err(Impossible(format!("{label} is not possible: the node is killed")));
+            return Err(Impossible(format!("cannot inject {label}: the node has been killed")));
         }
         let handle = self.driver.nemesis.borrow_mut().add(self.driver.now_ms(), self.limit_ms, fault.clone());
         let problem = self.advance(handle, Input::Start).await?;
@@ -52,7 +52,7 @@ impl Faults<'_> {
         Ok(self.driver.advance(handle, input).await?.problem)
     }
 
-    /// Ends all faults that were injected on request, or those of one kind on one node. Returns what was healed.
+    /// Heals all interactively injected faults, or only one kind on one node. Returns what was healed.
     pub async fn heal(&mut self, which: Option<(FaultKind, NodeId)>) -> Result<String, OrderError> {
         let is_meant = |(_, fault, injection): &mut (Handle, Fault, Injection)| {
             which.is_none_or(|(kind, node)| {
@@ -71,7 +71,7 @@ impl Faults<'_> {
         }
         match which {
             _ if !healed.is_empty() => Ok(healed.join("\n")),
-            Some((kind, node)) => Err(Impossible(format!("there is no {kind} of {node} to heal"))),
+            Some((kind, node)) => Err(Impossible(format!("there is no {kind} fault on {node} to heal"))),
             None => Ok("there is nothing to heal".to_owned()),
         }
     }

@@ -1,7 +1,9 @@
-//! What a person asks of a running test: faults, operations, the state of the nodes, or its end.
+//! Interactive control of a running test: injecting faults, running operations, querying nodes and ending the
+//! test.
 //!
 //! # An interactive cluster is a test
-//! Keys, `ctl` and HTTP all send `Order`s to the runner. So what a person does is recorded, judged and drawn like any run.
+//! Key presses, `ctl` and HTTP all send [`Order`]s to the runner, so an interactive session is recorded,
+//! checked and reported like any other run.
 
 mod calls;
 mod faults;
@@ -18,49 +20,49 @@ use tokio::sync::{Mutex, mpsc, oneshot, watch};
 use crate::NodeState;
 use crate::world::monitor::STATUS_TIMEOUT;
 
-/// A request to a running test.
+/// A command sent to a running test.
 #[derive(Clone, Debug)]
 pub enum Order {
-    /// Begins a fault. It lasts until it is healed, and is recorded in the schedule.
+    /// Injects a fault, which lasts until it is healed and is recorded in the schedule.
     Inject(Fault),
-    /// Ends the faults that were injected interactively: all, or those of one kind on one node.
+    /// Heals interactively injected faults: either all of them, or only one fault kind on one node.
     Heal(Option<(FaultKind, NodeId)>),
-    /// Runs an operation of the workload on a node, and records it. The workload must have no load of its own.
+    /// Runs a workload operation on a node and records it. The workload must not generate any load itself.
     Call(NodeId, Op),
-    /// Asks one node for its state machine and the length of its log.
+    /// Queries one node's state machine and log length.
     Inspect(NodeId),
-    /// Asks all nodes for their status.
+    /// Queries the status of all nodes.
     Status,
-    /// Ends the load as if its time were over, so the test gets a verdict.
+    /// Ends the load phase as if the time limit had expired, so that the test reaches a verdict.
     End,
 }
 
 /// The result of an [`Order`].
 #[derive(Debug)]
 pub enum Done {
-    /// What was done, in words.
+    /// A human-readable description of what was done.
     Text(String),
     /// The completion of an operation.
     Completed(Event),
-    /// The data of one node; `None` if it does not show any.
+    /// One node's data, or `None` if the node does not expose any.
     Inspected(Option<Inspection>),
     /// The nodes, and the labels of the current faults.
     Status(Vec<NodeState>, Vec<String>),
 }
 
-/// Why an [`Order`] was not carried out.
+/// The reason an [`Order`] was not executed.
 #[derive(Debug, thiserror::Error)]
 pub enum OrderError {
-    /// The order does not fit this cluster or its current faults, so nothing was done.
+    /// The command is invalid for this cluster or its active faults, so nothing was done.
     #[error("{0}")]
     Impossible(String),
-    /// The order was tried, but a node or a fault did not work.
+    /// The command was attempted, but the node or the fault injection failed.
     #[error("{0}")]
     Failed(String),
-    /// A file of the run cannot be written.
-    #[error("the run cannot be recorded: {0}")]
+    /// A file in the run directory could not be written.
+    #[error("cannot record the run: {0}")]
     Recording(#[from] std::io::Error),
-    /// The load is over, so the test takes no more orders.
+    /// The load phase has ended, so the test no longer accepts commands.
     #[error("the cluster is being stopped")]
     Ended,
 }
@@ -68,32 +70,32 @@ pub enum OrderError {
 /// An order, and where its result or the reason for its refusal goes.
 type Posted = (Order, oneshot::Sender<Result<Done, OrderError>>);
 
-/// Sends orders to a test.
+/// A handle for sending commands to a running test.
 #[derive(Clone, Debug)]
 pub struct Remote(mpsc::UnboundedSender<Posted>);
 
-/// The other end of a [`Remote`]. See [`Observer::orders`](crate::Observer::orders).
+/// The receiving half of a [`Remote`]. See [`Observer::orders`](crate::Observer::orders).
 #[derive(Debug)]
 pub struct Orders(mpsc::UnboundedReceiver<Posted>);
 
 impl Remote {
-    /// Both ends. Orders wait until the load has begun.
+    /// Creates a connected sender and receiver. Commands are queued until the load phase starts.
     pub fn new() -> (Self, Orders) {
         let (sender, receiver) = mpsc::unbounded_channel();
         (Self(sender), Orders(receiver))
     }
 
-    /// Sends an order without waiting. If the load is over, no result arrives.
+    /// Sends a command without waiting for its result. If the load phase has ended, no result arrives.
     pub fn post(&self, order: Order) -> oneshot::Receiver<Result<Done, OrderError>> {
         let (sender, result) = oneshot::channel();
         let _ = self.0.send((order, sender));
         result
     }
 
-    /// Sends an order, and waits until it is carried out.
+    /// Sends a command and waits for it to complete.
     ///
     /// # Errors
-    /// Fails if the order is not possible, does not work, or comes after the load.
+    /// Fails if the command is invalid, does not succeed, or arrives after the load phase.
     pub async fn ask(&self, order: Order) -> Result<Done, OrderError> {
         self.post(order).await.map_err(|_| OrderError::Ended)?
     }

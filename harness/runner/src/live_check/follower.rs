@@ -75,7 +75,7 @@ impl<'a> Follower<'a> {
         }
     }
 
-    /// Checks a prefix if one is due, and adds the results so far to those of the other followers.
+    /// Checks a prefix if one is due, and merges the results so far with the other followers' results.
     pub(super) fn report(&mut self, check: &mut LiveCheck) -> io::Result<()> {
         let is_needed = self.online.is_none() || !self.status.deferred.is_empty();
         let has_violation = check.violation.is_some() || self.status.violation.is_some();
@@ -94,7 +94,8 @@ impl<'a> Follower<'a> {
             let name = self.checker.name();
             check
                 .notes
-                .push(format!("{name} checks {part} only at the end; a larger --check-memory lets it go on"));
+                .push(format!("{name} will check {part} only at the end; increase --check-memory to continue \
+                     checking during the test"));
             self.prefix_due = None;
             return Ok(());
         };

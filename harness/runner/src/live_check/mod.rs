@@ -26,14 +26,14 @@ const BATCH: usize = 10_000;
 /// Work that is repeated is followed by a rest that is so many times as long, which leaves the processors to the nodes.
 const REST: u32 = 4;
 
-/// How far the check of a running test is.
+/// The progress of the live check during a test.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct LiveCheck {
-    /// The number of completed operations of clients that all live checkers have decided.
+    /// The number of completed client operations that every live checker has finished checking.
     pub checked: u64,
-    /// The first violation. The check ends with it.
+    /// The first violation found, which stops the live check.
     pub violation: Option<Finding>,
-    /// Messages for the user about what is no longer checked, the oldest first.
+    /// User-facing messages about what is no longer being checked, oldest first.
     pub notes: Vec<String>,
 }
 
@@ -81,7 +81,8 @@ pub(crate) fn start(
             follow(&mut Vec::from_iter(checkers.iter().map(follower)), &history, period, &sender)
         {
             let note =
-                format!("the history is checked only at the end, because it cannot be read now: {error}");
+                format!("the history cannot be read during the test, so it will be checked only at the \
+                     end: {error}");
             sender.send_modify(|check| check.notes.push(note));
         }
     })?;

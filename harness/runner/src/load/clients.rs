@@ -59,7 +59,7 @@ pub(crate) struct Clients {
 }
 
 impl Clients {
-    /// Starts one task for each thread. `timeout` is that of a client that is not patient.
+    /// Starts one task per thread. `timeout` applies to clients that do not use the long timeout.
     pub(crate) fn start(world: &World<'_>, threads: usize, timeout: Duration) -> Self {
         let (report, done) = mpsc::unbounded_channel();
         let is_hurried = watch::Sender::new(false);
@@ -100,7 +100,8 @@ impl Clients {
         is_needed
     }
 
-    /// Notes that a request has got no reply. A client program is ended then, so that its late answer does no harm.
+    /// Records that a request received no reply. A client program is terminated, so that a late response does
+    /// no harm.
     pub(crate) fn note_lost(&mut self, thread: Thread, node: NodeId) {
         if self.with_programs.contains(&node) {
             self.unstarted.insert((thread, node));
@@ -182,7 +183,8 @@ impl Worker {
         }
     }
 
-    /// Sends the request of a job, and waits for its reply. After a redirect, the job gets the node that has answered.
+    /// Sends a job's request and waits for the reply. After a redirect, the job records the node that
+    /// responded.
     async fn call(&mut self, job: &mut Job) -> Option<Reply> {
         let client = self.clients.get_mut(&job.node)?;
         let sent = Instant::now();
@@ -199,7 +201,7 @@ impl Worker {
         };
 
         if reply.is_answered() {
-            // A redirect is an answer of the first node too.
+            // A redirect also counts as a response from the first node.
             self.stopped.note_answer(job.node, &job.request, sent.into_std());
             if let Some(node) = client.redirected_to() {
                 self.stopped.note_answer(node, &job.request, sent.into_std());

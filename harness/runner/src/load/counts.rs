@@ -8,7 +8,7 @@ pub(crate) struct Counts {
     pub ok: u64,
     pub fail: u64,
     pub info: u64,
-    /// The latency of the slowest ok operation since the last report of the progress.
+    /// The highest latency of any `ok` operation since the last progress report.
     pub slowest_ns: u64,
 }
 

@@ -43,14 +43,15 @@ pub(crate) struct Load<'a> {
     pub(crate) timeouts: Timeouts,
     /// How long a client waits for a reply.
     pub(crate) timeout: Duration,
-    /// The threads that wait longer, with their timeout. A node that has been cut off answers them when the cut ends, and that
-    /// is when many systems acknowledge what they should not. `None` after the load.
+    /// The long-timeout threads, and their timeout. A partitioned node responds to them when the partition
+    /// heals, which is when many systems acknowledge operations that they should not. `None` after the load
+    /// phase.
     pub(crate) patient: Option<(Range<Thread>, Duration)>,
     /// The operations that wait until the client program of their thread has started, each with its node.
     pub(crate) waiting: BTreeMap<Thread, (Invocation, NodeId)>,
-    /// Operations invoked so far, without the aimed reads.
+    /// Operations invoked so far, excluding targeted reads.
     pub(crate) invoked: u64,
-    /// The operations so far that came with their node. During the load, those are the aimed reads.
+    /// Operations so far that specified their node. During the load phase, these are the targeted reads.
     pub(crate) aimed: u64,
 }
 
@@ -113,7 +114,8 @@ impl Load<'_> {
     /// Chooses the node of an operation, and sends the operation as soon as its client can take it.
     fn invoke(&mut self, invocation: Invocation) -> io::Result<()> {
         let thread = invocation.thread;
-        // An aimed read or a final read comes with its node. For any other operation, the routing chooses the node.
+        // Targeted reads and final reads specify their node. Routing chooses the node for all other
+        // operations.
         let node = match invocation.node {
             Some(node) => {
                 self.aimed += 1;
@@ -207,7 +209,7 @@ impl Load<'_> {
         Ok(())
     }
 
-    /// If the test has aimed reads, tells them how to read back what an acknowledged operation has written.
+    /// If targeted reads are enabled, records how to read back an acknowledged write.
     fn note_acknowledged(&mut self, thread: Thread, op: &Op) {
         if self.interpreter.targeted_reads().is_none() {
             return;

@@ -1,11 +1,12 @@
-//! Whether the cluster serves its clients, for the faults that wait for that.
+//! Determines whether the cluster is serving clients, for faults that wait until it is.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_generator::{Op, Thread};
 use ordalia_node::NodeId;
 
-/// So many requests in a row must be answered. With fewer, a node would seem to serve while only some of its keys have a leader.
+/// This many consecutive requests must receive a response. With fewer, a node could appear available while
+/// only some of its keys have a leader.
 const STREAK: usize = 20;
 /// A streak of this length is no coincidence, even at a node that fails only one request in ten.
 const LONG_STREAK: usize = 150;
@@ -15,14 +16,14 @@ const REMEMBERED: usize = 10 * STREAK;
 /// What has become of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fate {
-    /// The request is open, or has got no answer.
+    /// The request is in flight or received no response.
     Unanswered,
     Answered,
     /// The request was not a read, and has succeeded.
     Acknowledged,
 }
 
-/// The latest requests of the clients. Times are those of invocations, in nanoseconds since the start of the load.
+/// The latest client requests. Times are invocation times, in nanoseconds since the load started.
 #[derive(Debug, Default)]
 pub(crate) struct Service {
     /// The operation type and the fate of each request.
@@ -40,8 +41,8 @@ pub(crate) struct Service {
 }
 
 impl Service {
-    /// Notes a request that is sent. A client may be stuck with one request that the system always refuses, so a retry counts only
-    /// if it is answered.
+    /// Records a sent request. A client may be stuck on a request that the system always rejects, so a retry
+    /// counts only if it is served.
     pub(crate) fn note_request(&mut self, thread: Thread, op: &Op, node: NodeId, invoked_ns: u64) {
         if self.previous.insert(thread, op.clone()).as_ref() != Some(op) {
             self.note(node, invoked_ns, op.f, Fate::Unanswered);
@@ -100,7 +101,8 @@ impl Service {
         self.last_writes_ns.values().any(|last_ns| *last_ns >= since_ns)
     }
 
-    /// A node that has answered many requests in a row from this time on, with a write among them. `affected` do not count.
+    /// Returns a node outside `affected` that has served many consecutive requests since `since_ns`,
+    /// including a write.
     pub(crate) fn serving_node(&self, since_ns: u64, affected: &[NodeId]) -> Option<NodeId> {
         self.requests.keys().copied().find(|node| !affected.contains(node) && self.serves(*node, since_ns))
     }

@@ -1,4 +1,5 @@
-//! Cuts between clients and nodes in a network that the clients do not pass. They drop their own requests and answers.
+//! Partitions between clients and nodes when client traffic bypasses the test network. The clients drop their
+//! own requests and responses.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -10,7 +11,7 @@ use serde_json::json;
 use crate::lock;
 use crate::target::Async;
 
-/// For each current cut: its nodes, and how many requests and answers it has dropped.
+/// Each active cut's nodes, and the number of requests and responses that it has dropped.
 #[derive(Debug, Default)]
 pub(crate) struct ClientCuts(Mutex<BTreeMap<u64, (Vec<NodeId>, u64)>>);
 
@@ -20,7 +21,7 @@ impl ClientCuts {
         Box::pin(async { Outcome::default() })
     }
 
-    /// Whether a request to this node, or an answer from it, is dropped. That is counted.
+    /// Returns whether to drop a request to, or a response from, this node, and counts the drop.
     pub(crate) fn drops(&self, node: NodeId) -> bool {
         let mut is_dropped = false;
         for (_, dropped) in lock(&self.0).values_mut().filter(|(nodes, _)| nodes.contains(&node)) {

@@ -36,7 +36,7 @@ pub(crate) struct EmulatedNetwork {
 }
 
 impl EmulatedNetwork {
-    /// Gives each node its address. Fails outside of the engine.
+    /// Assigns each node its address. Fails outside the engine.
     pub(crate) fn open(nodes: &[NodeId]) -> io::Result<Self> {
         let mut control = Control::open()?;
         let mut links = Vec::new();
@@ -48,7 +48,7 @@ impl EmulatedNetwork {
         Ok(Self::new(control, links, Transport::Packets))
     }
 
-    /// Replaces each address at which a node reaches a peer with a relay's address. Fails outside of the engine.
+    /// Replaces each node's peer addresses with relay addresses. Fails outside the engine.
     pub(crate) fn open_relays(
         peers: &mut BTreeMap<NodeId, BTreeMap<NodeId, SocketAddr>>,
         transport: Transport,

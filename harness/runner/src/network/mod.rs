@@ -1,11 +1,13 @@
-//! The links between real nodes, and between them and the clients. A [`Network`] injects faults into them.
+//! The links among real nodes and between nodes and clients. A [`Network`] injects faults into these links.
 //!
-//! On this machine, [`ProxyNetwork`] has a TCP proxy on each link, and [`NamespaceNetwork`] a packet filter between network
-//! namespaces. Nodes on hosts and in containers each get a [`filter`]. The deterministic engine emulates proxies and namespaces.
+//! For local nodes, [`ProxyNetwork`] runs a TCP proxy on each link, and [`NamespaceNetwork`] filters packets
+//! between network namespaces. Nodes on remote hosts or in containers each have a [`filter`]. The
+//! deterministic engine emulates both proxies and namespaces.
 //!
-//! # Link faults go through a `Network`
-//! It changes links, cuts off clients, heals, and gives the evidence. Only `world/wires.rs` chooses between proxies,
-//! namespaces and the network of a placement. A test without link faults has a network of proxies that has no proxy.
+//! # All link faults go through a `Network`
+//! A `Network` modifies links, cuts off clients, heals faults and returns evidence. Only `world/wires.rs`
+//! chooses between proxies, namespaces and the placement's own network. A test without link faults uses an
+//! empty proxy network.
 
 mod client_cuts;
 mod emulated;
@@ -27,40 +29,43 @@ pub use proxy::faults::ProxyNetwork;
 use crate::placement::LaunchSpec;
 use crate::target::Async;
 
-/// The network of one test. Each fault has a number. Faults may overlap, and then their changes of a link add up.
+/// The network for one test. Faults are identified by number, and the effects of overlapping faults on a link
+/// are combined.
 pub trait Network: Send + Sync {
-    /// Changes the launch of a node so that its processes run in this network.
+    /// Modifies a node's launch spec so that its processes run in this network.
     fn amend(&self, _node: NodeId, _launch: &mut LaunchSpec) {}
 
-    /// Gets ready for faults of these kinds, when all nodes have started. The error says why they are not possible.
+    /// Prepares to inject the given fault kinds once all nodes have started. The error explains why they are
+    /// unsupported.
     fn prepare<'a>(&'a self, _kinds: &'a [FaultKind]) -> Async<'a, io::Result<()>> {
         Box::pin(async { Ok(()) })
     }
 
-    /// Gives a node that has just been started the current faults of its links, if it has lost them.
+    /// Reapplies the active link faults to a node that has just started, if the restart cleared them.
     fn follow_start(&self, _node: NodeId) -> Async<'_, io::Result<()>> {
         Box::pin(async { Ok(()) })
     }
 
-    /// Cuts, delays or otherwise disturbs links between nodes. The change is in force when this returns.
+    /// Cuts, delays or otherwise degrades links between nodes. The change is in effect when this method
+    /// returns.
     fn change_links<'a>(&'a self, fault: u64, links: &'a [Link], change: LinkChange) -> Async<'a, Outcome>;
 
-    /// Cuts nodes off from all clients. The cut is in force when this returns.
+    /// Cuts nodes off from all clients. The cut is in effect when this method returns.
     fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> Async<'a, Outcome>;
 
-    /// Whether a client must itself drop a request to this node, or an answer from it, because the network cannot. Each
-    /// `true` is counted as evidence of the cut.
+    /// Returns whether the client itself must drop a request to, or a response from, this node because the
+    /// network cannot. Each `true` result is counted as evidence of the cut.
     fn client_drops(&self, _node: NodeId) -> bool {
         false
     }
 
-    /// Runs before these nodes are killed by a power loss, so that their peers do not see the connections close.
+    /// Silences nodes that are about to lose power, so that their peers do not see the connections close.
     fn mute<'a>(&'a self, _fault: u64, _nodes: &'a [NodeId]) -> Async<'a, io::Result<()>> {
         Box::pin(async { Ok(()) })
     }
 
-    /// Runs after that kill. It leaves the connections half-open: as after a reboot, a peer gets a reset only when it sends
-    /// something.
+    /// Leaves the nodes' connections half-open after a power loss. As after a real reboot, a peer receives a
+    /// reset only when it sends something.
     fn forget_connections<'a>(&'a self, _fault: u64, _nodes: &'a [NodeId]) -> Async<'a, io::Result<()>> {
         Box::pin(async { Ok(()) })
     }
@@ -68,18 +73,19 @@ pub trait Network: Send + Sync {
     /// Ends a fault, and returns the evidence of its effect.
     fn end(&self, fault: u64) -> Async<'_, Outcome>;
 
-    /// Lets all traffic between nodes pass, even where the end of a fault has failed.
+    /// Restores all traffic between nodes, even on links where ending a fault failed.
     fn heal(&self) -> Async<'_, ()>;
 
-    /// The links that have not been seen to work since [`heal`](Self::heal).
+    /// Returns the links that have not been observed to work since [`heal`](Self::heal).
     fn broken_links(&self) -> Async<'_, Vec<Link>>;
 
-    /// The traffic of each link so far; empty if the network does not count messages.
+    /// Returns each link's traffic totals, or an empty list if the network does not count messages.
     fn totals(&self) -> Vec<LinkTotals> {
         Vec::new()
     }
 
-    /// Takes what proxies have forwarded so far; empty unless they [record](proxy::Proxies::record_traffic) it.
+    /// Drains the log of forwarded traffic, which is empty unless [recording](proxy::Proxies::record_traffic)
+    /// is enabled.
     fn take_forwarded(&self) -> Vec<Forwarded> {
         Vec::new()
     }

@@ -1,4 +1,4 @@
-//! Errors of processes.
+//! Process management errors.
 
 use std::io;
 use std::path::PathBuf;
@@ -10,20 +10,20 @@ use thiserror::Error;
 
 use crate::placement::Exit;
 
-/// An error of a process.
+/// An error that occurred while managing a node's process.
 #[derive(Debug, Error)]
 pub enum PlacementError {
     /// The thread that starts processes could not be started, or the controller cannot adopt orphans.
     #[error("the controller cannot manage processes: {0}")]
     Controller(io::Error),
     /// The data directory cannot be created or written.
-    #[error("{node}: expected a data directory that can be written at {}: {source}", path.display())]
+    #[error("{node}: expected a writable data directory at {}: {source}", path.display())]
     DataDirectory {
         /// The node whose process could not be controlled.
         node: NodeId,
-        /// The directory, as the launch names it.
+        /// The directory specified in the launch spec.
         path: PathBuf,
-        /// The error of the operating system.
+        /// The underlying OS error.
         source: io::Error,
     },
     /// The working directory does not exist.
@@ -31,65 +31,65 @@ pub enum PlacementError {
     WorkingDirectory {
         /// The node whose process could not be controlled.
         node: NodeId,
-        /// The directory, as the launch names it.
+        /// The directory specified in the launch spec.
         path: PathBuf,
-        /// The error of the operating system.
+        /// The underlying OS error.
         source: io::Error,
     },
     /// The log cannot be opened or written.
-    #[error("{node}: expected a log that can be appended to at {}: {source}", path.display())]
+    #[error("{node}: cannot append to the log at {}: {source}", path.display())]
     Log {
         /// The node whose process could not be controlled.
         node: NodeId,
-        /// The log file, as the launch names it.
+        /// The log file specified in the launch spec.
         path: PathBuf,
-        /// The error of the operating system.
+        /// The underlying OS error.
         source: io::Error,
     },
     /// The program did not start.
-    #[error("{node}: expected to start {}: {source}", program.display())]
+    #[error("{node}: cannot start {}: {source}", program.display())]
     Spawn {
         /// The node whose process could not be controlled.
         node: NodeId,
-        /// The program, as the launch names it.
+        /// The program specified in the launch spec.
         program: PathBuf,
-        /// The error of the operating system.
+        /// The underlying OS error.
         source: io::Error,
     },
-    /// The node cannot have the supervisor that the faults need.
-    #[error("{node} cannot have these faults: {source}")]
+    /// The node cannot run under the supervisor that the faults require.
+    #[error("cannot inject these faults into {node}: {source}")]
     Supervisor {
         /// The node whose process could not be controlled.
         node: NodeId,
         /// The reason.
         source: SupervisorError,
     },
-    /// A host, a container engine or a running system does not allow this test. No fault has been injected because of it.
+    /// A host, container engine or running system cannot be used for this test, so no faults were injected.
     #[error("{place}: {why}")]
     Unusable {
         /// The host, the service, the file or the address.
         place: String,
-        /// What is wrong, and what may help.
+        /// The problem and a possible fix.
         why: String,
     },
-    /// One of them has failed during the test.
+    /// A host, container engine or running system failed during the test.
     #[error("{place}: {why}")]
     Failed {
         /// The host, the service or the address.
         place: String,
-        /// What has happened.
+        /// A description of the failure.
         why: String,
     },
     /// The node is already running.
-    #[error("{node}: expected it not to run, found it running as process {pid}")]
+    #[error("{node}: already running as process {pid}")]
     Running {
         /// The node whose process could not be controlled.
         node: NodeId,
         /// The id of the node's process.
         pid: i32,
     },
-    /// The node does not run.
-    #[error("{node}: expected it to run, but it {}", match exit {
+    /// The node is not running.
+    #[error("{node}: expected it to be running, but it {}", match exit {
         Some(exit) => exit.to_string(),
         None => "was never started".to_owned(),
     })]
@@ -108,7 +108,7 @@ pub enum PlacementError {
         pid: i32,
         /// The signal's name.
         signal: &'static str,
-        /// The error of the operating system.
+        /// The underlying OS error.
         source: io::Error,
     },
     /// A signal did not have the expected effect.
@@ -120,9 +120,9 @@ pub enum PlacementError {
         pid: i32,
         /// The expected state.
         expected: &'static str,
-        /// How long the controller has waited for the effect.
+        /// How long the controller waited for the signal to take effect.
         within: Duration,
-        /// The state at the end of the time limit.
+        /// The process state when the timeout expired.
         found: String,
     },
 }

@@ -1,12 +1,13 @@
-//! The guard of a node: a small process between the controller and the node.
+//! A node's guard: a small process that sits between the controller and the node.
 //!
-//! A signal reaches a process group, and a parent-death signal only a child. A process that a node starts in a session
-//! of its own escapes both. So each node is the child of a guard, which adopts all orphans among the node's descendants
-//! (`PR_SET_CHILD_SUBREAPER`). When the node ends or the controller dies, the guard kills its own children until it has
-//! none: what they leave becomes its own too. Then it ends, and the controller adopts the node, whose end it reports.
+//! A signal reaches at most a process group, and a parent-death signal reaches only a direct child. A process
+//! that a node starts in a new session escapes both. Each node is therefore the child of a guard, which
+//! adopts the node's orphaned descendants (`PR_SET_CHILD_SUBREAPER`). When the node exits or the controller
+//! dies, the guard kills its children, adopting their orphans in turn, until none remain. The guard then
+//! exits, and the controller adopts the node and reports its exit status.
 //!
-//! In a [PID namespace](crate::placement::pid_namespace) the orphans go to its process 1 instead. There the guard sees no children in
-//! `/proc`, and its own end kills them.
+//! In a [PID namespace](crate::placement::pid_namespace), orphans are adopted by PID 1 instead. The guard
+//! sees no children in `/proc`, and they are killed when it exits.
 
 #![expect(unsafe_code, reason = "a fork, and what a forked process may do: see the SAFETY comments")]
 
@@ -67,9 +68,9 @@ pub(crate) fn put_before(command: &mut Command, pid_pipe: PipeWriter, with_names
         begin_session(controller, Signal::SIGTERM)?;
         prctl::set_child_subreaper(true)?;
         let namespace = with_namespace.then(PidNamespace::create).transpose()?;
-        // A parent outside of the namespace has no id inside.
+        // A parent outside the namespace has no PID inside it.
         let guard = if with_namespace { Pid::from_raw(0) } else { unistd::getpid() };
-        // SAFETY: this process has a single thread. Both sides go on with async-signal-safe calls only.
+        // SAFETY: this process is single-threaded. Both sides make only async-signal-safe calls afterwards.
         match unsafe { unistd::fork() }? {
             ForkResult::Parent { child } => {
                 Started { node: child, init: namespace.as_ref().map(|namespace| namespace.init) }

@@ -1,7 +1,9 @@
-//! A process that outlives the controller, to undo what is no process: containers, or the faults of a running system.
+//! A process that outlives the controller to clean up containers and heal faults in an already running
+//! system.
 //!
-//! It is a shell that reads scripts from a pipe, and runs the last one when the pipe ends. Commands that change something hold
-//! the pipe too. So after a `kill -9` of the controller they finish first, and the script sees their result.
+//! The janitor is a shell that reads scripts from a pipe and runs the last one when the pipe closes. Commands
+//! with side effects also hold the pipe open, so if the controller is killed with `kill -9`, they finish
+//! first and the script sees their results.
 
 use std::fs::File;
 use std::io::{self, PipeWriter, Read, Seek, Write};

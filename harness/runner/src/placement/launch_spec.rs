@@ -8,24 +8,26 @@ use ordalia_supervisor::Watched;
 use serde::{Deserialize, Serialize};
 use tokio::net::unix::pipe::{Receiver, Sender};
 
-/// The controller's ends of the standard input and the standard output of one process.
+/// The controller's ends of a process's standard input and output pipes.
 pub type Pipes = (Sender, Receiver);
 
-/// Changes the launch of a node before each of its starts, so that a fault can be injected into the process later.
+/// A hook that modifies a node's launch spec before every start, so that faults can be injected into the
+/// process later.
 pub type Amendment = Box<dyn Fn(NodeId, &mut LaunchSpec) + Send + Sync>;
 
-/// How to start a node, at first and after every kill. It is plain data, so it can be sent to another machine.
+/// Describes how to start a node, both initially and after every kill. It is plain data, so it can be sent to
+/// another machine.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LaunchSpec {
     /// The program: a path, or a name in `PATH`.
     pub program: PathBuf,
-    /// The arguments of the program, without its name.
+    /// The program's arguments, excluding the program name.
     pub args: Vec<String>,
-    /// The environment variables that the program gets in addition to those of the controller.
+    /// Environment variables to add to the environment inherited from the controller.
     pub env: BTreeMap<String, String>,
-    /// The working directory; that of the controller if absent.
+    /// The working directory. Defaults to the controller's working directory.
     pub working_directory: Option<PathBuf>,
-    /// The directory of the node's data, which is created before the first start and kept over restarts.
+    /// The node's data directory, which is created before the first start and preserved across restarts.
     pub data_directory: PathBuf,
     /// Files that are written into the data directory before the first start, by name. The node may change them.
     pub files: BTreeMap<String, String>,
@@ -33,22 +35,25 @@ pub struct LaunchSpec {
     pub log_file: PathBuf,
     /// The directory for the assertion files of programs that use the Antithesis SDK; the log's directory if absent.
     pub assertion_directory: Option<PathBuf>,
-    /// Whether the controller gets its standard input and output as [`Pipes`]. Then only standard error goes to the log.
+    /// Whether the program's standard input and output are returned to the controller as [`Pipes`]. If so,
+    /// only standard error is logged.
     pub piped: bool,
-    /// A file that refers to the network namespace in which the program runs; that of the controller if absent.
+    /// A path to the network namespace to run the program in. Defaults to the controller's namespace.
     pub network_namespace: Option<PathBuf>,
-    /// Whether each incarnation gets a PID namespace, where the machine allows that. Then none of its processes survives,
-    /// even if the controller and the guard are killed together. The process ids that it sees are not those outside.
+    /// Whether each incarnation runs in its own PID namespace, if the machine allows it. This ensures that no
+    /// process survives even if the controller and the guard are killed together. Process IDs inside the
+    /// namespace differ from the IDs outside.
     pub pid_namespace: bool,
-    /// Whether the program runs as the user nobody if it would otherwise run as root.
+    /// Whether to run the program as `nobody` if it would otherwise run as root.
     pub not_as_root: bool,
-    /// What a supervisor watches in all incarnations, if there is one. Only the first launch of a node decides that.
+    /// What the supervisor, if any, intercepts. The value from a node's first launch applies to all its
+    /// incarnations.
     pub watched: Option<Watched>,
 }
 
 impl LaunchSpec {
-    /// Puts a command in front of the program, such as a supervisor. It gets the former command line after its own
-    /// arguments, and must run it in the foreground. The wrapper that is added last runs first.
+    /// Wraps the program in another command, such as a supervisor. The wrapper receives the original command
+    /// line after its own arguments, and must run it in the foreground. The last wrapper added runs first.
     pub fn wrap(&mut self, wrapper: impl Into<PathBuf>, args: impl IntoIterator<Item = String>) {
         let wrapped = std::mem::replace(&mut self.program, wrapper.into());
         self.args.splice(..0, args.into_iter().chain([wrapped.display().to_string()]));

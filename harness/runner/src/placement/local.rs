@@ -39,11 +39,11 @@ const TEST_FILE: &str = ".ordalia-writable";
 const AS_NOBODY: &str = "--reuid 65534 --regid 65534 --clear-groups --inh-caps +dac_override \
                          --ambient-caps +dac_override --securebits +no_setuid_fixup";
 
-/// The most bytes of the output of a command that are kept.
+/// The maximum amount of command output to keep, in bytes.
 const MAX_OUTPUT: u64 = 1 << 20;
 
-/// The [`Placement`] of nodes as child processes of the controller. Dropping it kills all processes and blocks until they
-/// are gone, which takes milliseconds.
+/// A [`Placement`] that runs nodes as child processes of the controller. Dropping it kills all processes and
+/// blocks until they exit, which takes a few milliseconds.
 #[derive(Debug)]
 pub struct Local {
     // Dropped before the spawner, whose thread must outlive the processes.
@@ -135,7 +135,8 @@ impl Placement for Local {
         // Otherwise the test would talk to a stranger, and change its data.
         let taken = |error| {
             io::Error::other(format!(
-                "{address} is taken ({error}); stop what listens there, or use --network userns"
+                "{address} is in use ({error}); stop the process that is listening on it, or use \
+                 --network userns"
             ))
         };
         TcpListener::bind(address).map(|_| address).map_err(taken)
@@ -284,7 +285,7 @@ impl LaunchSpec {
             guard::enter(&mut command, File::open(namespace).map_err(PlacementError::Controller)?);
         }
         if let Some(working_directory) = &self.working_directory {
-            // Otherwise the error would look like that of a missing program.
+            // Otherwise the error would suggest that the program is missing.
             fs::metadata(working_directory).map_err(|source| PlacementError::WorkingDirectory {
                 node,
                 path: working_directory.clone(),

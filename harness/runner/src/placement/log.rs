@@ -6,7 +6,7 @@ use std::path::Path;
 
 use ordalia_store::record::{ConfinedPath, last_lines};
 
-/// The beginning of the line between two incarnations in a log.
+/// The prefix of the log line that separates two incarnations.
 pub const RESTART_MARK: &str = "--- ordalia: started again";
 
 /// The number of log lines that are shown with an error.

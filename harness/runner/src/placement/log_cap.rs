@@ -47,7 +47,8 @@ impl LogCap {
         self.kept.push_back(block.saturating_sub(BLOCK)..block + 2 * BLOCK);
     }
 
-    /// Frees what is no longer at the end of the log. It fails on the few file systems that have no holes.
+    /// Frees the blocks that are no longer part of the log's tail. Fails on the few file systems that do not
+    /// support holes.
     pub fn trim(&mut self, path: &Path) -> io::Result<()> {
         let end = fs::metadata(path)?.len().saturating_sub(TAIL) / BLOCK * BLOCK;
         self.is_reached |= self.decided < end;
@@ -74,7 +75,7 @@ fn free(path: &Path, range: Range<u64>) -> io::Result<()> {
     Ok(fallocate(file, flags, range.start.cast_signed(), (range.end - range.start).cast_signed())?)
 }
 
-/// The parts of a log that [`copy_log`] has replaced with a line.
+/// The parts of a log that [`copy_log`] replaced with a marker line.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LogGaps(Vec<Gap>);
 
@@ -87,20 +88,21 @@ struct Gap {
 }
 
 impl LogGaps {
-    /// Whether the log was copied completely.
+    /// Returns whether the log was copied without gaps.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// The offset in the copy that corresponds to an offset in the original. An offset within a gap corresponds to the end
-    /// of the line that replaces the gap.
+    /// Maps an offset in the original log to an offset in the copy. An offset inside a gap maps to the end of
+    /// that gap's marker line.
     pub fn offset_in_copy(&self, offset: u64) -> u64 {
         let before = self.0.iter().rfind(|gap| gap.original.start < offset);
         before.map_or(offset, |gap| gap.resumed + offset.saturating_sub(gap.original.end))
     }
 }
 
-/// Copies a log from the present position of the file, with one line in place of each part that the cap has freed.
+/// Copies a log from the file's current position, replacing each region freed by the size cap with a marker
+/// line.
 ///
 /// # Errors
 /// Fails if the log cannot be read or the copy cannot be written.
@@ -116,7 +118,7 @@ pub fn copy_log(mut log: &File, copy: &mut impl Write) -> io::Result<LogGaps> {
         at = next(log, hole, Whence::SeekData, length)?;
         if at > hole {
             let line =
-                format!("\n--- ordalia: the log is too long; {} bytes are left out here ---\n", at - hole);
+                format!("\n--- ordalia: the log is too long; {} bytes omitted here ---\n", at - hole);
             copy.write_all(line.as_bytes())?;
             written += line.len() as u64;
             gaps.push(Gap { original: hole..at, resumed: written });
@@ -125,7 +127,7 @@ pub fn copy_log(mut log: &File, copy: &mut impl Write) -> io::Result<LogGaps> {
     Ok(LogGaps(gaps))
 }
 
-/// Whether the cap has freed a part of the log.
+/// Returns whether the size cap has freed part of the log.
 pub fn is_capped(log: &File) -> bool {
     let has_hole = |length| next(log, 0, Whence::SeekHole, length).is_ok_and(|hole| hole < length);
     let found = log.metadata().is_ok_and(|file| has_hole(file.len()));
@@ -164,7 +166,7 @@ mod tests {
         assert!(is_capped(&log));
         let gaps = copy_log(&log, &mut copy).unwrap();
         assert!(copy.len() as u64 <= HEAD + TAIL + 5 * BLOCK && !copy.contains(&0), "{}", copy.len());
-        marks.push(("bytes are left out here ---\n", HEAD + BLOCK));
+        marks.push(("bytes omitted here ---\n", HEAD + BLOCK));
         for (line, offset) in marks {
             assert!(copy[..gaps.offset_in_copy(offset) as usize].ends_with(line.as_bytes()), "{line}");
         }

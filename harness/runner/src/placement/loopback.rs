@@ -14,13 +14,13 @@ use std::sync::Mutex;
 use crate::lock;
 use crate::placement::proc_stat::thread_states;
 
-/// The loopback address that belongs to a reserved port.
+/// Returns the dedicated loopback address that corresponds to a reserved port.
 pub fn own_address(reserved: SocketAddr) -> Ipv4Addr {
     let [high, low] = reserved.port().to_be_bytes();
     Ipv4Addr::new(127, high, low, 1)
 }
 
-/// The path of a program in `PATH`, or in an `sbin` beside one of its directories; `None` if it is not installed.
+/// Searches for a program in `PATH` and in sibling `sbin` directories. Returns `None` if it is not installed.
 pub fn installed_program(name: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH")?;
     // Servers and network tools are there, but ordinary users do not have it in their path.
@@ -33,12 +33,14 @@ pub fn installed_program(name: &str) -> Option<PathBuf> {
         .find(|file| file.is_file())
 }
 
-/// Finds the process that listens on an address. It keeps its results, because a search has to look at all processes.
+/// Finds the process that is listening on an address. Results are cached, because each lookup scans all
+/// processes.
 #[derive(Debug, Default)]
 pub struct Listeners(Mutex<BTreeMap<SocketAddrV4, u32>>);
 
 impl Listeners {
-    /// The process that listens on an address; `None` if there is none, or if it belongs to another user.
+    /// Returns the process that is listening on an address, or `None` if there is no such process or it
+    /// belongs to another user.
     pub fn process(&self, address: SocketAddrV4) -> Option<u32> {
         let is_alive = |id: &u32| Path::new(&format!("/proc/{id}/fd")).exists();
         let mut cache = lock(&self.0);

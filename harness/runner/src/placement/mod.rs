@@ -1,33 +1,38 @@
-//! Where nodes run. A [`Placement`] starts, kills and pauses their processes, and returns evidence of each step.
+//! Where nodes run. A [`Placement`] starts, kills and pauses node processes, and returns evidence for each
+//! action.
 //!
-//! [`Local`] runs them as children of the controller. A [`Site`] names the others: `hosts/` over ssh, `containers/` of a Compose
-//! file, and `running/` for a system that somebody else has started. This module knows nothing about the programs.
+//! [`Local`] runs nodes as children of the controller. A [`Site`] selects one of the alternatives: `hosts/`
+//! for remote hosts over ssh, `containers/` for a Compose file, or `running/` for a system that was started
+//! externally. This module knows nothing about the programs themselves.
 //!
 //! # No local process outlives the controller
-//! - Dropping [`Local`], also in a panic, kills all processes and waits for their end.
-//! - Between the controller and each node is a guard process. It adopts what the node leaves behind, in whatever
-//!   session or process group, and kills all of it when the node ends, or when the controller is killed. A node whose
-//!   controller died before the guard was ready does not run its program.
-//! - If the guard is killed too, the kernel kills the node. It also kills all that the node has started if the node has a
+//! - Dropping [`Local`], even during a panic, kills all processes and waits for them to exit.
+//! - A guard process sits between the controller and each node. It adopts the node's orphans, regardless of
+//!   their session or process group, and kills them when the node exits or the controller is killed. If the
+//!   controller dies before the guard is ready, the node's program is never executed.
+//! - If the guard is also killed, the kernel kills the node, along with all its descendants if the node has a
 //!   [PID namespace](LaunchSpec::pid_namespace).
-//! - The standard input of each node is a pipe from the controller. A program that reads it sees the end of the pipe
-//!   when the controller dies.
-//! - Each node has its own session, so Ctrl-C in the terminal reaches only the controller, which then stops the nodes.
+//! - Each node's standard input is a pipe from the controller, so a program that reads it sees EOF when the
+//!   controller dies.
+//! - Each node has its own session, so Ctrl-C in the terminal reaches only the controller, which then stops
+//!   the nodes.
 //!
-//! Without a PID namespace, processes of another user escape, which the controller may not kill.
+//! Without a PID namespace, processes owned by another user can escape, because the controller is not
+//! permitted to kill them.
 //!
 //! # Logs
-//! Of a long log the first 4 MiB, the last 8 MiB and the lines around each restart are kept; see [`copy_log`].
+//! A long log is trimmed to its first 4 MiB, its last 8 MiB and the lines around each restart; see
+//! [`copy_log`].
 //!
 //! # Ports
-//! [`reserve_port`] reserves a port for all incarnations of a node. Programs that cannot bind a reserved port listen
-//! on an [address of their own](own_address) instead, or get a [`PortBlock`].
+//! [`reserve_port`] reserves a port for all incarnations of a node. Programs that cannot bind a reserved port
+//! use a [dedicated address](own_address) or a [`PortBlock`] instead.
 //!
 //! # The runner controls processes only through a `Placement`
-//! It reserves the addresses of the nodes, starts and signals their processes, runs commands beside them, and fetches their
-//! logs for errors. `Local` runs them as children of the controller. A `LaunchSpec` is plain data that is handed over at each
-//! start, so it can be sent to another machine. Before that, the injectors (`faults::amendments`) and the network amend it
-//! with variables, a wrapper command or a namespace.
+//! A placement reserves node addresses, starts and signals processes, runs commands alongside them, and
+//! fetches logs for error messages. A `LaunchSpec` is plain data that is passed in on every start, so it can
+//! be sent to another machine. The injectors (`faults::amendments`) and the network first amend it with
+//! environment variables, a wrapper command or a namespace.
 
 mod assertion_files;
 mod containers;
@@ -87,22 +92,25 @@ pub(crate) use traceback::first_traceback;
 use crate::network::Network;
 use crate::target::{Async, Ports};
 
-/// Where the nodes of a test run. Dropping it ends all their processes.
+/// Runs and controls a test's node processes. Dropping a placement terminates all of them.
 ///
-/// Several calls may be in progress at once. A signal for a node that is just being started reaches the new process.
+/// Methods may be called concurrently. A signal sent to a node that is still starting is delivered to the new
+/// process.
 pub trait Placement: Send + Sync {
-    /// Reserves the address at which one node of a cluster of this size listens in all its incarnations.
+    /// Reserves the address that a node listens on across all its incarnations. `nodes` is the cluster size.
     ///
     /// # Errors
-    /// Fails if no port is free, or if a fixed port is taken.
+    /// Fails if no port is free or a fixed port is already in use.
     fn reserve_address(&mut self, node: NodeId, ports: Ports, nodes: usize) -> io::Result<SocketAddr>;
 
-    /// The directory of the run on the host of a node; `None` if the node has its files in the run itself.
+    /// Returns the run's directory on a node's remote host, or `None` if the node's files are in the local
+    /// run directory.
     fn host_directory(&self, _node: NodeId) -> Option<HostDirectory> {
         None
     }
 
-    /// The network between its machines, if it has one. `for_peers` has the address at which each node listens for others.
+    /// Returns the network between this placement's machines, if any. `for_peers` maps each node to the
+    /// address on which it listens for peers.
     fn network(&self, _for_peers: &BTreeMap<NodeId, SocketAddr>, _seed: u64) -> Option<Arc<dyn Network>> {
         None
     }
@@ -115,14 +123,15 @@ pub trait Placement: Send + Sync {
         spec: &'a LaunchSpec,
     ) -> Async<'a, Result<(StartEvidence, Option<Pipes>), PlacementError>>;
 
-    /// Runs a command to its end on the machine of a node. Returns how it ended, and the first MiB of its standard output.
-    /// Its standard error goes to its log. Dropping the future kills it.
+    /// Runs a command to completion on a node's machine, and returns its exit status and the first MiB of its
+    /// standard output. Standard error goes to the command's log. Dropping the future kills the command.
     fn exec(&self, node: NodeId, command: LaunchSpec) -> Async<'_, Result<(Exit, String), PlacementError>>;
 
-    /// Kills a node and everything that it started with SIGKILL, and waits until all these processes are gone.
+    /// Kills a node and all its descendants with SIGKILL, and waits for them to exit.
     fn kill(&self, node: NodeId) -> Async<'_, Result<StopEvidence, PlacementError>>;
 
-    /// Sends SIGTERM to a node, and SIGKILL if it still runs after the grace period. Waits until all its processes are gone.
+    /// Sends SIGTERM to a node, followed by SIGKILL if it is still running after the grace period. Waits for
+    /// all its processes to exit.
     fn stop(&self, node: NodeId, grace: Duration) -> Async<'_, Result<StopEvidence, PlacementError>>;
 
     /// Pauses a node with SIGSTOP, and waits until all its threads are stopped.
@@ -131,42 +140,47 @@ pub trait Placement: Send + Sync {
     /// Resumes a node with SIGCONT, and waits until none of its threads is stopped. A running node is not affected.
     fn resume(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>>;
 
-    /// Sends SIGTERM to all running nodes, and SIGKILL to those that still run after the grace period. It handles all
-    /// nodes before it returns the first error.
+    /// Sends SIGTERM to all running nodes, followed by SIGKILL to any that are still running after the grace
+    /// period. All nodes are processed before the first error is returned.
     fn stop_all(&self, grace: Duration) -> Async<'_, Result<Vec<StopEvidence>, PlacementError>>;
 
-    /// Removes all that it has made elsewhere, and waits until that is gone. Nothing can be done with it afterwards.
+    /// Removes all external resources that the placement created, and waits for the cleanup to finish. The
+    /// placement cannot be used afterwards.
     fn release(&self) -> Async<'_, Result<(), PlacementError>> {
         Box::pin(async { Ok(()) })
     }
 
-    /// Why it has lost control of a node. Then nothing that happens may be blamed on the system.
+    /// Returns an error if the placement has lost control of a node. From that point on, nothing may be
+    /// blamed on the system under test.
     fn failure(&self) -> Option<PlacementError> {
         None
     }
 
-    /// The id of a node's process, paused or not; `None` while the node is down.
+    /// Returns a node's process ID, even if it is paused, or `None` while the node is down.
     fn pid(&self, node: NodeId) -> Option<i32>;
 
-    /// How the last incarnation of a node ended; `None` while it runs and before its first start.
+    /// Returns how a node's last incarnation exited, or `None` if it is running or has never been started.
     fn try_exit(&self, node: NodeId) -> Option<Exit>;
 
-    /// Whether a process that is not paused listens at the address of a node. False if that cannot be seen.
+    /// Returns whether an unpaused process is listening on a node's address. Returns false if this cannot be
+    /// determined.
     fn has_running_listener(&self, node: NodeId, address: SocketAddr) -> Async<'_, bool>;
 
-    /// Has something done on the machine of a node. By default that fails, and faults that need it have no effect.
+    /// Executes a request on a node's machine. The default implementation fails, so faults that depend on it
+    /// have no effect.
     fn order(&self, _node: NodeId, _order: Order) -> Async<'_, io::Result<Report>> {
-        Box::pin(async { Err(io::Error::other("its files cannot be reached")) })
+        Box::pin(async { Err(io::Error::other("cannot access its files")) })
     }
 
-    /// Returns a path at which the controller can read what a file of a node contains now.
+    /// Returns a local path from which the controller can read the current contents of a node's file.
     fn fetch<'a>(&'a self, node: NodeId, file: &'a Path) -> Async<'a, io::Result<PathBuf>>;
 }
 
 impl dyn Placement {
-    /// The last lines of a log of a node, oldest first, for an error message. If the log cannot be read, one line says so.
+    /// Returns the last lines of a node's log, oldest first, for use in error messages. If the log cannot be
+    /// read, returns one line describing the error.
     pub async fn log_tail(&self, node: NodeId, log: &Path) -> Vec<String> {
         let lines = self.fetch(node, log).await.and_then(|copy| log::tail(&copy, SHOWN_LINES));
-        lines.unwrap_or_else(|error| vec![format!("(the log {} cannot be read: {error})", log.display())])
+        lines.unwrap_or_else(|error| vec![format!("(cannot read the log {}: {error})", log.display())])
     }
 }

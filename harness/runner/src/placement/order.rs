@@ -1,6 +1,7 @@
-//! What faults ask of the machine of a node, apart from signals: its supervisor and its files.
+//! Requests that faults send to a node's machine to control its supervisor and its files.
 //!
-//! Orders and reports are plain data, so they can be sent to another machine. All paths are those of the node's machine.
+//! Requests and responses are plain data, so they can be sent to another machine. All paths refer to the
+//! node's machine.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -14,20 +15,21 @@ use serde::{Deserialize, Serialize};
 use crate::lock;
 use crate::placement::installed_program;
 
-/// Something to be done on the machine of a node. Unless a variant says otherwise, the report is [`Report::Done`].
+/// An action to perform on a node's machine. Unless a variant specifies otherwise, the response is
+/// [`Report::Done`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Order {
-    /// Takes all that the node has written so far as synced. Without a supervisor it does nothing.
+    /// Treats everything that the node has written so far as synced. Does nothing if there is no supervisor.
     DeclareDurable,
     /// Calls [`Supervisor::end_first_start`]. Without a supervisor it does nothing.
     EndFirstStart,
-    /// Notes that the latest process has finished its start. Without a supervisor it does nothing.
+    /// Records that the latest process has finished starting. Does nothing if there is no supervisor.
     NoteReady,
-    /// Begins to disturb the calls of the node, for the fault with this number.
+    /// Starts injecting a fault with the given number into the node's system calls.
     Disturb(u64, Disturbance),
-    /// Reports the [`Report::Effect`] of that fault so far.
+    /// Reports the given fault's [`Report::Effect`] so far.
     Observe(u64),
-    /// Ends that fault, and reports its [`Report::Effect`].
+    /// Ends the given fault and reports its [`Report::Effect`].
     End(u64),
     /// Reports the [`Report::Interference`] of the supervisor, if there was any.
     AskInterference,
@@ -37,7 +39,7 @@ pub enum Order {
         loss: Loss,
         /// Whether creations, renames and removals may be lost too.
         directories: bool,
-        /// The seed of the random choices.
+        /// The seed for random choices.
         seed: u64,
     },
     /// Copies the data to this new directory.
@@ -46,36 +48,38 @@ pub enum Order {
     Damage {
         /// What is done to the data.
         damage: Damage,
-        /// A new directory for the former contents.
+        /// A new directory in which to back up the original contents.
         backup: PathBuf,
-        /// The seed of the random choices.
+        /// The seed for random choices.
         seed: u64,
     },
-    /// Undoes the damages since the last repair. [`Report::Holds`] says whether all could be undone.
+    /// Undoes all damage since the last repair. [`Report::Holds`] indicates whether all of it could be
+    /// undone.
     Repair,
-    /// Fails unless a directory may be damaged. Reports its path without links as [`Report::Path`].
+    /// Checks that a directory is safe to damage, and reports its canonical path as [`Report::Path`].
     CheckData {
         /// The data directory.
         data: PathBuf,
-        /// What it must not contain.
+        /// Paths that the data directory must not contain.
         foreign: Vec<PathBuf>,
     },
     /// Replaces the data of a node that is down.
     ClearData {
         /// The data directory.
         data: PathBuf,
-        /// The files that it has afterwards, by name.
+        /// The files to create in the emptied directory, by name.
         files: BTreeMap<String, String>,
     },
-    /// Replaces a file by this text, in one step.
+    /// Atomically replaces a file's contents with the given text.
     Write(PathBuf, String),
-    /// Removes a file if it has this text.
+    /// Removes a file if its contents match the given text.
     Withdraw(PathBuf, String),
-    /// [`Report::Holds`] says whether a file exists.
+    /// Checks whether a file exists, and reports the result as [`Report::Holds`].
     Exists(PathBuf),
     /// Looks for a file, by its absolute path or its name in `PATH`. Reports [`Report::Path`] if it is there.
     Find(PathBuf),
-    /// The same, but it reports the [`Report::Digest`] of its contents.
+    /// Looks up a file by absolute path or by name in `PATH`, and reports the [`Report::Digest`] of its
+    /// contents.
     Digest(PathBuf),
 }
 
@@ -84,26 +88,27 @@ pub enum Order {
 pub enum Report {
     /// There is nothing to report.
     Done,
-    /// The answer to a question.
+    /// The result of a yes-or-no query.
     Holds(bool),
-    /// What a disturbance has done.
+    /// The observed effect of a system call fault.
     Effect(Effect),
-    /// What a power loss has taken.
+    /// The data discarded by a power loss.
     Lost(Lost),
-    /// How the supervisor may have treated the node as no real machine does.
+    /// Describes how the supervisor may have exposed the node to behaviour that is impossible on a real
+    /// machine.
     Interference(String),
     /// What was damaged.
     Damaged {
-        /// The file, relative to the data directory; absent if the damage concerns all of them.
+        /// The damaged file, relative to the data directory, or `None` if the whole directory is affected.
         #[serde(skip_serializing_if = "Option::is_none")]
         file: Option<String>,
         /// The offset of the flipped bit, or the new length, in bytes.
         #[serde(skip_serializing_if = "Option::is_none")]
         offset: Option<u64>,
     },
-    /// Where something is.
+    /// The resolved path of a file or directory.
     Path(PathBuf),
-    /// A number that is equal for files with equal contents.
+    /// A hash of a file's contents.
     Digest(u64),
 }
 
@@ -111,7 +116,7 @@ pub enum Report {
 #[derive(Debug)]
 pub(super) struct Supervised {
     pub supervisor: Supervisor,
-    /// The damages for which no repair was tried yet, the oldest first.
+    /// Damage that no repair has been attempted for yet, oldest first.
     pub damages: Mutex<Vec<Damaged>>,
 }
 

@@ -40,7 +40,7 @@ impl PidNamespace {
         mount(c"none", c"/", libc::MS_REC | libc::MS_SLAVE)?;
         let (mut lifeline, inner) = UnixStream::pair()?;
         let guard = unistd::getpid();
-        // SAFETY: this process has a single thread. Both sides go on with async-signal-safe calls only.
+        // SAFETY: this process is single-threaded. Both sides make only async-signal-safe calls afterwards.
         let init = match unsafe { unistd::fork() }? {
             ForkResult::Parent { child } => child,
             ForkResult::Child => be_init(inner, guard),

@@ -11,11 +11,11 @@ use std::net::{Ipv4Addr, SocketAddr};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use socket2::{Domain, Protocol, SockAddr, Socket, Type};
 
-/// A reserved port of 127.0.0.1. It is free again when this is dropped.
+/// A reserved port on 127.0.0.1, which is released when this value is dropped.
 ///
-/// A socket is bound to the port but does not listen, so connections are refused. A program of the same user can bind
-/// the port too if it sets `SO_REUSEPORT`. It should also set `SO_REUSEADDR`, because otherwise remaining connections
-/// of an earlier incarnation can prevent the bind.
+/// A socket is bound to the port but does not listen, so connections are refused. A program running as the
+/// same user can also bind the port if it sets `SO_REUSEPORT`. It should set `SO_REUSEADDR` as well, because
+/// lingering connections from an earlier incarnation can otherwise make the bind fail.
 #[derive(Debug)]
 pub struct PortReservation {
     /// The address with the reserved port.
@@ -23,10 +23,10 @@ pub struct PortReservation {
     _socket: Socket,
 }
 
-/// Reserves a free port of 127.0.0.1. No other process can get the same port.
+/// Reserves a free port on 127.0.0.1, so that it cannot be assigned to another process.
 ///
 /// # Errors
-/// Fails if there is no free port or file descriptor.
+/// Fails if no port or file descriptor is available.
 pub fn reserve_port() -> io::Result<PortReservation> {
     let socket = Socket::new(Domain::IPV4, Type::STREAM, Some(Protocol::TCP))?;
     socket.set_reuse_port(true)?;
@@ -38,7 +38,8 @@ pub fn reserve_port() -> io::Result<PortReservation> {
     Ok(PortReservation { addr, _socket: socket })
 }
 
-/// Raises the soft limit of open files, as far as that is allowed. The links of 25 nodes need more than the usual 1,024.
+/// Raises the soft limit on open files as far as permitted. The links in a 25-node cluster need more than the
+/// usual 1,024 descriptors.
 pub fn allow_many_files() {
     if let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
         let _ = setrlimit(Resource::RLIMIT_NOFILE, soft.max(hard.min(65_536)), hard);

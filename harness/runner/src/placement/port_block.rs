@@ -1,9 +1,10 @@
-//! Ports for programs that bind without `SO_REUSEPORT`, and so cannot share a [reserved](crate::placement::reserve_port) port.
+//! Ports for programs that bind without `SO_REUSEPORT` and therefore cannot share a
+//! [reserved](crate::placement::reserve_port) port.
 //!
-//! # Other programs get a block of ports
-//! They bind without `SO_REUSEPORT`, so they cannot use a reserved port. Their ports are below those of outgoing connections,
-//! and an abstract socket locks them against other runs. A program with fixed ports gets an address instead: the number of a
-//! reserved port gives 127.HIGH.LOW.1.
+//! # These programs use a block of ports
+//! The ports lie below the ephemeral range, and an abstract socket locks them against other runs. A program
+//! with fixed ports is assigned a dedicated address instead: 127.HIGH.LOW.1, derived from a reserved port
+//! number.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -16,7 +17,7 @@ use socket2::{Domain, Socket, Type};
 /// Below the ports that Linux gives to outgoing connections, so none of them takes the port of a node that is down.
 const PORTS: Range<u16> = 12_000..32_000;
 
-/// Some consecutive free ports. No other run on this machine chooses them until this is dropped.
+/// A block of consecutive free ports. No other run on this machine uses them until the block is dropped.
 #[derive(Debug)]
 pub struct PortBlock {
     /// The lowest port.

@@ -51,7 +51,7 @@ impl NodeProcess {
         self.wait_for_end(begun, forced).await
     }
 
-    /// Sends SIGSTOP to all that the process has started, and waits until all their threads are stopped.
+    /// Sends SIGSTOP to the process tree, and waits until all its threads have stopped.
     pub async fn pause(&self) -> Result<PauseEvidence, PlacementError> {
         let all_stopped = |states: &[char]| !states.is_empty() && states.iter().all(|state| *state == 'T');
         let begun = Instant::now();
@@ -73,7 +73,7 @@ impl NodeProcess {
                     pid: self.running.pid(),
                     expected: "stopped (T)",
                     within: EFFECT_DEADLINE,
-                    found: format!("the processes {:?} still running", pass.running),
+                    found: format!("processes {:?} still running", pass.running),
                 });
             }
             sleep(POLL_INTERVAL).await;

@@ -18,7 +18,7 @@ pub(crate) struct ProcessTree {
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Pass {
     pub stopped: Vec<i32>,
-    /// Those that have got SIGSTOP in this pass. Their descendants were not visited.
+    /// The processes that received SIGSTOP in this pass. Their descendants were not visited.
     pub running: Vec<i32>,
 }
 
@@ -37,7 +37,8 @@ impl ProcessTree {
                 pass.running.push(process);
                 continue;
             }
-            // A process of another user cannot be stopped. If it answers a request, the pause does not count.
+            // Another user's process cannot be stopped. If it responds to a request, the pause does not
+            // count.
             waiting.extend(children(process));
         }
         pass

@@ -1,8 +1,9 @@
-//! Waiting for the end of a process.
+//! Waits for processes to exit.
 //!
-//! Each process has a thread that waits for its [guard](crate::placement::guard). The guard ends when everything that the process
-//! started has ended, and leaves the process as a zombie, which the thread reaps. Signals are sent only before the
-//! process is reaped. A lock ensures this, so a signal never reaches another process with the same id.
+//! Each process has a thread that waits for its [guard](crate::placement::guard). The guard exits after all
+//! of the process's descendants have exited, leaving the process as a zombie for the thread to reap. A lock
+//! ensures that signals are sent only before the process is reaped, so a signal never reaches another process
+//! that reuses the ID.
 
 use std::io;
 use std::process::{Child, ChildStdin};
@@ -36,7 +37,7 @@ type Shared = Arc<Mutex<Guarded>>;
 pub(crate) enum Whom {
     /// The started process.
     Leader,
-    /// Its process group. When the process ends, its guard kills the descendants outside of that group.
+    /// The process group. When the process exits, its guard kills any descendants outside that group.
     Group,
 }
 
@@ -118,7 +119,8 @@ impl Running {
         }
     }
 
-    /// Makes one [pass](ProcessTree::stop_next) to stop all that the process has started. It finds nothing after its end.
+    /// Makes one [pass](ProcessTree::stop_next) to stop the process tree. The pass is empty if the process
+    /// has exited.
     pub fn stop_next(&self) -> Pass {
         let guarded = lock(&self.shared);
         if guarded.reaped || has_ended(self.pid) { Pass::default() } else { self.tree.stop_next() }

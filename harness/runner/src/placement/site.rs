@@ -15,25 +15,25 @@ use crate::target::Target;
 /// Where the nodes of a target run.
 #[derive(Clone, Debug, Default)]
 pub enum Site {
-    /// In the [`Target::placement`], usually as children of the controller.
+    /// The nodes run in the [`Target::placement`], usually as child processes of the controller.
     #[default]
     Here,
-    /// Each on a host of its own, over ssh.
+    /// Each node runs on its own remote host, over ssh.
     Hosts(HostsPlan),
-    /// As services of a Compose file.
+    /// The nodes run as services from a Compose file.
     Containers(Box<Project>),
-    /// They run already, and somebody else has started them.
+    /// The nodes are already running and are managed externally.
     Running(RunningPlan),
 }
 
 impl Site {
-    /// Whether this is [`Site::Here`].
+    /// Returns whether this is [`Site::Here`].
     pub fn is_here(&self) -> bool {
         matches!(self, Self::Here)
     }
 
-    /// The ways in which a test here could change or remove the user's own data, each as one line. A test with a hazard
-    /// starts only with the user's consent.
+    /// Returns one line for each way in which a test at this site could modify or delete the user's own data.
+    /// A test with any hazards starts only after the user confirms it.
     pub fn hazards(&self) -> Vec<String> {
         match self {
             Self::Here | Self::Hosts(_) => Vec::new(),
@@ -46,7 +46,7 @@ impl Site {
         }
     }
 
-    /// What the user should know about how the test uses this site, one line each.
+    /// Returns one-line notes for the user about how the test uses this site.
     pub fn notes(&self) -> Vec<String> {
         match self {
             Self::Containers(project) => project.notes(),
@@ -54,7 +54,7 @@ impl Site {
         }
     }
 
-    /// The record of where the first nodes are. `None` for [`Site::Here`].
+    /// Returns a record of where the first `nodes` nodes run, or `None` for [`Site::Here`].
     pub fn record(&self, nodes: u16) -> Option<Placed> {
         let (kind, mut places) = match self {
             Self::Here => return None,

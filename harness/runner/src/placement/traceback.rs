@@ -19,8 +19,8 @@ const HEADERS: [&str; 6] = [
     "terminated with exception",
 ];
 
-/// The first traceback in a log, because later ones are often its consequences. Empty if there is none, or if the log cannot
-/// be read.
+/// Returns the first traceback in a log, since later ones are often caused by it. The result is empty if
+/// there is none or the log cannot be read.
 pub fn first_traceback(log: &Path) -> Vec<String> {
     let mut bytes = Vec::new();
     // What could be read before an error is still worth searching.

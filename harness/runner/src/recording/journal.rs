@@ -1,4 +1,4 @@
-//! The log of the faults. It is written to `faults.jsonl` with evidence, and to the history as events.
+//! The fault log. Faults are written to `faults.jsonl` with their evidence, and to the history as events.
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -9,7 +9,7 @@ use ordalia_store::record::FaultRecord;
 
 use crate::{Recorder, lock};
 
-/// The log of all faults of a test.
+/// The log of all faults injected during a test.
 #[derive(Debug)]
 pub struct Journal {
     recorder: Arc<Recorder>,

@@ -10,11 +10,11 @@ use ordalia_history::{Event, jsonl};
 
 use crate::lock;
 
-/// Gives each event an index and a time, and appends it to `history.jsonl`.
+/// Assigns each event an index and a timestamp, and appends it to `history.jsonl`.
 ///
-/// Index and time are set under one lock, so the file is in order of time. The time of an invocation is taken before
-/// its request is sent, and that of a completion after its reply was received. So the true time span of an operation
-/// lies within the recorded one, as the checkers require.
+/// Both are assigned under one lock, so the file is in chronological order. An invocation is timestamped
+/// before its request is sent, and a completion after its reply is received. An operation's true interval
+/// therefore lies within the recorded interval, as the checkers require.
 #[derive(Debug)]
 pub struct Recorder {
     start: Instant,
@@ -41,12 +41,12 @@ impl Recorder {
         Ok(Self { start: Instant::now(), file })
     }
 
-    /// Nanoseconds since the start of the load.
+    /// Returns the number of nanoseconds since the load phase started.
     pub fn now_ns(&self) -> u64 {
         u64::try_from(self.start.elapsed().as_nanos()).unwrap_or(u64::MAX)
     }
 
-    /// When the load started.
+    /// Returns the instant at which the load phase started.
     pub fn start(&self) -> Instant {
         self.start
     }
@@ -68,7 +68,8 @@ impl Recorder {
         Ok(event.time)
     }
 
-    /// Ends the history: later events are dropped. Returns the time of its end, in nanoseconds since the start of the load.
+    /// Closes the history, so that later events are dropped. Returns the end time in nanoseconds since the
+    /// load phase started.
     pub fn close(&self) -> u64 {
         let mut stream = lock(&self.file);
         stream.is_closed = true;

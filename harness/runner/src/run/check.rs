@@ -7,10 +7,10 @@ use ordalia_store::plan::{Concurrency, unknown};
 use crate::target::{Target, TargetInfo};
 use crate::{RunError, TestSettings};
 
-/// Checks the settings before anything is started.
+/// Validates the settings before anything is started.
 ///
 /// # Errors
-/// Fails if the settings are not possible with this target, or contradict each other.
+/// Fails if the target does not support the settings or they contradict each other.
 pub fn check_test(target: &dyn Target, settings: &TestSettings) -> Result<(), RunError> {
     check_results(settings).map_err(RunError::Settings)?;
     check_sizes(settings).map_err(RunError::Settings)?;
@@ -19,20 +19,21 @@ pub fn check_test(target: &dyn Target, settings: &TestSettings) -> Result<(), Ru
         let checked = check_rotate_leaders(target, settings.schedule.nodes);
         checked.map_err(|why| RunError::Settings(format!("--rotate-leaders: {why}")))?;
         if settings.plan.direct {
-            let why = "--rotate-leaders: expected proxies, which --direct leaves out";
+            let why = "--rotate-leaders: requires proxies, which --direct disables";
             return Err(RunError::Settings(why.to_owned()));
         }
     }
 
     let info = target.info();
     if settings.plan.deterministic && !info.site.is_here() {
-        let why = "--deterministic: expected nodes that this machine starts, not hosts, containers or a running system";
+        let why = "--deterministic: requires locally started nodes, not remote hosts, containers or an \
+             already running system";
         return Err(RunError::Settings(why.to_owned()));
     }
     let stores_values = ["write", "read"].iter().all(|request| NodeInfo::includes(&info.supports, request));
     if settings.plan.preload.is_some_and(|preload| preload.0 > 0) && !stores_values {
         let why =
-            format!("--preload needs write and read requests, which {} does not support", info.settings.name);
+            format!("--preload requires write and read requests, which {} does not support", info.settings.name);
         return Err(RunError::Settings(why));
     }
     for fault in &settings.schedule.faults {
@@ -45,7 +46,7 @@ pub fn check_test(target: &dyn Target, settings: &TestSettings) -> Result<(), Ru
 fn check_results(settings: &TestSettings) -> Result<(), String> {
     match std::path::absolute(&settings.results) {
         Ok(path) if path.to_str().is_none() => {
-            Err(format!("expected a directory for results whose path is UTF-8, found {path:?}"))
+            Err(format!("expected a UTF-8 path for the results directory, found {path:?}"))
         }
         _ => Ok(()),
     }
@@ -89,15 +90,16 @@ fn check_fault(target: &TargetInfo, fault: &TimedFault, is_direct: bool) -> Resu
     }
 
     if is_direct && kind.is_of_links() {
-        return Err(format!("{name} is a {kind} fault, which needs proxies between the nodes"));
+        return Err(format!("{name} is a {kind} fault, which requires proxies between the nodes"));
     }
     Ok(())
 }
 
-/// Checks that the nodes of a cluster of this size can lead in turn.
+/// Checks that leadership can be rotated in a cluster of this size.
 ///
 /// # Errors
-/// Fails if there is no single leader among at least three nodes, or links cannot be cut. The text says what was expected.
+/// Fails unless at least three nodes elect a single leader and links can be cut. The error explains what was
+/// expected.
 pub fn check_rotate_leaders(target: &dyn Target, nodes: u16) -> Result<(), String> {
     let groups = target.layout().groups(nodes);
     match ordalia_node::Group::electing(&groups).len() {

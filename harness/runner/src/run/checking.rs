@@ -29,7 +29,7 @@ impl Test<'_> {
         let checkers = self.workload.criteria(plan.claim.as_deref(), &self.info.target.options).checkers;
         let started = live_check::start(checkers, history, plan.budget(), effort);
         self.live_check =
-            started.map_err(RunError::system("the check of the running test cannot be started"))?;
+            started.map_err(RunError::system("cannot start the live check"))?;
         Ok(())
     }
 
@@ -64,7 +64,7 @@ impl Test<'_> {
                 return violation;
             }
         }
-        self.observer.note("the check of the running test has stopped; the history is checked at the end");
+        self.observer.note("the live check has stopped; the history will be checked at the end");
         None
     }
 }

@@ -1,4 +1,4 @@
-//! Real processes as an engine of the driver.
+//! The driver's engine for native execution.
 
 use std::time::Duration;
 
@@ -112,7 +112,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
             tokio::time::sleep(SILENT_WAIT).await;
             let patience = span::text(self.test.info.plan.liveness());
             self.test.observer.phase(&format!(
-                "final phase: reading until nothing is missing, or nothing has arrived for {patience}"
+                "final phase: reading until all data is present or there is no progress for {patience}"
             ));
             std::future::pending().await
         };

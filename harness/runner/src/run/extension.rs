@@ -116,7 +116,7 @@ impl Test<'_> {
             }
             let length = duration(for_ms.saturating_mul(1_000_000));
             self.observer.note(&format!(
-                "extending the test for lack of evidence: {} for {length}",
+                "extending the test to gather more evidence: {} for {length}",
                 timed.label(None)
             ));
             driver.run_added(TimedFault { for_ms, wait: None, ..timed.clone() }, stop.clone()).await?;
@@ -128,7 +128,7 @@ impl Test<'_> {
             if !driver.wait_for_recovery(recovery_limit, stop).await {
                 return Ok(false);
             }
-            self.observer.note("extending the test, because it has completed too few operations");
+            self.observer.note("extending the test because too few operations have completed");
             wait((plan.time_limit() / 2).max(ROUND_LOAD).min(remaining()), stop).await;
         }
         Ok(plan.fault_duration.is_none() || shortfall.needs_load)

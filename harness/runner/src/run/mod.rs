@@ -70,15 +70,18 @@ struct Test<'a> {
     has_healed: watch::Sender<bool>,
 }
 
-/// Runs one test against real processes and records it. For the verdict, call
+/// Runs one test against real processes and records it. To obtain the verdict, call
 /// `ordalia_judge::judge_directory`.
 ///
-/// If the nodes get network namespaces, the calling thread stays in their network, so it should be a thread of its own.
+/// If the nodes use network namespaces, the calling thread remains in their network, so call this function on
+/// a dedicated thread.
 ///
-/// The test wraps up within seconds when `interrupt` becomes true, and with [`TestPlan::fail_fast`] after the first violation.
+/// The test wraps up within seconds when `interrupt` becomes true, or after the first violation if
+/// [`TestPlan::fail_fast`] is set.
 ///
 /// # Errors
-/// Fails if the test could not be completed. Everything that was recorded before is in the directory.
+/// Fails if the test could not be completed. Everything recorded up to that point remains in the run
+/// directory.
 pub async fn run_test(
     target: &dyn Target,
     workload: &dyn Workload,
@@ -98,7 +101,7 @@ pub async fn run_test(
     }
     if crate::faults::keeps_names(&settings.schedule, &target.info().data) {
         observer.note(
-            "not tested, because the target file turns it off: the loss of unsynced names in directories",
+            "the loss of unsynced directory entries is not tested, because the target file disables it",
         );
     }
 
@@ -128,11 +131,11 @@ pub async fn run_test(
     Ok(test.directory)
 }
 
-/// Checks a test, and creates the directory of its run with the record that is known before the run. So the record exists even if
+/// Validates a test and creates its run directory with an initial record, so that a record exists even if
 /// this process is killed during the test.
 ///
 /// # Errors
-/// Fails if the test is impossible, and then creates nothing. Also fails if the directory cannot be written.
+/// Fails without creating anything if the test is invalid. Also fails if the directory cannot be written.
 pub fn create_run(
     target: &dyn Target,
     workload: &dyn Workload,
@@ -191,7 +194,7 @@ impl Test<'_> {
         service: Option<Server>,
         events: &ServiceEvents,
     ) -> Result<(), RunError> {
-        // Start the cluster. If its nodes never answer, that is a result of the test and not an error.
+        // Start the cluster. If its nodes never respond, that is a test result rather than an error.
         crate::faults::prepare(world, &self.settings.schedule).await?;
         let started = tokio::select! {
             biased;
@@ -292,7 +295,7 @@ impl Test<'_> {
             }
             Ok(Crashed { points: 0, .. }) => {}
             Ok(Crashed { points, .. }) => self.observer.note(&format!(
-                "a node restarted after crashes at {} of its first start",
+                "a node restarted successfully after crashing at {} during its first start",
                 many(points, "point")
             )),
             Err(error) => {
@@ -324,7 +327,8 @@ impl Test<'_> {
             self.schedule = self.schedule.led_by(leader);
         } else {
             self.observer
-                .note(&format!("the faults take {assumed} for the leader, but no node can take its place"));
+                .note(&format!("the fault schedule assumes that {assumed} is the leader, but it cannot be mapped \
+                     to an actual leader"));
         }
         Ok(write_json(&self.directory.schedule(), &self.schedule)?)
     }
@@ -382,7 +386,7 @@ impl Test<'_> {
     /// Starts the external service, if the target has one.
     async fn start_service(&self, events: &ServiceEvents) -> Result<Option<Server>, RunError> {
         let seed = self.settings.seed();
-        let failed = RunError::system("the external service cannot be started");
+        let failed = RunError::system("cannot start the external service");
         let store = self.directory.root().join("store");
         let service = self.target.setup().external_service(seed, &store).await.map_err(failed)?;
         let Some(service) = service else { return Ok(None) };
@@ -448,8 +452,9 @@ impl Test<'_> {
             Ok(())
         });
 
-        // The other futures watch the cluster while the phases run, and end only with an error. This and the selects below it
-        // are biased. Otherwise each poll would draw a random number, and one more poll would change a deterministic run.
+        // The other futures monitor the cluster while the phases run, and complete only on error. This select
+        // and the ones below it are biased. Otherwise each poll would consume a random number, and an extra
+        // poll would change a deterministic run.
         tokio::select! {
             biased;
             Err(error) = mark_logs(world, recorder, &directory) => Err(recording(directory.root())(error)),
@@ -492,7 +497,7 @@ async fn wait_for_mistake(world: &World<'_>, workload: &dyn Workload) -> Result<
     }
 }
 
-/// What a test must demonstrate before it can pass.
+/// Returns the requirements that a test must meet in order to pass.
 pub fn requirements(
     target: &dyn Target,
     workload: &dyn Workload,

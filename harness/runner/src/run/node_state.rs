@@ -4,29 +4,29 @@ use ordalia_nemesis::Injection;
 use ordalia_node::{NodeId, Status};
 use serde::{Deserialize, Serialize};
 
-/// Whether a node works. Of several faults, the first in this order is shown.
+/// A node's health. If several faults apply, the first matching variant is shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Health {
-    /// The node answers.
+    /// The node is responding.
     Up,
-    /// A fault keeps the node down.
+    /// A fault is keeping the node down.
     Killed,
     /// A fault has stopped the node's process.
     Paused,
     /// A fault makes the node Byzantine.
     Byzantine,
-    /// The node does not answer, and no fault explains that.
+    /// The node is not responding, and no active fault explains why.
     Silent,
 }
 
 /// The state of a node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NodeState {
-    /// The node that is described.
+    /// The node's ID.
     pub node: NodeId,
     /// Whether the node works, and if not, which fault is the cause.
     pub health: Health,
-    /// What the node says of itself; `None` if it does not answer.
+    /// The node's self-reported status, or `None` if it is not responding.
     pub status: Option<Status>,
 }
 
@@ -57,7 +57,7 @@ impl NodeState {
         states
     }
 
-    /// The node's row in a table with the [`HEADS`](Self::HEADS).
+    /// Returns the node's table row, with one cell for each of the [`HEADS`](Self::HEADS).
     pub fn cells(&self) -> [String; 5] {
         let node = self.node.to_string();
         let health = format!("{:?}", self.health).to_lowercase();

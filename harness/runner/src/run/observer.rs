@@ -13,17 +13,17 @@ use crate::{LiveCheck, NodeState, Orders};
 /// The progress of a test.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Progress {
-    /// The time since the start of the load.
+    /// The time since the load phase started.
     pub elapsed: Duration,
-    /// The length of the load.
+    /// The duration of the load phase.
     pub total: Duration,
-    /// The state of the system in the words of the workload, if it has any.
+    /// The workload's summary of the system's state, if it provides one.
     pub headline: Option<String>,
-    /// Operations that ended `ok` so far.
+    /// The number of `ok` operations so far.
     pub ok: u64,
-    /// Operations that ended `fail` so far.
+    /// The number of `fail` operations so far.
     pub fail: u64,
-    /// Operations that ended `info` so far.
+    /// The number of `info` operations so far.
     pub info: u64,
     /// Operations completed in the last second.
     pub ops_per_s: f64,
@@ -35,42 +35,44 @@ pub struct Progress {
     pub injections: Vec<Injection>,
     /// The latest state of each node.
     pub nodes: Vec<NodeState>,
-    /// The leader with its term, if one is known.
+    /// The current leader and its term, if known.
     pub leader: Option<(NodeId, Option<u64>)>,
-    /// How far the history is checked; `None` if it is checked only at the end.
+    /// The progress of the live check, or `None` if the history is checked only at the end.
     #[serde(skip)]
     pub check: Option<LiveCheck>,
 }
 
 /// Receives the progress of a test.
 pub trait Observer: Send + Sync {
-    /// The directory of the run was created.
+    /// Called when the run directory has been created.
     fn directory(&self, _root: &Path) {}
 
-    /// Receives the passwords and tokens of the clients before any node starts, so that it can keep them out of its own records.
+    /// Called with the clients' passwords and tokens before any node starts, so that the observer can redact
+    /// them from its own records.
     fn secrets(&self, _secrets: Vec<String>) {}
 
-    /// A phase begins. The name describes it in a few words.
+    /// Called when a phase starts, with a short description of the phase.
     fn phase(&self, _name: &str) {}
 
     /// Called several times per second during the load.
     fn progress(&self, _progress: &Progress) {}
 
-    /// Whether the history is to be checked while it grows, for [`Progress::check`]. This takes some processor time.
+    /// Returns whether to check the history during the test and report the result in [`Progress::check`].
+    /// Live checking uses some CPU time.
     fn shows_live_check(&self) -> bool {
         false
     }
 
-    /// A message for the user.
+    /// Called with a message for the user.
     fn note(&self, _text: &str) {}
 
-    /// Receives the schedule of faults when the load begins, and again after each interactive change.
+    /// Called with the fault schedule when the load phase starts, and again after each interactive change.
     fn schedule(&self, _schedule: &Schedule) {}
 
-    /// One of several tests is done.
+    /// Called when one test in a batch finishes.
     fn tested(&self, _name: &str, _verdict: Verdict, _done: u64, _total: u64) {}
 
-    /// Returns the source of the user's interactive orders, if there is one. Called once, when the load begins.
+    /// Returns the receiver for interactive commands, if any. Called once, when the load phase starts.
     fn orders(&self) -> Option<Orders> {
         None
     }

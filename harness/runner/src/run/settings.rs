@@ -11,32 +11,33 @@ use serde::{Deserialize, Serialize};
 /// All settings of one test.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TestSettings {
-    /// The plan of the test. Unset values take the defaults of real tests. Only the first seed is used.
+    /// The test plan. Unset values use the defaults for real processes, and only the first seed is used.
     pub plan: TestPlan,
-    /// The faults, and with them the number of nodes.
+    /// The fault schedule, which also determines the number of nodes.
     pub schedule: Schedule,
-    /// The directory of all runs.
+    /// The results directory, which contains all runs.
     pub results: PathBuf,
-    /// The command that repeats the test.
+    /// The command that reproduces the test.
     pub command: String,
     /// True if the user has consented to the [hazards](crate::placement::Site::hazards) of this test.
     pub allows_hazards: bool,
-    /// True if the kinds of fault were chosen by the seed. In that case, a kind is allowed to have no effect.
+    /// Whether the fault kinds were sampled from the seed, in which case a kind is allowed to have no effect.
     pub has_drawn_kinds: bool,
-    /// Whether the target declares that it has no failover, whatever the plan says.
+    /// Whether the target declares that it has no failover, regardless of the plan.
     pub lacks_failover: bool,
-    /// Whether the run is a calibration. Its load then waits for the recovery from each fault for up to the plan's `recovery-time`,
-    /// and ends as soon as a wait has timed out, a node has exited, or the preload has failed.
+    /// Whether the run is a calibration. If so, it waits up to the plan's `recovery-time` for the cluster to
+    /// recover from each fault, and the load phase ends as soon as a wait times out, a node exits or the
+    /// preload fails.
     pub is_calibration: bool,
 }
 
 impl TestSettings {
-    /// The seed of all random numbers.
+    /// Returns the seed for all random choices.
     pub fn seed(&self) -> u64 {
         self.plan.seeds.get(0).unwrap_or_default()
     }
 
-    /// The settings for the workload of the test.
+    /// Returns the test's workload settings.
     pub fn workload(&self) -> WorkloadSettings {
         WorkloadSettings {
             seed: self.seed(),

@@ -22,7 +22,7 @@ use crate::world::World;
 use crate::world::monitor::SharedView;
 use crate::{NodeState, Progress, Recorder, RunError, lock};
 
-/// Clients avoid a node for a moment after a failure, so their answers cannot show a quicker return of that node than this.
+/// Clients briefly avoid a node after a failure, so responses cannot show it rejoining any faster than this.
 const MIN_REJOIN_TIME: Duration = Duration::from_secs(1);
 
 /// The minimum time that is available for extending a test. A longer test gets its own planned length.
@@ -226,7 +226,7 @@ impl Test<'_> {
             return Ok(());
         }
 
-        // The original command would not repeat these changes, so the new one refers to the recorded run.
+        // The original command would not reproduce these changes, so the new one refers to the recorded run.
         let program = self.settings.command.split(' ').next().unwrap_or_default();
         let mut command = Command::new([program, "run"]);
         command.flag("--replay", self.directory.root().display());
@@ -250,7 +250,7 @@ impl Test<'_> {
         loop {
             ticks.tick().await;
 
-            // The counts are totals, but the slowest latency starts anew with each report.
+            // The counts are cumulative, but the maximum latency resets with each report.
             let Counts { ok, fail, info, slowest_ns } =
                 counts.replace_with(|current| Counts { slowest_ns: 0, ..*current });
             let (faults, injections) = driver.in_force();

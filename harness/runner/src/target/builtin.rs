@@ -24,9 +24,9 @@ use crate::target::{
 pub struct BuiltIn {
     /// The executable, usually the running one.
     pub executable: PathBuf,
-    /// The executable to which the fault `upgrade` changes nodes, if there is a second one.
+    /// The executable that the `upgrade` fault switches nodes to, if any.
     pub new_executable: Option<PathBuf>,
-    /// The host of each node, as in [`HostsPlan::hosts`]; empty if they run here.
+    /// Each node's host, as in [`HostsPlan::hosts`]. Empty if the nodes run locally.
     pub hosts: Vec<String>,
     /// The description of the target.
     pub info: NodeInfo,
@@ -34,12 +34,12 @@ pub struct BuiltIn {
     pub topology: Topology,
     /// The name, options and bugs with which the nodes run.
     pub settings: TargetSettings,
-    /// What clients and peers use, if it is not the wire protocol.
+    /// The transport that clients and peers use instead of the wire protocol, if any.
     pub own_transport: Option<OwnTransport>,
-    /// The installed store behind its external service.
+    /// The installed data store that backs the target's external service.
     pub backing: Option<Backing>,
-    /// If the executable is a test program: the name of the test function that runs a node. It gets its settings in
-    /// [`HostSettings::VARIABLE`], because a test program accepts no arguments of ours.
+    /// The name of the test function that runs a node, if the executable is a test binary. The function reads
+    /// its settings from [`HostSettings::VARIABLE`], because test binaries do not accept custom arguments.
     pub test_function: Option<String>,
 }
 

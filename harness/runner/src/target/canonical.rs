@@ -1,12 +1,13 @@
-//! The rule for equal values in the answers of external systems.
+//! Defines when two values in an external system's responses are equal.
 
 use serde_json::Value;
 
 /// Up to this size, every integer is exact as a floating-point number.
 const EXACT: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
 
-/// The form that all equal values share. Many stores keep only text, and many languages have only floating-point numbers.
-/// So text that is JSON counts as that JSON, and `0.0` counts as `0`, at any depth.
+/// Converts a value to its canonical form. Many stores hold only strings, and many languages have only
+/// floating-point numbers, so a string containing JSON is treated as that JSON, and `0.0` is treated as `0`,
+/// at any depth.
 pub fn canonical(value: Value) -> Value {
     match value {
         Value::String(text) => serde_json::from_str(&text).map_or(Value::String(text), canonical),

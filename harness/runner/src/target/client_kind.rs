@@ -1,4 +1,5 @@
-//! Who turns the answers of a node into replies, and so who is to blame for one that cannot be read.
+//! Identifies which component parses a node's responses, and is therefore responsible when one cannot be
+//! parsed.
 
 use std::path::PathBuf;
 
@@ -12,22 +13,25 @@ pub enum ClientKind {
     BuiltIn,
     /// The clients speak a fixed protocol with an external program.
     Protocol,
-    /// A target file describes the requests, and what the answers mean.
+    /// A target file defines the requests and how to interpret the responses.
     Described,
-    /// A program of the user is the client. It may send a request to another node than the one that it was given.
+    /// The client is a user-supplied program, which may send a request to a node other than its assigned
+    /// node.
     Program {
-        /// The file with its standard error.
+        /// The file that captures the client program's standard error.
         stderr: PathBuf,
     },
 }
 
 impl ClientKind {
-    /// What the user should look at if answers cannot be read, and none has shown that the clients work.
+    /// Returns troubleshooting advice for when responses cannot be parsed and no earlier response has shown
+    /// that the clients work.
     pub fn remedy(&self) -> String {
         match self {
             Self::BuiltIn | Self::Protocol => "check that the program speaks this protocol".to_owned(),
-            Self::Described => "compare the target file with this answer: `value` must point to the result, as in \
-                                value = \"/value\", and [errors] must list the answers without one, such as `absent`"
+            Self::Described => "compare the target file with this response: `value` must point to the result, as in \
+                 value = \"/value\", and responses without a result must be listed in [errors], for \
+                 example under `absent`"
                 .to_owned(),
             Self::Program { stderr } => match log_tail(stderr, SHOWN_LINES).unwrap_or_default().join("\n    ") {
                 lines if lines.is_empty() => "fix the client program; its standard error is empty".to_owned(),

@@ -16,21 +16,23 @@ use crate::target::Wiring;
 pub struct TargetInfo {
     /// The target's name, options and bugs, as they are stored in `run.json`.
     pub settings: TargetSettings,
-    /// The types of request that the target supports.
+    /// The request types that the target supports.
     pub supports: Vec<String>,
-    /// The names of the claims that it makes. A test without a claim takes the first one that its workload has.
+    /// The names of the target's claims. If a test specifies no claim, it uses the first of these that its
+    /// workload supports.
     pub claims: Vec<String>,
-    /// The kinds of fault that can be injected into the target.
+    /// The fault kinds that can be injected into the target.
     pub faults: Vec<FaultKind>,
-    /// What the names of those kinds mean for it.
+    /// How fault kind names are interpreted for this target.
     pub support: Support,
-    /// What faults may do to its files.
+    /// What faults may do to the target's files.
     pub data: DataInfo,
     /// The target's assumptions, and its triggers for faults.
     pub fault_model: FaultModel,
-    /// The names of further triggers, which the target [watches itself](crate::target::Probes::wait_for_trigger).
+    /// The names of additional triggers that the target [detects
+    /// itself](crate::target::Probes::wait_for_trigger).
     pub own_triggers: Vec<String>,
-    /// What the nodes report of themselves, so that its invariants can be checked.
+    /// The status fields that the nodes report, whose invariants can be checked.
     pub reported: Vec<Reported>,
     /// Where the nodes run.
     pub site: Site,
@@ -38,24 +40,27 @@ pub struct TargetInfo {
     pub wiring: Wiring,
     /// How long the nodes may take to start and to converge.
     pub timing: Timing,
-    /// Whether a node that ends by itself is started again, as a service manager would. Otherwise its end is a finding.
+    /// Whether to restart a node that exits on its own, as a service manager would. If false, such an exit is
+    /// a finding.
     pub has_watchdog: bool,
-    /// Whether two tests at a time would share files or ports, and so disturb each other.
+    /// Whether concurrent tests would interfere with each other by sharing files or ports.
     pub is_exclusive: bool,
-    /// Whether its tests use the default timing instead of a calibration, because their length and their faults follow a convention.
+    /// Whether tests skip calibration and use the default timing, because their duration and faults are fixed
+    /// by convention.
     pub skips_calibration: bool,
-    /// Whether each client is a process, so that a test cannot afford many of them.
+    /// Whether each client is a separate process, which limits how many clients a test can run.
     pub has_client_programs: bool,
-    /// Whether each run observes what the followers serve. False if the target declares that they may refuse requests.
+    /// Whether each run detects which requests followers serve. False if the target declares that followers
+    /// may reject requests.
     pub infers_follower_service: bool,
-    /// What the user should know before the run, such as why link faults are not possible.
+    /// A note to show the user before the run, such as why link faults are unavailable.
     pub note: Option<String>,
     /// The workload, the model and the checkers that come with the target.
     pub programs: ordalia_store::record::Programs,
 }
 
 impl TargetInfo {
-    /// The names of the triggers that can be observed in real processes.
+    /// Returns the names of the triggers that can be observed in real processes.
     pub fn triggers(&self) -> Vec<String> {
         let polled = self.fault_model.triggers.iter().filter(|trigger| trigger.in_status.is_some());
         polled.map(|trigger| trigger.name.to_owned()).chain(self.own_triggers.clone()).collect()
@@ -67,18 +72,19 @@ impl TargetInfo {
 pub struct DataInfo {
     /// The files in a data directory that may be damaged.
     pub damaged_files: FilePatterns,
-    /// Paths that no data directory may contain, because they are no data.
+    /// Paths that are not node data and therefore must not be inside any data directory.
     pub foreign: Vec<PathBuf>,
-    /// Whether a power loss keeps the unsynced names in directories, unless its fault says otherwise.
+    /// Whether a power loss preserves unsynced directory entries, unless the fault specifies otherwise.
     pub keeps_names: bool,
 }
 
-/// How long the nodes of a target may take.
+/// The startup time limits for a target's nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timing {
-    /// The longest time from the start of a node until it is ready.
+    /// The maximum time for a node to become ready after it starts.
     pub start: Duration,
-    /// Whether `start` is only a default. Then the wait goes on as long as the nodes write to their logs, up to six times as long.
+    /// Whether `start` is only a default. If so, the timeout is extended up to sixfold while the nodes keep
+    /// writing to their logs.
     pub is_start_flexible: bool,
 }
 

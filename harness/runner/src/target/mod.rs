@@ -1,17 +1,17 @@
 //! The interface between the runner and a system under test: a [`Target`] and its [`Client`]s.
 //!
-//! Workloads, schedules, checkers and reports are the same for all targets. A target must say what it is, how a node is
-//! started, what its status is, and how a client talks to it. Everything else is an optional trait, as in Jepsen's
-//! `db.clj`:
+//! Workloads, schedules, checkers and reports are shared by all targets. A target must describe itself and
+//! define how to start a node, query its status and connect a client to it. Everything else is an optional
+//! trait, as in Jepsen's `db.clj`:
 //!
-//! | trait | for a target |
+//! | trait | implement it if |
 //! |---|---|
-//! | [`Layout`] | whose nodes have groups, are not all connected, or start in stages |
-//! | [`Setup`] | that needs more than its nodes: a build, a reset, a service |
-//! | [`Probes`] | whose status does not show whether it works |
-//! | [`Inspector`] | whose nodes were not built with their clients, and can break the protocol |
-//! | [`Administrator`] | whose members are changed by commands |
-//! | [`CustomFaults`] | that defines faults of its own |
+//! | [`Layout`] | the nodes form groups, are not fully connected, or start in stages |
+//! | [`Setup`] | the target requires a build, a reset or an additional service |
+//! | [`Probes`] | a node's status does not show whether it is healthy |
+//! | [`Inspector`] | the nodes are built separately from their clients and may violate the protocol |
+//! | [`Administrator`] | membership is changed by running commands |
+//! | [`CustomFaults`] | the target defines its own faults |
 //!
 //! All built-in targets share one implementation, [`BuiltIn`](crate::BuiltIn).
 
@@ -47,7 +47,7 @@ use crate::placement::{HostDirectory, LaunchSpec, Local, Placement, PlacementErr
 /// The addresses and files of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodePlace {
-    /// The node that has these addresses and files.
+    /// The node's ID.
     pub node: NodeId,
     /// All nodes, in order.
     pub nodes: Vec<NodeId>,
@@ -55,11 +55,12 @@ pub struct NodePlace {
     pub listen: SocketAddr,
     /// The address at which the node reaches each neighbour: the proxy of that link, or the peer itself.
     pub peers: BTreeMap<NodeId, SocketAddr>,
-    /// The address at which each node listens. Traffic to it passes no proxy.
+    /// Each node's listen address. Traffic sent to these addresses bypasses the proxies.
     pub addresses: BTreeMap<NodeId, SocketAddr>,
     /// The absolute path of the node's directory in the run, on the controller's machine.
     pub records: PathBuf,
-    /// The directory of the run on the node's host, if it has one. Then its data, its log and its events are there.
+    /// The run's directory on the node's remote host, if any. When set, it contains the node's data, log and
+    /// events.
     pub host_directory: Option<HostDirectory>,
     /// The absolute path of the node's data directory.
     pub data: PathBuf,
@@ -69,15 +70,16 @@ pub struct NodePlace {
     pub events: PathBuf,
     /// The URL of the external service, if the target has one.
     pub service_url: Option<String>,
-    /// The token of the run, with which our own nodes show each other that they belong to it.
+    /// The run's token, which built-in nodes use to prove that they belong to the same run.
     pub token: String,
     /// The seed of the run.
     pub seed: u64,
-    /// The file for the messages of all nodes, if the target sees them.
+    /// The file that records all nodes' messages, if the target can observe them.
     pub trace: PathBuf,
     /// The version of the program that the node runs.
     pub version: Version,
-    /// If the node was removed and has joined the running cluster: the members at that time, with this node.
+    /// The cluster's members, including this node, at the time it rejoined. `None` unless the node was
+    /// removed and added back.
     pub joined: Option<Vec<NodeId>>,
 }
 
@@ -114,7 +116,7 @@ impl NodePlace {
     /// The name of the file of its events.
     pub(crate) const EVENTS: &str = "events.jsonl";
 
-    /// The directory with the files of the target on the node's host, if it has one.
+    /// Returns the directory that contains the target's files on the node's remote host, if any.
     pub fn uploads(&self) -> Option<PathBuf> {
         self.host_directory.as_ref().map(HostDirectory::uploads)
     }
@@ -123,59 +125,60 @@ impl NodePlace {
 /// A transport that a built-in target uses in place of the wire protocol, such as gRPC.
 #[derive(Clone, Copy, Debug)]
 pub struct OwnTransport {
-    /// The address at which a node serves it, given the address on which the node listens.
+    /// Maps a node's listen address to the address on which it serves this transport.
     pub address: fn(SocketAddr) -> SocketAddr,
-    /// Makes a client of the node that serves it at an address.
+    /// Creates a client for the node that serves this transport at the given address.
     pub client: fn(SocketAddr) -> Box<dyn Client>,
 }
 
-/// The response of a node to a status request.
+/// A node's response to a status request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NodeReport {
     /// The id of the process that responded, if the system reports it.
     pub pid: Option<u32>,
-    /// The number of fsync calls of that process, if the system reports it.
+    /// The number of fsync calls made by the responding process, if the system reports it.
     pub fsyncs: Option<u64>,
-    /// What the node says of itself, such as its role and term.
+    /// The node's self-reported status, such as its role and term.
     pub status: Status,
 }
 
-/// What one [status poll](Target::poll_status) leaves for the next. Only the target knows its type.
+/// A connection cached between [status polls](Target::poll_status). Only the target knows its concrete type.
 #[derive(Debug, Default)]
 pub struct KeptConnection(Option<Box<dyn Any + Send>>);
 
 impl KeptConnection {
-    /// Removes the connection. `None` unless there is one of this type.
+    /// Takes the cached connection, or returns `None` if there is none of this type.
     pub fn take<C: Any>(&mut self) -> Option<C> {
         Some(*self.0.take()?.downcast().ok()?)
     }
 
-    /// Keeps a connection that has no request in flight.
+    /// Caches a connection that has no request in flight.
     pub fn put<C: Any + Send>(&mut self, connection: C) {
         self.0 = Some(Box::new(connection));
     }
 }
 
-/// Something that runs until it is dropped.
+/// A handle to a helper that runs alongside the nodes until it is dropped.
 pub type Companion = Box<dyn Any + Send + Sync>;
 
-/// Puts an installed store behind an external service. The store has its files in the directory.
+/// A function that backs an external service with an installed data store, which keeps its files in the given
+/// directory.
 pub type Backing =
     for<'a> fn(Box<dyn ExternalService>, &'a Path) -> Async<'a, io::Result<Box<dyn ExternalService>>>;
 
-/// A system under test, for one run. Errors that are texts are shown to the user.
+/// A system under test, instantiated for one run. String errors are shown to the user.
 pub trait Target: Send + Sync {
-    /// The target's name and options, what it supports, and how its nodes are connected.
+    /// Returns the target's name, options, capabilities and wiring.
     fn info(&self) -> TargetInfo;
 
-    /// How to start a node, and to restart it with the same data.
+    /// Returns the launch spec that starts a node, or restarts it with the same data.
     fn launch_spec(&self, place: &NodePlace) -> LaunchSpec;
 
-    /// Requests the status of a node. The error is a text for the user.
+    /// Requests a node's status. The error is a user-facing message.
     fn status(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<NodeReport, String>>;
 
-    /// Like [`status`](Self::status), for frequent polls. It may use the connection that an earlier poll of this node has left in
-    /// `kept`, and leave one there. The node may have restarted since.
+    /// Like [`status`](Self::status), but intended for frequent polling. Implementations may cache a
+    /// connection to this node in `kept` and reuse it in later polls. The node may restart between polls.
     fn poll_status<'a>(
         &'a self,
         _kept: &'a mut KeptConnection,
@@ -185,67 +188,70 @@ pub trait Target: Send + Sync {
         self.status(address, timeout)
     }
 
-    /// A client for one node. It connects when it is first called.
+    /// Creates a client for one node. The client connects on first use.
     fn client(&self, node: NodeId, address: SocketAddr, name: &str) -> Box<dyn Client>;
 
-    /// Creates the placement of nodes that run [here](crate::placement::Site::Here), once for a run. By default they are child processes of the controller.
+    /// Creates the placement for nodes that run [locally](crate::placement::Site::Here). Called once per run.
+    /// By default, nodes are child processes of the controller.
     ///
     /// # Errors
-    /// Fails if the machines of the nodes cannot be controlled.
+    /// Fails if the nodes' machines cannot be controlled.
     fn placement(&self) -> Result<Box<dyn Placement>, PlacementError> {
         Ok(Box::new(Local::new()?))
     }
 
-    /// The structure of the cluster. By default all nodes are equal, and each is connected to all others.
+    /// Returns the cluster layout. By default, all nodes are equivalent and fully connected.
     fn layout(&self) -> &dyn Layout {
         &()
     }
 
-    /// The steps before and after the start of the nodes. By default there are none.
+    /// Returns the setup steps that run before and after the nodes start. By default, there are none.
     fn setup(&self) -> &dyn Setup {
         &()
     }
 
-    /// The target's own tests of whether a node works. Without them, a node works if it reports a status.
+    /// Returns the target's health probes, if any. Without them, a node is considered healthy if it reports a
+    /// status.
     fn probes(&self) -> Option<&dyn Probes> {
         None
     }
 
-    /// What the target observes of the protocol of its nodes. By default nodes and clients are built from the same types.
+    /// Returns the hooks that monitor the nodes' protocol. The default assumes that nodes and clients are
+    /// built from the same types.
     fn inspector(&self) -> &dyn Inspector {
         &()
     }
 
-    /// The commands that change its members. Without them, a target that supports the fault `membership` is sent the request
-    /// [`Reconfigure`](ordalia_node::Reconfigure).
+    /// Returns the commands that change cluster membership, if any. Without them, a target that supports the
+    /// `membership` fault is sent a [`Reconfigure`](ordalia_node::Reconfigure) request.
     fn administrator(&self) -> Option<&dyn Administrator> {
         None
     }
 
-    /// The faults that it defines itself, which its [`Support`](ordalia_nemesis::Support) lists.
+    /// Returns the target's custom faults, which are listed in its [`Support`](ordalia_nemesis::Support).
     fn custom_faults(&self) -> Option<&dyn CustomFaults> {
         None
     }
 }
 
-/// A client of one node.
+/// A client that sends requests to one node.
 pub trait Client: Send {
     /// Sends a request and waits for its reply.
     fn call<'a>(&'a mut self, request: &'a Body, timeout: Duration) -> Async<'a, Reply>;
 
-    /// Starts the program of a client that has one, unless it is running. So its start is not part of the next operation. If it
-    /// fails, the next call says why.
+    /// Starts the client's program, if it has one that is not running, so that startup time is not included
+    /// in the next operation. If startup fails, the next call reports the error.
     fn start(&mut self) -> Async<'_, ()> {
         Box::pin(async {})
     }
 
-    /// The node that gave the last reply, if the request was redirected to another one.
+    /// Returns the node that sent the last reply, if the request was redirected.
     fn redirected_to(&self) -> Option<NodeId> {
         None
     }
 
-    /// Requests the state machine and the log length of the node. `None` if it does not show them. The error is a text
-    /// for the user.
+    /// Requests the node's state machine and log length. Returns `None` if the node does not expose them. The
+    /// error is a user-facing message.
     fn inspect(&self, timeout: Duration) -> Async<'static, Result<Option<ordalia_node::Inspection>, String>> {
         let _ = timeout;
         Box::pin(async { Ok(None) })

@@ -11,33 +11,35 @@ use ordalia_store::record::{Finding, StateHash, Traffic};
 use crate::placement::{LaunchSpec, Pipes, Placement};
 use crate::target::{Async, ClientKind, Companion, NodePlace};
 
-/// The structure of a cluster whose nodes are not all equal.
+/// The layout of a cluster whose nodes are not all equivalent.
 pub trait Layout: Sync {
-    /// The groups of a cluster of this size. See [`Node::groups`](ordalia_node::Node::groups).
+    /// Returns the node groups for a cluster of this size. See [`Node::groups`](ordalia_node::Node::groups).
     fn groups(&self, nodes: u16) -> Vec<Group> {
         Group::all_electing(nodes)
     }
 
-    /// The peers with which a node exchanges messages, out of all nodes of its cluster.
+    /// Returns the subset of `nodes` that a node exchanges messages with.
     fn neighbours(&self, node: NodeId, nodes: &[NodeId]) -> Vec<NodeId> {
         nodes.iter().copied().filter(|peer| *peer != node).collect()
     }
 
-    /// The address at which peers reach the node that listens on this one, unless the [`Wiring`](crate::target::Wiring) says it.
+    /// Maps a node's listen address to its peer address, or returns `None` to let the
+    /// [`Wiring`](crate::target::Wiring) determine it.
     fn address_for_peers(&self, _listen: SocketAddr) -> Option<SocketAddr> {
         None
     }
 
-    /// All nodes in stages. Each stage starts when the one before it is ready.
+    /// Groups the nodes into startup stages. Each stage starts once the previous stage is ready.
     fn start_order(&self, nodes: u16) -> Vec<Vec<NodeId>> {
         vec![NodeId::all(nodes)]
     }
 }
 
-/// The steps before and after the first start of the nodes. The runner calls each once, in the order of this list.
-/// Errors that are texts are shown to the user.
+/// Steps that run before and after the nodes first start. The runner calls each method once, in declaration
+/// order. String errors are shown to the user.
 pub trait Setup: Sync {
-    /// Makes the external service that the nodes call over HTTP, if there is one. It may keep files in `directory`.
+    /// Creates the external service that the nodes call over HTTP, if any. The service may store files in
+    /// `directory`.
     fn external_service<'a>(
         &'a self,
         _seed: u64,
@@ -46,17 +48,18 @@ pub trait Setup: Sync {
         Box::pin(async { Ok(None) })
     }
 
-    /// Builds the target's programs. The machine's network can still be reached at that time.
+    /// Builds the target's programs. The host network is still reachable at this point.
     fn build<'a>(&'a self, _run_directory: &'a Path) -> Async<'a, Result<(), String>> {
         Box::pin(async { Ok(()) })
     }
 
-    /// Starts a companion in this process, for nodes that do not speak the wire protocol themselves. It is dropped when
-    /// the nodes have stopped. Process faults do not affect it. It can run commands through the placement until the run ends.
-    /// A dry run has no placement, and its addresses and files do not exist.
+    /// Starts an in-process companion for nodes that do not speak the wire protocol themselves. The companion
+    /// is unaffected by process faults and is dropped after the nodes stop. It can run commands through the
+    /// placement until the run ends. In a dry run there is no placement, and the addresses and files do not
+    /// exist.
     ///
     /// # Errors
-    /// Fails if the operating system refuses something that the companion needs.
+    /// Fails if the operating system cannot provide a resource that the companion requires.
     fn start_companion(
         &self,
         _places: &[NodePlace],
@@ -65,12 +68,13 @@ pub trait Setup: Sync {
         Ok(None)
     }
 
-    /// The commands that may run on the machine of a node beside the node itself, each with its purpose, for a dry run.
+    /// Returns the auxiliary commands that may run on a node's machine, each with its purpose, for display in
+    /// a dry run.
     fn commands(&self, _node: NodeId) -> Vec<(String, LaunchSpec)> {
         Vec::new()
     }
 
-    /// Removes what earlier runs have left. No node runs yet.
+    /// Removes state left by earlier runs. Called before any node starts.
     fn reset(&self) -> Async<'_, Result<(), String>> {
         Box::pin(async { Ok(()) })
     }
@@ -79,43 +83,45 @@ pub trait Setup: Sync {
     /// Unlike the other steps, it is called after every start of every such node.
     fn attach(&self, _node: NodeId, _pipes: Pipes) {}
 
-    /// Joins the nodes to a cluster, when all of them are ready for the first time.
+    /// Forms the cluster once all nodes first become ready.
     fn set_up(&self) -> Async<'_, Result<(), String>> {
         Box::pin(async { Ok(()) })
     }
 }
 
-/// Tests of whether the nodes work, for a target whose status does not show that.
+/// Health checks for a target whose node status does not show whether it is working.
 pub trait Probes: Sync {
-    /// Checks that a node has finished its start. The error says what was seen instead.
+    /// Checks that a node has finished starting. The error describes what was observed instead.
     fn ready(&self, node: NodeId) -> Async<'_, Result<(), String>>;
 
-    /// Checks that the whole cluster works. The error says what was seen instead.
+    /// Checks that the whole cluster is healthy. The error describes what was observed instead.
     fn health(&self) -> Async<'_, Result<(), String>>;
 
-    /// Whether any node has a `healthy` probe, in addition to its readiness.
+    /// Returns whether any node has a `healthy` probe in addition to its readiness probe.
     fn has_health_probe(&self) -> bool;
 
-    /// Whether the node itself answers a probe over the network. An open port is not enough.
+    /// Returns whether the node itself responds to a network probe. An open port is not enough.
     fn is_answering(&self, node: NodeId) -> Async<'_, bool>;
 
-    /// Whether a probe of the node times out, as opposed to being answered or refused.
+    /// Returns whether probing the node times out, rather than receiving a response or being refused.
     fn is_hanging(&self, node: NodeId) -> Async<'_, bool>;
 
-    /// The version that a node says it runs. `None` if the target cannot ask for it.
+    /// Returns the version that a node reports, or `None` if the target cannot query it.
     fn version(&self, node: NodeId) -> Async<'_, Option<Result<String, String>>>;
 
-    /// The hash of a node's replica. `None` if the target cannot ask this node for it.
+    /// Returns a node's state hash, or `None` if the target cannot query it on this node.
     fn state(&self, node: NodeId) -> Async<'_, Option<Result<StateHash, String>>>;
 
-    /// Waits until a node fires one of the target's [own triggers](crate::target::TargetInfo::own_triggers), and returns it.
+    /// Waits until a node fires one of the target's [custom
+    /// triggers](crate::target::TargetInfo::own_triggers), and returns that node.
     fn wait_for_trigger<'a>(&'a self, name: &'a str) -> Async<'a, NodeId>;
 }
 
-/// Changes the members of a cluster. Each call asks the member `via`, and must end within a few seconds. It is repeated with
-/// other members until it succeeds. Errors are shown to the user.
+/// Changes a cluster's membership. Each call is sent to the `via` member and must finish within a few
+/// seconds. Failed calls are retried on other members until one succeeds. Errors are shown to the user.
 ///
-/// A node that was removed is killed. It joins again with an empty data directory, and with [`NodePlace::joined`].
+/// A removed node is killed. It later rejoins with an empty data directory and with [`NodePlace::joined`]
+/// set.
 pub trait Administrator: Sync {
     /// Removes a node.
     fn remove(&self, node: NodeId, via: NodeId) -> Async<'_, Result<(), String>>;
@@ -123,76 +129,78 @@ pub trait Administrator: Sync {
     /// Adds a node.
     fn add(&self, node: NodeId, via: NodeId) -> Async<'_, Result<(), String>>;
 
-    /// Whether `via` lists the node as a member. It may not know of the latest change yet.
+    /// Returns whether `via` lists the node as a member. Its view may not include the latest change yet.
     fn is_member(&self, node: NodeId, via: NodeId) -> Async<'_, Result<bool, String>>;
 
-    /// Whether a node must run when it is added. Otherwise it is started afterwards.
+    /// Returns whether a node must already be running when it is added. If not, it is started afterwards.
     fn starts_first(&self) -> bool;
 }
 
-/// The faults that a target defines, by their names. Each call must end within a few seconds. Errors are shown to the user.
+/// A target's custom faults, identified by name. Each call must finish within a few seconds. Errors are shown
+/// to the user.
 pub trait CustomFaults: Sync {
-    /// Starts a fault for one node.
+    /// Starts a fault on one node.
     fn start<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<(), String>>;
 
-    /// What the fault leaves behind after its start.
+    /// Returns the kind of effect that starting the fault has.
     fn shape(&self, name: &str) -> Shape;
 
-    /// Stops a fault, if it has a command for that.
+    /// Stops a fault, if it defines a stop command.
     fn stop<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<(), String>>;
 
-    /// Looks for the effect of a fault. Fails if the node does not answer in time.
+    /// Probes a node for a fault's effect. Fails if the node does not respond in time.
     fn prove<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<Proof, String>>;
 }
 
-/// What the start of a custom fault causes.
+/// The kind of effect that starting a custom fault has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Shape {
     /// A single event, such as a compaction.
     Event,
     /// A state that lasts until it is stopped.
     State,
-    /// The node ends by itself, at once or later.
+    /// The node exits on its own, either immediately or later.
     Exit,
 }
 
-/// What a node shows of a custom fault.
+/// The result of probing a node for a custom fault's effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Proof {
-    /// Whether the answer is one that the fault causes.
+    /// Whether the response shows that the fault took effect.
     pub passes: bool,
-    /// The answer of the node.
+    /// The node's response.
     pub answer: String,
 }
 
-/// What a target observes of the protocol of nodes that were not built with their clients.
+/// Monitors the protocol of nodes that are built separately from their clients.
 pub trait Inspector: Sync {
-    /// How clients talk to a node. It is called only after [`Setup::start_companion`].
+    /// Returns how clients talk to a node. Called only after [`Setup::start_companion`].
     fn client_kind(&self, _node: NodeId) -> ClientKind {
         ClientKind::BuiltIn
     }
 
-    /// A line of a node's log without the passwords of its clients, so that it can be shown and stored.
+    /// Redacts client passwords from a line of a node's log, so that it can be displayed and stored.
     fn hide_secrets(&self, _node: NodeId, line: String) -> String {
         line
     }
 
-    /// The passwords and tokens of the clients. It is called only after [`Setup::start_companion`].
+    /// Returns the clients' passwords and tokens. Called only after [`Setup::start_companion`].
     fn secrets(&self) -> Vec<String> {
         Vec::new()
     }
 
-    /// Why the run cannot go on: a node breaks its protocol, or does not fit its description.
+    /// Returns an error if the run cannot continue because a node violates its protocol or does not match its
+    /// description.
     fn protocol_error(&self) -> Option<String> {
         None
     }
 
-    /// The violations that the target has seen itself. They are read at the end of the run.
+    /// Returns the violations that the target detected itself. Called at the end of the run.
     fn findings(&self) -> Vec<Finding> {
         Vec::new()
     }
 
-    /// The messages of the run so far, if all of them pass through this process.
+    /// Returns the run's message traffic so far, if all messages pass through this process.
     fn traffic(&self) -> Option<Traffic> {
         None
     }

@@ -1,4 +1,4 @@
-//! Systems that are not part of the program.
+//! External systems, which are not compiled into Ordalia.
 
 use std::fmt::Debug;
 
@@ -10,28 +10,30 @@ use crate::target::Target;
 
 /// The description of an external system. The simulator cannot run it.
 pub trait System: Debug + Send + Sync {
-    /// The system's name, requests and options.
+    /// Returns the system's name, request types and options.
     fn info(&self) -> &Declaration;
 
-    /// The system's usual settings: at least a number of nodes, and a workload if a usual one fits its requests.
+    /// Returns the system's default settings. They always include a node count, and include a workload if a
+    /// standard one matches the system's requests.
     fn defaults(&self) -> &TestPlan;
 
-    /// Whether a search may choose the number of nodes: the description names none, and tells each node its peers.
+    /// Returns whether a search may vary the node count, which requires that the description sets no count
+    /// and passes each node its peers.
     fn is_resizable(&self) -> bool;
 
-    /// What is missing and how to install it; `None` if the system is installed.
+    /// Describes what is missing and how to install it, or returns `None` if the system is installed.
     fn missing(&self) -> Option<String>;
 
-    /// Checks a number of nodes.
+    /// Validates a cluster size.
     ///
     /// # Errors
-    /// Fails if the system cannot have this size. The error says what is expected.
+    /// Fails if the system does not support this size. The error explains what was expected.
     fn check_size(&self, nodes: u16) -> Result<(), String>;
 
-    /// The target for one run, with the options and the hosts of a plan.
+    /// Creates the target for one run, using the plan's options and hosts.
     ///
     /// # Errors
-    /// Fails if they are not possible, and says why.
+    /// Fails with an explanation if the options or hosts are not supported.
     fn target(&self, plan: &TestPlan) -> Result<Box<dyn Target>, String>;
 
     /// Adds the programs and files that the system uses with the options of a plan. By default its version is unknown, so no
@@ -40,39 +42,40 @@ pub trait System: Debug + Send + Sync {
         fingerprint.mark_unverifiable(&self.info().name);
     }
 
-    /// Requests that show whether its description is right.
+    /// Returns sample requests that verify the system's description.
     fn samples(&self) -> Samples;
 }
 
-/// Requests that show whether the description of a system is right.
+/// Sample requests that verify a system's description.
 #[derive(Clone, Debug, Default)]
 pub struct Samples {
     /// The samples for one node of a new cluster, in the order in which they are sent.
     pub in_order: Vec<Sample>,
-    /// A request with an effect that disturbs no other sample.
+    /// An update request that does not interfere with any other sample.
     pub update: Option<Body>,
-    /// What the node answers after a restart, if it has kept its data.
+    /// A request and the response expected after a restart if the node kept its data.
     pub after_restart: Option<Sample>,
-    /// Updates of a key that no other sample uses, and then its read. If that read fits, the description of both is right.
+    /// Updates to a key that no other sample uses, followed by a read of that key. If the read returns the
+    /// expected value, both request definitions are correct.
     pub control: Vec<Sample>,
-    /// What the description could have in addition.
+    /// Suggested additions to the system's description.
     pub advice: Vec<String>,
 }
 
-/// Fields that an answer must have, or the refusal.
+/// The expected result of a request: the fields that the response must contain, or an error code.
 pub type Expected = Result<Body, ErrorCode>;
 
-/// A request, and what must come back.
+/// A request and its expected response.
 #[derive(Clone, Debug)]
 pub struct Sample {
     /// The request that is sent to a node.
     pub request: Body,
-    /// The reply of a node that works and is described correctly.
+    /// The reply expected from a working, correctly described node.
     pub expected: Expected,
-    /// For a read, the replies that were right before the updates of earlier samples.
+    /// For a read, the stale replies that were correct before earlier samples updated the key.
     pub outdated: Vec<Expected>,
-    /// Whether the request is repeated for a while as long as its reply is an outdated one.
+    /// Whether to keep retrying the request, for a limited time, while its reply is stale.
     pub is_awaited: bool,
-    /// What to change if something else comes back.
+    /// The suggested fix if the reply does not match.
     pub remedy: &'static str,
 }

@@ -1,12 +1,12 @@
 //! How the nodes of a target are connected.
 
-/// The way of the traffic between nodes. It decides what a link fault can do.
+/// How traffic is carried between nodes, which determines what link faults can do.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Transport {
-    /// One message a line, through proxies. A cut holds the messages back, as TCP does.
+    /// One message per line, through proxies. A cut holds messages back, as in TCP.
     #[default]
     Lines,
-    /// One message a line, through proxies. A cut loses the messages.
+    /// One message per line, through proxies. A cut drops messages.
     Datagrams,
     /// Any protocol over TCP, through proxies.
     Streams,
@@ -14,7 +14,7 @@ pub enum Transport {
     Packets,
 }
 
-/// The ports of a node.
+/// How a node's ports are allocated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Ports {
     /// One reserved port, which the node binds with `SO_REUSEPORT`.
@@ -22,25 +22,25 @@ pub enum Ports {
     Shared,
     /// The consecutive ports of a [`PortBlock`](crate::placement::PortBlock), which the node binds without `SO_REUSEPORT`.
     Block,
-    /// The given port and the following ones, at an address that only this node has.
+    /// Consecutive ports starting at the given port, on an address dedicated to this node.
     Fixed(u16),
 }
 
 impl Ports {
-    /// The first port of a node that has a namespace or a host, unless its target names one.
+    /// The default first port for a node that has its own network namespace or host.
     pub const DEFAULT: u16 = 7_000;
 }
 
 /// How the nodes of a target are connected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Wiring {
-    /// The way of the traffic between nodes.
+    /// How traffic is carried between nodes.
     pub transport: Transport,
     /// The ports of a node. Clients use the first one.
     pub ports: Ports,
     /// Whether peers use the second port.
     pub has_peer_port: bool,
-    /// Whether peers send messages on every link several times per second even if they are idle. Then a link without
-    /// messages has not recovered. Otherwise a test connection is made over it.
+    /// Whether peers send messages on every link several times per second, even when idle. If so, a silent
+    /// link has not recovered; otherwise, recovery is verified with a test connection.
     pub sends_when_idle: bool,
 }

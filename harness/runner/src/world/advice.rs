@@ -1,15 +1,15 @@
-//! What may help if the nodes run, but do not form a cluster before the first fault.
+//! Troubleshooting hints for nodes that start but do not form a cluster before the first fault.
 
 use super::World;
 use crate::target::Transport;
 use crate::{NotReady, RunError};
 
 /// A proxy has another address than its node. Nodes that know each other by address then take a peer for a stranger.
-const PROXIES: &str = "the nodes reach each other through proxies; if they identify each other by their addresses, they need \
-                       `network = \"userns\"` at the top of the target file, or --network userns";
+const PROXIES: &str = "the nodes reach each other through proxies; if they identify each other by address, set `network \
+     = \"userns\"` at the top of the target file or pass --network userns";
 /// The supervisor could not see the syncs of this interface.
-const SUPERVISOR: &str = "the node ran under the supervisor for faults of disks and clocks, which refuses io_uring_setup; \
-                          if it starts with --faults kill,partition, see whether the system can do without io_uring";
+const SUPERVISOR: &str = "the node ran under the supervisor for disk and clock faults, which rejects io_uring_setup; if it \
+     starts with --faults kill,partition, check whether the system can run without io_uring";
 
 impl World<'_> {
     /// Adds the hint at the supervisor to the error of a foreign program that has ended under it at its first start.
@@ -30,12 +30,12 @@ impl World<'_> {
 
     /// The error for a cluster whose probes never pass, with the path of a log and what may help. `why` is the last failure.
     pub(super) fn describe_unhealthy(&self, why: &str) -> String {
-        let mut lines = vec![format!("the cluster does not work, although there was no fault: {why}")];
+        let mut lines = vec![format!("the cluster is unhealthy even though no fault has been injected: {why}")];
         if let Some(&node) = self.for_clients.first() {
             let log = self.place(node).records.join("log");
             let others =
-                if self.nodes.len() > 1 { ", and the other nodes have directories beside it" } else { "" };
-            lines.push(format!("the log of {node} is {}{others}", log.display()));
+                if self.nodes.len() > 1 { ", and the other nodes' logs are in sibling directories" } else { "" };
+            lines.push(format!("{node}'s log is {}{others}", log.display()));
         }
         lines.extend(self.proxy_hint().map(str::to_owned));
         lines.join("\n")

@@ -59,7 +59,7 @@ impl Damages {
         repaired.map(|_| !self.has(node))
     }
 
-    /// The names of those of these nodes whose data may be damaged now.
+    /// Returns the names of any of these nodes whose data may currently be damaged.
     pub(crate) fn names(&self, nodes: &[NodeId]) -> Vec<String> {
         nodes.iter().filter(|node| self.has(**node)).map(NodeId::to_string).collect()
     }

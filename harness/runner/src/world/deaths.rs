@@ -1,6 +1,7 @@
-//! Processes that end by themselves.
+//! Processes that exit on their own.
 //!
-//! Such an end is noted at the latest when the node is started again. Otherwise the end of a later kill would hide it.
+//! An exit is recorded no later than the node's next start. Otherwise, the restart after a later kill would
+//! hide it.
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;

@@ -48,7 +48,7 @@ pub(crate) async fn heal(world: &World<'_>, limit: Duration) -> Result<HealInfo,
 /// One sentence for all links that deliver nothing; `None` if there are none.
 fn describe(links: &[Link]) -> Option<String> {
     let names = listed(links.iter().map(|Link { from, to }| format!("{from}→{to}"))).text();
-    (!links.is_empty()).then(|| format!("no messages pass on {}: {names}", many(links.len(), "link")))
+    (!links.is_empty()).then(|| format!("no messages are getting through on {}: {names}", many(links.len(), "link")))
 }
 
 /// Continues all nodes that run, and starts those that are down, whether or not a fault was the cause.
@@ -78,7 +78,7 @@ async fn repair_refused(world: &World<'_>) -> Result<(), RunError> {
             .damages
             .repair(world.placement.as_ref(), node)
             .await
-            .map_err(RunError::system("damaged data cannot be repaired"))?;
+            .map_err(RunError::system("cannot repair the damaged data"))?;
         world.start_node(node).await?;
     }
     Ok(())
@@ -117,9 +117,9 @@ mod tests {
     fn many_silent_links_are_one_short_sentence() {
         let links: Vec<_> = (2..=501).map(|to| Link::from((NodeId::new(1), NodeId::new(to)))).collect();
         assert_eq!(describe(&links[..0]), None);
-        assert_eq!(describe(&links[..1]).unwrap(), "no messages pass on 1 link: n1→n2");
+        assert_eq!(describe(&links[..1]).unwrap(), "no messages are getting through on 1 link: n1→n2");
         let all = describe(&links).unwrap();
-        assert!(all.starts_with("no messages pass on 500 links: n1→n2, "), "{all}");
+        assert!(all.starts_with("no messages are getting through on 500 links: n1→n2, "), "{all}");
         assert!(all.ends_with("n1→n11 and 490 more"), "{all}");
     }
 }

@@ -16,11 +16,12 @@ pub(crate) const ADMINISTRATOR: u64 = u64::MAX - 1;
 /// The numbers of the faults that concern one node.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Hold {
-    /// Those that keep it down.
+    /// The faults that are keeping the node down.
     pub killed_by: BTreeSet<u64>,
-    /// Those that keep it paused.
+    /// The faults that are keeping the node paused.
     pub paused_by: BTreeSet<u64>,
-    /// Those that have restarted it without waiting until it is ready, because they still keep peers down.
+    /// The faults that restarted the node without waiting for it to become ready, because they are still
+    /// keeping its peers down.
     pub awaited_by: BTreeSet<u64>,
     /// Those during which it may rightly end by itself.
     excused_by: BTreeSet<u64>,

@@ -12,7 +12,8 @@ use crate::target::{Client, Target};
 use crate::world::World;
 use crate::{RunError, TestSettings};
 
-/// A running cluster. Dropping it kills the nodes. All errors say which process could not be controlled, and why.
+/// A running cluster. Dropping it kills the nodes. Every error identifies the process that could not be
+/// controlled, and why.
 pub struct Live<'t>(World<'t>);
 
 impl<'t> Live<'t> {
@@ -27,33 +28,34 @@ impl<'t> Live<'t> {
         Ok(Self(world))
     }
 
-    /// Ends the nodes, and removes what was made for them elsewhere.
+    /// Stops the nodes and removes any external resources created for them.
     pub async fn end(&self) -> Result<(), RunError> {
         Ok(self.0.placement.release().await?)
     }
 
-    /// The nodes, each with its address for clients.
+    /// Returns each node and its client address.
     pub fn nodes(&self) -> impl Iterator<Item = (NodeId, SocketAddr)> {
         self.0.addresses.iter().map(|(node, address)| (*node, *address))
     }
 
-    /// The node that leads now.
+    /// Returns the current leader.
     pub async fn leader(&self) -> Option<NodeId> {
         self.0.cluster_view().await.leader().map(|(node, _)| node)
     }
 
-    /// The hashes of the replicas as at the end of a test, and why a node gave none.
+    /// Collects the replicas' state hashes as at the end of a test, along with an error if a node did not
+    /// provide one.
     pub async fn states(&self) -> (Vec<StateHash>, Option<String>) {
         self.0.states().await
     }
 
-    /// A client for each node that serves clients.
+    /// Creates a client for each node that serves clients.
     pub fn clients(&self) -> Vec<(NodeId, Box<dyn Client>)> {
         let serving = self.nodes().filter(|(node, _)| self.0.for_clients.contains(node));
         serving.map(|(node, address)| (node, self.0.target.client(node, address, "c0"))).collect()
     }
 
-    /// The bytes that the proxies have carried; `None` if there are no proxies.
+    /// Returns the number of bytes that the proxies have forwarded, or `None` if there are no proxies.
     pub fn proxied_bytes(&self) -> Option<u64> {
         self.0.network.totals().iter().map(|link| link.bytes).reduce(u64::saturating_add)
     }
@@ -63,8 +65,8 @@ impl<'t> Live<'t> {
         Ok(self.0.placement.pause(node).await.map(drop)?)
     }
 
-    /// Sends a request to a node that is paused or killed. Returns the reply, and whether the node itself still answers: then
-    /// the fault had no effect.
+    /// Sends a request to a paused or killed node. Returns the reply and whether the node itself still
+    /// responds, which would mean that the fault had no effect.
     pub async fn call_stopped(
         &self,
         node: NodeId,
@@ -82,7 +84,7 @@ impl<'t> Live<'t> {
         (reply, self.0.end_stop(node).await > 0 || is_probed)
     }
 
-    /// Lets a paused node continue.
+    /// Resumes a paused node.
     pub async fn resume(&self, node: NodeId) -> Result<(), RunError> {
         Ok(self.0.placement.resume(node).await.map(drop)?)
     }
@@ -92,7 +94,7 @@ impl<'t> Live<'t> {
         Ok(self.0.placement.kill(node).await.map(drop)?)
     }
 
-    /// Starts a killed node again, and waits until it is ready.
+    /// Restarts a killed node and waits until it is ready.
     pub async fn restart(&self, node: NodeId) -> Result<(), RunError> {
         self.0.start_node(node).await?;
         self.0.wait_ready(node).await

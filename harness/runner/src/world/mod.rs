@@ -52,7 +52,7 @@ const RESTART_DELAY: Duration = Duration::from_millis(500);
 /// The timeout of a status request in a readiness check.
 const STATUS_TIMEOUT: Duration = Duration::from_millis(300);
 
-/// The exit code of a node that panicked, as of any Rust program.
+/// The exit status of a node that panicked, which is the same as for any Rust program.
 pub const PANICKED: u8 = 101;
 
 /// The processes and the network of one test. Dropping it ends all of them.
@@ -110,12 +110,12 @@ impl<'t> World<'t> {
         let hazards = target.info().site.hazards();
         if !hazards.is_empty() && !settings.allows_hazards {
             let why = format!(
-                "this test can change your own data, which only `run --yes` allows:\n    {}",
+                "this test can modify your own data; use `run --yes` to allow it:\n    {}",
                 hazards.join("\n    ")
             );
             return Err(RunError::Settings(why));
         }
-        // Guests cannot write outside of their run, so the controller of the engine has built the target.
+        // Guests cannot write outside their run, so the engine's controller has already built the target.
         if !settings.plan.deterministic {
             target.setup().build(directory.root()).await.map_err(RunError::Target)?;
         }
@@ -127,7 +127,7 @@ impl<'t> World<'t> {
         let placement = Arc::<dyn Placement>::from(placement);
         let places = places(&wires, records, placement.as_ref(), settings, directory, service_url);
         let Wires { addresses, network, .. } = wires;
-        let not_started = RunError::system("the companion of the nodes cannot be started");
+        let not_started = RunError::system("cannot start the nodes' companion service");
         let companion =
             target.setup().start_companion(&places, Some(Arc::downgrade(&placement))).map_err(not_started)?;
         let launches = places.iter().map(|place| (place.node, target.launch_spec(place))).collect();
@@ -215,7 +215,7 @@ impl<'t> World<'t> {
         if self.is_supervised {
             for &node in &self.nodes {
                 let declared = self.placement.order(node, Order::EndFirstStart).await;
-                declared.map_err(RunError::system("a supervisor cannot be reached"))?;
+                declared.map_err(RunError::system("cannot reach a supervisor"))?;
             }
         }
         Ok(())
@@ -284,7 +284,7 @@ impl<'t> World<'t> {
             && !self.dies_soon(node).await
             && self.placement.pid(node).is_some()
         {
-            let why = format!("the faults of its links cannot be renewed: {error}");
+            let why = format!("cannot reapply its link faults: {error}");
             self.client_error.get_or_init(|| format!("{node}: {why}"));
             return Err(PlacementError::Failed { place: node.to_string(), why });
         }
@@ -304,7 +304,8 @@ impl<'t> World<'t> {
         lines.into_iter().map(|line| self.target.inspector().hide_secrets(node, line)).collect()
     }
 
-    /// Waits until the probes of the whole cluster pass. If they are answered and never pass, the description is wrong.
+    /// Waits until the cluster-wide probes pass. If they receive responses but never pass, the target file is
+    /// incorrect.
     async fn wait_healthy(&self, begun: Instant) -> Result<(), RunError> {
         let mut limit = start_limit::StartLimit::new(begun);
         while let Err(why) = self.health().await {
@@ -328,7 +329,7 @@ impl<'t> World<'t> {
         probes.health().await
     }
 
-    /// Whether the node itself answers a probe. False if the target has no probes.
+    /// Whether the node itself responds to a probe. False if the target has no probes.
     pub(crate) async fn answers_probes(&self, node: NodeId) -> bool {
         let Some(probes) = self.target.probes() else { return false };
         probes.is_answering(node).await
@@ -347,7 +348,8 @@ impl<'t> World<'t> {
         let Some(node) = lock(&self.places).values().find(has_events).map(|place| place.node) else {
             return Ok(());
         };
-        let why = "records operations with the clock of its host, so they have no order in the history; leave out --hosts";
+        let why = "timestamps operations with its host's clock, so they cannot be ordered in the history; \
+             omit --hosts";
         Err(RunError::Settings(format!("{node} {why}")))
     }
 
@@ -359,7 +361,8 @@ impl<'t> World<'t> {
         error.map_or(Ok(()), |why| Err(RunError::Target(why)))
     }
 
-    /// Whether the nodes agree on a leader. Those of a target with probes need not name one: its health shows that it has one.
+    /// Whether the nodes agree on a leader. A target with probes need not report one, because being healthy
+    /// implies that it has one.
     pub(crate) async fn is_settled(&self) -> bool {
         let view = self.cluster_view().await;
         view.settled() || self.target.probes().is_some() && view.names_no_leader()
@@ -370,7 +373,8 @@ impl<'t> World<'t> {
         self.group_view(None, STATUS_TIMEOUT).await
     }
 
-    /// The status of the nodes that elect the leader of a group, or the main leader, as far as they answer within this time.
+    /// Returns the status of the nodes that elect a group's leader (or the main leader), if they respond
+    /// within `timeout`.
     pub(crate) async fn group_view(&self, group: Option<&str>, timeout: Duration) -> ClusterView {
         let electing = Group::electing_for(&self.groups, group);
         let mut addresses = self.addresses.clone();
@@ -396,7 +400,7 @@ impl<'t> World<'t> {
             let Err(last_seen) = self.is_ready(node).await else {
                 if self.is_supervised {
                     let noted = self.placement.order(node, Order::NoteReady).await;
-                    noted.map_err(RunError::system("a supervisor cannot be reached"))?;
+                    noted.map_err(RunError::system("cannot reach a supervisor"))?;
                 }
                 return Ok(());
             };
@@ -438,7 +442,8 @@ impl<'t> World<'t> {
             && !self.damages.has(node)
         {
             let doubt =
-                "the new version has never started; either its command is wrong, or it refuses the old data";
+                "the new version never started successfully; either its command is incorrect or it \
+                 rejects the old data";
             self.client_error.get_or_init(|| {
                 let LaunchSpec { program, args, .. } = self.launch(node);
                 format!("{doubt}\ncommand: {} {}\n{failure}", program.display(), args.join(" "))
@@ -454,7 +459,7 @@ impl<'t> World<'t> {
         }
         match self.target.status(self.addresses[&node], STATUS_TIMEOUT).await?.pid {
             Some(other) if i64::from(other) != i64::from(pid) => {
-                Err(format!("process {other} answers at its address, expected process {pid}"))
+                Err(format!("process {other} is responding at its address, expected process {pid}"))
             }
             _ => Ok(()),
         }

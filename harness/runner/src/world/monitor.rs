@@ -30,7 +30,7 @@ pub(crate) const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
 pub(crate) struct SharedView {
     /// The nodes that elect a leader.
     pub electing: Mutex<ClusterView>,
-    /// The latest status of each node, or `None` if the node did not answer.
+    /// Each node's latest status, or `None` if the node did not respond.
     pub statuses: Mutex<BTreeMap<NodeId, Option<Status>>>,
 }
 

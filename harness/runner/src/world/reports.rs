@@ -1,4 +1,4 @@
-//! What the nodes answer to a request for their status.
+//! The nodes' responses to status requests.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

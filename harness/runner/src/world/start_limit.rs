@@ -1,7 +1,8 @@
-//! How long the controller waits for nodes that are starting.
+//! How long the controller waits for nodes to start.
 //!
-//! A database may need a minute to start, whereas a wrong probe should be reported quickly. A node that is still starting
-//! writes to its log, or at least computes. One that has started, and fails a wrong probe, does neither.
+//! A database may take a minute to start, but a misconfigured probe should be reported quickly. A node that
+//! is still starting writes to its log or at least uses CPU time, whereas a started node that is failing a
+//! misconfigured probe does neither.
 
 use std::time::Duration;
 
@@ -14,7 +15,8 @@ use crate::placement::proc_stat;
 const MAX_EXTENSION: u32 = 6;
 /// The time between two looks at the nodes.
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
-/// The nodes compute if so many looks in a row find one of them at work. A single look may catch the answer to a probe.
+/// The nodes are considered busy if this many consecutive checks find one working. A single check may just
+/// catch a probe response.
 const BUSY_LOOKS: u32 = 6;
 
 /// The limit of one wait.
@@ -34,7 +36,7 @@ impl StartLimit {
         Self { begun, last_look: begun, log_bytes: 0, busy_looks: 0, last_progress: begun }
     }
 
-    /// Returns the limit that has been reached, or `None` while the wait goes on.
+    /// Returns the limit that was reached, or `None` to keep waiting.
     pub(super) fn reached(&mut self, world: &World<'_>) -> Option<Duration> {
         let timing = world.info.timing;
         let waited = self.begun.elapsed();

@@ -1,7 +1,7 @@
-//! Asks the replicas for the hashes of their states.
+//! Queries the replicas' state hashes.
 //!
-//! A hash can cost as much as the state is large, and under load two nodes are hardly ever at the same index. So they are asked
-//! only when the load is over.
+//! The cost of a hash can be proportional to the state size, and under load two nodes are rarely at the same
+//! index. Hashes are therefore queried only after the load phase.
 
 use std::time::{Duration, Instant};
 

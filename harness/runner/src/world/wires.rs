@@ -55,19 +55,19 @@ impl Wires {
 
         if has_router && settings.plan.deterministic {
             let network =
-                EmulatedNetwork::open(&nodes).map_err(RunError::system("the engine cannot be reached"))?;
+                EmulatedNetwork::open(&nodes).map_err(RunError::system("cannot reach the deterministic engine"))?;
             return Ok(Self { addresses, peers, network: Arc::new(network) });
         }
 
         if has_relays(wiring.transport, settings) {
             let network = EmulatedNetwork::open_relays(&mut peers, wiring.transport)
-                .map_err(RunError::system("the engine cannot be reached"))?;
+                .map_err(RunError::system("cannot reach the deterministic engine"))?;
             return Ok(Self { addresses, peers, network: Arc::new(network) });
         }
 
         // Otherwise, packets pass a router between network namespaces.
         if has_router {
-            let failed = RunError::system("the network namespaces cannot be made; see `ordalia doctor`");
+            let failed = RunError::system("cannot create the network namespaces; see `ordalia doctor`");
             let mut network = NamespaceNetwork::enter(&nodes).map_err(failed)?;
             if settings.schedule.faults.iter().any(|timed| Injector::PacketQueue.supports(timed.fault.kind()))
             {

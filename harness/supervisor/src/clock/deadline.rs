@@ -1,7 +1,8 @@
-//! Waits until a time of the wall clock.
+//! Handles waits that have a wall-clock deadline.
 //!
-//! The kernel would compare the deadline with the true time, and it could not be told of a later jump. So the supervisor holds
-//! such a call and does the waiting itself. It cannot receive the wake-up of a futex, so it looks at the futex from time to time.
+//! The kernel would compare the deadline with the true time, and cannot be notified of a later clock jump.
+//! The supervisor therefore holds the call and waits on its behalf. It cannot receive futex wake-ups, so it
+//! polls the futex periodically.
 
 use std::io;
 use std::time::Duration;
@@ -88,7 +89,7 @@ pub(super) fn call(number: i64, arguments: [u64; 6]) -> Option<Call> {
 /// A deadline that only the kernel can keep, so it does not follow a wrong clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Timer {
-    /// What has the deadline, for a message.
+    /// The kind of object that has the deadline, for error messages.
     pub name: &'static str,
     /// The address of a `timespec`.
     deadline: u64,

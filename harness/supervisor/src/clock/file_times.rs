@@ -1,7 +1,8 @@
-//! The times of files, as the clock of the node would have set them.
+//! File timestamps, as the node's clock would have set them.
 //!
-//! The kernel stamps files with the true time. So the supervisor remembers when the clock was wrong, and shifts the times from
-//! these periods whenever the node asks for them. The files themselves are not changed.
+//! The kernel stamps files with the true time. The supervisor therefore records when the clock was skewed,
+//! and shifts timestamps from those periods whenever the node reads them. The files themselves are not
+//! modified.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,11 +1,12 @@
-//! The wall clock of a node.
+//! A node's wall clock.
 //!
-//! Programs read the time in the vDSO, without a system call. So each new program gets a [`Patch`] that makes the call after
-//! all, and the supervisor answers it. The clock of the machine is never changed, and neither is the monotonic clock of the
-//! node: the kernel compares deadlines with its own.
+//! Programs read the time through the vDSO, without a system call. Each new program therefore receives a
+//! [`Patch`] that forces a system call, which the supervisor handles. The machine's clock is never changed,
+//! and neither is the node's monotonic clock, because the kernel compares deadlines with its own.
 //!
-//! A program also meets the wall clock when it waits for a [`deadline`], and in the [`file_times`]. These follow the wrong clock
-//! too. Otherwise the node would have two clocks that disagree, which no real machine has.
+//! A program also observes the wall clock when it waits for a [`deadline`] or reads [`file_times`]. Both
+//! follow the skewed clock; otherwise the node would see two inconsistent clocks, which cannot happen on a
+//! real machine.
 
 mod deadline;
 mod file_times;

@@ -1,17 +1,17 @@
-//! The error of a wall clock.
+//! Wall-clock skew.
 
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// How a wall clock is wrong.
+/// Describes how a wall clock deviates from the true time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Skew {
-    /// How far it is ahead from the start, in milliseconds; negative if it is behind.
+    /// The initial offset in milliseconds. A negative value means that the clock is behind.
     pub offset_ms: i64,
-    /// How fast it gains, in parts per million; negative if it loses.
+    /// The drift rate in parts per million. A negative value means that the clock runs slow.
     pub drift_ppm: i64,
-    /// If this is not 0, the offset comes and goes, each for so many milliseconds.
+    /// If non-zero, the offset is toggled on and off at this interval, in milliseconds.
     pub strobe_ms: u64,
 }
 

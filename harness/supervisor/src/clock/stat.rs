@@ -1,4 +1,5 @@
-//! Answers `stat` and its relatives for files whose [times](super::FileTimes) are from a period with a wrong clock.
+//! Emulates the `stat` family of calls for files whose [timestamps](super::FileTimes) fall in a period of
+//! clock skew.
 
 use std::io;
 
@@ -17,7 +18,7 @@ const LSTAT: i64 = 6;
 const NEWFSTATAT: i64 = 262;
 const STATX: i64 = 332;
 
-/// The fields that an answer to `statx` has. Its caller must expect that others are missing.
+/// The fields included in a `statx` result. Callers must allow for others being absent.
 const FIELDS: StatxFlags = StatxFlags::BASIC_STATS.union(StatxFlags::BTIME);
 
 /// The sizes of `struct stat` and `struct statx`, in words of 64 bits.
@@ -46,7 +47,7 @@ pub(super) fn call(number: i64, arguments: [u64; 6]) -> Option<Stat> {
 /// A call that asks for the metadata of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Stat {
-    /// The descriptor at which a relative path starts, or that of the file itself.
+    /// The descriptor against which a relative path is resolved, or the file's own descriptor.
     directory: i32,
     /// The address of the path, which may be null.
     path: u64,

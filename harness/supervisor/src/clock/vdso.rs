@@ -34,7 +34,7 @@ impl Patch {
             return Err(SupervisorError::Processor { needed: "an x86-64 processor" });
         }
         let image = own_image().map_err(|error| SupervisorError::Clock(error.to_string()))?;
-        Self::from_image(&image).ok_or_else(|| SupervisorError::Clock("its layout is not known".to_owned()))
+        Self::from_image(&image).ok_or_else(|| SupervisorError::Clock("its layout is not recognized".to_owned()))
     }
 
     /// A function may be only five bytes long. So it becomes a jump to new code, which replaces the headers of the sections.
@@ -68,17 +68,17 @@ fn address(process: Caller) -> io::Result<Option<u64>> {
     auxiliary_value(process.0, libc::AT_SYSINFO_EHDR)
 }
 
-/// The entry of the auxiliary vector of a process that has this key; see `getauxval(3)`.
+/// Returns the value for `key` in a process's auxiliary vector; see `getauxval(3)`.
 ///
 /// # Errors
-/// Fails if the process has ended, or may not be inspected.
+/// Fails if the process has exited or cannot be inspected.
 pub fn auxiliary_value(pid: i32, key: u64) -> io::Result<Option<u64>> {
     let vector = fs::read(Caller(pid).entry("auxv"))?;
     let is_wanted = |entry: &&[u8]| number(entry, 0, 8) == Some(key as usize);
     Ok(vector.chunks(16).find(is_wanted).and_then(|entry| number(entry, 8, 8)).map(|value| value as u64))
 }
 
-/// The offset of a function in the vDSO of this kernel; `None` if it has no such function.
+/// Returns a function's offset in this kernel's vDSO, or `None` if there is no such function.
 ///
 /// # Errors
 /// Fails if this kernel has no vDSO.
@@ -89,7 +89,7 @@ pub fn vdso_function(name: &str) -> io::Result<Option<u64>> {
 /// Our own vDSO, which ends with the headers of its sections.
 fn own_image() -> io::Result<Vec<u8>> {
     let own = Caller(std::process::id() as i32);
-    let start = address(own)?.ok_or_else(|| io::Error::other("this kernel has none"))?;
+    let start = address(own)?.ok_or_else(|| io::Error::other("this kernel has no vDSO"))?;
     let memory = File::open(own.entry("mem"))?;
     let mut image = vec![0; 64];
     memory.read_exact_at(&mut image, start)?;

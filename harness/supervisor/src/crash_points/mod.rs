@@ -20,7 +20,7 @@ const RARITY: u64 = 8;
 /// The maximum number of patterns that are counted. Random file names could otherwise fill the memory.
 const MAX_PATTERNS: usize = 10_000;
 
-/// Which crash points a fault counts.
+/// Selects which crash points are eligible for a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Points {
     /// The point before each step.
@@ -29,17 +29,17 @@ pub enum Points {
     Rare,
     /// The point before the next operation of this type, and all later points.
     From(Operation),
-    /// The points just after a send that follows a file operation. The node may then have made a promise, such as a vote. The file
-    /// operations of a recovery do not count.
+    /// The points just after a send that follows a file operation, when the node may have made a promise such
+    /// as a vote. File operations during recovery are ignored.
     AfterSend,
 }
 
 /// Chooses one crash point.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Countdown {
-    /// The points that count.
+    /// The eligible crash points.
     pub points: Points,
-    /// How many of them the node passes before it is stopped.
+    /// The number of eligible points to skip before stopping the node.
     pub skip: u64,
 }
 

@@ -1,8 +1,8 @@
-//! Instructions of classic BPF, from which seccomp filters are built.
+//! Classic BPF instructions, used to build seccomp filters.
 
 use nix::libc::{BPF_ABS, BPF_JEQ, BPF_JMP, BPF_LD, BPF_W, sock_filter};
 
-/// The offset of the number of the call in `seccomp_data`.
+/// The offset of the system call number in `seccomp_data`.
 pub const NUMBER: u32 = 0;
 
 /// The offset of the architecture in `seccomp_data`.
@@ -15,12 +15,12 @@ pub const ONLY_FILES: u32 = 2;
 /// A mark in the upper half of a descriptor argument: the deterministic engine need not intercept the call.
 pub const UNTRACED: u32 = 0xA5C3_0DA1;
 
-/// The offset of the lower half of an argument in `seccomp_data`. The first has the index 0.
+/// Returns the offset in `seccomp_data` of the lower half of the argument at the given zero-based index.
 pub const fn argument(index: u32) -> u32 {
     16 + 8 * index
 }
 
-/// An instruction that does not jump.
+/// Builds a non-jump instruction.
 pub fn statement(code: u32, k: u32) -> sock_filter {
     sock_filter { code: code as u16, jt: 0, jf: 0, k }
 }
@@ -30,12 +30,12 @@ pub fn load(offset: u32) -> sock_filter {
     statement(BPF_LD | BPF_W | BPF_ABS, offset)
 }
 
-/// Skips so many instructions if the loaded word has this value.
+/// Skips the given number of instructions if the loaded word equals `value`.
 pub fn skip_if(value: u32, instructions: u8) -> sock_filter {
     sock_filter { jt: instructions, ..statement(BPF_JMP | BPF_JEQ, value) }
 }
 
-/// Skips so many instructions unless the loaded word has this value.
+/// Skips the given number of instructions unless the loaded word equals `value`.
 pub fn skip_unless(value: u32, instructions: u8) -> sock_filter {
     sock_filter { jf: instructions, ..statement(BPF_JMP | BPF_JEQ, value) }
 }

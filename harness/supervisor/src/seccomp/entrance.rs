@@ -1,4 +1,5 @@
-//! How a new process comes under a supervisor: it installs the filter, and sends the listener of that filter to the thread.
+//! Attaches a new process to a supervisor. The process installs the filter and sends the filter's listener to
+//! the supervisor thread.
 
 #![expect(unsafe_code, reason = "what a forked process may do: see the SAFETY comments")]
 
@@ -16,7 +17,7 @@ use nix::sys::prctl;
 use super::filter;
 use crate::{SupervisorError, Watched, call};
 
-/// The way for processes to come under one [`Supervisor`](crate::Supervisor).
+/// A handle for starting processes under a [`Supervisor`](crate::Supervisor).
 #[derive(Clone, Debug)]
 pub struct Entrance {
     socket: Arc<UnixDatagram>,
@@ -33,10 +34,10 @@ impl Entrance {
         })
     }
 
-    /// Lets a command run under the supervisor, with all that it starts. Steps before its `exec` that were added earlier
-    /// are not watched.
+    /// Configures a command so that it and all its descendants run under the supervisor. Pre-`exec` hooks
+    /// that were added earlier are not supervised.
     ///
-    /// If the start fails, [`Entrance::refusal`] tells whether that is the reason.
+    /// If the command fails to start, [`Entrance::refusal`] reports whether supervision was the cause.
     pub fn admit(self, command: &mut Command) {
         // SAFETY: the closure runs between fork and exec. It makes async-signal-safe system calls, and does not allocate.
         unsafe {
@@ -44,7 +45,8 @@ impl Entrance {
         }
     }
 
-    /// The reason, if a command could not be started because of its supervisor. These errors do not come from `exec`.
+    /// Returns the cause if a command failed to start because it could not be supervised. These errors never
+    /// come from `exec`.
     pub fn refusal(error: &io::Error) -> Option<SupervisorError> {
         let errno = Errno::from_raw(error.raw_os_error()?);
         matches!(errno, Errno::EBUSY | Errno::EINVAL | Errno::ENOSYS)

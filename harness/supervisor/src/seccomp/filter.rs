@@ -1,4 +1,4 @@
-//! The program in classic BPF that decides which system calls the supervisor sees.
+//! The classic BPF program that selects which system calls the supervisor intercepts.
 
 use nix::libc::{self, BPF_ALU, BPF_AND, BPF_RET, sock_filter};
 

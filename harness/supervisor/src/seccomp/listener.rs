@@ -17,7 +17,7 @@ use crate::caller::Caller;
 use crate::data::path_of;
 use crate::untraced;
 
-/// A system call that waits for its answer.
+/// A system call awaiting a response.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Notification {
     id: u64,
@@ -108,7 +108,7 @@ impl Listener {
         .map(drop)
     }
 
-    /// Whether a call still waits for its answer.
+    /// Whether a call is still awaiting a response.
     pub(crate) fn is_waiting(&self, call: &Notification) -> bool {
         if self.is_socket {
             // In the engine, only the end of its thread withdraws a call.
@@ -121,7 +121,7 @@ impl Listener {
         }
     }
 
-    /// Answers a call. It is no error if a signal has ended it.
+    /// Responds to a call. It is not an error if a signal has already interrupted it.
     pub(crate) fn answer(&self, call: &Notification, answer: Answer) -> io::Result<()> {
         let (val, error, flags) = match answer {
             Answer::Continue => (0, 0, libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE as u32),

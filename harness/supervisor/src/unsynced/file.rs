@@ -226,7 +226,7 @@ impl UnsyncedFile {
     fn read(&self, offsets: Range<u64>) -> io::Result<Vec<u8>> {
         let length = offsets.end.saturating_sub(offsets.start);
         if length > MAX_COPIED_BYTES {
-            let why = format!("one call has replaced more than {} MiB of it", MAX_COPIED_BYTES >> 20);
+            let why = format!("a single call overwrote more than {} MiB of it", MAX_COPIED_BYTES >> 20);
             return Err(io::Error::other(why));
         }
         let mut bytes = vec![0; length as usize];

@@ -12,7 +12,7 @@ use std::os::unix::fs::FileExt;
 use rustix::fs::{SeekFrom, seek};
 use rustix::io::Errno;
 
-/// The most bytes that are copied for one mapped file, or for one write. Each sync waits for such a copy.
+/// The maximum number of bytes copied per mapped file or write. Each sync waits for such a copy.
 pub(super) const MAX_COPIED_BYTES: u64 = 64 << 20;
 
 /// The image is kept in pieces of this size.
@@ -46,7 +46,7 @@ impl Image {
             part[length..].fill(0);
             if self.bytes() as u64 > MAX_COPIED_BYTES {
                 let why =
-                    format!("it is mapped for writing and has more than {} MiB", MAX_COPIED_BYTES >> 20);
+                    format!("it is mapped for writing and is larger than {} MiB", MAX_COPIED_BYTES >> 20);
                 return Err(io::Error::other(why));
             }
         }

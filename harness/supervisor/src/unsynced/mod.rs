@@ -1,15 +1,18 @@
-//! What a power loss may undo: all that a node has written since the last sync of the same file.
+//! Tracks what a power loss may undo: everything that a node has written to a file since that file was last
+//! synced.
 //!
-//! This is an undo log. Before a write, the bytes that it will replace are kept, and a sync forgets them. So whatever is not
-//! seen or not understood stays on the disk, and every doubt is resolved by forgetting. That cannot lose what POSIX calls
-//! durable. It could hide a bug, so a power loss names the files that it could not follow. The cost depends on what is
-//! written, and not on what is stored.
+//! This is an undo log. The bytes that a write will replace are saved beforehand, and a sync discards them.
+//! Anything that the supervisor does not see or understand therefore stays on disk, and ambiguous cases are
+//! resolved by discarding undo records. This never loses data that POSIX considers durable. It could hide a
+//! bug, so a power loss lists the files that it could not track. The cost depends on how much is written, not
+//! on how much is stored.
 //!
-//! Files are known by their inodes, so renames, hard links and other processes need no care. Files outside of the data have a
-//! log too if they could be moved there, but they are changed only after that.
+//! Files are identified by inode, so renames, hard links and other processes need no special handling. Files
+//! outside the data directory are also logged if they could be moved into it, but are modified only after
+//! such a move.
 //!
-//! A disk may carry out a change of the length at once, or not at all before the next sync. Each of these shows its own bugs, so
-//! the power losses of a node take turns with them ([`Resizes`]).
+//! A disk may persist a length change immediately, or not until the next sync. Each behaviour exposes
+//! different bugs, so a node's power losses alternate between them ([`Resizes`]).
 
 mod attributes;
 mod disk;
@@ -44,10 +47,11 @@ use crate::{DataDirectory, untraced};
 /// The most memory for the log of one node. Beyond it, the oldest data counts as written back.
 const MAX_BYTES: usize = 256 << 20;
 
-/// The most files in the log of one node. Beyond it, the oldest data counts as written back.
+/// The maximum number of files in a node's log. Beyond this, the oldest data is treated as written back.
 const MAX_FILES: usize = 1024;
 
-/// The most memory for the writes to one file outside of the data. Most such files are logs, which are never synced.
+/// The memory limit for writes to one file outside the data directory. Most such files are logs, which are
+/// never synced.
 const MAX_OUTSIDE_BYTES: usize = 16 << 20;
 
 const WHOLE_FILE: Range<u64> = 0..u64::MAX;
@@ -382,7 +386,7 @@ impl Unsynced {
             && let Some(file) = self.take(inode)
             && file.is_mapped()
         {
-            self.unfollowed.add(&file.path(), true, "it is one of too many mapped files".to_owned());
+            self.unfollowed.add(&file.path(), true, "there are too many mapped files to track".to_owned());
         }
     }
 

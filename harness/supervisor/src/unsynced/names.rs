@@ -54,7 +54,7 @@ pub(super) struct Names {
 impl Listing {
     /// A listing can miss an entry that is renamed meanwhile, so it counts only if the next one is the same.
     fn new(directory: &Path, former: Option<&Self>) -> io::Result<Self> {
-        let mut outcome = Err(io::Error::other("it changes all the time"));
+        let mut outcome = Err(io::Error::other("it keeps changing"));
         for _ in 0..MAX_ATTEMPTS {
             let first = list(directory)?;
             match hold_all(directory, &first, former) {
@@ -186,7 +186,7 @@ impl Names {
         self.sync_implicitly(data, top, entries);
         if let Some(why) = &self.doubt {
             return Err(io::Error::other(format!(
-                "no name was undone, because a directory could not be listed: {why}"
+                "no directory entries were rolled back, because a directory could not be listed: {why}"
             )));
         }
         let room = data.path().join(WAITING_ROOM);

@@ -1,4 +1,4 @@
-//! Carries out a power loss: undoes what the log has, and says what was lost.
+//! Simulates a power loss by applying the undo log, and reports what was lost.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io;
@@ -14,47 +14,52 @@ use super::file::{Resizes, Undo, UnsyncedFile};
 use super::names::Undone;
 use crate::data::{Entry, Inode};
 
-/// The most files that [`Lost`] names in each of its lists.
+/// The maximum number of files in each of [`Lost`]'s lists.
 const MAX_NAMED: usize = 8;
 
-/// Which of the unsynced data a power loss takes.
+/// Selects which unsynced data a power loss discards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Loss {
-    /// All of it.
+    /// All unsynced data.
     Everything,
-    /// All writes from a random one on.
+    /// A randomly chosen write and all later writes.
     Suffix,
-    /// The last write to each file, from a random boundary of 512 bytes on.
+    /// The end of the last write to each file, starting at a random 512-byte boundary.
     Torn,
-    /// Each block of 4096 bytes with a probability of one half. A lost block at the end of a file has zeros.
+    /// Each 4096-byte block, with probability one half. A lost block at the end of a file is filled with
+    /// zeros.
     Blocks,
-    /// All of it in the files whose last sync has failed. Linux does not try to write such data again.
+    /// All unsynced data in files whose last sync failed. Linux does not retry writing such data.
     OfFailedSyncs,
 }
 
-/// What a power loss has taken.
+/// Describes the data that a power loss discarded.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Lost {
     /// The number of written bytes that were lost.
     pub bytes: u64,
-    /// The number of files that have lost some.
+    /// The number of files that lost data.
     pub files: usize,
-    /// The bytes of those files that have lost the most, by their paths in the data directory.
+    /// The number of bytes lost by the most affected files, keyed by path within the data directory.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub largest: BTreeMap<String, u64>,
     /// The number of creations, renames and removals that were undone.
     pub names: usize,
-    /// The number of writes that were seen while the node was [ready](crate::Supervisor::note_ready), and of the files that it
-    /// has mapped now or has moved here. With none, it has its data elsewhere.
+    /// The number of writes observed while the node was [ready](crate::Supervisor::note_ready), plus the
+    /// number of files that it currently maps or has moved into the data directory. Zero means that the node
+    /// stores its data elsewhere.
     pub writes_seen: u64,
-    /// Why a call since the last power loss could not be inspected. It has counted as a sync of everything.
+    /// Why a call made since the last power loss could not be inspected. That call was treated as syncing
+    /// everything.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unseen: Option<String>,
-    /// The files that may have kept unsynced data, by their paths in the data directory. Each has a sentence that says why.
+    /// The files that may have kept unsynced data, keyed by path within the data directory, each with an
+    /// explanation.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub unfollowed: BTreeMap<String, String>,
-    /// Unsynced changes that have survived because they cannot be undone, such as `the truncation of journal`. A disk may keep
-    /// them too, so the power loss is a possible one, but it does not show that the node survives their loss.
+    /// Unsynced changes that survived because they cannot be undone, such as `the truncation of journal`. A
+    /// real disk may also keep them, so the power loss is realistic, but it does not show that the node
+    /// tolerates losing them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub kept: Vec<String>,
 }
@@ -119,7 +124,8 @@ impl Unsynced {
         Ok(lost)
     }
 
-    /// Removes the logs that a loss concerns, and returns those of the files that belong to the node alone.
+    /// Removes the logs affected by a power loss, and returns the ones for files that belong exclusively to
+    /// the node.
     fn take_victims<'a>(
         &mut self,
         loss: Loss,
@@ -142,12 +148,12 @@ impl Unsynced {
             {
                 lost.add_kept(format!("the truncation of {path}"));
             }
-            // Stores cannot be counted, and writes outside of the data were not.
+            // Memory stores cannot be counted, and writes outside the data directory were not counted.
             lost.writes_seen += u64::from(file.is_mapped() || !file.is_data);
             if file.metadata()?.nlink() == names.len() as u64 {
                 victims.push((file, names.first()));
             } else if let Some(path) = names.first() {
-                lost.add_unfollowed(path, "it also has a name outside of the data directory");
+                lost.add_unfollowed(path, "it also has a hard link outside the data directory");
             }
         }
         Ok(victims)

@@ -11,7 +11,7 @@ pub(super) const BLOCK: u64 = 4096;
 pub(super) struct SyncedParts {
     /// For each synced block, the number of the last write to the file before that sync.
     blocks: BTreeMap<u64, u64>,
-    /// The file is at least so long after a power loss, because synced data must be readable.
+    /// The file's minimum length after a power loss, because synced data must remain readable.
     pub length: u64,
 }
 

@@ -1,4 +1,5 @@
-//! The files of which a power loss cannot undo all unsynced changes. A test that has one proves nothing about it.
+//! Files whose unsynced changes a power loss cannot fully undo. A test proves nothing about the durability of
+//! these files.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt;

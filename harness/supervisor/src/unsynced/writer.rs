@@ -1,4 +1,4 @@
-//! Tells the server from the scripts that install and start it.
+//! Distinguishes the server from the scripts that install and start it.
 
 use std::path::PathBuf;
 

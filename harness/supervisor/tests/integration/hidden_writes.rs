@@ -37,7 +37,7 @@ m[:4] = b'kept'; m.flush(); m[:4] = b'lost'; m[-4:] = b'lost'",
 fn a_mapped_file_that_is_too_large_to_copy_is_named() {
     let machine = Machine::new();
     machine.python("f = open('f', O_CREAT | O_RDWR); write(f, b'x' * (65 << 20)); m = mmap.mmap(f, 0)");
-    assert!(machine.lose_everything().unfollowed["f"].contains("more than 64 MiB"));
+    assert!(machine.lose_everything().unfollowed["f"].contains("larger than 64 MiB"));
 }
 
 #[needs("python3")]
@@ -64,7 +64,7 @@ rename('../f', 'f')";
 fn an_unsynced_file_that_also_has_a_name_outside_is_named() {
     let machine = Machine::new();
     machine.python("write(open('../f', O_CREAT | O_WRONLY), b'x'); link('../f', 'f')");
-    assert!(machine.lose_everything().unfollowed["f"].contains("a name outside"));
+    assert!(machine.lose_everything().unfollowed["f"].contains("a hard link outside"));
 }
 
 #[needs("python3")]

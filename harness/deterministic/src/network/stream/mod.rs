@@ -47,7 +47,7 @@ pub(super) struct Stream {
     receiver: Receiver,
     /// Whether the connection was reset or has timed out.
     is_broken: bool,
-    /// The error that the next call gets.
+    /// The error that the next call will return.
     pub error: Option<Errno>,
     /// Whether the program has closed the socket.
     is_orphan: bool,
@@ -132,7 +132,7 @@ impl Stream {
         }
     }
 
-    /// Takes as many bytes as the buffer has room for, and returns their number.
+    /// Buffers as many bytes as fit, and returns the number accepted.
     pub fn write(&mut self, bytes: &[u8]) -> Result<usize, Errno> {
         if let Some(error) = self.error.take() {
             return Err(error);
@@ -233,7 +233,7 @@ impl Stream {
         }
     }
 
-    /// Puts all that may be sent now into the outbox.
+    /// Moves every segment that can be sent now to the outbox.
     pub fn flush(&mut self, now_ns: u64) {
         if self.is_broken {
             return;

@@ -1,4 +1,4 @@
-//! The half of a connection that receives.
+//! The receiving half of a connection.
 
 use std::collections::{BTreeMap, VecDeque};
 

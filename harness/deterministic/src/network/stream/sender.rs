@@ -1,4 +1,4 @@
-//! The half of a connection that sends, and sends again (RFC 6298).
+//! The sending half of a connection, including retransmission (RFC 6298).
 
 use std::collections::VecDeque;
 
@@ -168,7 +168,7 @@ impl Sender {
         let due_ns = now_ns + self.timeout_ns(timeouts);
         self.timer = Some(Timer { due_ns, timeouts, unanswered: timer.unanswered + 1, ..timer });
         self.next = self.acknowledged;
-        // An acknowledgement could now answer either transmission (Karn's algorithm).
+        // An acknowledgement could now refer to either transmission (Karn's algorithm).
         self.timed = None;
         true
     }

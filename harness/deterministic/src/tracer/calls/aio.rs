@@ -22,7 +22,7 @@ impl Tracer {
             let Ok(file) = self.open_file(call, request.descriptor as u64) else { break };
             if file.file_type() != libc::S_IFREG || !self.identities.own_devices.contains(&file.stat.st_dev) {
                 return Err(
-                    self.unsupported(call, "asynchronous I/O on anything but the regular files of the run")
+                    self.unsupported(call, "asynchronous I/O on something other than the run's regular files")
                 );
             }
             match request.operation {

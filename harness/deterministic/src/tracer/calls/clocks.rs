@@ -10,7 +10,7 @@ use crate::tracer::call::{Action, Call, Handled, non_null, require};
 /// The CPU time that a process is said to have used for each of its calls.
 const CPU_NS_PER_CALL: u64 = 20 * MICROSECOND;
 
-/// The least time of a sync. The most is twice as much.
+/// The minimum duration of a sync. The maximum is twice this.
 const SYNC_NS: u64 = 400 * MICROSECOND;
 
 /// A thread that yields again and again sleeps four times as long each time, up to about a millisecond.
@@ -91,7 +91,7 @@ impl Tracer {
     ) -> Handled {
         check_clock(clock)?;
         if is_cpu_clock(clock) {
-            return Err(self.unsupported(call, "a sleep on a clock of CPU time"));
+            return Err(self.unsupported(call, "a sleep on a CPU-time clock"));
         }
         if time_address == 0 {
             return Err(Errno::EFAULT.into());

@@ -1,4 +1,4 @@
-//! Locks of files. The kernel keeps them, and a call that would wait is tried again and again without waiting.
+//! File locks. The kernel manages them, and a call that would block is retried in non-blocking mode.
 
 use nix::errno::Errno;
 use nix::libc;

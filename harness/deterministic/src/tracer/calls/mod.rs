@@ -1,9 +1,10 @@
-//! The handlers of system calls. No call may sleep in the kernel, or show anything that differs between runs.
+//! System call handlers. No call may sleep in the kernel or expose anything that differs between runs.
 //!
-//! A handler that blocks is asked again at its deadline, and whenever something may have changed. So it looks at its condition
-//! anew each time, and keeps what it needs in the [`Call`].
+//! A handler that blocks is invoked again at its deadline and whenever something may have changed. It
+//! therefore re-evaluates its condition each time and keeps its state in the [`Call`].
 //!
-//! A call that is not in the table ends the run, because a made-up answer could make a correct program misbehave.
+//! A call that is not in the table aborts the run, because a fabricated result could make a correct program
+//! misbehave.
 
 mod addresses;
 mod aio;

@@ -20,7 +20,7 @@ use crate::tracer::schedule::Watched;
 use crate::tracer::state::{Answer, Key, Kind, Listener, Notification};
 use crate::tracer::sys::SharedPage;
 
-/// The size of an instruction of a filter, and that of a `struct sock_fprog`.
+/// The sizes of a filter instruction and of a `struct sock_fprog`.
 const INSTRUCTION_BYTES: usize = 8;
 const PROGRAM_BYTES: usize = 16;
 
@@ -92,7 +92,7 @@ impl Tracer {
         self.poller.modify(twin, &mut Watched::Answers(key).event(EpollFlags::EPOLLIN))
     }
 
-    /// Holds a watched call until its listener has answered. Returns `None` if the call is then to be made.
+    /// Holds a watched call until its listener responds. Returns `None` if the call should then proceed.
     pub(super) fn ask_listener(&mut self, call: &mut Call) -> Result<Option<Action>, CallError> {
         let key = self.process_of(call.tid)?.1.listener.ok_or(Errno::ENOSYS)?;
         let listener = self.listener(key).ok_or(Errno::ENOSYS)?;
@@ -124,7 +124,7 @@ impl Tracer {
         Ok(())
     }
 
-    /// Takes the answers from a listener that has become readable, or notices that it was closed.
+    /// Reads responses from a listener that has become readable, or detects that it was closed.
     pub(in crate::tracer) fn take_answers(&mut self, key: Key) {
         let mut response = [[0; 8]; 3];
         while let Some(descriptor) = self.descriptors.all.get(&key) {
@@ -148,7 +148,7 @@ impl Tracer {
         Err(self.unsupported(call, "a seccomp listener"))
     }
 
-    /// A thread has ended, so its call needs no answer.
+    /// Withdraws an exited thread's call, which no longer needs a response.
     pub(in crate::tracer) fn withdraw_notification(&mut self, key: Key, tid: i32) {
         if let Some(listener) = self.listener(key) {
             listener.calls.retain(|_, call| call.tid != tid);
@@ -180,7 +180,7 @@ fn encode(id: u64, call: &Call) -> Vec<u8> {
     header.into_iter().chain(call.arguments).flat_map(u64::to_ne_bytes).collect()
 }
 
-/// The id and the answer in a `struct seccomp_notif_resp`.
+/// Decodes the ID and response from a `struct seccomp_notif_resp`.
 fn decode(response: [[u8; 8]; 3]) -> (u64, Answer) {
     let [id, value, error_and_flags] = response.map(u64::from_ne_bytes);
     let answer = match error_and_flags as i32 {

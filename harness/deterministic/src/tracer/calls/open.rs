@@ -1,4 +1,5 @@
-//! Opening files. The engine notes which files a run depends on, and replaces those of `/proc` that differ between runs.
+//! Opening files. The engine records which files a run depends on, and replaces the `/proc` files that differ
+//! between runs.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -107,9 +108,9 @@ impl Tracer {
     fn open_made_up(&mut self, call: &mut Call, text: &str, flags: u64) -> Handled {
         let scratch = self.scratch(call);
         call.memory.write(scratch, format!("{MADE_UP}\0").as_bytes())?;
-        fs::write(MADE_UP, text).map_err(Failure::internal("make up a file"))?;
+        fs::write(MADE_UP, text).map_err(Failure::internal("create a synthetic file"))?;
         let result = call.perform(libc::SYS_open, [scratch, flags & libc::O_CLOEXEC as u64, 0, 0, 0, 0])?;
-        fs::remove_file(MADE_UP).map_err(Failure::internal("remove a made-up file"))?;
+        fs::remove_file(MADE_UP).map_err(Failure::internal("remove a synthetic file"))?;
         Ok(Action::Return(result))
     }
 }

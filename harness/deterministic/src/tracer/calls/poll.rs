@@ -82,7 +82,7 @@ impl Tracer {
         self.report_time_left(call, timeout_ns, handled)
     }
 
-    /// `unit_ns` is that of the fraction in the timeout.
+    /// `unit_ns` is the unit of the timeout's fractional part.
     pub(super) fn select(&mut self, call: &mut Call, unit_ns: u64, mask_address: u64) -> Handled {
         let [count, reading, writing, exceptional, timeout_address, _] = call.arguments;
         let mut count = usize::try_from(count as i32).map_err(|_| Errno::EINVAL)?;
@@ -129,7 +129,7 @@ impl Tracer {
         self.report_time_left(call, timeout_ns, Ok(Action::Return(ready)))
     }
 
-    /// Updates the timeout of a call that ends. A loop that repeats the call after each signal relies on that.
+    /// Updates the timeout of a returning call. Loops that retry the call after each signal rely on this.
     fn report_time_left(&self, call: &mut Call, timeout_ns: u64, handled: Handled) -> Handled {
         let (address, unit_ns) = match call.number {
             libc::SYS_ppoll => (call.arguments[2], 1),

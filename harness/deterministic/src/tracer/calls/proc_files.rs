@@ -1,4 +1,5 @@
-//! The files of `/proc`. A few are real, a few are made up, and the others do not exist, because they show the real machine.
+//! The `/proc` files. A few are real, a few are synthetic, and the rest are hidden because they would expose
+//! the real machine.
 
 use std::fmt::Write;
 use std::fs;

@@ -8,7 +8,7 @@ use crate::tracer::Tracer;
 use crate::tracer::call::{Action, Call, Handled};
 use crate::tracer::signals::bit;
 
-/// In a new namespace the ids of threads would not be those of the engine, and a child that is not traced would run freely.
+/// In a new namespace, thread IDs would not match the engine's, and an untraced child would run uncontrolled.
 const FORBIDDEN_FLAGS: i32 =
     libc::CLONE_NEWUSER | libc::CLONE_NEWPID | libc::CLONE_NEWNS | libc::CLONE_NEWNET | libc::CLONE_UNTRACED;
 
@@ -21,7 +21,8 @@ pub(super) fn clone(flags: u64) -> Handled {
 }
 
 impl Tracer {
-    /// The kernel would not report the end of the main thread before that of the others, so it waits for them.
+    /// The kernel does not report the main thread's exit until the other threads have exited, so it waits for
+    /// them.
     pub(super) fn exit_thread(&self, call: &Call) -> Action {
         let has_others = self.processes.get(&call.pid).is_some_and(|process| process.threads > 1);
         if call.tid == call.pid && has_others { Action::Block } else { Action::Kernel }

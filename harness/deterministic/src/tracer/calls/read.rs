@@ -19,7 +19,7 @@ use crate::tracer::state::{Kind, OpenFile};
 /// The numbers of `/dev/random` and `/dev/urandom`.
 const RANDOM_DEVICES: [u64; 2] = [libc::makedev(1, 8), libc::makedev(1, 9)];
 
-/// The most bytes that the engine reads for a guest at a time. No pipe and no Unix socket holds more.
+/// The maximum size of a single read on behalf of a guest. No pipe or Unix socket holds more.
 const MAX_PART_BYTES: usize = 1 << 20;
 
 impl Tracer {

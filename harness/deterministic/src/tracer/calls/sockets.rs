@@ -100,7 +100,7 @@ impl Tracer {
             return Ok(result.map(|()| Action::Return(0))?);
         }
         match self.wait_until_ready(call, file, POLLOUT, 0) {
-            // The timeout of the socket has ended, but the handshake goes on.
+            // The socket timeout has expired, but the handshake continues.
             Err(CallError::Guest(Errno::EAGAIN)) => Err(Errno::EINPROGRESS.into()),
             other => other,
         }
@@ -150,7 +150,8 @@ impl Tracer {
         .map(Action::Return)
     }
 
-    /// Refuses the Unix sockets of the machine, such as that of a container engine. A read-only mount does not protect them.
+    /// Rejects the host's Unix sockets, such as a container engine's. A read-only mount does not protect
+    /// them.
     pub(super) fn check_unix_address(&self, call: &Call, address: u64, length: u64) -> Result<(), Errno> {
         let bytes = call.memory.read(address, u64::from(length as u32).min(MAX_ADDRESS_BYTES) as usize)?;
         let Some(path) = bytes.strip_prefix(&(libc::AF_UNIX as u16).to_ne_bytes()) else { return Ok(()) };
@@ -300,7 +301,7 @@ impl Tracer {
             }
             libc::FIONREAD => call.memory.write_u32(address, unread as u32)?,
             libc::TIOCOUTQ => call.memory.write_u32(address, unacknowledged as u32)?,
-            // The stand-in is no socket of IPv4, so it cannot answer these.
+            // The stand-in is not an IPv4 socket, so it cannot handle these.
             libc::SIOCGIFADDR | libc::SIOCGIFDSTADDR | libc::SIOCGIFBRDADDR | libc::SIOCGIFNETMASK => {
                 let mut interface: sys::InterfaceRequest = [0; _];
                 let given = call.memory.read(address, interface.len())?;

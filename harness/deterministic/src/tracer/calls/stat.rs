@@ -97,7 +97,7 @@ impl Tracer {
             }
             accessed_ns = modified_ns;
             if stat[DEVICE] == identities.proc_device {
-                // The kernel numbers these anew whenever it has dropped them from its cache.
+                // The kernel renumbers these whenever it evicts them from its cache.
                 stat[INODE] = 1;
             } else if !is_stored
                 || identities.overlay_device == Some(stat[DEVICE])

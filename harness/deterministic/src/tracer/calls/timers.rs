@@ -1,4 +1,5 @@
-//! The calls that create, set and read timers. A timer on a clock of CPU time never expires, because computing takes no time.
+//! Calls that create, set and read timers. A timer on a CPU-time clock never expires, because computation
+//! takes no time.
 
 use nix::errno::Errno;
 use nix::libc;

@@ -12,7 +12,7 @@ use crate::tracer::Tracer;
 use crate::tracer::call::{Action, Call, Handled, require};
 use crate::tracer::state::OpenFile;
 
-/// Offsets in a `struct msghdr`, and that of the length which follows it in a `struct mmsghdr`.
+/// Offsets within a `struct msghdr`, and the offset of the length that follows it in a `struct mmsghdr`.
 const NAME_LENGTH_OFFSET: u64 = 8;
 const CONTROL_LENGTH_OFFSET: u64 = 40;
 const MESSAGE_LENGTH_OFFSET: u64 = 56;
@@ -125,7 +125,7 @@ impl Transfer {
         call.memory.write_u32(self.header + CONTROL_LENGTH_OFFSET + 8, flags as u32)
     }
 
-    /// The result of the call after so many bytes.
+    /// Returns the call's result after `bytes` bytes were transferred.
     pub fn done(&self, call: &Call, bytes: usize) -> Handled {
         if is_batch(call) {
             call.memory.write_u32(self.header + MESSAGE_LENGTH_OFFSET, bytes as u32)?;

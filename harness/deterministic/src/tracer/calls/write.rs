@@ -18,7 +18,7 @@ use crate::{Host, Output};
 /// A pipe or a Unix socket that is writable takes so many bytes without blocking.
 const ATOMIC_BYTES: usize = 4096;
 
-/// The most bytes that are taken from a guest at a time. No buffer of a socket is larger.
+/// The maximum number of bytes accepted from a guest at a time. No socket buffer is larger.
 const MAX_CHUNK_BYTES: usize = 1 << 20;
 
 /// The bytes at the start of a write to a file that go into the record of the output.
@@ -134,7 +134,7 @@ impl Tracer {
         id: SocketId,
     ) -> Handled {
         if transfer.flags & (libc::MSG_OOB | libc::MSG_FASTOPEN) != 0 {
-            return Err(self.unsupported(call, "urgent data or Fast Open of TCP"));
+            return Err(self.unsupported(call, "TCP urgent data or TCP Fast Open"));
         }
         if call.progress > 0 && self.network.readiness(id).is_broken {
             // The error is left for the next call.

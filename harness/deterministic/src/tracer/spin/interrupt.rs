@@ -1,4 +1,4 @@
-//! Stops a running thread without a trace that its program could see.
+//! Stops a running thread in a way that its program cannot detect.
 
 use nix::libc::{self, user_regs_struct};
 use nix::sys::ptrace;
@@ -61,7 +61,7 @@ fn take_interruption(tid: i32) -> Result<(), Failure> {
     match with_signal_mask(tid, |_| u64::MAX, resume)? {
         INTERRUPTED => Ok(()),
         status => {
-            Err(Failure::Internal(format!("thread {tid} has the status {status:#x} after an interruption")))
+            Err(Failure::Internal(format!("thread {tid} has unexpected status {status:#x} after an interrupt")))
         }
     }
 }

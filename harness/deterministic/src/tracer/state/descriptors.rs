@@ -88,7 +88,8 @@ impl OpenFile {
         self.stat.st_mode & libc::S_IFMT
     }
 
-    /// Whether it may be read (`O_RDONLY`) or written (`O_WRONLY`). If not, the kernel fails the call at once.
+    /// Returns whether the file is open for reading (`O_RDONLY`) or writing (`O_WRONLY`). If not, the kernel
+    /// fails the call immediately.
     pub fn is_open_for(&self, access: i32) -> bool {
         // Of the files whose transfers the engine handles, only pipes and devices can be open in one direction.
         ![libc::S_IFIFO, libc::S_IFCHR].contains(&self.file_type())
@@ -125,7 +126,8 @@ impl Descriptors {
         self.all.get_mut(&key).map(|descriptor| &mut descriptor.kind)
     }
 
-    /// Whether a guest takes a file for a socket. The stand-in of a timer, for example, is one only for the kernel.
+    /// Returns whether a file appears to the guest as a socket. A timer's stand-in, for example, is a socket
+    /// only to the kernel.
     pub fn is_socket(&self, file: &OpenFile) -> bool {
         file.file_type() == libc::S_IFSOCK && (file.key.is_none() || self.socket(file).is_some())
     }

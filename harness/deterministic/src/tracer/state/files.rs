@@ -54,7 +54,7 @@ impl FileIdentities {
         })
     }
 
-    /// Whether a path names a regular file that the guests have not made.
+    /// Returns whether a path refers to a regular file that the guests did not create.
     pub fn is_of_machine(&self, path: &Path) -> bool {
         let is_special = path.starts_with("/dev") || path.starts_with("/proc");
         !is_special
@@ -62,7 +62,7 @@ impl FileIdentities {
                 .is_ok_and(|metadata| metadata.is_file() && !self.own_devices.contains(&metadata.dev()))
     }
 
-    /// Whether the guests have made a file.
+    /// Returns whether the guests created a file.
     pub fn is_own(&self, metadata: &fs::Metadata) -> bool {
         self.own_devices.contains(&metadata.dev())
     }

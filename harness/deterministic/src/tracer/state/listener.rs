@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use crate::network::Readiness;
 
-/// The calls that wait for the answer of a guest.
+/// The calls awaiting a guest's response.
 #[derive(Debug, Default)]
 pub(in crate::tracer) struct Listener {
-    /// By their ids, which are consecutive.
+    /// The notifications, keyed by their consecutive IDs.
     pub calls: BTreeMap<u64, Notification>,
     pub last_id: u64,
     /// Whether all processes with its filter have ended.

@@ -1,11 +1,11 @@
-//! What is known of the real processor.
+//! Information about the physical CPU.
 
 use std::collections::BTreeMap;
 
 #[derive(Debug, Default)]
 pub(in crate::tracer) struct Processor {
-    /// Whether this processor can trap `cpuid`. Many of AMD cannot.
+    /// Whether this CPU can trap `cpuid`. Many AMD CPUs cannot.
     pub traps_cpuid: bool,
-    /// The answers so far, by leaf and subleaf. In a virtual machine, the real instruction is slow.
+    /// Cached `cpuid` results, by leaf and subleaf. The real instruction is slow in a virtual machine.
     pub answers: BTreeMap<(u32, u32), [u32; 4]>,
 }

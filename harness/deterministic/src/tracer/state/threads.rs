@@ -27,11 +27,11 @@ pub(in crate::tracer) struct Thread {
     pub due_ns: u64,
     /// Whether it waits in a call, so that a wake-up can move its time forward.
     pub is_blocked: bool,
-    /// Whether its time has come while its process was paused.
+    /// Whether the thread became due while its process was paused.
     pub is_parked: bool,
     /// The number of its stops since it last waited.
     pub streak: u32,
-    /// The number of its latest calls that were all `sched_yield`.
+    /// The length of the thread's current streak of `sched_yield` calls.
     pub yields: u32,
     /// When it was first found to spin, if it has done nothing else since.
     pub spinning_since_ns: Option<u64>,
@@ -39,7 +39,7 @@ pub(in crate::tracer) struct Thread {
     pub last_number: i64,
     /// The engine's copies of the descriptors for which it waits.
     pub watched: Vec<OwnedFd>,
-    /// False if no signal for this very thread is pending.
+    /// False if no thread-directed signal is pending.
     pub may_have_signal: bool,
     /// Whether it has started a process, which may then get a signal when this thread ends.
     pub has_forked: bool,
@@ -57,13 +57,14 @@ pub(in crate::tracer) struct Process {
     pub page: u64,
     /// The original byte at the address of each breakpoint.
     pub breakpoints: BTreeMap<u64, u8>,
-    /// Whether it has got SIGSTOP. The kernel never sees that signal: the threads are only not scheduled.
+    /// Whether the process has received SIGSTOP. The kernel never sees the signal; the threads are simply not
+    /// scheduled.
     pub is_paused: bool,
     /// False if no signal for the whole process is pending.
     pub may_have_signal: bool,
-    /// The number of its calls, from which its CPU time is made up.
+    /// The number of calls made by the process, from which its CPU time is synthesized.
     pub calls: u64,
-    /// The descriptor that hears of the calls which its own seccomp filter watches.
+    /// The descriptor that is notified of calls watched by the process's own seccomp filter.
     pub listener: Option<Key>,
     pub signal_descriptors: Vec<Key>,
     /// The id that its next POSIX timer gets.
@@ -77,7 +78,7 @@ pub(in crate::tracer) struct Process {
 }
 
 impl Thread {
-    /// Whether it waits for the answer of the listener of its seccomp filter.
+    /// Returns whether the thread is waiting for a response from its seccomp listener.
     pub fn is_held(&self) -> bool {
         matches!(&self.stop, Stop::Call(call) if call.is_watched)
     }

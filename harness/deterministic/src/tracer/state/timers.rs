@@ -26,7 +26,7 @@ pub(in crate::tracer) struct Timer {
     pub interval_ns: u64,
     /// The clock in which its absolute times are given.
     pub clock: i32,
-    /// The expirations that a descriptor has not reported yet, or that a pending signal stands for beside its own.
+    /// The number of expirations that a descriptor has not reported yet, or a pending signal's overrun count.
     pub expirations: u64,
     pub signal: Option<TimerSignal>,
     /// The earliest time at which the engine looks at it again.
@@ -37,7 +37,7 @@ pub(in crate::tracer) struct Timer {
 #[derive(Clone, Copy, Debug)]
 pub(in crate::tracer) struct TimerSignal {
     pub number: i32,
-    /// The thread that gets it; `None` for the whole process.
+    /// The thread that receives the signal, or `None` for the whole process.
     pub tid: Option<i32>,
     /// The `sigval` for the handler.
     pub value: u64,

@@ -6,7 +6,7 @@ use ordalia_supervisor::vdso_function;
 
 use crate::tracer::sys::SharedPage;
 
-/// The offset of each replaced function in the vDSO, and that of its replacement in the shared page.
+/// The offsets of each replaced function in the vDSO and of its replacement in the shared page.
 #[derive(Debug)]
 pub(in crate::tracer) struct Vdso(pub Vec<(u64, u64)>);
 

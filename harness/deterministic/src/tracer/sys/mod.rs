@@ -42,7 +42,7 @@ pub(super) fn wait(tid: Option<i32>, flags: i32) -> Result<(i32, i32), Errno> {
     Ok((tid, status))
 }
 
-/// Lets a stopped thread go on, with a signal unless that is 0.
+/// Resumes a stopped thread, delivering `signal` unless it is 0.
 pub(super) fn resume(tid: i32, signal: i32) -> Result<(), Errno> {
     // SAFETY: this request takes no address.
     unsafe { call(libc::SYS_ptrace, [libc::PTRACE_CONT as c_ulong, tid as c_ulong, 0, signal as c_ulong, 0]) }

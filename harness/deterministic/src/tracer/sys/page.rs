@@ -36,7 +36,8 @@ global_asm!(
     ".hidden ordalia_clock_code",
     "ordalia_clock_code:",
     ".Lstart:",
-    // clock_gettime(clock, timespec). The engine itself answers for the clocks of CPU time (2 and 3) and those above 7.
+    // clock_gettime(clock, timespec). The engine itself handles the CPU-time clocks (2 and 3) and clocks
+    // above 7.
     "cmp edi, 7",
     "ja .Lask_engine",
     "mov eax, 0b1100",

@@ -1,4 +1,5 @@
-//! The leases of etcd. The data of each is one key, which etcd deletes when the lease ends.
+//! etcd leases. Each lease stores its data in one key, which etcd deletes when the lease expires or is
+//! revoked.
 
 use ordalia_node::{ErrorCode, Key, Refusal};
 use ordalia_vocabulary::lease::{LeaseAnswer, LeaseRequest};

@@ -1,9 +1,9 @@
-//! The lock service of etcd. Each acquire gets a lease of its own, and the lock is a key that ends with that lease.
+//! etcd's lock service. Each acquire creates its own lease, and the lock is a key attached to that lease.
 //!
-//! A lease is not renewed, because the workloads hold a lock for much less than its time. It can still end before the
-//! holder knows, even while the holder waits for the lock. So etcd documents that a holder must check its key in each
-//! transaction that relies on the lock. A fenced client does so at the acquire and at the release. An unfenced one
-//! believes the lock service.
+//! Leases are not renewed, because the workloads hold a lock for much less than the TTL. A lease can still
+//! expire without its holder noticing, even while the holder is waiting for the lock. etcd's documentation
+//! therefore requires holders to check their key in every transaction that relies on the lock. A fenced
+//! client does so on acquire and on release, whereas an unfenced client trusts the lock service.
 
 use ordalia_node::{ErrorCode, Key, Refusal, Value};
 use ordalia_vocabulary::lock::{LockAnswer, LockRequest};

@@ -1,4 +1,4 @@
-//! The JSON gateway of etcd 3: each register is a key, with its value as JSON.
+//! A client for the etcd 3 JSON gateway. Each register is a key with a JSON value.
 
 mod leases;
 mod locks;
@@ -32,7 +32,7 @@ use crate::deployment::Member;
 use crate::error::{denied, impossible, malformed};
 use crate::lock;
 
-/// The messages for missing or wrong credentials. Their gRPC codes are those of other errors too.
+/// The messages for missing or invalid credentials. Their gRPC codes are shared with other errors.
 const DENIED: [&str; 4] =
     ["user name is empty", "authentication failed", "authentication is not enabled", "permission denied"];
 
@@ -47,7 +47,7 @@ pub(crate) struct Etcd {
     names: BTreeMap<String, String>,
 }
 
-/// Why a request of several steps has no answer.
+/// Why a multi-step request produced no response.
 enum Failure {
     Refused(Refusal),
     Lost(io::Error),
@@ -85,7 +85,7 @@ pub(crate) async fn status(
         io::Result::Ok(status)
     };
     let status = timeout(within, request).await;
-    status.map_err(|_| format!("no answer within {within:?}"))?.map_err(|error| error.to_string())
+    status.map_err(|_| format!("no response within {within:?}"))?.map_err(|error| error.to_string())
 }
 
 impl Etcd {
@@ -140,7 +140,7 @@ impl Etcd {
             KvRequest::Cas { key, from, to, create_if_not_exists } => {
                 ("/v3/kv/txn", exchange(key, from, to, *create_if_not_exists))
             }
-            KvRequest::Transfer { .. } => return Err(impossible("etcd has no such request").into()),
+            KvRequest::Transfer { .. } => return Err(impossible("etcd does not support this request").into()),
         };
         parse_reply(&request, &self.ask(path, &body).await?)?.map_err(Failure::Refused)
     }
@@ -297,7 +297,7 @@ fn value(range: &Value) -> io::Result<Option<Value>> {
 fn key_of_pair(pair: &Value) -> io::Result<Key> {
     let bytes = pair["key"].as_str().and_then(|text| BASE64_STANDARD.decode(text).ok());
     let text = bytes.and_then(|bytes| String::from_utf8(bytes).ok());
-    text.map(Key).ok_or_else(|| malformed(format!("the key is not a text in base64: {pair}")))
+    text.map(Key).ok_or_else(|| malformed(format!("the key is not a base64-encoded string: {pair}")))
 }
 
 /// Parses the value of a key.
@@ -307,8 +307,8 @@ fn stored(pair: &Value) -> io::Result<Value> {
     read.ok_or_else(|| malformed(format!("the value is not JSON: {pair}")))
 }
 
-/// Converts an error, by its gRPC code (`google.rpc.Code`). Only errors from before the proposal are definite, and
-/// that of a revision which is out of range.
+/// Converts an error based on its gRPC code (`google.rpc.Code`). Only errors raised before the proposal and
+/// out-of-range revisions are definite.
 fn refusal(status: i64, answer: &Value) -> Refusal {
     let code = match answer["code"].as_u64() {
         Some(3) => ErrorCode::MalformedRequest,

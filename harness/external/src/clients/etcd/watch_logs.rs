@@ -1,7 +1,8 @@
-//! The requests of the workload `watch`, which was written for persistent watches on the nodes of a tree.
+//! Requests for the `watch` workload, which was designed for persistent watches on tree nodes.
 //!
-//! A watch of etcd ends with its connection, and its client resumes it from a revision. So the log of an owner is kept
-//! here, and each request resumes its watch until it has reported the latest change of the key.
+//! An etcd watch ends when its connection closes, and the client resumes it from a revision. Each owner's log
+//! is therefore kept here, and each request resumes the watch until it has reported the latest change to the
+//! key.
 
 use ordalia_node::{Key, Value};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, Stat};

@@ -44,7 +44,7 @@ impl Etcd {
             RevisionRequest::Change { txn } => self.change(&txn).await,
             RevisionRequest::WatchChanges(watch) => self.listen(&watch).await,
             RevisionRequest::Compact { revision } => {
-                // A physical compaction is answered only after the changes are gone from the database.
+                // A physical compaction returns only after the changes have been removed from the database.
                 self.ask("/v3/kv/compaction", &json!({"revision": revision, "physical": true})).await?;
                 Ok(RevisionAnswer::CompactOk)
             }
@@ -61,7 +61,7 @@ impl Etcd {
         let has_changed = |(at, step): (usize, &(Action, Key, Value))| {
             step.0 == Action::Put || answer["responses"][at]["response_delete_range"].get("deleted").is_some()
         };
-        // Otherwise the revision in the reply is that of an earlier change.
+        // Otherwise the revision in the reply belongs to an earlier change.
         if !txn.iter().enumerate().any(has_changed) {
             return Err(Failure::Refused(Refusal::new(ErrorCode::KeyDoesNotExist, "no such key")));
         }
@@ -79,7 +79,7 @@ impl Etcd {
             match watch.next().await? {
                 Message::Created => return Ok(watch),
                 Message::Ended(refusal) => return Err(Failure::Refused(refusal)),
-                Message::Events(_) => return Err(malformed("a watch has events before it is set").into()),
+                Message::Events(_) => return Err(malformed("a watch reported events before it was created").into()),
                 // It can come first, and is not yet about this watch.
                 Message::Progress(_) => {}
             }
@@ -118,7 +118,7 @@ fn creation(request: &WatchRequest) -> Value {
 }
 
 fn message(line: &str) -> io::Result<Message> {
-    let wrong = || malformed(format!("this is no message of a watch: {}", excerpt(line)));
+    let wrong = || malformed(format!("expected a watch message, found {}", excerpt(line)));
     let message: Value = serde_json::from_str(line).map_err(|_| wrong())?;
     let result = match (message.get("result"), &message["error"]) {
         (Some(result), _) => result,

@@ -1,6 +1,7 @@
-//! Transactions on one table of an SQL database: `kv (k, v)`, both texts. A list is its elements, each after a comma.
+//! Transactions on a single SQL table, `kv (k, v)`, with two text columns. A list is stored with a comma
+//! before each element.
 //!
-//! Each database is a feature of this crate.
+//! Each database is behind its own Cargo feature.
 
 #[cfg(feature = "mysql")]
 pub(super) mod mysql;

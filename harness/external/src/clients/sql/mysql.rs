@@ -36,7 +36,7 @@ impl Mysql {
         Conn::new(options).await.map(Self).map_err(|error| match error {
             Error::Server(error) if DENIED.contains(&error.code) => denied(error.message),
             Error::Driver(DriverError::NoClientSslFlagFromServer) => {
-                ProtocolError::Tls("the server has no TLS".to_owned()).into()
+                ProtocolError::Tls("the server does not support TLS".to_owned()).into()
             }
             Error::Io(IoError::Io(error)) => explain(error),
             other => io::Error::other(other),

@@ -54,7 +54,7 @@ async fn open(address: SocketAddr, access: &Access) -> io::Result<Box<dyn Stream
         stream.write_all(&SSL_REQUEST).await?;
         match stream.read_u8().await? {
             b'S' => {}
-            b'N' => return Err(ProtocolError::Tls("the server has no TLS".to_owned()).into()),
+            b'N' => return Err(ProtocolError::Tls("the server does not support TLS".to_owned()).into()),
             _ => return Err(io::Error::other("the server refuses the connection")),
         }
     }
@@ -79,7 +79,7 @@ fn not_logged_in(error: &Error) -> io::Error {
     };
     match error.code() {
         Some(state) if is_denied(state) => denied(text),
-        None if text.ends_with("password missing") => denied("it asks for a password"),
+        None if text.ends_with("password missing") => denied("a password is required"),
         _ => io::Error::other(text),
     }
 }

@@ -18,7 +18,7 @@ use super::jute::{Malformed, Reader, Writer};
 /// The maximum length of a message: node data of 1 MiB and the rest of the message.
 const MAX_MESSAGE: usize = 4 << 20;
 
-/// Why there is no reply.
+/// The reason a request received no reply.
 #[derive(Debug, Error)]
 pub enum ConnectionError {
     /// The session could not be opened, and no request was sent.
@@ -27,34 +27,34 @@ pub enum ConnectionError {
     /// The connection broke.
     #[error("the connection broke: {0}")]
     Broken(#[from] io::Error),
-    /// A message of the server is malformed.
+    /// The server sent a malformed message.
     #[error(transparent)]
     Malformed(#[from] Malformed),
     /// The reply belongs to another request.
     #[error("expected the reply to request {expected}, found one to {found}")]
     OutOfOrder {
-        /// The request that was expected to be answered.
+        /// The ID of the request whose reply was expected.
         expected: i32,
-        /// The request that was answered.
+        /// The request ID found in the reply.
         found: i32,
     },
 }
 
 impl ConnectionError {
-    /// Whether nothing was sent.
+    /// Returns whether the error is definite, meaning that nothing was sent.
     pub fn is_definite(&self) -> bool {
         matches!(self, Self::NotOpened(_))
     }
 }
 
-/// An error code of ZooKeeper (`KeeperException.Code`).
+/// A ZooKeeper error code (`KeeperException.Code`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Code(pub i32);
 
 impl Code {
     /// The node does not exist.
     pub const NO_NODE: Code = Code(-101);
-    /// The node has another version.
+    /// The znode's version does not match the expected version.
     pub const BAD_VERSION: Code = Code(-103);
     /// The node already exists.
     pub const NODE_EXISTS: Code = Code(-110);
@@ -63,7 +63,7 @@ impl Code {
 /// A request. `version` is the expected version.
 #[derive(Clone, Copy, Debug)]
 pub enum Op<'a> {
-    /// Creates a persistent node with all rights for everyone.
+    /// Creates a persistent znode with an open ACL.
     Create {
         /// The path of the node.
         path: &'a str,
@@ -103,7 +103,7 @@ pub enum Outcome {
     Done,
     /// A node's data and its version.
     Data(Vec<u8>, i32),
-    /// The server refused the operation with this code.
+    /// The server rejected the operation with this error code.
     Refused(Code),
 }
 
@@ -158,7 +158,7 @@ impl Connection {
         within: Duration,
     ) -> Result<Self, ConnectionError> {
         let opened = timeout(within, Self::handshake(server, session_timeout)).await;
-        let late = || io::Error::new(io::ErrorKind::TimedOut, format!("no answer within {within:?}"));
+        let late = || io::Error::new(io::ErrorKind::TimedOut, format!("no response within {within:?}"));
         opened.unwrap_or_else(|_| Err(late().into())).map_err(|error| match error {
             ConnectionError::Broken(error) => ConnectionError::NotOpened(error),
             other => ConnectionError::NotOpened(io::Error::other(other)),
@@ -183,7 +183,7 @@ impl Connection {
         Ok(Self { stream, last_xid: 0, session_timeout, last_used: Instant::now() })
     }
 
-    /// Whether the session may have expired, because no request was sent for some time.
+    /// Returns whether the session has been idle for long enough that it may have expired.
     pub fn is_stale(&self) -> bool {
         self.last_used.elapsed() > self.session_timeout / 2
     }
@@ -289,8 +289,8 @@ mod tests {
         for (answer, said) in [
             (Vec::new(), "broke"),
             (reply(2, 0).frame(), "expected the reply to request 1, found one to 2"),
-            (reply(1, 0).frame(), "too long or ends too early"),
-            (vec![0xff; 8], "too long or ends too early"),
+            (reply(1, 0).frame(), "too long or truncated"),
+            (vec![0xff; 8], "too long or truncated"),
             (vec![0, 0, 0, 9, 1], "broke"),
         ] {
             let error = read(4000, &answer).await.unwrap_err();

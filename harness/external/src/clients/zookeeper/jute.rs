@@ -1,12 +1,13 @@
-//! ZooKeeper's encoding: numbers in network byte order, and byte strings with their length in front.
+//! ZooKeeper's encoding: integers in network byte order, and length-prefixed byte strings.
 //!
-//! The formats are from `zookeeper.jute` in the sources of ZooKeeper. All lengths in received messages are checked.
+//! The formats come from `zookeeper.jute` in the ZooKeeper source tree. All lengths in received messages are
+//! validated.
 
 use thiserror::Error;
 
 /// A message does not have the expected format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-#[error("a message of ZooKeeper is too long or ends too early")]
+#[error("a ZooKeeper message is too long or truncated")]
 pub struct Malformed;
 
 /// Writes a message.
@@ -14,25 +15,25 @@ pub struct Malformed;
 pub struct Writer(Vec<u8>);
 
 impl Writer {
-    /// A number of four bytes.
+    /// Writes a 32-bit integer.
     pub fn int(&mut self, value: i32) -> &mut Self {
         self.0.extend_from_slice(&value.to_be_bytes());
         self
     }
 
-    /// A number of eight bytes.
+    /// Writes a 64-bit integer.
     pub fn long(&mut self, value: i64) -> &mut Self {
         self.0.extend_from_slice(&value.to_be_bytes());
         self
     }
 
-    /// A boolean, as one byte.
+    /// Writes a boolean as one byte.
     pub fn flag(&mut self, value: bool) -> &mut Self {
         self.0.push(u8::from(value));
         self
     }
 
-    /// A list of strings.
+    /// Writes a list of strings.
     pub fn texts(&mut self, values: &[String]) -> &mut Self {
         self.int(i32::try_from(values.len()).unwrap_or(i32::MAX));
         for value in values {
@@ -41,7 +42,7 @@ impl Writer {
         self
     }
 
-    /// If a string is too long, the server refuses the message because of its total length.
+    /// Writes a byte string. If it is too long, the server rejects the message based on its total length.
     pub fn bytes(&mut self, value: &[u8]) -> &mut Self {
         self.int(i32::try_from(value.len()).unwrap_or(i32::MAX));
         self.0.extend_from_slice(value);
@@ -53,7 +54,7 @@ impl Writer {
         self.0.extend_from_slice(&other.0);
     }
 
-    /// The message with its length in front.
+    /// Returns the message with its length prefix.
     pub fn frame(&self) -> Vec<u8> {
         let mut frame = Writer::default();
         frame.bytes(&self.0);
@@ -72,19 +73,19 @@ impl<'a> Reader<'a> {
         Ok(taken)
     }
 
-    /// A number of four bytes.
+    /// Reads a 32-bit integer.
     pub fn int(&mut self) -> Result<i32, Malformed> {
         let bytes = self.take(4)?.try_into().map_err(|_| Malformed)?;
         Ok(i32::from_be_bytes(bytes))
     }
 
-    /// A number of eight bytes.
+    /// Reads a 64-bit integer.
     pub fn long(&mut self) -> Result<i64, Malformed> {
         let bytes = self.take(8)?.try_into().map_err(|_| Malformed)?;
         Ok(i64::from_be_bytes(bytes))
     }
 
-    /// A boolean, as one byte.
+    /// Reads a one-byte boolean.
     pub fn flag(&mut self) -> Result<bool, Malformed> {
         match self.take(1)? {
             [byte] => Ok(*byte != 0),
@@ -92,18 +93,19 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// A string in UTF-8, with its length in front.
+    /// Reads a length-prefixed UTF-8 string.
     pub fn text(&mut self) -> Result<String, Malformed> {
         String::from_utf8(self.bytes()?.to_vec()).map_err(|_| Malformed)
     }
 
-    /// A list of strings. Each has at least four bytes, so a wrong count ends at the end of the message.
+    /// Reads a list of strings. Each occupies at least four bytes, so an invalid count fails at the end of
+    /// the message.
     pub fn texts(&mut self) -> Result<Vec<String>, Malformed> {
         let count = self.int()?.max(0);
         (0..count).map(|_| self.text()).collect()
     }
 
-    /// A byte string. An absent one counts as empty.
+    /// Reads a byte string. A null string is treated as empty.
     pub fn bytes(&mut self) -> Result<&'a [u8], Malformed> {
         let length = self.int()?;
         if length == -1 {

@@ -1,7 +1,7 @@
-//! A client of Apache ZooKeeper for registers.
+//! An Apache ZooKeeper client for register workloads.
 //!
-//! It is our own, because the existing crate reconnects by itself, and its errors do not say whether a request was sent. It does
-//! not support access control or read-only servers.
+//! The existing crate is unsuitable because it reconnects automatically and its errors do not indicate
+//! whether a request was sent. This client does not support access control or read-only servers.
 
 mod connection;
 pub mod jute;

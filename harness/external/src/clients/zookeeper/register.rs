@@ -19,7 +19,8 @@ const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often a write is tried if other clients create and remove the node at the same time.
 const WRITE_TRIES: usize = 3;
 
-/// A client for registers, each of which is a node. With `sync`, the server syncs with its leader before each read.
+/// Creates a client that stores each register in a znode. If `sync` is set, the server syncs with its leader
+/// before each read.
 pub fn client(server: SocketAddrV4, sync: bool) -> Box<dyn Client> {
     Box::new(Registers { server, sync, connection: None })
 }

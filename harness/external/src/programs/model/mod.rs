@@ -1,11 +1,12 @@
-//! A model that is a program, under the searches of the checker of linearizability.
+//! Runs the linearizability checker against a model implemented as an external program.
 //!
-//! The searches see only numbers: [`Table`] numbers the states and operations, and keeps each transition that the program has
-//! computed. A round trip to the program costs as much as a hundred steps, so [`prefetch`] asks for most of them ahead.
+//! The searches see only integer IDs: [`Table`] interns states and operations, and caches every transition
+//! that the program computes. A round trip to the program costs as much as a hundred search steps, so
+//! [`prefetch`] requests most transitions in advance.
 //!
-//! # A model that is a program is a table to the search
-//! States and operations are numbered, and each transition is asked for once, mostly ahead and in batches. A step cannot
-//! fail, so after a failure of the program every step is illegal, and the result of the search is discarded
+//! # The search sees the model as a lookup table
+//! Each transition is requested once, usually in advance and in batches. A step cannot return an error, so
+//! once the program fails, every step is treated as illegal and the search result is discarded
 //! (`Checker::failure`).
 
 mod prefetch;
@@ -34,8 +35,8 @@ use super::not_judged;
 use super::protocol::{Ended, ModelOperation};
 use crate::lock;
 
-/// The checker of linearizability with a model of the user. The program is started for each check. Each of its answers must come
-/// within the time of the budget.
+/// A linearizability checker that uses a custom model. The model's program is started for each check, and
+/// every response must arrive within the time budget.
 pub struct OwnModel {
     program: Program,
     search: Linearizable<Cached>,
@@ -76,7 +77,7 @@ impl Shared {
 }
 
 impl OwnModel {
-    /// A checker with the model of this program.
+    /// Creates a checker that uses `program` as its model.
     pub fn new(program: Program) -> Self {
         let shared = Arc::<Shared>::default();
         Self { program, search: Linearizable::new(Cached(Arc::clone(&shared))), shared }
@@ -97,7 +98,8 @@ impl OwnModel {
         let mut examination = self.search.examine_operations(operations, budget, progress);
         let judgement = &mut examination.judgement;
         if judgement.valid == Verdict::Valid && !self.shared.with(Table::has_observation)? {
-            let why = "nothing was observed: the model allows each result in its initial state, so none shows the effect of an operation";
+            let why = "nothing was observed: every result is legal in the model's initial state, so none \
+                 demonstrates that an operation took effect";
             judgement.unknown("nothing-observed", why);
         }
         let never = self.shared.with(|table| Ok(table.never_crashing()))?.join(" or ");
@@ -107,7 +109,8 @@ impl OwnModel {
             .filter(|finding| finding.valid == Verdict::Invalid && !never.is_empty())
         {
             let hint = message!(
-                "; the model has allowed no {} with the outcome info, so one of these may explain that; a step without an effect must return the same state",
+                "; the model never allowed an indeterminate (info) {}, although such an operation \
+                 might explain this result; a step that has no effect must return the state unchanged",
                 never
             );
             finding.message.extend(hint.parts);
@@ -159,7 +162,8 @@ impl LinearizabilityChecker for OwnModel {
             let judgement = self.failure().map(|why| not_judged(&why)).unwrap_or_else(|| {
                 let mut judgement = Judgement::new(Verdict::Unknown);
                 let limit = bytes(budget.memory_bytes);
-                let why = format!("undecided, because the states of the model need more than {limit}; more keys with fewer operations each may help");
+                let why = format!("undecided because the model's states require more than {limit}; try using more \
+                     keys with fewer operations each");
                 judgement.unknown("exhausted", why);
                 judgement
             });
@@ -236,7 +240,7 @@ impl Model for Cached {
             Ended::Ok if op.result != op.value && !op.result.is_null() || op.value.is_null() => {
                 format!("{} → {}", call(op), op.result)
             }
-            Ended::Fail => format!("{} refused", call(op)),
+            Ended::Fail => format!("{} rejected", call(op)),
             _ => call(op),
         })
     }
@@ -245,13 +249,13 @@ impl Model for Cached {
         self.describe(*op, |op| {
             let with = if op.value.is_null() { String::new() } else { format!("with {} ", op.value) };
             match op.outcome {
-                Ended::Fail => format!("{with}was refused"),
+                Ended::Fail => format!("{with}was rejected"),
                 _ => format!("{with}returned {}", op.result),
             }
         })
     }
 
     fn legal(&self, state: &StateId, op: &OpId, values: &Values) -> String {
-        format!("{} with a result that fits {}", self.describe(*op, call), self.show_state(state, values))
+        format!("{} with a result consistent with {}", self.describe(*op, call), self.show_state(state, values))
     }
 }

@@ -1,11 +1,12 @@
-//! Asks a model ahead for the transitions that the searches are likely to need.
+//! Prefetches the model transitions that the searches are likely to need.
 //!
-//! A search learns its next state only from the last transition, so alone it would make a round trip for each. But many objects
-//! forget their past: the state after a write does not depend on the one before it. So each call is applied to the initial state,
-//! each state that results is applied to the calls that can come next, and so on. That takes a few round trips for thousands of
-//! calls. For an object that remembers its past, such as a queue, the states do not converge, and the attempt ends early.
+//! A search discovers each state from the previous transition, so on its own it would make one round trip per
+//! step. For many objects, however, the state after a write does not depend on the earlier state. Each call
+//! is therefore applied to the initial state, each resulting state is paired with the calls that can follow,
+//! and so on. This covers thousands of calls in a few round trips. For a history-dependent object such as a
+//! queue, the states do not converge, and prefetching stops early.
 //!
-//! This only fills a cache. It cannot change a verdict.
+//! Prefetching only fills a cache and cannot change a verdict.
 
 use std::sync::Arc;
 
@@ -17,7 +18,8 @@ const CALLS: (usize, usize) = (128, 2_048);
 /// The most round trips of one attempt.
 const ROUNDS: usize = 32;
 
-/// The most states to which one call is applied. With 12, a register with five busy clients looked as if it did not converge.
+/// The maximum number of states to which one call is applied. At 12, a register with five busy clients
+/// appeared not to converge.
 const STATES: usize = 32;
 
 /// How far apart, in order of invocation, two calls can be that follow each other.

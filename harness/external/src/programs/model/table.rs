@@ -1,4 +1,4 @@
-//! The states, operations and transitions of a model that is a program.
+//! The states, operations and transitions of an external model.
 
 use std::collections::BTreeMap;
 use std::collections::hash_map::Entry;
@@ -13,16 +13,17 @@ use crate::excerpt;
 use crate::programs::channel::{Channel, indented};
 use crate::programs::protocol::{Answer, Ended, ModelOperation, Ready, Request, Transition};
 
-/// The most steps of one request.
+/// The maximum number of steps per request.
 const BATCH: usize = 4_096;
 
-/// If a step is missing, those of so many calls before and after its operation are asked for with it.
+/// When a step is missing, the steps for this many calls before and after its operation are requested with
+/// it.
 const NEIGHBOURS: usize = 3;
 
-/// How many steps are asked for again at the end, and the most bytes of their states.
+/// The number of steps requested again at the end, and the maximum size of their states in bytes.
 const REPEATED: (usize, usize) = (2_000, 4 << 20);
 
-/// The memory of a transition, and that of a state beside its text.
+/// The memory used by a transition, or by a state excluding its text.
 const ENTRY_BYTES: usize = 48;
 
 /// The number of a state.
@@ -145,14 +146,15 @@ impl Table {
         {
             let f = self.operation(op).f.clone();
             return Err(self.fail(&format!(
-                "each key is an object of its own, but {f} has no key and other operations have one; \
-                 if it concerns several keys, give no operation a key, and put the keys into the values"
+                "each key is checked as an independent object, but {f} has no key while other \
+                 operations do; if it spans several keys, omit the key from all operations and put the \
+                 keys in their values"
             )));
         }
         Ok(())
     }
 
-    /// The number of an operation; `None` if it has no effect and shows nothing.
+    /// Returns an operation's ID, or `None` if the operation neither changes nor observes the state.
     pub fn number(&mut self, operation: &Operation) -> Option<OpId> {
         let is_read = self.ready.reads.contains(operation.f.as_str());
         let matters = match operation.outcome {
@@ -208,7 +210,8 @@ impl Table {
                 Some(Known::Illegal) => return Ok(None),
                 Some(Known::Next(next)) if op.is_read && next != state => {
                     let why =
-                        format!("it is a read or a refusal, but changes the state to {}", self.text(next));
+                        format!("it changed the state to {}, although the operation is a read or was \
+                             rejected", self.text(next));
                     return Err(self.fail_at((state, op), &why));
                 }
                 Some(Known::Next(next)) => return Ok(Some(next)),
@@ -229,7 +232,7 @@ impl Table {
         near.into_iter().flatten().chain([op]).map(|op| (state, op)).collect()
     }
 
-    /// Asks the program for those of the steps that are not known yet.
+    /// Requests any steps that are not cached yet from the program.
     pub fn fetch(&mut self, mut steps: Vec<Step>) -> Result<(), Stop> {
         steps.retain(|step| self.known(*step).is_none());
         steps.sort_unstable();
@@ -265,7 +268,7 @@ impl Table {
         });
         match results.map_err(Stop::Failed)? {
             results if results.iter().any(|result| matches!(result, Transition::Short(true))) => {
-                Err(self.fail("expected [true, state] for a legal step, found true alone"))
+                Err(self.fail("expected [true, state] for a legal step, found a bare true"))
             }
             results if results.len() == steps.len() => Ok(results),
             results => Err(self.fail(&format!(
@@ -284,7 +287,8 @@ impl Table {
         }
     }
 
-    /// Whether a completed operation is illegal in the initial state. Then its result shows that another one has had an effect.
+    /// Returns whether any completed operation is illegal in the initial state, which proves that it observed
+    /// another operation's effect.
     pub fn has_observation(&mut self) -> Result<bool, Stop> {
         let keys = Arc::clone(&self.keys);
         let completed = keys.iter().flatten().filter(|call| call.op.is_completed);
@@ -297,7 +301,7 @@ impl Table {
         Ok(false)
     }
 
-    /// The names of the updates with an unknown outcome that the program has refused in every state that was tried.
+    /// Returns the names of indeterminate updates that the model rejected in every state that was tried.
     pub fn never_crashing(&self) -> Vec<String> {
         let mut is_allowed = BTreeMap::<&str, bool>::new();
         for ((_, op), known) in &self.transitions {
@@ -309,7 +313,8 @@ impl Table {
         is_allowed.into_iter().filter(|(_, is_allowed)| !is_allowed).map(|(f, _)| f.to_owned()).collect()
     }
 
-    /// Asks for a sample of the steps again, in another order, and fails if an answer differs. Returns the number of transitions.
+    /// Re-evaluates a sample of the steps in a different order, and fails if any response differs. Returns
+    /// the number of transitions.
     pub fn confirm(&mut self) -> Result<usize, Stop> {
         let ops = HashMap::from_iter(self.op_numbers.values().map(|op| (op.number, *op)));
         let mut bytes = 0;
@@ -347,9 +352,9 @@ impl Table {
     fn traceback(&mut self, step: Step) -> Stop {
         match self.ask(&[step]).map(|mut results| results.pop()) {
             Ok(Some(Transition::Failed { error })) => {
-                self.fail_at(step, &format!("it has failed:{}", indented(&error)))
+                self.fail_at(step, &format!("it failed:{}", indented(&error)))
             }
-            Ok(_) => self.fail_at(step, "it is not deterministic: first it failed, and then it did not"),
+            Ok(_) => self.fail_at(step, "it is not deterministic: it failed once and then succeeded"),
             Err(stop) => stop,
         }
     }

@@ -61,7 +61,7 @@ fn a_crashed_operation_may_or_may_not_have_taken_effect() {
 #[needs("python3")]
 #[test]
 fn a_violation_names_crashed_operations_that_the_model_never_allows() {
-    const HINT: &str = "the model has allowed no add with the outcome info";
+    const HINT: &str = "the model never allowed an indeterminate (info) add";
     let reasons = |step: &str, total| check(step, &counted(total)).0.reasons().join("\n");
     assert!(reasons(&format!(r#"False if op["outcome"] == "info" else {COUNTER}"#), 5).contains(HINT));
     let verdict = check(&format!(r#"False if op["outcome"] == "info" else {COUNTER}"#), &counted(5)).0.valid;
@@ -94,10 +94,10 @@ fn a_model_that_allows_everything_has_observed_nothing() {
 fn a_model_that_fails_gives_no_verdict() {
     for (step, expected) in [
         ("1 / 0", "ZeroDivisionError"),
-        (r#"{"error": "my traceback"}"#, "it has failed:\n    my traceback"),
+        (r#"{"error": "my traceback"}"#, "it failed:\n    my traceback"),
         ("[random.random() < 0.9, state]", "it is not deterministic"),
-        ("[True, state + 1]", "it is a read or a refusal, but changes the state"),
-        ("True", "found true alone"),
+        ("[True, state + 1]", "although the operation is a read or was rejected"),
+        ("True", "found a bare true"),
         ("None", "expected false, [true, state]"),
     ] {
         let (judgement, failure) = check(step, &counted(3));
@@ -110,7 +110,7 @@ fn a_model_that_fails_gives_no_verdict() {
 #[test]
 fn a_crashed_update_that_is_listed_as_a_read_is_noticed() {
     let history = history(&[("get", json!(1), None), ("add", json!(2), Some(Value::Null))]);
-    assert!(check(r#"[True, state + op["value"]]"#, &history).1.unwrap().contains("but changes the state"));
+    assert!(check(r#"[True, state + op["value"]]"#, &history).1.unwrap().contains("it changed the state"));
 }
 
 #[needs("python3")]
@@ -119,7 +119,7 @@ fn a_model_that_hangs_gives_no_verdict() {
     let budget = Budget { time: Duration::from_millis(500), ..Budget::default() };
     let (judgement, failure) = check_within("sys.stdin.read()", &counted(3), &budget);
     assert_eq!(judgement.valid, Verdict::Unknown);
-    assert!(failure.unwrap().contains("it hangs"));
+    assert!(failure.unwrap().contains("it is either hanging"));
 }
 
 #[needs("python3")]
@@ -148,5 +148,5 @@ fn a_full_table_is_unknown_and_no_violation() {
 fn operations_with_and_without_keys_are_refused() {
     let mut history = counted(2);
     history.operations[0].key = Some(json!("k1"));
-    assert!(check(COUNTER, &history).1.unwrap().contains("add has no key and other operations have one"));
+    assert!(check(COUNTER, &history).1.unwrap().contains("add has no key while other operations do"));
 }

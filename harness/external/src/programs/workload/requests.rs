@@ -1,4 +1,4 @@
-//! The requests to a workload program. Each function waits for the answer, and fails if the program does.
+//! Requests to a workload program. Each function waits for the response, and fails if the program fails.
 
 use std::collections::BTreeSet;
 use std::sync::Mutex;
@@ -11,10 +11,11 @@ use crate::lock;
 use crate::programs::channel::Channel;
 use crate::programs::protocol::{Answer, Completed, Invocation, Request};
 
-/// The time limit for each answer.
+/// The time limit per response.
 const LIMIT: Duration = Duration::from_secs(10);
 
-/// The most names of operations. More would be arguments that belong in the value.
+/// The maximum number of operation names. More would suggest that the names contain arguments that belong in
+/// the value.
 const MAX_NAMES: usize = 100;
 
 /// What a script does next.
@@ -40,7 +41,8 @@ pub(super) fn next(channel: &mut Channel, count: usize) -> Result<Vec<Op>, Strin
         _ => None,
     })?;
     if invocations.is_empty() {
-        let why = "it has no more operations; expected endless ones, because the time limit ends the load";
+        let why = "it ran out of operations; a workload must keep generating them until the time limit ends \
+             the load phase";
         return Err(channel.fail(why));
     }
     ops(channel, invocations)
@@ -84,12 +86,13 @@ fn op(Invocation { f, key, value }: Invocation) -> Result<Op, String> {
     let f: &'static str = match names.get(f.as_str()) {
         Some(known) => known,
         None if f.is_empty() => {
-            return Err("expected the name of an operation in \"f\", found an empty one".to_owned());
+            return Err("expected an operation name in \"f\", found an empty string".to_owned());
         }
         None if names.len() < MAX_NAMES => f.leak(),
         None => {
             return Err(format!(
-                "expected at most {MAX_NAMES} names of operations, found {f:?} too; arguments belong in \"value\""
+                "{f:?} exceeds the limit of {MAX_NAMES} distinct operation names; arguments belong in \
+                 \"value\""
             ));
         }
     };

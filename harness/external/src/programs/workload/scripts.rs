@@ -1,7 +1,7 @@
-//! The load of a program that has a script for each client thread. A script gets the outcome of each of its operations, and
-//! answers with its next step: an operation, or a wait.
+//! Load generation for a program with one script per client thread. A script receives the outcome of each of
+//! its operations and responds with its next step, which is an operation or a wait.
 //!
-//! The rate is a limit for all scripts together. The script whose operation has been ready for the longest time gets the next turn.
+//! The rate limit is shared by all scripts. The script whose operation has been ready the longest goes next.
 
 use std::sync::mpsc::Receiver;
 
@@ -64,7 +64,8 @@ impl Scripts {
         Ok((Self { worker: worker.clone(), states, turns, now_ns: 0 }, worker))
     }
 
-    /// Begins a load with the rate of these settings. Its clock starts at 0, and the scripts continue where they are.
+    /// Starts a load phase at the configured rate. Its clock starts at 0, and the scripts continue where they
+    /// left off.
     pub fn begin(&mut self, settings: &WorkloadSettings) {
         let turn = Op { f: "turn", key: None, value: Value::Null };
         self.turns = settings.paced(generators::repeat(turn));

@@ -1,4 +1,5 @@
-//! The load of a program whose operations do not depend on results. They are fetched ahead, and go to any free thread.
+//! Load generation for a program whose operations do not depend on results. Operations are prefetched and
+//! assigned to any free thread.
 
 use std::collections::VecDeque;
 use std::sync::mpsc::Receiver;
@@ -10,10 +11,11 @@ use super::requests;
 use super::worker::{POLL_NS, Worker};
 use crate::programs::channel::Channel;
 
-/// The most operations of one answer, and the number that is fetched ahead.
+/// The maximum number of operations per response, and the number to prefetch.
 const BATCH: usize = 256;
 
-/// A program may answer with few operations. It is asked again for this time, before the load gets what has come.
+/// A program may return only a few operations at a time. It is polled for this long before the results are
+/// passed to the load.
 const FETCH_TIME: Duration = Duration::from_millis(5);
 
 /// The operations that the program has given, and that no thread has taken yet.

@@ -133,7 +133,7 @@ fn a_script_that_fails_is_reported_with_its_standard_error() {
     invoked(&mut interpreter, 0);
     interpreter.complete(0, 0, timed_out());
     let failure = eventually(|| workload.failure());
-    assert!(failure.ends_with("but it ended\n    no retry"), "{failure}");
+    assert!(failure.ends_with("but it exited\n    no retry"), "{failure}");
     assert!(workload.poll_final_phase(), "there is nothing more to wait for");
 }
 

@@ -1,14 +1,15 @@
 //! The thread that talks to a workload program.
 //!
-//! The clients, the proxies and the faults of a test share one thread. If that waited for a program, requests would time out and
-//! links would be silent. So it only submits questions here, and looks for their answers later.
+//! A test's clients, proxies and faults share one thread. If that thread blocked on a program, requests would
+//! time out and links would go silent. It therefore only submits requests to this worker and polls for the
+//! responses later.
 
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::sync::{Arc, OnceLock};
 
 use crate::programs::channel::Channel;
 
-/// How long the load waits before it looks again for an answer of the program, in nanoseconds.
+/// The interval at which the load polls for the program's response, in nanoseconds.
 pub(super) const POLL_NS: u64 = 1_000_000;
 
 type Job = Box<dyn FnOnce(&mut Channel) -> Result<(), String> + Send>;
@@ -21,7 +22,7 @@ pub(super) struct Worker {
 }
 
 impl Worker {
-    /// Starts the thread. The error says why that is not possible.
+    /// Starts the thread, or returns a message explaining why it could not be started.
     pub fn start(mut channel: Channel) -> Result<Self, String> {
         let (jobs, submitted) = mpsc::channel::<Job>();
         let failure = Arc::<OnceLock<String>>::default();
@@ -35,11 +36,12 @@ impl Worker {
             }
         };
         let thread = std::thread::Builder::new().spawn(work);
-        thread.map_err(|error| format!("a thread cannot be started: {error}"))?;
+        thread.map_err(|error| format!("cannot start a thread: {error}"))?;
         Ok(Self { jobs, failure })
     }
 
-    /// Lets the thread call `ask`, and returns at once. The receiver gets the answer, unless the program fails.
+    /// Schedules `ask` on the worker thread and returns immediately. The receiver yields the response unless
+    /// the program fails.
     pub fn submit<T: Send + 'static>(
         &self,
         ask: impl FnOnce(&mut Channel) -> Result<T, String> + Send + 'static,
@@ -47,7 +49,7 @@ impl Worker {
         let (sender, receiver) = mpsc::channel();
         let job: Job = Box::new(move |channel: &mut Channel| {
             let answer = ask(channel)?;
-            // Nobody waits for the answer if the test is over.
+            // Nothing awaits the response once the test is over.
             let _ = sender.send(answer);
             Ok(())
         });
@@ -56,7 +58,7 @@ impl Worker {
         receiver
     }
 
-    /// Why the program gives no more answers, if it has failed.
+    /// Returns the error if the program has failed.
     pub fn failure(&self) -> Option<String> {
         self.failure.get().cloned()
     }

@@ -1,7 +1,7 @@
-//! Removes and adds nodes with the commands of an [`Administrator`].
+//! Removes and adds nodes using an [`Administrator`]'s commands.
 //!
-//! A node loses its data only after all members have confirmed that it is none of them. If it were still a member anywhere,
-//! it could vote there without what it has promised, and a correct system would be blamed for the result.
+//! A node's data is wiped only after every member confirms that the node has been removed. Otherwise it could
+//! vote after forgetting its earlier promises, and a correct system would be blamed for the result.
 
 use std::cell::Cell;
 use std::io;
@@ -41,7 +41,7 @@ async fn demand(
         Ok(found) if found == is => Ok(()),
         Ok(true) => Err(format!("{via} still lists {node} as a member")),
         Ok(false) => Err(format!("{via} does not list {node} as a member")),
-        Err(why) => Err(format!("{via} does not list its members: {why}")),
+        Err(why) => Err(format!("cannot get the member list from {via}: {why}")),
     };
     join_all(members.iter().map(|via| ask(*via))).await.into_iter().collect()
 }
@@ -82,7 +82,7 @@ impl<'a> Commands<'a> {
         world.holds.excuse(ADMINISTRATOR, &[node]);
         let removed =
             self.change(node, members, false, async |via| administrator.remove(node, via).await).await;
-        removed.map_err(|why| self.failure(self.has_removed, format!("{node} cannot be removed: {why}")))?;
+        removed.map_err(|why| self.failure(self.has_removed, format!("cannot remove {node}: {why}")))?;
         self.has_removed = true;
         self.processes.kill(ADMINISTRATOR, &[node]).await;
         Ok(())
@@ -91,7 +91,7 @@ impl<'a> Commands<'a> {
     /// Lets a node that was removed join these members, as a new machine would.
     pub(super) async fn add(&mut self, node: NodeId, members: &[NodeId]) -> Result<(), String> {
         let joined = self.join(node, members).await;
-        joined.map_err(|why| self.failure(self.has_added, format!("{node} cannot be added: {why}")))?;
+        joined.map_err(|why| self.failure(self.has_added, format!("cannot add {node}: {why}")))?;
         self.has_added = true;
         self.processes.world.holds.end_excuse(ADMINISTRATOR, &[node]);
         Ok(())
@@ -104,7 +104,7 @@ impl<'a> Commands<'a> {
         let mut joined = [members, &[node]].concat();
         joined.sort_unstable();
         world.set_place(NodePlace { joined: Some(joined), ..world.place(node) });
-        clear_data(world, node).await.map_err(|error| format!("its data cannot be removed: {error}"))?;
+        clear_data(world, node).await.map_err(|error| format!("cannot remove its data: {error}"))?;
         let add = async |via| {
             if administrator.starts_first() {
                 keep_running(world, node).await?;
@@ -159,7 +159,8 @@ impl<'a> Commands<'a> {
     fn failure(&self, has_worked: bool, why: String) -> String {
         if !has_worked {
             let error =
-                format!("[membership]: no such change has worked, so its commands may be wrong; {why}");
+                format!("[membership]: no change of this kind has succeeded, so the commands may be \
+                     incorrect; {why}");
             self.processes.world.client_error.get_or_init(|| error);
         }
         why
@@ -179,7 +180,7 @@ async fn keep_running(world: &World<'_>, node: NodeId) -> Result<(), String> {
 }
 
 async fn ended(world: &World<'_>, node: NodeId) -> String {
-    format!("it ended; the last lines of its log:\n    {}", world.log_tail(node).await.join("\n    "))
+    format!("it exited; the last lines of its log:\n    {}", world.log_tail(node).await.join("\n    "))
 }
 
 /// Empties the data directory of a node that is down, and writes the files of its next launch.

@@ -1,8 +1,9 @@
-//! Changes of the members.
+//! Membership changes.
 //!
-//! Faults only say which nodes should be absent. One task then asks the cluster until its members are the others. A change may
-//! have to wait for the end of a partition, and a request without an answer may still take effect. So a change that was
-//! requested is always completed, also if its fault is over by then.
+//! Faults only specify which nodes should be absent. A single task then sends requests until the membership
+//! consists of the remaining nodes. A change may have to wait for a partition to heal, and a request that
+//! received no response may still take effect. A requested change is therefore always completed, even if its
+//! fault has already ended.
 
 mod commands;
 
@@ -41,7 +42,7 @@ pub(super) struct Membership<'a> {
 #[derive(Debug, Default)]
 struct State {
     absences: Absences,
-    /// The number of the latest change of the absences, and that of the latest one that is complete.
+    /// The sequence numbers of the latest requested and latest completed changes to the set of absent nodes.
     wanted: u64,
     complete: u64,
     /// The nodes that are confirmed not to be members.
@@ -59,7 +60,7 @@ impl<'a> Membership<'a> {
 
     pub(super) fn begin(&self, fault: u64, nodes: &[NodeId], one_by_one: bool) -> Outcome {
         if let Some(helper) = nodes.iter().find(|node| !self.nodes.contains(node)) {
-            return Outcome::failed(&format!("{helper} is not one of the nodes that can be members"));
+            return Outcome::failed(&format!("{helper} is not eligible for cluster membership"));
         }
         let mut state = lock(&self.state);
         state.absences.begin(fault, nodes, one_by_one);
@@ -137,7 +138,7 @@ impl<'a> Membership<'a> {
             let request = Body::new(&Reconfigure { number, members: self.all_but(&absent) });
             match select_ok(self.nodes.iter().map(|via| Box::pin(self.send(&request, *via)))).await {
                 Ok(_) => self.confirm(Some(number), absent),
-                Err(why) => patience.bear(format!("the cluster does not change its members: {why}")).await?,
+                Err(why) => patience.bear(format!("the cluster did not complete the membership change: {why}")).await?,
             }
         }
     }

@@ -173,7 +173,8 @@ impl<'w> Writer<'w> {
         Self { world, clients: clients.collect(), position: 0, timeout }
     }
 
-    /// Repeats a request until its reply is right, until a node has exited, or until `patience` is over and each node has been asked.
+    /// Retries a request until its reply is correct, a node exits, or `patience` has elapsed and every node
+    /// has been tried.
     async fn call(
         &mut self,
         request: &Body,

@@ -43,7 +43,7 @@ pub(crate) struct Reader {
 pub(crate) struct ReadBack {
     /// The timeout of each read.
     pub timeout: Duration,
-    /// The reads end when no key has got a new result for this long.
+    /// Reading stops once no key has returned a new result for this long.
     pub patience: Duration,
     pub absence: Absence,
 }

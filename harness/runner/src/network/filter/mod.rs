@@ -1,14 +1,16 @@
-//! Link faults in a network that we have not made: between hosts, or between containers.
+//! Link faults in a network that Ordalia did not create, such as between hosts or containers.
 //!
-//! Each node gets a *filter*: a process of this program in the node's network namespace, which drops, delays and counts the
-//! packets that arrive from the other nodes. A rule at the sender would let its `sendto` fail, which no real network does.
+//! Each node has a *filter*: an Ordalia process in the node's network namespace that drops, delays and counts
+//! packets arriving from other nodes. Filtering at the sender would make its `sendto` calls fail, which never
+//! happens on a real network.
 //!
-//! A filter has two tables of nftables, and touches no other. Both belong to their netlink sockets, so the kernel removes them
-//! when the filter ends, however that happens. It ends with its standard input.
+//! A filter creates two nftables tables and touches no others. Both are owned by netlink sockets, so the
+//! kernel removes them however the filter exits. The filter exits when its standard input is closed.
 //!
-//! # Only disturbed packets leave the kernel
-//! A rule of nft marks the packets of a link with a delay, and only those go through the queue of the controller. A full
-//! queue lets packets pass, because a loss that no schedule has would accuse a correct system.
+//! # Only affected packets leave the kernel
+//! An nft rule marks the packets on delayed links, and only marked packets pass through the controller's
+//! queue. If the queue is full, packets bypass it, because unscheduled packet loss could make a correct
+//! system appear faulty.
 
 mod network;
 mod nft;
@@ -29,7 +31,7 @@ pub use server::serve;
 use crate::network::namespaces::{Packets, Shaped};
 use crate::target::Async;
 
-/// A request to a filter. Each is one line of JSON, and so is its answer, a `Result<Reply, String>`.
+/// A request to a filter. Requests and responses (`Result<Reply, String>`) are each one line of JSON.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Request {
     /// The first request. It makes the table, in which all packets pass.
@@ -51,9 +53,9 @@ pub(crate) struct Opening {
     pub node: NodeId,
     /// The addresses of all nodes.
     pub addresses: BTreeMap<NodeId, Ipv4Addr>,
-    /// The TCP ports whose packets always pass: those of ssh.
+    /// The TCP ports used by ssh, which are never filtered.
     pub spared_ports: Vec<u16>,
-    /// It decides which packets the queue affects.
+    /// The seed that determines which packets the queue affects.
     pub seed: u64,
 }
 

@@ -1,11 +1,12 @@
-//! A session of `nft -i`. Only the process that has made a table with the flag `owner` may change it, so it stays.
+//! A long-lived `nft -i` session. A table with the `owner` flag can be modified only by the process that
+//! created it.
 
 use std::io::{self, BufRead, BufReader, PipeReader, Write};
 use std::process::{Child, Command, Stdio};
 
 use crate::network::namespaces::find;
 
-/// A command without any effect, and the start of its answer. It shows where the output of the command before it ends.
+/// A no-op command and the start of its output, used to mark the end of the previous command's output.
 const MARK: (&str, &str) = ("describe meta mark", "meta expression");
 
 /// Dropping it ends the process, and with it its tables.
@@ -37,7 +38,7 @@ impl Nft {
             output += &std::mem::take(&mut line);
             if self.output.read_line(&mut line)? == 0 {
                 return Err(io::Error::other(format!(
-                    "nft has ended: {}",
+                    "nft exited: {}",
                     output.lines().next().unwrap_or_default()
                 )));
             }

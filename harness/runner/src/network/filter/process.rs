@@ -46,8 +46,8 @@ impl FilterProcess {
 
 fn not_allowed(last_line: &str) -> io::Error {
     io::Error::other(format!(
-        "no permission for its network namespace ({}); link faults need root, or sudo without a password. Faults such as \
-         --faults kill,pause need neither",
+        "no permission to access its network namespace ({}); link faults require root or passwordless \
+         sudo, but process faults such as --faults kill,pause do not",
         last_line.trim()
     ))
 }
@@ -68,7 +68,7 @@ impl Pipes {
         }
         Err(match request {
             Request::Open(_) => not_allowed(&last_line),
-            _ => io::Error::other(format!("its packet filter has ended {last_line}")),
+            _ => io::Error::other(format!("its packet filter exited {last_line}")),
         })
     }
 }
@@ -76,7 +76,7 @@ impl Pipes {
 impl Filter for FilterProcess {
     fn ask(&self, request: Request) -> Async<'_, io::Result<Reply>> {
         let pipes = Arc::clone(&self.0);
-        // The thread reads the answer even if nobody waits for it any more.
+        // The thread reads the response even if the caller has stopped waiting.
         Box::pin(async { spawn_blocking(move || lock(&pipes).ask(&request)).await? })
     }
 }

@@ -1,4 +1,4 @@
-//! The process of a filter.
+//! The filter process.
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind, Write};
@@ -19,10 +19,11 @@ use crate::network::packets::path;
 /// How long a test connection may take.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(800);
 
-/// Answers the requests on the standard input until it ends. The process must be in the network namespace of a node.
+/// Serves requests from standard input until it is closed. The process must be running in a node's network
+/// namespace.
 ///
 /// # Errors
-/// Fails if a request is malformed, or an answer cannot be written.
+/// Fails if a request is malformed or a response cannot be written.
 pub fn serve(mut output: impl Write) -> io::Result<()> {
     let mut filter = None;
     ordalia_host::runtime()?.block_on(async {
@@ -54,7 +55,8 @@ impl Server {
         let mut nft = Nft::start()?;
         let refused = |error| {
             io::Error::other(format!(
-                "{error}; link faults need nft 1.0, Linux 5.12, and the right to change the network"
+                "{error}; link faults require nft 1.0, Linux 5.12 and permission to configure the \
+                 network"
             ))
         };
         nft.run(&table_of_node(opening.node, &opening.addresses, &opening.spared_ports)).map_err(refused)?;
@@ -63,7 +65,7 @@ impl Server {
 
     async fn answer(&mut self, request: Request) -> io::Result<Reply> {
         match request {
-            Request::Open(_) => return Err(io::Error::other("the filter is open already")),
+            Request::Open(_) => return Err(io::Error::other("the filter is already open")),
             Request::OpenQueue => self.open_queue()?,
             Request::Set(states) => self.set(&states)?,
             Request::Count => return self.count().map(Reply::Counts),
@@ -117,7 +119,7 @@ impl Server {
 fn check_addresses(Opening { node, addresses, .. }: &Opening) -> io::Result<()> {
     let own = *addresses.get(node).ok_or(ErrorKind::InvalidInput)?;
     UdpSocket::bind((own, 0))
-        .map_err(|error| io::Error::other(format!("{own} is no address of it: {error}")))?;
+        .map_err(|error| io::Error::other(format!("{own} is not one of its addresses: {error}")))?;
     for (peer, address) in addresses.iter().filter(|(peer, _)| *peer != node) {
         // This only looks up the route, and sends nothing.
         let socket = UdpSocket::bind("0.0.0.0:0")?;
@@ -127,14 +129,15 @@ fn check_addresses(Opening { node, addresses, .. }: &Opening) -> io::Result<()> 
         let source = socket.local_addr()?.ip();
         if source != own {
             return Err(io::Error::other(format!(
-                "its packets to {peer} have the address {source} and not {own}, so no cut would stop them; name the right one: HOST={source}"
+                "its packets to {peer} come from {source} instead of {own}, so a cut would not block \
+                 them; specify the correct address: HOST={source}"
             )));
         }
     }
     Ok(())
 }
 
-/// A refusal is an answer too.
+/// A refused connection also counts as a response.
 async fn reaches(address: SocketAddr) -> bool {
     let connected = timeout(CONNECT_TIMEOUT, TcpStream::connect(address)).await;
     connected

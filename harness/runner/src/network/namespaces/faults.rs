@@ -1,4 +1,4 @@
-//! Link faults between network namespaces. They are rules of the router and of its queue.
+//! Link faults between network namespaces, implemented as rules in the router and its packet queue.
 
 use std::io;
 
@@ -14,7 +14,8 @@ use crate::network::packets::{PacketFaults, PacketRules, link, outcome, path, pa
 use crate::placement::LaunchSpec;
 use crate::target::Async;
 
-/// The [`Network`] of nodes in network namespaces, between which a [`Router`] filters the packets.
+/// A [`Network`] in which each node has its own network namespace and a [`Router`] filters the packets
+/// between them.
 #[derive(Debug)]
 pub struct NamespaceNetwork {
     router: Router,
@@ -24,20 +25,24 @@ pub struct NamespaceNetwork {
 }
 
 impl NamespaceNetwork {
-    /// Makes the namespaces of the nodes, and moves this thread to their router **for good**.
+    /// Creates the nodes' namespaces and **permanently** moves the calling thread into the router's
+    /// namespace.
     ///
     /// # Errors
-    /// Fails if [`acquire`](crate::network::namespaces::acquire) has not succeeded, or the kernel lacks something.
+    /// Fails if [`acquire`](crate::network::namespaces::acquire) has not succeeded or the kernel lacks a
+    /// required feature.
     pub fn enter(nodes: &[NodeId]) -> io::Result<Self> {
         let pairs = nodes.iter().flat_map(|&from| nodes.iter().map(move |&to| Link { from, to }));
         let links = pairs.filter(|link| link.from != link.to).collect();
         Ok(Self { router: Router::enter(nodes)?, queue: None, links, faults: PacketFaults::default() })
     }
 
-    /// Makes delays, duplicates and the like possible. The seed decides which packets they affect.
+    /// Opens the packet queue, which enables faults such as delay and duplication. The seed determines which
+    /// packets are affected.
     ///
     /// # Errors
-    /// Fails if iptables is not installed, or the kernel has no packet queue. The error has the remedy.
+    /// Fails if iptables is not installed or the kernel does not support packet queues. The error suggests a
+    /// fix.
     pub fn open_queue(&mut self, seed: u64) -> io::Result<()> {
         // The statement `queue` of nft needs one more module, which some kernels lack.
         let rule =

@@ -1,21 +1,23 @@
-//! A network for programs that cannot be told to use proxies: one Linux network namespace for each node, without root.
+//! A network for programs that cannot be configured to use proxies. Each node has its own Linux network
+//! namespace, and root is not required.
 //!
 //! ```text
 //! n1: 10.77.1.2 ── veth ──┐
-//!                         ├── router: nft rules, the clients, and the thread that made it
+//!                         ├── router: nft rules, the clients, and the thread that created it
 //! n2: 10.77.2.2 ── veth ──┘
 //! ```
 //!
-//! It is a router and not a bridge, because there one transaction of nft changes all links, and can reject packets as
-//! well as drop them. So multicast does not reach other nodes. Packets that must wait, or arrive twice, pass a queue in this
-//! process.
+//! Using a router rather than a bridge lets a single nft transaction update all links, and allows packets to
+//! be rejected as well as dropped. As a consequence, multicast does not reach other nodes. Delayed and
+//! duplicated packets pass through a queue in this process.
 //!
-//! Nothing is mounted and nothing has a name. A namespace ends with its last process or file, so none is left behind.
+//! The namespaces are anonymous and are not mounted. Each is destroyed along with its last process or open
+//! file, so none is left behind.
 //!
-//! # The test moves into the network, not the network out to the test
-//! Without root, no interface can lead from a namespace to the machine. So the process enters a user namespace before it has
-//! threads, and the thread of each test enters a network namespace that routes between the nodes. Clients then use ordinary
-//! sockets.
+//! # The test runs inside the network
+//! Without root, no interface can connect a namespace to the host. The process therefore enters a user
+//! namespace before starting any threads, and each test's thread enters the network namespace that routes
+//! between the nodes. Clients can then use ordinary sockets.
 
 pub(super) mod faults;
 mod nfqueue;

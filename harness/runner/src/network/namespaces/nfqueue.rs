@@ -1,7 +1,8 @@
-//! The kernel's packet queue, `nfnetlink_queue`: it hands packets to this process, and keeps each until it gets a verdict.
+//! The kernel's `nfnetlink_queue` packet queue, which hands packets to this process and holds each one until
+//! it receives a verdict.
 //!
-//! The layout of the messages is that of `linux/netfilter/nfnetlink_queue.h`. The crates for it cannot wait for a packet and
-//! for a time at once, or bind the C library.
+//! The message layout follows `linux/netfilter/nfnetlink_queue.h`. Existing crates either cannot wait for a
+//! packet with a timeout or depend on the C library.
 
 use std::io::{self, Read};
 
@@ -14,7 +15,8 @@ use super::rules::QUEUED;
 /// The length of `nlmsghdr` and `nfgenmsg`, with which each message begins.
 const HEADER: usize = 20;
 
-/// The most packets that the kernel keeps. Further ones pass undisturbed, so that a delay never becomes a loss.
+/// The maximum number of packets that the kernel queues. Excess packets pass straight through, so a delay
+/// never becomes a loss.
 const MAX_PACKETS: u32 = 16_384;
 
 /// Our queue in the network namespace in which it was opened. Tokio has no type for netlink, and drives any socket for datagrams
@@ -65,7 +67,7 @@ impl Queue {
         }
     }
 
-    /// Lets a packet go on, or drops it.
+    /// Accepts or drops a packet.
     pub(super) fn decide(&self, id: u32, passes: bool) -> io::Result<()> {
         let verdict = if passes { libc::NF_ACCEPT } else { libc::NF_DROP } as u32;
         let header = [verdict.to_be_bytes(), id.to_be_bytes()].concat();
@@ -75,7 +77,7 @@ impl Queue {
     }
 }
 
-/// Fails unless this answer of the kernel is an acknowledgement.
+/// Fails unless this kernel response is an acknowledgement.
 pub(super) fn acknowledged(answer: &[u8]) -> io::Result<()> {
     match answer.get(16..).and_then(|rest| rest.first_chunk()).map(|code| i32::from_ne_bytes(*code)) {
         Some(0) => Ok(()),

@@ -1,4 +1,5 @@
-//! The right to make networks. An ordinary user gets it in a user namespace; see `user_namespaces(7)`.
+//! Privileges for creating networks. An unprivileged user obtains them in a user namespace; see
+//! `user_namespaces(7)`.
 
 use std::sync::OnceLock;
 use std::{fs, io};
@@ -16,11 +17,11 @@ const SWITCHES: [(&str, &str, &str); 3] = [
     ("user.max_user_namespaces", "0", "15000"),
 ];
 
-/// Lets this process make a [`Router`](crate::network::namespaces::Router). The first call must come before it starts threads. It keeps its user
-/// id, its files and its network.
+/// Acquires the privileges needed to create a [`Router`](crate::network::namespaces::Router). The first call
+/// must happen before the process starts any threads. The process keeps its user ID, files and network.
 ///
 /// # Errors
-/// Fails if this machine does not allow network namespaces. The error says why, and how to change that.
+/// Fails if this machine does not allow network namespaces. The error explains why and how to enable them.
 pub fn acquire() -> Result<(), String> {
     static ACQUIRED: OnceLock<Result<(), String>> = OnceLock::new();
     ACQUIRED.get_or_init(|| try_acquire().map_err(|error| error.to_string())).clone()

@@ -170,5 +170,5 @@ fn address_at(packet: &[u8], offset: usize) -> Option<Ipv4Addr> {
 /// Adds the remedy to an error of the kernel about the queue.
 pub(super) fn refused(error: impl Display) -> io::Error {
     let remedy = "the kernel may need: sudo modprobe -a nfnetlink_queue xt_NFQUEUE nft_compat";
-    io::Error::other(format!("packets cannot be delayed here: {error}; {remedy}"))
+    io::Error::other(format!("cannot delay packets on this machine: {error}; {remedy}"))
 }

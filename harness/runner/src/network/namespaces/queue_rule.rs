@@ -1,7 +1,8 @@
-//! The rule that sends arriving packets with our mark to the queue, in a table that ends with this process.
+//! The rule that sends marked incoming packets to the queue. Its table is removed when this process exits.
 //!
-//! Some kernels lack the statement `queue` of nft, and `iptables` would put its rule into a table that others use too. So this
-//! asks for the target `NFQUEUE` as `iptables-nft` does. The numbers are those of `linux/netfilter/nf_tables.h`.
+//! Some kernels lack nft's `queue` statement, and `iptables` would add its rule to a shared table. This
+//! module therefore requests the `NFQUEUE` target directly, as `iptables-nft` does. The constants come from
+//! `linux/netfilter/nf_tables.h`.
 
 use std::io::{self, Read};
 

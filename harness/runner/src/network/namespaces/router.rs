@@ -19,7 +19,7 @@ use crate::network::namespaces::tools::run;
 /// How long a test packet may take.
 const TEST_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// The address of a node, for up to 255 nodes.
+/// Returns a node's IP address. Up to 255 nodes are supported.
 pub fn address(node: NodeId) -> Ipv4Addr {
     Ipv4Addr::new(10, 77, node.number() as u8, 2)
 }
@@ -28,7 +28,7 @@ pub(in crate::network) fn router_address(node: NodeId) -> Ipv4Addr {
     Ipv4Addr::new(10, 77, node.number() as u8, 1)
 }
 
-/// The network of a cluster. Use it only in the thread that made it.
+/// The router that connects a cluster's network namespaces. Use it only on the thread that created it.
 #[derive(Debug)]
 pub struct Router {
     hosts: BTreeMap<NodeId, Host>,
@@ -42,10 +42,12 @@ struct Host {
 }
 
 impl Router {
-    /// Makes the network, and moves this thread into it **for good**, with all threads and processes that it starts later.
+    /// Creates the network and **permanently** moves the calling thread into it, along with any threads and
+    /// processes that it starts later.
     ///
     /// # Errors
-    /// Fails if [`acquire`](crate::network::namespaces::acquire) has not succeeded, or the kernel lacks something.
+    /// Fails if [`acquire`](crate::network::namespaces::acquire) has not succeeded or the kernel lacks a
+    /// required feature.
     pub fn enter(nodes: &[NodeId]) -> io::Result<Self> {
         unshare(CloneFlags::CLONE_NEWNET)?;
         fs::write("/proc/sys/net/ipv4/ip_forward", "1")?;
@@ -63,24 +65,25 @@ impl Router {
         Ok(Self { hosts })
     }
 
-    /// A file that refers to the namespace in which a node must run. Only this process can use its path.
+    /// Returns a path to the network namespace that a node must run in. The path is valid only in this
+    /// process.
     pub fn namespace(&self, node: NodeId) -> Option<PathBuf> {
         self.hosts.get(&node).map(|host| format!("/proc/self/fd/{}", host.namespace.as_raw_fd()).into())
     }
 
-    /// Replaces the rules of some paths, all at the same moment.
+    /// Atomically replaces the rules for the given paths.
     ///
     /// # Errors
-    /// Fails if nft refuses the rules.
+    /// Fails if nft rejects the rules.
     pub async fn set(&self, rules: &[(Path, Rule)]) -> io::Result<()> {
         let script: String = rules.iter().map(|(path, rule)| rule.script(*path)).collect();
         spawn_blocking(move || run("nft", &["-f", "-"], &script)).await?.map(drop)
     }
 
-    /// The packets of these paths so far.
+    /// Returns the packet counters for the given paths.
     ///
     /// # Errors
-    /// Fails if nft does not list the counters of a path.
+    /// Fails if nft does not list a path's counters.
     pub async fn packets(&self, paths: &[Path]) -> io::Result<Vec<Packets>> {
         let listing = spawn_blocking(|| run("nft", &[Packets::LISTING], "")).await??;
         paths.iter().map(|path| Packets::new(*path, &listing)).collect()
@@ -100,7 +103,7 @@ impl Router {
         spawn_blocking(|| thread.join()).await?.map_err(|_| io::Error::other("a thread panicked"))?
     }
 
-    /// Whether a test packet gets from one node to another. It blocks for 100 ms if not.
+    /// Returns whether a test packet from one node reaches another. Blocks for 100 ms if it does not.
     pub fn passes(&self, from: NodeId, to: NodeId) -> bool {
         let Some((from, to)) = self.hosts.get(&from).zip(self.hosts.get(&to)) else { return false };
         let sent = to.socket.local_addr().and_then(|to| from.socket.send_to(&[0], to));
@@ -110,7 +113,7 @@ impl Router {
 }
 
 impl Host {
-    /// Moves this thread into a new namespace, and connects it to that of another thread.
+    /// Moves this thread into a new namespace connected to another thread's namespace.
     fn enter(node: NodeId, router: Pid) -> io::Result<Self> {
         unshare(CloneFlags::CLONE_NEWNET)?;
         let commands = [

@@ -12,8 +12,8 @@ use crate::network::namespaces::router::{address, router_address};
 
 const TABLE: &str = "inet ordalia";
 
-/// The mark of the packets that pass the queue, and the number of that queue. Its rule comes after those of this table. Other
-/// software on a host often uses small numbers, and single bits from 0x4000 on.
+/// The mark for queued packets, which is also the queue number. The queue's rule follows this table's rules.
+/// Other software on a host often uses small numbers, or single bits from 0x4000 upwards.
 pub(super) const QUEUED: u16 = 0x0da1;
 
 /// A sender or receiver of packets.
@@ -21,30 +21,30 @@ pub(super) const QUEUED: u16 = 0x0da1;
 pub enum End {
     /// All processes in the namespace of one node.
     Node(NodeId),
-    /// All clients, which run in the namespace of the router.
+    /// All clients, which run in the router's namespace.
     Clients,
 }
 
-/// One direction: the sender, and the receiver.
+/// A directed path from a sender to a receiver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Path(pub End, pub End);
 
-/// What happens to the packets of a path.
+/// How the packets on a path are handled.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Rule {
     /// All packets pass.
     Pass,
     /// Each packet is dropped with this probability, from 0 to 1.
     Lose(f64),
-    /// The same, and the other packets pass the queue.
+    /// Each packet is dropped with this probability, and the remaining packets go through the packet queue.
     Queue(f64),
     /// All packets are dropped.
     Drop,
-    /// All packets are dropped, and the sender is told: TCP connections are reset.
+    /// All packets are rejected, which notifies the sender and resets TCP connections.
     Reject,
 }
 
-/// The counters of a path.
+/// The packet counters for a path.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Packets {
     /// Packets that passed.
@@ -173,6 +173,6 @@ impl Packets {
         };
         let both =
             counter("passed").zip(counter("dropped")).map(|(passed, dropped)| Self { passed, dropped });
-        both.ok_or_else(|| io::Error::other(format!("nft has no counters of {path}")))
+        both.ok_or_else(|| io::Error::other(format!("nft has no counters for {path}")))
     }
 }

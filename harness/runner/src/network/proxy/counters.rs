@@ -1,12 +1,12 @@
-//! The traffic counters of a link, for evidence and reports.
+//! Per-link traffic counters, used as fault evidence and in reports.
 
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
-/// The traffic of a link since the network started. A message is counted when its newline arrives.
+/// A link's traffic totals since the network started. A message is counted when its newline arrives.
 ///
-/// While the proxy does not process data, this holds for messages and for bytes:
-/// offered + duplicated = delivered + dropped + discarded + held.
+/// Whenever the proxy is idle, the following holds for both messages and bytes: offered + duplicated =
+/// delivered + dropped + discarded + held.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LinkCounters {
     /// Messages read from the sender.
@@ -19,11 +19,11 @@ pub struct LinkCounters {
     pub delivered_bytes: u64,
     /// Messages dropped by the rule.
     pub dropped_messages: u64,
-    /// Bytes of the messages that the rule dropped.
+    /// Bytes dropped by the rule.
     pub dropped_bytes: u64,
     /// Messages duplicated by the rule.
     pub duplicated_messages: u64,
-    /// Bytes of the copies that the rule made.
+    /// Bytes duplicated by the rule.
     pub duplicated_bytes: u64,
     /// Messages that were swapped with the next one.
     pub reordered_messages: u64,
@@ -31,9 +31,9 @@ pub struct LinkCounters {
     pub discarded_messages: u64,
     /// Bytes that were lost because their connection ended.
     pub discarded_bytes: u64,
-    /// Messages that are read and not written yet, without those in the socket buffers.
+    /// Messages that have been read but not yet written, excluding any in socket buffers.
     pub held_messages: u64,
-    /// Bytes that are read and not written yet.
+    /// Bytes that have been read but not yet written.
     pub held_bytes: u64,
     /// Bytes from the receiver back to the sender.
     pub returned_bytes: u64,
@@ -87,7 +87,7 @@ pub(crate) struct Counters {
 }
 
 impl Counters {
-    /// The counters of a link whose requests are counted here, and whose answers are counted in `answers`.
+    /// Combines these request counters with the response counters in `answers`.
     pub fn read(&self, answers: &Self) -> LinkCounters {
         let (_, returned_bytes) = answers.delivered.read();
         let (delivered_messages, delivered_bytes) = self.delivered.read();

@@ -1,4 +1,4 @@
-//! Errors of the network proxy.
+//! Network proxy errors.
 
 use std::io;
 
@@ -7,7 +7,7 @@ use thiserror::Error;
 
 use crate::network::proxy::RuleError;
 
-/// An error of the network proxy. An error of a single connection only ends this connection.
+/// A network proxy error. An error on an individual connection only closes that connection.
 #[derive(Debug, Error)]
 pub enum ProxyError {
     /// The proxy was not started in a tokio runtime.
@@ -17,17 +17,17 @@ pub enum ProxyError {
     #[error("expected each node once, found {0} twice")]
     Duplicate(NodeId),
     /// No listener could be opened.
-    #[error("no listener for the link {from} to {to} on 127.0.0.1: {source}")]
+    #[error("cannot listen on 127.0.0.1 for the link from {from} to {to}: {source}")]
     Listen {
         /// The sending node.
         from: NodeId,
         /// The receiving node.
         to: NodeId,
-        /// What the system said.
+        /// The underlying OS error.
         source: io::Error,
     },
     /// There is no such link.
-    #[error("there is no link {from} to {to}")]
+    #[error("there is no link from {from} to {to}")]
     UnknownLink {
         /// The sending node.
         from: NodeId,
@@ -38,7 +38,7 @@ pub enum ProxyError {
     #[error("there is no node {0} in this network")]
     UnknownNode(NodeId),
     /// The rule is invalid.
-    #[error("the rule for the link {from} to {to} is invalid: {source}")]
+    #[error("the rule for the link from {from} to {to} is invalid: {source}")]
     Rule {
         /// The sending node.
         from: NodeId,

@@ -1,5 +1,5 @@
-//! Faults of a network of proxies. They are rules of the links, whose counters are the evidence. Clients pass no proxy, so
-//! they drop their own requests.
+//! Faults in a proxy network, implemented as link rules with the link counters as evidence. Clients bypass
+//! the proxies, so they drop their own requests.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -30,7 +30,8 @@ struct Measurement {
     after: LinkCounters,
 }
 
-/// The [`Network`] of nodes that reach each other through [`Proxies`]. A link without a proxy can have no fault.
+/// A [`Network`] in which nodes reach each other through [`Proxies`]. Faults cannot affect a link that has no
+/// proxy.
 #[derive(Debug)]
 pub struct ProxyNetwork {
     proxies: Proxies,
@@ -42,7 +43,7 @@ pub struct ProxyNetwork {
 }
 
 impl ProxyNetwork {
-    /// A network without faults, for nodes with this wiring.
+    /// Creates a network with no active faults for nodes with the given wiring.
     pub fn new(proxies: Proxies, wiring: Wiring) -> Self {
         if wiring.transport == Transport::Streams {
             proxies.carry_streams();
@@ -65,12 +66,13 @@ impl ProxyNetwork {
         self.proxies.address(link.from, link.to).is_ok()
     }
 
-    /// Whether nodes send their answers on the connection of the request. These bytes belong to the reversed link.
+    /// Whether nodes respond on the request's connection. Those bytes belong to the reverse link.
     fn has_answers(&self) -> bool {
         self.wiring.transport == Transport::Streams
     }
 
-    /// The counters of everything that `link.from` has sent to `link.to`: `returned_bytes` are its answers to that node.
+    /// Returns the counters for everything that `link.from` has sent to `link.to`; `returned_bytes` counts
+    /// its responses to that node.
     fn sent(&self, link: Link) -> LinkCounters {
         let returned_bytes =
             if self.has_answers() { self.counters(link.reversed()).returned_bytes } else { 0 };

@@ -1,7 +1,8 @@
 //! Keeps a connection half-open after one of its nodes has lost power.
 //!
-//! A machine that has rebooted resets an old connection when any segment arrives for it. That includes keepalive probes, which the
-//! kernel answers without waking the proxy. So the proxy watches the segment counter of its socket instead of the data.
+//! A rebooted machine resets an old connection when any segment arrives for it. That includes keepalive
+//! probes, which the kernel handles without waking the proxy, so the proxy watches its socket's segment
+//! counter instead of the data.
 
 #![expect(unsafe_code, reason = "neither nix nor socket2 wraps TCP_INFO")]
 

@@ -62,7 +62,7 @@ impl Link {
 #[derive(Debug)]
 pub(crate) struct Direction {
     pub counters: Counters,
-    /// True if the bytes are of a protocol that is not made of lines. The proxy must then never wait for a newline.
+    /// Whether the protocol is not line-oriented, in which case the proxy must never wait for a newline.
     pub is_stream: AtomicBool,
     /// Unset unless the traffic is recorded.
     pub log: OnceLock<TrafficLog>,

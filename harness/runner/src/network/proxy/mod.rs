@@ -1,26 +1,28 @@
-//! The network proxy: it injects faults into the links between nodes. Each directed link has a listener and a rule.
+//! The network proxy, which injects faults into the links between nodes. Each directed link has a listener
+//! and a rule.
 //!
-//! Node `from` gets [`Proxies::address`]`(from, to)` as the address of `to`. The proxy forwards its data to the real
-//! address of `to` ([`Proxies::set_upstream`]), and applies the [`Rule`] of the link. When [`Proxies::set_rule`]
-//! returns, the rule is in force for all connections of the link.
+//! Node `from` is given [`Proxies::address`]`(from, to)` as the address of `to`. The proxy forwards its data
+//! to the real address of `to` ([`Proxies::set_upstream`]) and applies the link's [`Rule`]. When
+//! [`Proxies::set_rule`] returns, the rule is in effect for every connection on the link.
 //!
-//! A connection transports messages in one direction, `from` to `to`. Messages end in a newline. Bytes in the other
-//! direction are answers, which [`Proxies::set_rules`] can slow down. A cut link (`Drop`, `Reject`) is cut for both directions.
+//! A connection carries newline-terminated messages in one direction, from `from` to `to`. Bytes in the
+//! opposite direction are responses, which [`Proxies::set_rules`] can slow down. Cutting a link (`Drop` or
+//! `Reject`) blocks both directions.
 //!
-//! | module | content |
+//! | module | contents |
 //! |---|---|
 //! | `network` | the public interface: listeners, rules and counters |
-//! | `faults` | faults as rules, and counters as their evidence |
-//! | `link` | the state of a link; accepting, connecting and closing connections |
+//! | `faults` | translates faults into rules, and counters into evidence |
+//! | `link` | link state; accepting, opening and closing connections |
 //! | `pump` | one direction of a connection: reading, queueing and writing |
 //! | `passable` | checks whether a link works |
 //! | `frames` | splits the stream into messages and applies the rule to them |
-//! | `traffic` | the record of what was delivered |
-//! | `queue`, `bucket` | bytes with due times; the token bucket |
+//! | `traffic` | the log of delivered traffic |
+//! | `queue`, `bucket` | the delay queue and the token bucket |
 //!
-//! Limits of the simulation: a cut link still acknowledges bytes until its socket buffers are full (a few hundred KB on
-//! loopback), and new connections are established, but get no answer. So a sender notices a cut by a timeout, not by an
-//! error. Delays are accurate to about a millisecond.
+//! The emulation has some limitations. A cut link still acknowledges bytes until its socket buffers fill up
+//! (a few hundred KB on loopback), and new connections succeed but receive no response. A sender therefore
+//! sees a cut as a timeout rather than an error. Delays are accurate to about a millisecond.
 
 mod bucket;
 mod counters;

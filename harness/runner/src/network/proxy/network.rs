@@ -17,7 +17,7 @@ use crate::network::proxy::link::{self, Link, Rules, Upstream};
 use crate::network::proxy::traffic::TrafficLog;
 use crate::network::proxy::{LinkCounters, ProxyError, Rule};
 
-/// All links of a cluster. Dropping it closes every listener and every connection.
+/// The proxies for all links in a cluster. Dropping this value closes every listener and connection.
 #[derive(Debug)]
 pub struct Proxies {
     links: BTreeMap<(NodeId, NodeId), Entry>,
@@ -30,14 +30,14 @@ struct Entry {
     address: SocketAddr,
     /// The tasks of the link end when this is dropped.
     rules: watch::Sender<Rule>,
-    /// The rule of the answers. It always has the mode of `rules`.
+    /// The rule for responses. It always has the same mode as `rules`.
     answer_rules: watch::Sender<Rule>,
 }
 
 impl Proxies {
-    /// Opens a listener on a free port of 127.0.0.1 for each ordered pair of nodes. All links start with [`Rule::pass`]
-    /// and without the address of the receiver. The tasks run in the current tokio runtime. The random numbers of a
-    /// link depend on the seed and the link.
+    /// Opens a listener on a free port on 127.0.0.1 for each ordered pair of nodes. Every link starts with
+    /// [`Rule::pass`] and no upstream address. The tasks run on the current tokio runtime. Each link's random
+    /// stream is derived from the seed and the link.
     ///
     /// # Errors
     /// Fails if there is no runtime, a node is listed twice, or a listener cannot be opened.
@@ -77,14 +77,15 @@ impl Proxies {
         Ok(network)
     }
 
-    /// Lets all links carry any protocol, not only lines. Cuts, delays and limits of the bandwidth then keep it intact.
+    /// Treats all links as opaque byte streams rather than lines, so that cuts, delays and bandwidth limits
+    /// work with any protocol.
     pub fn carry_streams(&self) {
         for entry in self.links.values() {
             entry.link.requests.is_stream.store(true, Relaxed);
         }
     }
 
-    /// From now on, keeps a record in memory of all that is delivered.
+    /// Starts recording all delivered traffic in memory.
     pub fn record_traffic(&self) {
         for (&(from, to), entry) in &self.links {
             entry.link.requests.log.get_or_init(|| TrafficLog::new(from, to));
@@ -92,7 +93,7 @@ impl Proxies {
         }
     }
 
-    /// Takes the [record](Proxies::record_traffic) so far, link after link.
+    /// Drains the [recorded traffic](Proxies::record_traffic), grouped by link.
     pub fn take_traffic(&self) -> Vec<Forwarded> {
         let mut traffic = Vec::new();
         for entry in self.links.values() {
@@ -103,7 +104,7 @@ impl Proxies {
         traffic
     }
 
-    /// The address that node `from` must use for node `to`.
+    /// Returns the address that node `from` must use to reach node `to`.
     ///
     /// # Errors
     /// Fails if there is no such link.
@@ -121,20 +122,21 @@ impl Proxies {
         Ok(())
     }
 
-    /// Replaces the rule of a link. When this returns, the rule is in force for all connections, including open ones.
-    /// Messages that are already queued are delayed at most as long as the new rule says.
+    /// Replaces a link's rule. When this method returns, the rule is in effect for all connections, including
+    /// existing ones. Messages that are already queued are delayed no longer than the new rule specifies.
     ///
     /// # Errors
-    /// Fails if there is no such link, or the rule is invalid. The old rule stays in force.
+    /// Fails if there is no such link or the rule is invalid. The old rule remains in effect.
     pub fn set_rule(&self, from: NodeId, to: NodeId, rule: Rule) -> Result<(), ProxyError> {
         self.set_rules(from, to, rule, Rule::pass())
     }
 
-    /// Like [`set_rule`](Proxies::set_rule), but also slows the answers that `to` sends on the connections of the link. Of `answers`,
-    /// only the delay, the jitter, the bandwidth and the jam apply, because those keep any protocol intact.
+    /// Like [`set_rule`](Proxies::set_rule), but also slows down the responses that `to` sends on the link's
+    /// connections. Only the `delay`, `jitter`, `bandwidth` and `jam` fields of `answers` apply, because they
+    /// are safe for any protocol.
     ///
     /// # Errors
-    /// Fails if there is no such link, or a rule is invalid. The old rules stay in force.
+    /// Fails if there is no such link or a rule is invalid. The old rules remain in effect.
     pub fn set_rules(&self, from: NodeId, to: NodeId, rule: Rule, answers: Rule) -> Result<(), ProxyError> {
         let entry = self.entry(from, to)?;
         let Rule { delay, jitter, bandwidth, jam, .. } = answers;
@@ -172,7 +174,7 @@ impl Proxies {
         }
     }
 
-    /// The counters of a link. Takes no lock.
+    /// Returns a link's counters without locking.
     ///
     /// # Errors
     /// Fails if there is no such link.
@@ -180,7 +182,7 @@ impl Proxies {
         Ok(self.entry(from, to)?.link.counters())
     }
 
-    /// All links as pairs (from, to), in order.
+    /// Returns all links as sorted `(from, to)` pairs.
     pub fn links(&self) -> Vec<(NodeId, NodeId)> {
         self.links.keys().copied().collect()
     }

@@ -11,8 +11,8 @@ use tokio::time::timeout;
 use crate::network::proxy::{Proxies, ProxyError};
 
 impl Proxies {
-    /// Whether a new connection through a link reaches its receiver within the time limit. The receiver sees a
-    /// connection without data.
+    /// Returns whether a new connection over a link reaches the receiver within the time limit. No data is
+    /// sent on the connection.
     ///
     /// # Errors
     /// Fails if there is no such link.
@@ -22,8 +22,8 @@ impl Proxies {
     }
 }
 
-/// Connects, closes the sending direction, and waits until the receiver closes the connection. If the receiver cannot
-/// be reached, the proxy resets the connection. If the link is cut, there is no answer.
+/// Connects, shuts down the write half, and waits for the receiver to close the connection. If the receiver
+/// is unreachable, the proxy resets the connection. If the link is cut, there is no response.
 async fn reach_end(address: SocketAddr) -> std::io::Result<()> {
     let mut stream = TcpStream::connect(address).await?;
     stream.shutdown().await?;

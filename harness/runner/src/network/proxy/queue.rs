@@ -33,7 +33,7 @@ impl Queue {
         self.bytes
     }
 
-    /// Appends bytes. Their due time is `due`, or that of the last piece if it is later.
+    /// Appends bytes that are due at `due`, or at the last chunk's due time if that is later.
     pub fn push(&mut self, due: Instant, bytes: Vec<u8>) {
         if bytes.is_empty() {
             return;

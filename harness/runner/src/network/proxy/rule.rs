@@ -1,4 +1,4 @@
-//! The rule for the traffic of a directed link.
+//! Traffic rules for directed links.
 
 use std::time::Duration;
 
@@ -13,22 +13,22 @@ pub enum Mode {
     /// Data is forwarded according to the rest of the rule.
     #[default]
     Pass,
-    /// Nothing is read or written. Open connections stay open, and new ones get no answer. The data is forwarded after
-    /// the heal.
+    /// Nothing is read or written. Existing connections stay open, and new connections receive no response.
+    /// Pending data is forwarded once the link is healed.
     Drop,
     /// All connections, old and new, are reset (TCP RST).
     Reject,
 }
 
-/// The rule for the traffic of a directed link. The default is [`Rule::pass`].
+/// The traffic rule for a directed link. Defaults to [`Rule::pass`].
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Rule {
     /// Whether the link works at all.
     pub mode: Mode,
-    /// The additional delay of every message.
+    /// The delay added to every message.
     pub delay: Duration,
-    /// A further random delay of each message, between zero and this value, uniformly distributed. Messages keep their
-    /// order, so a late message delays those behind it, as in TCP.
+    /// An additional random delay per message, uniformly distributed between zero and this value. As in TCP,
+    /// messages stay in order, so a late message delays the messages behind it.
     pub jitter: Duration,
     /// The probability that a message is lost.
     pub loss: f64,
@@ -37,30 +37,30 @@ pub struct Rule {
     /// The probability that a message is swapped with the next one. If there is no next one, it is sent after a short
     /// time.
     pub reorder: f64,
-    /// The maximum number of bytes per second, for all connections of the link together.
+    /// The bandwidth limit in bytes per second, shared by all connections on the link.
     pub bandwidth: Option<u64>,
-    /// How long a link of limited bandwidth carries nothing at first, from its first message on.
+    /// How long a bandwidth-limited link initially stalls, measured from its first message.
     pub jam: Duration,
-    /// The types of messages that are held until a rule without this field. Bit n stands for the type that appears on a
-    /// connection as the n-th, from 0.
+    /// A bit mask of message types to hold until a later rule clears this field. Bit n refers to the nth type
+    /// seen on a connection, counting from 0.
     pub held_types: u16,
-    /// The probability that a copy of a message is kept until a rule without this field, and then delivered. Each
-    /// connection keeps only a few.
+    /// The probability that a copy of a message is saved, to be delivered when a later rule clears this
+    /// field. Each connection saves only a few copies.
     pub replay: f64,
 }
 
 impl Rule {
-    /// Traffic is forwarded unchanged.
+    /// Returns a rule that forwards traffic unchanged.
     pub fn pass() -> Self {
         Self::default()
     }
 
-    /// Traffic is blocked: see [`Mode::Drop`].
+    /// Returns a rule that blocks all traffic; see [`Mode::Drop`].
     pub fn drop() -> Self {
         Self { mode: Mode::Drop, ..Self::default() }
     }
 
-    /// Connections are reset: see [`Mode::Reject`].
+    /// Returns a rule that resets all connections; see [`Mode::Reject`].
     pub fn reject() -> Self {
         Self { mode: Mode::Reject, ..Self::default() }
     }
@@ -120,7 +120,7 @@ pub enum RuleError {
     /// A probability is out of range.
     #[error("{field}: expected a probability from 0 to 1, found {value}")]
     Probability {
-        /// The name of the field of the [`Rule`].
+        /// The name of the invalid [`Rule`] field.
         field: &'static str,
         /// The value that is out of range.
         value: f64,
@@ -128,13 +128,13 @@ pub enum RuleError {
     /// A delay is too long.
     #[error("{field}: expected at most {MAX_DELAY:?}, found {value:?}")]
     Delay {
-        /// The name of the field of the [`Rule`].
+        /// The name of the invalid [`Rule`] field.
         field: &'static str,
         /// The value that is out of range.
         value: Duration,
     },
     /// The bandwidth is zero.
-    #[error("bandwidth: expected at least 1 byte per second, found 0; use the mode drop to cut a link")]
+    #[error("bandwidth: expected at least 1 byte per second, found 0; use the drop mode to cut a link")]
     Bandwidth,
 }
 

@@ -1,4 +1,5 @@
-//! The record of what one direction of a link has delivered, from which the report of a deterministic run draws its arrows.
+//! Logs the traffic delivered in one direction of a link. The report for a deterministic run renders its
+//! message arrows from this log.
 
 use std::sync::Mutex;
 use std::time::Duration;

@@ -16,16 +16,16 @@ const MERGED: &str = "** merged:";
 /// Which engine runs the containers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum EngineChoice {
-    /// Docker if it answers, and otherwise Podman.
+    /// Uses Docker if it is available, and Podman otherwise.
     #[default]
     Auto,
-    /// The program `docker`.
+    /// Uses `docker`.
     Docker,
-    /// The program `podman`.
+    /// Uses `podman`.
     Podman,
 }
 
-/// A container engine that answers, with its implementation of Compose.
+/// A working container engine and its Compose implementation.
 #[derive(Clone, Debug)]
 pub struct Compose {
     /// `docker` or `podman`.
@@ -34,7 +34,7 @@ pub struct Compose {
     pub(super) command: Vec<String>,
 }
 
-/// A project as Compose sees it: one document, with the values of its variables.
+/// A project as resolved by Compose: a single document with all variables substituted.
 #[derive(Debug)]
 pub struct ResolvedProject {
     /// The document, as YAML.
@@ -44,10 +44,10 @@ pub struct ResolvedProject {
 }
 
 impl Compose {
-    /// Finds an engine that answers, and its Compose program. This blocks.
+    /// Finds a working container engine and its Compose implementation. This call blocks.
     ///
     /// # Errors
-    /// Fails if there is none. The error says what to install.
+    /// Fails if none is found. The error explains what to install.
     pub fn find(choice: EngineChoice) -> Result<Self, String> {
         let engine = find_engine(choice)?;
         let separate = format!("{engine}-compose");
@@ -56,15 +56,16 @@ impl Compose {
         } else if installed_program(&separate).is_some() {
             vec![separate]
         } else {
-            return Err(format!("there is no `{engine} compose`; install that, or {separate}"));
+            return Err(format!("`{engine} compose` is not available; install it or {separate}"));
         };
         Ok(Self { engine, command })
     }
 
-    /// Lets Compose merge these files, and resolve their variables, `include` and `extends`. This blocks, and starts nothing.
+    /// Runs Compose to merge the given files and resolve their variables, `include` and `extends`. This call
+    /// blocks, and does not start any containers.
     ///
     /// # Errors
-    /// Fails if Compose refuses the files. The error has its last lines.
+    /// Fails if Compose rejects the files. The error includes the last lines of its output.
     pub fn resolve(&self, files: &[PathBuf], profiles: &[String]) -> Result<ResolvedProject, String> {
         let directory = files.first().and_then(|file| file.parent()).unwrap_or(Path::new("/"));
         let mut with_files = self.command.clone();
@@ -110,7 +111,7 @@ fn find_engine(choice: EngineChoice) -> Result<&'static str, String> {
             Err(why) => problems += &format!("\n  {why}"),
         }
     }
-    Err(format!("no container engine answers; start Docker, or install Podman{problems}"))
+    Err(format!("no container engine is responding; start Docker or install Podman{problems}"))
 }
 
 /// The `podman-compose` of Debian 12 has no command `config`. But whenever it has several files, it prints the result of merging
@@ -126,7 +127,7 @@ fn merged_by_podman_compose(directory: &Path, mut words: Vec<String>) -> Result<
     ]);
     let output = query(directory, &words)?;
 
-    let missing = || "this podman-compose cannot print the resolved project; install a newer one".to_owned();
+    let missing = || "this version of podman-compose cannot print the resolved project; install a newer version".to_owned();
     let (_, rest) = output.split_once(MERGED).ok_or_else(missing)?;
     let mut documents = serde_json::Deserializer::from_str(rest).into_iter::<serde_json::Value>();
     let document = documents.next().and_then(Result::ok).ok_or_else(missing)?;
@@ -138,10 +139,10 @@ fn query(directory: &Path, words: &[impl AsRef<str>]) -> Result<String, String> 
     let words = Vec::from_iter(words.iter().map(AsRef::as_ref));
     let mut command = Command::new("timeout");
     command.args(["-s", "KILL", QUERY_LIMIT]).args(&words).current_dir(directory).stdin(Stdio::null());
-    let output = command.output().map_err(|error| format!("`{}` cannot be run: {error}", words.join(" ")))?;
+    let output = command.output().map_err(|error| format!("cannot run `{}`: {error}", words.join(" ")))?;
     if !output.status.success() {
         let errors = complaints(&String::from_utf8_lossy(&output.stderr));
-        return Err(format!("`{}` has failed{errors}", words.join(" ")));
+        return Err(format!("`{}` failed{errors}", words.join(" ")));
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }

@@ -158,7 +158,7 @@ impl Container {
         let exit = self
             .wait_for_end()
             .await
-            .ok_or_else(|| self.failed(format!("it still runs after {END_LIMIT:?}")))?;
+            .ok_or_else(|| self.failed(format!("it is still running after {END_LIMIT:?}")))?;
         let forced = exit.signal.as_deref() == Some(Signal::SIGKILL.as_str());
         Ok(StopEvidence { node: self.node, pid, exit, forced, took_us: elapsed_us(begun) })
     }
@@ -175,7 +175,7 @@ impl Container {
             }
             *is_paused = wanted;
             if self.state().await?.paused != wanted {
-                return Err(self.unless_ended(self.failed(format!("`{command}` has had no effect"))).await);
+                return Err(self.unless_ended(self.failed(format!("`{command}` had no effect"))).await);
             }
         }
         let states = thread_states(pid);
@@ -249,7 +249,7 @@ async fn status(node: NodeId, wait: LaunchSpec) -> Result<i32, String> {
     output
         .trim()
         .parse()
-        .map_err(|_| format!("the engine does not say how it has ended; see {}", log.display()))
+        .map_err(|_| format!("the container engine did not report an exit status; see {}", log.display()))
 }
 
 /// An engine reports a signal as 128 and its number, as a shell does.
@@ -265,10 +265,10 @@ mod tests {
     #[test]
     fn a_status_above_128_is_a_signal() {
         let ends =
-            [0, 1, 128, 139, 255].map(|status| exit_of(status, false).to_string().replace("ended ", ""));
+            [0, 1, 128, 139, 255].map(|status| exit_of(status, false).to_string());
         assert_eq!(
             ends,
-            ["with status 0", "with status 1", "with status 128", "by SIGSEGV", "with status 255"]
+            ["exited with status 0", "exited with status 1", "exited with status 128", "was killed by SIGSEGV", "exited with status 255"]
         );
     }
 }

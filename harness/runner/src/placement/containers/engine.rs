@@ -23,7 +23,7 @@ const LIMIT: Duration = Duration::from_secs(120);
 /// The time limit of Compose, which may have to pull and build images.
 const COMPOSE_LIMIT: Duration = Duration::from_secs(3600);
 
-/// The most lines that are kept of the log of a service that is no node.
+/// The maximum number of log lines kept for a service that is not a node.
 const KEPT_LINES: &str = "10000";
 
 /// The most data that is copied for one bind mount, in KiB. A full disk would harm the user's own services.
@@ -93,7 +93,7 @@ impl Engine {
             .set(&engine.removal(&file, &project.copies.directory))
             .map_err(|error| error.to_string())?;
         write_private(&file, &project.document.to_string())
-            .map_err(|error| format!("a changed copy of it must be written beside it: {error}"))?;
+            .map_err(|error| format!("cannot write a modified copy alongside the Compose file: {error}"))?;
         engine.copy_mounts(project).await?;
         engine.run(&["network", "create", "--subnet", &project.subnet.to_string(), &project.name]).await?;
         let created = engine.run_compose(&["up", "--no-start", "--build"]).await?;
@@ -174,7 +174,7 @@ impl Engine {
             let container = project.container(service);
             if self.state(&container).await.is_err() {
                 return Err(format!(
-                    "the service {service} cannot be created; does its image exist?{stderr}"
+                    "cannot create the {service} service; does its image exist?{stderr}"
                 ));
             }
             let Some(attachment) = &planned.attachment else { continue };
@@ -199,7 +199,7 @@ impl Engine {
         for &service in services {
             let state = self.state(&project.container(service)).await?;
             if state.status == "created" {
-                return Err(format!("the service {service} cannot be started{stderr}"));
+                return Err(format!("cannot start the {service} service{stderr}"));
             }
             // The network has its gateway only while a container runs.
             if project.address(service).is_some()
@@ -207,8 +207,9 @@ impl Engine {
                 && self.state(&project.container(service)).await?.is_alive()
             {
                 let remedy =
-                    "that needs an engine that runs as root on this machine, and in no virtual machine";
-                return Err(format!("clients cannot reach the addresses of the containers; {remedy}"));
+                    "the container engine must run as root directly on this machine, not in a virtual \
+                     machine";
+                return Err(format!("clients cannot reach the containers' addresses; {remedy}"));
             }
         }
         Ok(())
@@ -251,7 +252,7 @@ exit 1"#
         let project = &self.project;
         let copies = std::env::temp_dir().join(format!(".{project}"));
         let why = format!(
-            "containers or the network of {project}, or the private copies in {}, cannot be removed",
+            "cannot remove the containers or network of {project}, or the private copies in {}",
             copies.display()
         );
         if !self.janitor.finish() {
@@ -275,7 +276,7 @@ exit 1"#
         let owned = Vec::from_iter(words.iter().map(|word| (*word).to_owned()));
         match self.output(&owned, LIMIT).await {
             Ok(Output { is_success: true, text, .. }) => Ok(text),
-            Ok(Output { stderr, .. }) => Err(format!("`{}` has failed{stderr}", words.join(" "))),
+            Ok(Output { stderr, .. }) => Err(format!("`{}` failed{stderr}", words.join(" "))),
             Err(error) => Err(format!("{}: {error}", words[0])),
         }
     }

@@ -9,21 +9,21 @@ use serde_json::Value;
 
 use super::mounts::{Mount, PrivateCopies, has_read_only_option, has_way_out, is_special, list};
 
-/// Capabilities with which a container can change the machine outside of itself.
+/// Capabilities that let a container modify the host.
 const HOST_CAPABILITIES: [&str; 7] =
     ["ALL", "SYS_ADMIN", "SYS_BOOT", "SYS_MODULE", "SYS_RAWIO", "SYS_TIME", "DAC_READ_SEARCH"];
 
 /// The names that engines give to this machine.
 const HOST_NAMES: [&str; 2] = ["host.docker.internal", "host.containers.internal"];
 
-/// Keys that give a service something outside of the project whenever they are set, and what that is.
+/// Keys that, whenever set, give a service access to something outside the project, each with a description.
 const HOST_KEYS: [(&str, &str); 6] = [
-    ("privileged", "all devices of this machine"),
-    ("devices", "devices of this machine"),
-    ("device_cgroup_rules", "devices of this machine"),
+    ("privileged", "all devices on this machine"),
+    ("devices", "devices on this machine"),
+    ("device_cgroup_rules", "devices on this machine"),
     ("external_links", "your own containers"),
     ("use_api_socket", "your container engine"),
-    ("provider", "resources that a program on this machine manages"),
+    ("provider", "resources managed by a program on this machine"),
 ];
 
 /// What the hazards of a service depend on, besides its own keys.
@@ -51,19 +51,19 @@ impl Surroundings<'_> {
                 ));
             }
         }
-        found.into_iter().map(|hazard| format!("the service {name} {hazard}")).collect()
+        found.into_iter().map(|hazard| format!("the {name} service {hazard}")).collect()
     }
 
     fn networks(&self, service: &Value) -> Vec<String> {
         let mut found = Vec::new();
         for network in external_networks(service, self.document) {
             found.push(format!(
-                "is in the external network {network} through `networks`, so it can reach your own containers; \
-                 remove `external` from that network"
+                "joins the external network {network} through `networks`, so it can reach your own \
+                 containers; remove `external` from that network"
             ));
         }
         if service["extra_hosts"].to_string().contains("host-gateway") {
-            found.push("can reach the servers of this machine through `extra_hosts`; remove the entry with host-gateway".to_owned());
+            found.push("can reach servers on this machine through `extra_hosts`; remove the host-gateway entry".to_owned());
         }
         // Published ports have addresses of this machine too, but a run publishes none.
         let keys = ["command", "entrypoint", "environment", "extra_hosts", "healthcheck"];
@@ -72,7 +72,8 @@ impl Surroundings<'_> {
             && let Some(name) = name_of_this_machine(&keys)
         {
             found.push(format!(
-                "names {name}, so it can reach the servers of this machine; make them services of the project"
+                "refers to {name}, so it can reach servers on this machine; run them as services in \
+                 the project instead"
             ));
         }
         found
@@ -108,12 +109,14 @@ impl Surroundings<'_> {
             let is_private = path.starts_with(&self.copies.directory);
             if !is_private && mount.is_read_only && has_way_out(&path) {
                 return Some(format!(
-                    "can use a socket or a writable file system below {source} through `volumes`; mount only the files that it needs"
+                    "can use a socket or a writable file system under {source} through `volumes`; \
+                     mount only the files that it needs"
                 ));
             }
             return (!is_private && !mount.is_read_only).then(|| {
                 format!(
-                    "can write to {source} through `volumes`, and that cannot be copied; mount it read-only"
+                    "can write to {source} through `volumes`, and that path cannot be copied; mount it \
+                     read-only"
                 )
             });
         }
@@ -186,21 +189,21 @@ fn privileges(service: &Value) -> Vec<String> {
     for key in ["post_start", "pre_stop"] {
         if list(service, key).iter().any(|hook| hook["privileged"] == true) {
             found.push(format!(
-                "has a privileged hook in `{key}`, so it can change this machine; remove `privileged`"
+                "has a privileged hook in `{key}`, so it can modify this machine; remove `privileged`"
             ));
         }
     }
     for capability in list(service, "cap_add").iter().filter_map(Value::as_str) {
         if HOST_CAPABILITIES.contains(&capability.to_uppercase().trim_start_matches("CAP_")) {
             found.push(format!(
-                "has {capability} in `cap_add`, so it can change this machine; remove that entry"
+                "has {capability} in `cap_add`, so it can modify this machine; remove that entry"
             ));
         }
     }
     found
 }
 
-/// The networks of a service that exist outside of the project, by their keys in the file.
+/// Returns the keys of a service's networks that exist outside the project.
 pub(super) fn external_networks<'s>(service: &'s Value, document: &Value) -> Vec<&'s str> {
     let mut names = match &service["networks"] {
         Value::Array(names) => names.iter().filter_map(Value::as_str).collect(),
@@ -212,7 +215,7 @@ pub(super) fn external_networks<'s>(service: &'s Value, document: &Value) -> Vec
     names
 }
 
-/// Returns true if the declaration of a volume or of a network says that it exists outside of the project.
+/// Whether a volume or network is declared as external to the project.
 pub(super) fn is_external(declaration: &Value) -> bool {
     let external = &declaration["external"];
     !external.is_null() && *external != false && *external != "false"

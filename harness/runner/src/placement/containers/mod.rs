@@ -1,11 +1,12 @@
-//! Nodes as the services of a Compose file, through the command line of Docker or Podman.
+//! Runs the services in a Compose file as nodes, using the Docker or Podman CLI.
 //!
-//! Compose resolves the file, and creates and starts the containers of a [`Project`], so it handles builds and volumes. Kills, pauses and
-//! restarts are commands of the engine, and link faults are [filters](crate::network::filter). A [`Janitor`] removes the
-//! containers, their volumes and their network, also after a `kill -9` of the controller.
+//! Compose resolves the file and creates and starts a [`Project`]'s containers, so it handles builds and
+//! volumes. Kills, pauses and restarts use engine commands, and link faults use
+//! [filters](crate::network::filter). A [`Janitor`] removes the containers, volumes and network, even if the
+//! controller is killed with `kill -9`.
 //!
-//! A restart gives a container a new network namespace. It keeps its IP address and its MAC address, so no ARP entry of a peer
-//! becomes stale, and it gets a new filter with the current faults.
+//! A restarted container has a new network namespace. It keeps its IP and MAC addresses, so its peers' ARP
+//! entries remain valid, and a new filter reapplies the active faults.
 
 mod compose;
 mod container;
@@ -94,8 +95,9 @@ impl Containers {
             let is_possible_job = self.project.services[name].role == Role::PossibleJob;
             if state.is_ok_and(|state| !state.is_alive() && (state.exit_code == 0 || is_possible_job)) {
                 let why = format!(
-                    "the service {name} has ended during the test, so it may be a job that has changed the data; \
-                     add `jobs: [{name}]` beside `nodes` to wait for it, or `jobs: []` if it is harmless"
+                    "the {name} service exited during the test, so it may be a job that modified the \
+                     data; add `jobs: [{name}]` alongside `nodes` to wait for it, or `jobs: []` if it \
+                     is harmless"
                 );
                 return Err(unusable(&self.project, why));
             }
@@ -128,7 +130,7 @@ impl Placement for Containers {
         let containers = Arc::downgrade(&self.containers);
         let start = move |node| {
             let pid = containers.upgrade().and_then(|containers| containers.get(&node)?.pid());
-            let pid = pid.ok_or_else(|| io::Error::other("its container does not run"))?;
+            let pid = pid.ok_or_else(|| io::Error::other("its container is not running"))?;
             Ok(Box::new(FilterProcess::start(Some(pid))?) as Box<dyn Filter>)
         };
         Some(Arc::new(FilterNetwork::new(nodes, Vec::new(), seed, Lifetime::Incarnation, Box::new(start))))

@@ -11,7 +11,7 @@ use serde_json::{Map, Value};
 /// Directories through which a container reaches this machine itself. A copy of them would be useless.
 const SYSTEM_DIRECTORIES: [&str; 4] = ["/dev", "/proc", "/sys", "/run"];
 
-/// The most files of a read-only mount that are searched for sockets.
+/// The maximum number of files scanned for sockets in a read-only mount.
 const MAX_SEARCHED_ENTRIES: usize = 20_000;
 
 /// An entry of `volumes` that has a source.
@@ -44,7 +44,8 @@ impl<'a> Mount<'a> {
         list(service, "volumes").iter().filter_map(Self::parse).collect()
     }
 
-    /// The absolute path of a bind mount, without symbolic links. `directory` is that of the Compose file.
+    /// Returns a bind mount's absolute path, with symbolic links resolved. `directory` contains the Compose
+    /// file.
     pub(super) fn path(&self, directory: &Path) -> PathBuf {
         let source = self.source.replace("$$", "$");
         let written = match Path::new(&source).strip_prefix("~") {
@@ -69,7 +70,7 @@ fn is_path(source: &str) -> bool {
     source.starts_with(['.', '/', '~'])
 }
 
-/// Returns true if an entry in the short syntax has the option `ro`, as in `./conf:/conf:ro,z`.
+/// Whether a short-syntax entry has the `ro` option, as in `./conf:/conf:ro,z`.
 pub(super) fn has_read_only_option(entry: &str) -> bool {
     let Some((_, options)) = entry.rsplit_once(':') else { return false };
     let has = |wanted: &str| options.split(',').any(|option| option == wanted);
@@ -125,7 +126,7 @@ pub(super) fn has_way_out(directory: &Path) -> bool {
 pub(crate) struct PrivateCopies {
     /// The directory with all copies. It exists only during the run.
     pub directory: PathBuf,
-    /// The originals. None of them is inside of another.
+    /// The original paths, none of which is nested inside another.
     pub originals: Vec<PathBuf>,
 }
 

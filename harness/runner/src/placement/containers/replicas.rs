@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 
-/// The most replicas of one service. The network of a run has about 250 addresses.
+/// The maximum number of replicas per service. A run's network has about 250 addresses.
 const MAX_REPLICAS: u64 = 99;
 
-/// The names of the containers of a service: its own name if it has one container, and otherwise `NAME-1`, `NAME-2` and so on.
+/// Returns a service's container names: the service name if it has one container, or `NAME-1`, `NAME-2` and
+/// so on otherwise.
 ///
 /// # Errors
-/// Fails if the number of replicas is not a number from 0 to 99.
+/// Fails if the replica count is not a number from 0 to 99.
 pub fn replica_names(name: &str, service: &Value) -> Result<Vec<String>, String> {
     let Some(written) = service.pointer("/deploy/replicas").or(service.get("scale")) else {
         return Ok(vec![name.to_owned()]);
@@ -20,7 +21,7 @@ pub fn replica_names(name: &str, service: &Value) -> Result<Vec<String>, String>
     match count {
         Some(1) => Ok(vec![name.to_owned()]),
         Some(count @ 0..=MAX_REPLICAS) => Ok((1..=count).map(|number| format!("{name}-{number}")).collect()),
-        _ => Err(format!("expected 0 to {MAX_REPLICAS} replicas of the service {name}, found {written}")),
+        _ => Err(format!("expected 0 to {MAX_REPLICAS} replicas of the {name} service, found {written}")),
     }
 }
 
@@ -38,7 +39,7 @@ pub(super) fn expand(services: &mut Map<String, Value>) -> Result<BTreeMap<Strin
         for replica in &names {
             if services.insert(replica.clone(), service.clone()).is_some() {
                 return Err(format!(
-                    "{replica} is the name of a service and of a replica; rename that service"
+                    "{replica} is the name of both a service and a replica; rename the service"
                 ));
             }
         }

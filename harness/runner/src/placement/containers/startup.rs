@@ -53,7 +53,7 @@ impl<'a> Startup<'a> {
                 {
                     break;
                 }
-                self.wait(&format!("the job {name} has not ended")).await?;
+                self.wait(&format!("the {name} job has not finished")).await?;
             }
         }
         Ok(())
@@ -82,7 +82,7 @@ impl<'a> Startup<'a> {
             } else if let Some(obstacle) = obstacle {
                 self.wait(&obstacle).await?;
             } else {
-                return Err("the services depend on each other in a cycle; remove an entry of `depends_on`"
+                return Err("the services have a dependency cycle; remove one of the `depends_on` entries"
                     .to_owned());
             }
         }
@@ -98,7 +98,7 @@ impl<'a> Startup<'a> {
                 Condition::Completed => self.has_completed(other).await?,
             };
             if !is_met {
-                return Ok(Some(format!("the service {name} still waits for {other}")));
+                return Ok(Some(format!("the {name} service is still waiting for {other}")));
             }
         }
         Ok(None)
@@ -120,7 +120,7 @@ impl<'a> Startup<'a> {
         if self.will_restart(name).await? {
             return Ok(false);
         }
-        Err(self.failure(name, &format!("the job {name} has ended with status {}", state.exit_code)).await)
+        Err(self.failure(name, &format!("the {name} job exited with status {}", state.exit_code)).await)
     }
 
     /// Returns true if a service that has ended with an error is about to be started again.
@@ -153,15 +153,15 @@ impl<'a> Startup<'a> {
                 return Ok(false);
             }
             return Err(self
-                .failure(name, &format!("the service {name} has ended with status {}", state.exit_code))
+                .failure(name, &format!("the {name} service exited with status {}", state.exit_code))
                 .await);
         }
         match state.health() {
-            "" => Err(format!("a service waits until {name} is healthy, but {name} has no `healthcheck`")),
+            "" => Err(format!("a service is waiting for {name} to become healthy, but {name} has no `healthcheck`")),
             // With Podman, each poll runs a check regardless of `interval`. This can use up the `retries` while the service
             // is still starting, so "unhealthy" is not final there.
             "unhealthy" if self.engine.program != "podman" => {
-                Err(self.failure(name, &format!("the service {name} is unhealthy")).await)
+                Err(self.failure(name, &format!("the {name} service is unhealthy")).await)
             }
             health => Ok(health == "healthy"),
         }
@@ -184,7 +184,7 @@ impl<'a> Startup<'a> {
             }
             if service.restart == Restart::Never {
                 return Err(self
-                    .failure(name, &format!("the node {name} has ended with status {}", state.exit_code))
+                    .failure(name, &format!("node {name} exited with status {}", state.exit_code))
                     .await);
             }
             self.engine.run(&["start", &self.project.container(name)]).await?;

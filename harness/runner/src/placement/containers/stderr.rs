@@ -1,6 +1,6 @@
-//! What an error shows of the standard error of an engine or of Compose.
+//! Selects the lines of the engine's or Compose's standard error to include in error messages.
 
-/// The most lines of a failed command in an error.
+/// The maximum number of lines of a failed command's output quoted in an error.
 const SHOWN_LINES: usize = 5;
 
 /// The last errors, or else the last lines. `podman-compose` also prints its commands, whose variables may be secrets, and

@@ -40,7 +40,7 @@ impl Subnet {
             |subnet: &Self| addresses.iter().all(|address| address.to_bits() & subnet.mask == subnet.first);
         subnets
             .find(has_all)
-            .ok_or_else(|| "expected one `subnet` in `networks` that has each `ipv4_address`".to_owned())
+            .ok_or_else(|| "expected a `subnet` in `networks` that contains every `ipv4_address`".to_owned())
     }
 
     fn overlaps(self, other: Self) -> bool {
@@ -52,8 +52,8 @@ impl Subnet {
         match machine_routes().into_iter().find(|route| route.overlaps(self)) {
             None => Ok(()),
             Some(route) => Err(format!(
-                "the subnet {self} overlaps the network {route} of this machine; remove each `ipv4_address`, or take your own \
-                 project down if that network belongs to it"
+                "the subnet {self} overlaps this machine's network {route}; remove all `ipv4_address` \
+                 keys, or shut down your own Compose project if it owns that network"
             )),
         }
     }
@@ -63,7 +63,7 @@ impl Subnet {
         Ipv4Addr::from_bits(self.first.saturating_add(1))
     }
 
-    /// Its addresses, without that of the gateway and the two that no machine may have.
+    /// Returns the subnet's addresses, excluding the gateway and the two reserved addresses.
     pub(super) fn hosts(self) -> impl DoubleEndedIterator<Item = Ipv4Addr> {
         (self.first.saturating_add(2)..self.first | !self.mask).map(Ipv4Addr::from_bits)
     }

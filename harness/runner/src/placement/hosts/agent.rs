@@ -1,4 +1,5 @@
-//! The process of this program on a host. It runs one node, and obeys its standard input for as long as it has a lease.
+//! The Ordalia agent on a remote host. It runs one node and executes commands from standard input for as long
+//! as it holds a lease.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, Permissions};
@@ -27,11 +28,11 @@ use crate::lock;
 use crate::network::filter::{Filter, FilterProcess};
 use crate::placement::{Local, Placement, allow_many_files};
 
-/// Serves the controller until the standard input ends or the lease expires. Then no process and no rule of the node is left.
-/// The caller removes `directory`.
+/// Serves the controller until standard input is closed or the lease expires, and then removes all of the
+/// node's processes and firewall rules. The caller must remove `directory`.
 ///
 /// # Errors
-/// Fails if the lease expires, or if the machine refuses a thread or a file.
+/// Fails if the lease expires, or if a thread or file cannot be created.
 pub fn serve(directory: &Path, output: File) -> io::Result<()> {
     let directory = HostDirectory(directory.canonicalize()?);
     let runtime = ordalia_host::runtime()?;
@@ -167,19 +168,21 @@ impl Agent {
         let accepted = own_end.next().unwrap_or_default();
         let ssh_port = own_end.next().and_then(|port| port.parse().ok());
         let ssh_port =
-            ssh_port.ok_or("SSH_CONNECTION is not set there, so a cut could hit the connection itself")?;
+            ssh_port.ok_or("SSH_CONNECTION is not set on the host, so a partition could cut the ssh connection \
+                 itself")?;
         let address = address
             .or(accepted.parse::<Ipv4Addr>().ok())
-            .ok_or_else(|| format!("its address {accepted} is not IPv4; name one that is: HOST=ADDRESS"))?;
+            .ok_or_else(|| format!("its address {accepted} is not IPv4; specify an IPv4 address with HOST=ADDRESS"))?;
         let mut door = lock(&self.door);
-        let taken = "another node is on it, of this run or of another one; each node needs a host of its own";
+        let taken = "it is already running a node from this or another run; each node requires its own host";
         let lock =
             SocketAddr::from_abstract_name("ordalia-agent").and_then(|name| UnixDatagram::bind_addr(&name));
         self.tenant.set((node, lock.map_err(|_| taken)?)).map_err(|_| taken)?;
         for port in (port..=port.saturating_add(2)).rev() {
             // Otherwise the test would talk to a stranger, and change its data.
             let listener = TcpListener::bind((address, port)).map_err(|error| {
-                format!("no node can listen at {address}:{port} ({error}); stop what is there, or set `port` in the target file")
+                format!("cannot listen on {address}:{port} ({error}); stop the process that is using the \
+                     port, or set `port` in the target file")
             })?;
             *door = Some(listener);
         }

@@ -1,4 +1,4 @@
-//! Copies this program to a host through the standard input of `ssh`, and starts it there as the agent.
+//! Copies the running binary to a host over `ssh`'s standard input, and starts it there as the agent.
 
 use std::path::Path;
 use std::{fs, io};
@@ -24,7 +24,8 @@ const TIMED_OUT: &str = "124";
 
 /// The error if the program does not reach the host.
 const CUT: &str =
-    "the connection was cut or stalled while this program was copied to it; check the network, and try again";
+    "the connection dropped or stalled while copying Ordalia to the host; check the network and try \
+     again";
 
 /// The running executable, filled up to whole blocks. Zeros at its end mean nothing to the kernel.
 pub(super) fn program() -> io::Result<Vec<u8>> {
@@ -33,7 +34,8 @@ pub(super) fn program() -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// The `ssh` that runs the script on a host. Its errors, and those of the host, go to `ssh.log` in `records`.
+/// Builds the `ssh` command that runs the script on a host. Local and remote errors go to `ssh.log` in
+/// `records`.
 pub(super) fn ssh(destination: &str, records: &Path, bytes: usize) -> LaunchSpec {
     // It has no terminal on which it could ask anything.
     let options = format!("-T -o BatchMode=yes -o ConnectTimeout={} --", LEASE.as_secs());
@@ -72,7 +74,7 @@ pub(super) async fn send(
     output: &mut BufReader<Receiver>,
     program: &[u8],
 ) -> Result<(), String> {
-    let unreachable = "ssh cannot log in, which must work without any question. It says:";
+    let unreachable = "cannot log in with ssh, which must work without prompting; ssh reported:";
     let system = timeout(3 * LEASE, line_after(GREETING, output)).await.ok().flatten().ok_or(unreachable)?;
     check_system(&system)?;
     for block in program.chunks(BLOCK) {
@@ -90,7 +92,8 @@ pub(super) async fn send(
         Some("0") => Ok(()),
         None | Some(TIMED_OUT) => Err(CUT.to_owned()),
         Some(_) => {
-            Err("this program cannot be copied; $TMPDIR there, or else /var/tmp, needs room for it"
+            Err("cannot copy Ordalia to the host; make sure that its $TMPDIR (default /var/tmp) has \
+                 enough free space"
                 .to_owned())
         }
     }
@@ -111,7 +114,8 @@ fn check_system(found: &str) -> Result<(), String> {
     match found == own {
         true => Ok(()),
         false => Err(format!(
-            "it is {found}, but this program is for {own}; run Ordalia on a machine like the hosts"
+            "it runs {found}, but this binary was built for {own}; run Ordalia on the same platform as \
+             the hosts"
         )),
     }
 }
@@ -181,6 +185,6 @@ mod tests {
     async fn a_cut_during_the_copy_is_not_taken_for_a_full_disk() {
         assert_eq!(sent_after("").await, Ok(()));
         assert_eq!(sent_after("head -c 1000 |").await, Err(CUT.to_owned()));
-        assert!(sent_after("trap '' XFSZ; ulimit -f 1;").await.unwrap_err().contains("needs room"));
+        assert!(sent_after("trap '' XFSZ; ulimit -f 1;").await.unwrap_err().contains("enough free space"));
     }
 }

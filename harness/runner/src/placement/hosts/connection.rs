@@ -28,7 +28,7 @@ use crate::target::Async;
 /// The time between two requests for the logs. They also renew the lease, and bring the state of the node.
 const PERIOD: Duration = Duration::from_millis(50);
 
-/// The most requests with which the logs are brought up to date at once. A node may write faster than the link is.
+/// The maximum number of requests per log catch-up. A node may write faster than the link can carry.
 const MAX_TAILS: usize = 64;
 
 /// The number of lines of `ssh` in an error. Its warning about a changed key has so many.
@@ -53,10 +53,10 @@ struct Shared {
     end: watch::Sender<Option<End>>,
 }
 
-/// Why no further answer will come.
+/// Why no more responses will arrive.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum End {
-    /// The agent has ended before its first answer.
+    /// The agent exited before its first response.
     NotStarted,
     Closed,
     Silent,
@@ -115,7 +115,7 @@ impl Connection {
         self.shared.call(request).await
     }
 
-    /// The state of the node, as of the last answer.
+    /// Returns the node's state as of the last response.
     pub(super) fn process(&self) -> Process {
         lock(&self.shared.process).clone()
     }
@@ -245,19 +245,21 @@ impl Shared {
         let why = match self.end.borrow().clone() {
             Some(End::NotStarted) => {
                 let remedy =
-                    "it needs a C library as new as the one here, and $TMPDIR or /var/tmp without `noexec`";
+                    "it requires a C library at least as new as this machine's, and a $TMPDIR or \
+                     /var/tmp mounted without `noexec`";
                 return PlacementError::Unusable {
                     place,
-                    why: format!("this program does not run there; {remedy}{last_words}"),
+                    why: format!("Ordalia cannot run on the host; {remedy}{last_words}"),
                 };
             }
-            Some(End::Silent) => format!("no answer for {LEASE:?}"),
-            Some(End::Broken(why)) => format!("its answer cannot be used: {why}"),
-            _ => "the connection has ended".to_owned(),
+            Some(End::Silent) => format!("no response for {LEASE:?}"),
+            Some(End::Broken(why)) => format!("invalid response: {why}"),
+            _ => "the connection was closed".to_owned(),
         };
         PlacementError::Failed {
             place,
-            why: format!("{why}; its agent ends the node and heals all faults by itself{last_words}"),
+            why: format!("{why}; the agent on the host will stop the node and heal all faults \
+                 automatically{last_words}"),
         }
     }
 

@@ -1,24 +1,27 @@
-//! Nodes on other machines, one on each, over the user's own `ssh`.
+//! Runs nodes on remote hosts, one per host, using the user's own `ssh`.
 //!
-//! | file | does |
+//! | file | purpose |
 //! |---|---|
-//! | `bootstrap.rs` | copies this program to a new directory of the host, and starts it |
-//! | `agent.rs` | that process: a [`Local`](super::Local) placement and a filter, which obey its standard input |
-//! | `protocol.rs`, `connection.rs` | the messages, and the controller's end of them |
-//! | `mirror.rs` | copies the logs to the directory of the run while they grow |
-//! | `upload.rs` | copies the files of the target to the host |
+//! | `bootstrap.rs` | copies the running binary to a new directory on the host and starts it |
+//! | `agent.rs` | the remote process: a [`Local`](super::Local) placement and a filter, controlled over standard input |
+//! | `protocol.rs`, `connection.rs` | the messages, and the controller's end of the connection |
+//! | `mirror.rs` | streams the logs to the run directory |
+//! | `upload.rs` | copies the target's files to the host |
 //!
 //! # Nothing outlives the controller
-//! The agent holds a [`LEASE`], which each message renews. When that expires or its input ends, it kills its node and ends.
-//! Its rules end with it, and the shell that has started it removes the directory. If the agent itself is killed, the guard of
-//! its node and the kernel do the same.
+//! The agent holds a [`LEASE`], which every message renews. When the lease expires or its input is closed,
+//! the agent kills its node and exits. Its firewall rules are removed with it, and the shell that started it
+//! deletes the directory. If the agent itself is killed, the node's guard and the kernel perform the same
+//! cleanup.
 //!
-//! # An agent is a `Local` placement behind a pipe
-//! A target says where its nodes are as plain data (`Site`), so a dry run can print it. Whatever a fault does to a supervisor
-//! or a file is an `Order`, which is plain data too. So no injector knows whether its node is on a host.
+//! # An agent is a local placement behind a pipe
+//! A target describes where its nodes run as plain data (`Site`), so a dry run can print it. Everything that
+//! a fault does to a supervisor or a file is an [`Order`](super::Order), which is also plain data. Injectors
+//! therefore do not need to know whether a node is remote.
 //!
-//! # A lost host ends the run without a verdict
-//! `Placement::failure` is asked ten times a second. Otherwise the silence of its node would be blamed on the system.
+//! # Losing a host aborts the run without a verdict
+//! `Placement::failure` is polled ten times per second. Otherwise, the unreachable node would be blamed on
+//! the system under test.
 
 mod agent;
 mod bootstrap;
@@ -52,22 +55,22 @@ use crate::network::Network;
 use crate::network::filter::{Filter, FilterNetwork, Lifetime};
 use crate::target::{Async, Ports};
 
-/// How long an agent goes on without a message from the controller, and the controller without one from the agent.
+/// How long the agent and the controller each keep running without hearing from the other.
 pub const LEASE: Duration = Duration::from_secs(10);
 
-/// What is needed on the hosts.
+/// The configuration for running nodes on remote hosts.
 #[derive(Clone, Debug, Default)]
 pub struct HostsPlan {
-    /// For each node, a destination of `ssh`. After a `=` it may have the IPv4 address at which the node listens. Without that,
-    /// the node has the address at which its host accepts the connection.
+    /// One `ssh` destination per node, optionally followed by `=` and the IPv4 address that the node listens
+    /// on. The default is the address on which the host accepts the ssh connection.
     pub hosts: Vec<String>,
-    /// The first of the three ports of each node, unless it is the usual one.
+    /// The first of each node's three ports, or `None` for the default.
     pub port: Option<u16>,
     /// The files that are copied to each host.
     pub uploads: Vec<Upload>,
-    /// The programs and files that each host must have, by their names in `PATH` or their absolute paths.
+    /// The programs and files that must exist on each host, as names in `PATH` or as absolute paths.
     pub requires: Vec<String>,
-    /// The command that installs them.
+    /// The command that installs the required programs and files.
     pub install: Option<String>,
 }
 
@@ -173,8 +176,8 @@ async fn check_reachable(
     match connection.call(Request::Reached).await? {
         true => Ok(()),
         false => Err(connection.unusable(format!(
-            "clients on this machine do not reach it at {address}; open that port, run Ordalia in the network of the hosts, or \
-             name another address of it: HOST=ADDRESS"
+            "clients on this machine cannot reach it at {address}; open that port, run Ordalia on the \
+             hosts' network, or specify a different address with HOST=ADDRESS"
         ))),
     }
 }
@@ -183,7 +186,7 @@ async fn check_installed(connection: &Connection, plan: &HostsPlan) -> Result<()
     for name in &plan.requires {
         if connection.call::<Report>(Request::Order(Order::Find(name.into()))).await? == Report::Done {
             let remedy = plan.install.as_ref().map(|command| format!("; install it there with: {command}"));
-            return Err(connection.unusable(format!("there is no {name}{}", remedy.unwrap_or_default())));
+            return Err(connection.unusable(format!("cannot find {name}{}", remedy.unwrap_or_default())));
         }
     }
     Ok(())

@@ -12,25 +12,25 @@ use serde_json::Value;
 use crate::network::filter;
 use crate::placement::{Exit, LaunchSpec, Order, PlacementError};
 
-/// The most bytes of a file in one message. Even a slow link carries so many within a lease.
+/// The maximum file chunk size per message, in bytes. Even a slow link can transfer this much within a lease.
 pub(super) const CHUNK: u64 = 256 << 10;
 
-/// The directory of a run on a host. It is removed at the end.
+/// A run's temporary directory on a remote host, which is removed when the run ends.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostDirectory(pub PathBuf);
 
 impl HostDirectory {
-    /// The copy of the running executable.
+    /// Returns the path of the copied executable.
     pub fn executable(&self) -> PathBuf {
         self.0.join("ordalia")
     }
 
-    /// The directory of the [uploads](super::Upload).
+    /// Returns the directory that contains the [uploads](super::Upload).
     pub fn uploads(&self) -> PathBuf {
         self.0.join("files")
     }
 
-    /// The directory with the data and the logs of the node.
+    /// Returns the directory that contains the node's data and logs.
     pub fn node(&self) -> PathBuf {
         self.0.join("node")
     }
@@ -74,7 +74,7 @@ pub(super) enum Request {
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Hello {
     pub node: NodeId,
-    /// The address of the node, if the user has named one.
+    /// The node's address, if the user specified one.
     pub address: Option<Ipv4Addr>,
     /// Its first port.
     pub port: u16,
@@ -129,7 +129,8 @@ impl From<PlacementError> for Refusal {
         match error {
             PlacementError::NotRunning { exit, .. } => Self::NotRunning(exit),
             PlacementError::Spawn { .. } => Self::Unusable(format!(
-                "{error}; a host has its installed programs, the files that commands name, and those in `upload`"
+                "{error}; a host has only its installed programs, the files mentioned in commands, and \
+                 the files listed in `upload`"
             )),
             PlacementError::Supervisor { .. } | PlacementError::WorkingDirectory { .. } => {
                 Self::Unusable(error.to_string())

@@ -9,12 +9,12 @@ use super::connection::Connection;
 use super::protocol::{Bytes, CHUNK, Request};
 use crate::placement::PlacementError;
 
-/// A file, or a directory with all its files, that each host gets. Links are followed.
+/// A file or directory tree that is copied to each host. Symbolic links are followed.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Upload {
-    /// Its relative path in [`HostDirectory::uploads`](super::HostDirectory::uploads).
+    /// The destination path, relative to [`HostDirectory::uploads`](super::HostDirectory::uploads).
     pub name: PathBuf,
-    /// Its path on the controller's machine.
+    /// The source path on the controller's machine.
     pub source: PathBuf,
 }
 
@@ -22,7 +22,7 @@ pub(super) async fn send(connection: &Connection, uploads: &[Upload]) -> Result<
     let mut rest = uploads.to_vec();
     while let Some(upload) = rest.pop() {
         let unreadable = |error: io::Error| {
-            connection.unusable(format!("{} cannot be uploaded: {error}", upload.source.display()))
+            connection.unusable(format!("cannot upload {}: {error}", upload.source.display()))
         };
         let metadata = fs::metadata(&upload.source).map_err(unreadable)?;
         if metadata.is_dir() {

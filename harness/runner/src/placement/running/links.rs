@@ -37,7 +37,7 @@ impl CommandedLinks {
     }
 
     fn commands(&self, link: Link) -> io::Result<&LinkCommands> {
-        self.shell.plan.links.get(&link).ok_or_else(|| io::Error::other("there is no command `cut`"))
+        self.shell.plan.links.get(&link).ok_or_else(|| io::Error::other("no `cut` command is defined"))
     }
 
     async fn reaches(&self, link: Link) -> io::Result<bool> {
@@ -70,7 +70,7 @@ impl CommandedLinks {
         }
         if let Some(link) = self.passing(links).await?.first() {
             let test = quoted(&self.commands(*link)?.reaches);
-            return Err(io::Error::other(format!("`{test}` still succeeds after the cut of {link}")));
+            return Err(io::Error::other(format!("`{test}` still succeeds after cutting {link}")));
         }
         // The test of a node that another fault has stopped meanwhile fails without any cut.
         let is_shown = |link: &&Link| !self.shell.is_stopped(link.from) && !self.shell.is_stopped(link.to);
@@ -113,7 +113,7 @@ impl Network for CommandedLinks {
                 LinkChange::Cut(_) => {
                     self.cut(fault, links).await.unwrap_or_else(|error| Outcome::failed(&error))
                 }
-                _ => Outcome::failed("the links of a running system can only be cut"),
+                _ => Outcome::failed("cuts are the only link fault supported on an already running system"),
             }
         })
     }

@@ -1,8 +1,10 @@
-//! A system that is already running. Faults are commands of the user, which run on the controller's machine.
+//! Tests a system that is already running. Faults are user-supplied commands that run on the controller's
+//! machine.
 //!
-//! A command that succeeds shows nothing. A node counts as stopped only if its port has stopped accepting connections, and a link
-//! as cut only if a test of the user has passed before the cut and fails after it. A [`Janitor`] starts and heals whatever is
-//! still stopped or cut at the end, also after a `kill -9` of the controller. The end of a run stops nothing.
+//! A successful command is not evidence that a fault took effect. A node is considered stopped only once its
+//! port stops accepting connections, and a link is considered cut only if the user's connectivity check
+//! passes before the cut and fails after it. At the end, a [`Janitor`] restarts stopped nodes and heals cut
+//! links, even if the controller is killed with `kill -9`. The system is left running.
 
 mod links;
 
@@ -42,35 +44,35 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The nodes of a running system, and the commands for its faults. Each command is a list of words.
 #[derive(Clone, Debug, Default)]
 pub struct RunningPlan {
-    /// The nodes, in their order.
+    /// The nodes, in order.
     pub nodes: Vec<RunningNode>,
-    /// The commands of each link. Without them there are no partitions.
+    /// The commands for each link. Partitions are unavailable without them.
     pub links: BTreeMap<Link, LinkCommands>,
     /// The directory in which the commands run.
     pub directory: PathBuf,
-    /// The commands with which the target removes data before the run, as the user is shown them.
+    /// The commands that the target uses to remove data before the run, formatted for display.
     pub resets: Vec<String>,
 }
 
 /// One node of a running system.
 #[derive(Clone, Debug)]
 pub struct RunningNode {
-    /// Its address as the user has written it.
+    /// The node's address, as written by the user.
     pub name: String,
-    /// Its address for clients.
+    /// The node's client address.
     pub address: SocketAddr,
-    /// The commands that stop it and start it again. Without them there are no kills.
+    /// The commands that stop and restart the node. Kills are unavailable without them.
     pub stop_and_start: Option<(Vec<String>, Vec<String>)>,
 }
 
 /// The commands for one direction between two nodes.
 #[derive(Clone, Debug)]
 pub struct LinkCommands {
-    /// Makes the receiver drop what comes from the sender.
+    /// The command that makes the receiver drop traffic from the sender.
     pub cut: Vec<String>,
-    /// Undoes that.
+    /// The command that restores the link after a cut.
     pub heal: Vec<String>,
-    /// Succeeds only if the sender reaches the receiver.
+    /// A command that succeeds only if the sender can reach the receiver.
     pub reaches: Vec<String>,
 }
 
@@ -161,7 +163,7 @@ impl Shell {
     }
 
     fn failure(&self, node: NodeId, words: &[String]) -> io::Error {
-        io::Error::other(format!("`{}` has failed; see {}", quoted(words), self.log(node).display()))
+        io::Error::other(format!("`{}` failed; see {}", quoted(words), self.log(node).display()))
     }
 
     fn log(&self, node: NodeId) -> PathBuf {
@@ -182,7 +184,7 @@ impl RunningSystem {
     ) -> Result<Self, PlacementError> {
         let check = async |RunningNode { name, address, .. }: &RunningNode| {
             let why =
-                |error| format!("it accepts no connection ({error}); the system must run before the test");
+                |error| format!("it is not accepting connections ({error}); start the system before running the test");
             connect(*address)
                 .await
                 .map_err(|error| PlacementError::Unusable { place: name.clone(), why: why(error) })
@@ -248,7 +250,7 @@ impl RunningSystem {
         for node in before.into_iter().filter(|node| !serving.contains(node) && !self.shell.is_stopped(*node))
         {
             self.doubt
-                .get_or_init(|| format!("after `{}`, {node} accepts no connections either", quoted(stop)));
+                .get_or_init(|| format!("after `{}`, {node} also stopped accepting connections", quoted(stop)));
             self.shell.note(|undone| undone.stopped.insert(node))?;
         }
         Ok(())
@@ -282,7 +284,7 @@ impl RunningSystem {
                 lock(&self.have_returned).insert(node);
             } else if !lock(&self.have_returned).contains(&node) {
                 self.doubt.get_or_init(|| {
-                    format!("`{}` has never brought {node} back, so it may be wrong", quoted(start))
+                    format!("`{}` never brought {node} back up, so the command may be incorrect", quoted(start))
                 });
             }
             self.shell.note(|undone| undone.stopped.remove(&node)).map_err(failed)?;
@@ -297,7 +299,7 @@ impl RunningSystem {
         let RunningNode { name, address, stop_and_start } = self.shell.node(node)?;
         let failed = |why: String| PlacementError::Failed { place: name.clone(), why };
         let (stop, _) =
-            stop_and_start.as_ref().ok_or_else(|| failed("there is no command `stop`".to_owned()))?;
+            stop_and_start.as_ref().ok_or_else(|| failed("no `stop` command is defined".to_owned()))?;
         let _turn = self.turns[&node].lock().await;
         let begun = Instant::now();
         let serving = self.serving().await;
@@ -369,7 +371,8 @@ impl Placement for RunningSystem {
         let shell = Arc::clone(&self.shell);
         Box::pin(async {
             let why =
-                "the faults could not be undone in order, so look whether a node is still stopped or a link cut".to_owned();
+                "the faults could not be healed cleanly; check whether any node is still stopped or \
+                 any link is still cut".to_owned();
             let is_undone = spawn_blocking(move || shell.janitor.finish()).await.unwrap_or(false);
             if is_undone {
                 Ok(())

@@ -29,7 +29,7 @@ async fn a_kill_reaps_the_process_and_returns_evidence() {
     assert_eq!(cluster.try_exit(node), Some(evidence.exit));
 
     let again = cluster.kill(node).await.unwrap_err();
-    assert_eq!(again.to_string(), "n1: expected it to run, but it ended by SIGKILL");
+    assert_eq!(again.to_string(), "n1: expected it to be running, but it was killed by SIGKILL");
 }
 
 /// The contents of the assertion files in a node's directory, sorted.
@@ -88,7 +88,7 @@ async fn if_a_node_ends_by_itself_its_descendants_are_killed() {
     assert_eq!(exit, Exit { code: Some(3), signal: None, asked: false });
     assert!(!numbers_in_log(&cluster, node, 2).into_iter().any(runs));
     let error = cluster.pause(node).await.unwrap_err();
-    assert_eq!(error.to_string(), "n1: expected it to run, but it ended with status 3");
+    assert_eq!(error.to_string(), "n1: expected it to be running, but it exited with status 3");
 }
 
 #[tokio::test]
@@ -241,13 +241,13 @@ async fn errors_name_the_node_and_the_expectation() {
     let message = |error: PlacementError| error.to_string();
 
     let early = message(cluster.kill(node).await.unwrap_err());
-    assert_eq!(early, "n1: expected it to run, but it was never started");
+    assert_eq!(early, "n1: expected it to be running, but it was never started");
 
     let mut spec = good.clone();
     spec.program = "/nowhere/program".into();
     cluster.specs.insert(node, spec);
     let missing = message(cluster.start(node).await.unwrap_err());
-    assert!(missing.starts_with("n1: expected to start /nowhere/program: No such file"), "{missing}");
+    assert!(missing.starts_with("n1: cannot start /nowhere/program: No such file"), "{missing}");
 
     let file = root.path().join("file");
     fs::write(&file, "").unwrap();
@@ -255,19 +255,19 @@ async fn errors_name_the_node_and_the_expectation() {
     spec.data_directory = file.join("data");
     cluster.specs.insert(node, spec);
     let no_data = message(cluster.start(node).await.unwrap_err());
-    assert!(no_data.starts_with("n1: expected a data directory that can be written at"), "{no_data}");
+    assert!(no_data.starts_with("n1: expected a writable data directory at"), "{no_data}");
 
     let mut spec = good.clone();
     spec.log_file = file.join("log");
     cluster.specs.insert(node, spec);
     let no_log = message(cluster.start(node).await.unwrap_err());
-    assert!(no_log.starts_with("n1: expected a log that can be appended to at"), "{no_log}");
+    assert!(no_log.starts_with("n1: cannot append to the log at"), "{no_log}");
     let placement: &dyn Placement = &*cluster;
-    assert!(placement.log_tail(node, &file.join("log")).await[0].contains("cannot be read"));
+    assert!(placement.log_tail(node, &file.join("log")).await[0].contains("cannot read the log"));
 
     cluster.specs.insert(node, good);
     let evidence = cluster.start(node).await.unwrap();
     assert_eq!(evidence.incarnation, 1, "failed starts do not count");
     let twice = message(cluster.start(node).await.unwrap_err());
-    assert_eq!(twice, format!("n1: expected it not to run, found it running as process {}", evidence.pid));
+    assert_eq!(twice, format!("n1: already running as process {}", evidence.pid));
 }

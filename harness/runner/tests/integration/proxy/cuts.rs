@@ -273,7 +273,7 @@ async fn there_is_a_link_for_each_ordered_pair_of_nodes() {
     assert_eq!(nowhere.unwrap_err().to_string(), "there is no node n4 in this network");
     let wrong = network.set_rule(FROM, TO, Rule { loss: 2.0, ..Rule::pass() }).unwrap_err();
     let expected =
-        "the rule for the link n1 to n2 is invalid: loss: expected a probability from 0 to 1, found 2";
+        "the rule for the link from n1 to n2 is invalid: loss: expected a probability from 0 to 1, found 2";
     assert_eq!(wrong.to_string(), expected);
     let receiver = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     network.set_upstream(TO, receiver.local_addr().unwrap()).unwrap();

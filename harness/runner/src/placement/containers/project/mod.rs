@@ -18,26 +18,27 @@ use super::roles::{self, Condition, Restart, Role};
 use super::subnet::Subnet;
 use super::{EngineChoice, replicas};
 
-/// A service that is a node.
+/// A Compose service that acts as a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeService {
-    /// Its name in the file, or `NAME-1`, `NAME-2` and so on for a replica.
+    /// The service's name in the Compose file, or `NAME-1`, `NAME-2` and so on for replicas.
     pub service: String,
-    /// The port of its clients, inside of the container. Without one, the node gets an address on the controller's machine,
-    /// for a companion in front of it.
+    /// The client port inside the container. If unset, the node is assigned an address on the controller's
+    /// machine, where a companion accepts requests on its behalf.
     pub port: Option<u16>,
 }
 
-/// What the user has said about a Compose file.
+/// The user's settings for a Compose project.
 #[derive(Clone, Debug, Default)]
 pub struct ProjectSettings {
-    /// The absolute path of the user's file.
+    /// The absolute path of the Compose file.
     pub file: PathBuf,
-    /// The override file that Compose has merged into it, if there is one.
+    /// The override file that Compose merged into the project, if any.
     pub override_file: Option<PathBuf>,
-    /// The services of the first nodes, in their order.
+    /// The services that act as the first nodes, in node order.
     pub nodes: Vec<NodeService>,
-    /// The services that must end before the test begins. If this is absent, they are guessed from their keys.
+    /// The services that must run to completion before the test starts. If unset, they are inferred from the
+    /// service definitions.
     pub jobs: Option<Vec<String>>,
     /// The engine that runs the containers.
     pub engine: EngineChoice,
@@ -81,11 +82,12 @@ pub(crate) struct Attachment {
 }
 
 impl Project {
-    /// Plans the containers, and chooses their addresses. `document` is the file without variables, in which a literal `$` is
-    /// written as `$$`.
+    /// Plans the containers and assigns their addresses. `document` is the Compose file with its variables
+    /// resolved and each literal `$` escaped as `$$`.
     ///
     /// # Errors
-    /// Fails if a node or a job is no service, or if a node cannot have faults. The error says what is expected.
+    /// Fails if a node or job does not match a service, or if faults cannot be injected into a node. The
+    /// error explains what was expected.
     pub fn new(settings: ProjectSettings, document: &Value) -> Result<Self, String> {
         let mut definitions = read_services(document)?;
         let replicas = replicas::expand(&mut definitions)?;
@@ -119,12 +121,12 @@ impl Project {
         Ok(project)
     }
 
-    /// The address of a service, from its first start to the end of the run.
+    /// Returns a service's address, which stays the same for the whole run.
     pub fn address(&self, service: &str) -> Option<Ipv4Addr> {
         Some(self.services.get(service)?.attachment.as_ref()?.address)
     }
 
-    /// Returns true if the file lets the engine start each node again that has ended by itself.
+    /// Returns whether the Compose file's restart policies restart every node that exits on its own.
     pub fn restarts_nodes(&self) -> bool {
         self.services.values().all(|service| service.role != Role::Node || service.restart != Restart::Never)
     }
@@ -140,7 +142,7 @@ impl Project {
     pub(crate) fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
         if let Some(file) = &self.settings.override_file {
-            notes.push(format!("{} applies too, as it does for `compose up`", file.display()));
+            notes.push(format!("{} is also applied, as it is by `compose up`", file.display()));
         }
         for original in &self.copies.originals {
             let what = if original.exists() {
@@ -148,18 +150,20 @@ impl Project {
             } else {
                 "a private, empty directory in place of"
             };
-            notes.push(format!("the services get {what} {}", original.display()));
+            notes.push(format!("the services use {what} {}", original.display()));
         }
         for (name, service) in &self.services {
             if service.role == Role::Node && service.restart == Restart::OnFailure && self.restarts_nodes() {
                 notes.push(format!(
-                    "{name} is restarted after each failure, whatever limit its `restart` policy has"
+                    "{name} is restarted after every failure, regardless of the limit in its `restart` \
+                     policy"
                 ));
             }
             match service.role {
-                Role::Job => notes.push(format!("the test begins when the job {name} has ended")),
+                Role::Job => notes.push(format!("the test starts once the {name} job has finished")),
                 Role::PossibleJob => notes.push(format!(
-                    "{name} looks like a job, so the test waits up to a minute for its end; the key `jobs` can list the jobs"
+                    "{name} looks like a job, so the test waits up to a minute for it to finish; use \
+                     the `jobs` key to list jobs explicitly"
                 )),
                 Role::Node | Role::Sidecar => {}
             }
@@ -171,7 +175,8 @@ impl Project {
         format!("{}-{service}", self.name)
     }
 
-    /// The file that Compose gets: that of the user, with these services and without the user's names.
+    /// Builds the file passed to Compose: the user's file, with these services and without user-defined
+    /// names.
     fn isolate(&self, original: &Value, mut services: Map<String, Value>) -> Value {
         self.rename_built_images(&mut services);
         let mut networks = json!({"default": {"external": true, "name": self.name}});
@@ -264,13 +269,14 @@ fn read_services(document: &Value) -> Result<Map<String, Value>, String> {
     let mut names_other_files = document.get("include").is_some();
     for (name, service) in services {
         if !service.is_object() {
-            return Err(format!("expected the keys of the service {name}"));
+            return Err(format!("expected a mapping for the {name} service"));
         }
         names_other_files |= service.pointer("/extends/file").is_some();
     }
     if names_other_files {
-        return Err("this Compose program does not resolve `include` and `extends`, so the ports and volumes of other files \
-                    cannot be kept apart from yours; use Docker Compose, or copy those services into this file"
+        return Err("this Compose implementation does not resolve `include` and `extends`, so ports and \
+             volumes defined in other files cannot be isolated from yours; use Docker Compose, or copy \
+             those services into this file"
             .to_owned());
     }
     Ok(services.clone())
@@ -291,7 +297,7 @@ fn check_node(
     let Some(service) = definitions.get(name) else {
         return Err(match replicas.get(name) {
             Some(names) => format!(
-                "the service {name} has {} replicas; list them as nodes: {}",
+                "the {name} service has {} replicas; list them as nodes: {}",
                 names.len(),
                 names.join(", ")
             ),
@@ -300,13 +306,13 @@ fn check_node(
     };
     if let Some(inner) = node.port.and_then(|port| behind_published(service, port)) {
         return Err(format!(
-            "expected the port inside of the service {name}, which is {inner}, found the published one"
+            "expected the {name} service's container port, {inner}, found its published port"
         ));
     }
     if service.get("network_mode").is_some() {
         return Err(format!(
-            "the node {name} has a `network_mode`, but it needs a network of its own; remove that key from all nodes, \
-             and address other services by name instead of localhost"
+            "node {name} sets `network_mode`, but each node requires its own network; remove that key \
+             from all nodes, and address other services by name instead of localhost"
         ));
     }
     Ok(())
@@ -351,7 +357,8 @@ fn choose_subnet(definitions: &Map<String, Value>, document: &Value) -> Result<S
     if fixed.is_empty() { Subnet::unused() } else { Subnet::declared(document.get("networks"), &fixed) }
 }
 
-/// All names of a container. `written_name` is that of its service in the file, which its replicas share.
+/// Returns all of a container's names. `written_name` is the service name in the file, shared by all
+/// replicas.
 fn aliases(name: &str, written_name: &str, service: &Value) -> BTreeSet<String> {
     let mut aliases = BTreeSet::from([name, written_name]);
     for network in networks(service) {

@@ -79,7 +79,7 @@ fn a_node_must_be_one_container_with_a_network_of_its_own() {
         (json!({"db": {"scale": -1}}), "0 to 99"),
         (json!({"db": 3}), "keys"),
         (json!({"db": {"extends": {"file": "base.yaml"}}}), "other files"),
-        (json!({"db": {"ports": ["127.0.0.1:1:80/tcp"]}}), "which is 80"),
+        (json!({"db": {"ports": ["127.0.0.1:1:80/tcp"]}}), "container port, 80,"),
     ] {
         assert!(project(&json!({ "services": services })).unwrap_err().contains(expected), "{services}");
     }
