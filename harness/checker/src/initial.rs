@@ -4,16 +4,16 @@ use ordalia_history::Value;
 use serde_json::Map;
 use thiserror::Error;
 
-/// The text is not an initial value.
+/// The error returned when a string cannot be parsed as an initial value.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[error("expected JSON, nil, empty, free, held, or x=0 y=0 for several registers, found {0:?}")]
+#[error("expected JSON, nil, empty, free, held, or x=0 y=0 for multiple registers, found {0:?}")]
 pub struct NoValue(String);
 
-/// Parses an initial value: JSON; `nil` and `free` for null, `held` for that string, and `empty` for the
-/// empty string; or `x=0 y=0` for an object, with each value in the same form.
+/// Parses an initial value. Accepts JSON; `nil` or `free` for null; `held` for the string `"held"`; `empty`
+/// for the empty string; or `x=0 y=0` for an object whose values use the same syntax.
 ///
 /// # Errors
-/// Fails if the text has none of these forms.
+/// Fails if the input matches none of these forms.
 pub fn initial_value(text: &str) -> Result<Value, NoValue> {
     let unknown = || NoValue(text.to_owned());
     if let Some(value) = simple(text.trim()) {
@@ -67,7 +67,7 @@ mod tests {
     #[test]
     fn other_texts_are_errors() {
         for text in ["", " ", "x", "x=", "=0", "x=0 x=1", "x=0 y", "[1", "1 2", "nil nil"] {
-            let expected = "expected JSON, nil, empty, free, held, or x=0 y=0 for several registers";
+            let expected = "expected JSON, nil, empty, free, held, or x=0 y=0 for multiple registers";
             let error = initial_value(text).unwrap_err().to_string();
             assert_eq!(error, format!("{expected}, found {text:?}"));
         }

@@ -104,14 +104,14 @@ impl fmt::Display for KeyRange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (&self.start, &self.end) {
             (Some(start), Some(end)) => write!(f, "the keys in [{start}, {end})"),
-            (Some(start), None) => write!(f, "the keys from {start} on"),
+            (Some(start), None) => write!(f, "the keys from {start} onwards"),
             (None, Some(end)) => write!(f, "the keys below {end}"),
             (None, None) => f.write_str("all keys"),
         }
     }
 }
 
-/// An item for each of many keys. It finds those of a range without looking at the others.
+/// An index with one item per key that supports range lookups without a full scan.
 pub(crate) struct KeyIndex<T> {
     by_text: Vec<(Bound, T)>,
     /// Only the keys that are integers.

@@ -1,9 +1,10 @@
-//! Checkers of properties: linearizability of many models, and other consistency properties.
+//! Checkers for linearizability, with a range of built-in models, and for other consistency properties.
 //!
-//! To check a concurrent data structure, write its [`Sequential`] model and give its operations to a [`Recorder`].
+//! To check a concurrent data structure, write a [`Sequential`] model for it and record its operations with a
+//! [`Recorder`].
 //!
-//! The interface of all checkers and their verdicts are in the crate `ordalia_history::verdict`, and are exported here
-//! as well. A checker knows nothing of processes, networks or targets.
+//! The checker interface and the verdict types are defined in `ordalia_history::verdict` and re-exported
+//! here. Checkers are independent of processes, networks and targets.
 
 mod initial;
 mod key_range;
@@ -24,13 +25,14 @@ pub use ordalia_history::verdict::{
 pub use recorder::{Pending, Recorder, Sequential};
 pub use shutdown::{abort_all_searches, is_shutting_down};
 
-/// The checkers of this crate: the name in a verdict, and a short description.
+/// This crate's checkers, each with its name in verdicts and a short description.
 pub const CHECKERS: [(&str, &str); 4] = [
-    ("linearizable", "each operation seems to take effect at one moment between invocation and completion"),
+    ("linearizable", "each operation appears to take effect atomically between its invocation and its completion"),
     (
         "stats",
-        "each kind of operation was answered, and succeeded, often enough to prove something, and reads saw writes",
+        "each operation type had enough responses and successes for a meaningful test, and reads \
+         observed writes",
     ),
-    ("availability", "how much was answered, and when nothing was; never invalid by itself"),
-    ("recovery", "how soon after each heal each kind of operation succeeded again"),
+    ("availability", "measures the response rate and any periods of unavailability; never makes a run invalid"),
+    ("recovery", "measures how long each operation type took to succeed again after a fault was healed"),
 ];

@@ -10,26 +10,27 @@ use ordalia_history::{Event, EventType, Operation, Process, Value, nanos};
 use crate::linearizable::{Model, Parsed, Unsupported, Values};
 use crate::{Budget, Checker, History, Judgement, Linearizable, Verdict};
 
-/// The state of an object that one thread uses at a time: the specification of a concurrent one.
+/// A single-threaded implementation that serves as the specification for a concurrent object.
 ///
-/// A search keeps many states, so they should be small. If an operation may have several results in one state,
-/// implement [`Model`] instead.
+/// Keep the state small, because a search stores many copies. If an operation can have several results in the
+/// same state, implement [`Model`] instead.
 pub trait Sequential: Clone + Eq + Hash + Debug + Send + Sync + 'static {
     /// An operation with its arguments.
     type Op: Clone + Eq + Hash + Debug + Send + Sync;
-    /// What an operation returns.
+    /// The result of an operation.
     type Output: Clone + Eq + Hash + Debug + Send + Sync;
 
-    /// The state before the first operation.
+    /// Returns the initial state.
     fn init() -> Self;
 
     /// Applies an operation, and returns its result.
     fn step(&mut self, op: &Self::Op) -> Self::Output;
 }
 
-/// Records the operations of several threads on one object, and checks that they are linearizable.
+/// Records operations from multiple threads on a single object, and checks that they are linearizable.
 ///
-/// It takes a lock before and after each operation, but not during it. `examples/own_model.rs` shows its use.
+/// The recorder takes a lock before and after each operation, but does not hold it during the operation. See
+/// `examples/own_model.rs` for an example.
 #[derive(Debug)]
 pub struct Recorder<S: Sequential> {
     started: Instant,
@@ -49,9 +50,10 @@ struct Log<S: Sequential> {
 /// An operation, with its result if it has returned.
 type Call<S> = (<S as Sequential>::Op, Option<<S as Sequential>::Output>);
 
-/// An operation that was invoked. If it is dropped, its outcome is unknown: it may take effect at any later time.
+/// An operation that has been invoked but not completed. Dropping it makes the operation indeterminate,
+/// meaning that it may take effect at any later time.
 #[derive(Debug)]
-#[must_use = "without `complete`, the outcome of the operation is unknown"]
+#[must_use = "the operation is indeterminate unless you call `complete`"]
 pub struct Pending<'a, S: Sequential> {
     recorder: &'a Recorder<S>,
     invocation: usize,
@@ -66,7 +68,7 @@ impl<S: Sequential> Default for Recorder<S> {
 }
 
 impl<S: Sequential> Recorder<S> {
-    /// Records an operation that `perform` carries out, and returns its result.
+    /// Runs `perform`, records it as the given operation, and returns its result.
     pub fn record(&self, op: S::Op, perform: impl FnOnce() -> S::Output) -> S::Output {
         let pending = self.invoke(op);
         let output = perform();
@@ -74,7 +76,7 @@ impl<S: Sequential> Recorder<S> {
         output
     }
 
-    /// Records the start of an operation. Call it before the operation can have any effect.
+    /// Records an invocation. Call this before the operation can have any effect.
     pub fn invoke(&self, op: S::Op) -> Pending<'_, S> {
         let name = format!("{op:?}");
         let mut log = self.log();
@@ -94,7 +96,8 @@ impl<S: Sequential> Recorder<S> {
         Pending { recorder: self, invocation, process }
     }
 
-    /// Checks the operations so far. The verdict is unknown if none has completed, or if the budget is too small.
+    /// Checks the operations recorded so far. The verdict is unknown if none has completed or the budget runs
+    /// out.
     pub fn check(&self, budget: &Budget) -> Judgement {
         let log = self.log();
         let events = log.events.clone();
@@ -105,10 +108,10 @@ impl<S: Sequential> Recorder<S> {
         Linearizable::new(Typed::<S> { calls }).check(&history, budget)
     }
 
-    /// Checks the operations so far with the default [`Budget`].
+    /// Checks the operations recorded so far, using the default [`Budget`].
     ///
     /// # Panics
-    /// Panics with the reasons if the verdict is invalid or unknown.
+    /// Panics with an explanation if the verdict is invalid or unknown.
     #[track_caller]
     pub fn assert_linearizable(&self) {
         let judgement = self.check(&Budget::default());

@@ -1,4 +1,4 @@
-//! Defines whether the system under test answered a request.
+//! Defines what counts as a response from the system under test.
 
 use crate::{Event, EventType, OpError, Operation, Outcome};
 
@@ -19,19 +19,20 @@ const REFUSALS: [&str; 11] = [
 ];
 
 impl OpError {
-    /// Whether a client of a run says with it that it could not connect.
+    /// Returns whether this error means that the client could not connect.
     pub fn is_unreachable(&self) -> bool {
         ["connection-refused", "connect-timeout", "connect-failed"].contains(&self.kind.as_str())
     }
 
-    /// Whether an error of this kind is an answer: the system processed the request, and refused it.
+    /// Returns whether an error of this kind counts as a response, meaning that the system processed the
+    /// request and rejected it.
     pub fn is_refusal(kind: &str) -> bool {
         REFUSALS.contains(&kind)
     }
 }
 
 impl Event {
-    /// Whether this event is an answer of the system.
+    /// Returns whether this event is a response from the system.
     pub fn is_answer(&self) -> bool {
         let refuses = |error: &OpError| OpError::is_refusal(&error.kind);
         match self.kind {
@@ -43,13 +44,13 @@ impl Event {
 }
 
 impl Operation {
-    /// Whether the system processed and refused the operation.
+    /// Returns whether the system processed the operation and rejected it.
     pub fn is_refused(&self) -> bool {
         let refuses = |error: &OpError| OpError::is_refusal(&error.kind);
         self.outcome == Outcome::Fail && self.error.as_ref().is_some_and(refuses)
     }
 
-    /// Whether the system answered the operation: it was ok, or refused.
+    /// Returns whether the system responded to the operation with either a success or a rejection.
     pub fn is_answered(&self) -> bool {
         self.outcome == Outcome::Ok || self.is_refused()
     }

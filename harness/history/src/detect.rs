@@ -4,10 +4,10 @@ use crate::import::{has_more_than_registers, is_header, is_jepsen};
 use crate::read_error::excerpt;
 use crate::{Format, ParseError, edn, porcupine, sessions};
 
-/// Detects the format from the beginning of the content.
+/// Detects the format from the first bytes of the input.
 ///
 /// # Errors
-/// Fails if the format is unknown. The message shows the beginning of the content.
+/// Fails if the format is not recognized. The message quotes the start of the input.
 pub fn detect(head: &[u8]) -> Result<Format, ParseError> {
     if let Some(format) = sessions::detect(head) {
         return Ok(format);

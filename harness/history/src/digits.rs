@@ -1,6 +1,6 @@
 //! Reads the integers that most of a large history consists of.
 
-/// The most digits of which every number fits in 64 bits.
+/// The maximum number of digits guaranteed to fit in 64 bits.
 const MAX_DIGITS: usize = 19;
 
 /// The decimal number with which a text begins, and its length. `None` if there is none, if it has a leading zero, or if it has

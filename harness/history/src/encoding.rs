@@ -5,7 +5,7 @@ use crate::read_error::excerpt;
 
 /// What is found, and what helps, if a text has a byte that is not UTF-8.
 pub(crate) fn not_utf8(byte: u8) -> String {
-    format!("the byte 0x{byte:02x}; if the file is in Latin-1, `iconv -f LATIN1 -t UTF-8` converts it")
+    format!("the byte 0x{byte:02x}; if the file is in Latin-1, convert it with `iconv -f LATIN1 -t UTF-8`")
 }
 
 /// The bytes of this line of a file as a text.
@@ -41,6 +41,6 @@ pub(crate) fn require_utf8(head: &[u8]) -> Result<(), ParseError> {
     Err(ParseError::form(
         1,
         "UTF-8 text",
-        format!("{encoding}; `iconv -f {encoding} -t UTF-8` converts the file"),
+        format!("{encoding}; convert the file with `iconv -f {encoding} -t UTF-8`"),
     ))
 }

@@ -8,17 +8,17 @@ use serde_json::Value;
 
 use crate::{Name, Process};
 
-/// Whether an event invokes an operation, or with which outcome it completes one.
+/// The type of an event: an invocation, or a completion with a particular outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum EventType {
-    /// The operation begins.
+    /// The operation was invoked.
     Invoke,
-    /// The operation happened, with the result in `value`.
+    /// The operation succeeded, and `value` holds its result.
     Ok,
-    /// The operation certainly did not happen.
+    /// The operation definitely did not take effect.
     Fail,
-    /// The outcome is unknown: the operation may have happened, or may still happen.
+    /// The operation is indeterminate: it may have taken effect, or may still do so.
     Info,
 }
 
@@ -33,25 +33,25 @@ impl std::fmt::Display for EventType {
     }
 }
 
-/// Why an operation failed, or why its outcome is unknown.
+/// The reason an operation failed or is indeterminate.
 ///
-/// In JSON this is a string (only the kind), or a list of kind and text, as Jepsen writes
-/// `[:precondition-failed "…"]`. The JSON text of any other value is used as the kind.
+/// In JSON, an error is either a string containing just the kind, or a list of kind and message, like
+/// Jepsen's `[:precondition-failed "…"]`. For any other value, its JSON representation is used as the kind.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OpError {
     /// A short name from a small set, such as `timeout` or `precondition-failed`.
     pub kind: String,
-    /// The message of the system under test; `None` if it gave none.
+    /// The message from the system under test, if any.
     pub text: Option<String>,
 }
 
 impl OpError {
-    /// An error without a message.
+    /// Creates an error without a message.
     pub fn new(kind: impl Into<String>) -> Self {
         Self { kind: kind.into(), text: None }
     }
 
-    /// An error with a message.
+    /// Creates an error with a message.
     pub fn with_text(kind: impl Into<String>, text: impl Into<String>) -> Self {
         Self { kind: kind.into(), text: Some(text.into()) }
     }
@@ -101,40 +101,40 @@ fn plain_text(value: Value) -> String {
     }
 }
 
-/// One event of a history, and one line of `history.jsonl`.
+/// A history event, stored as one line of `history.jsonl`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Event {
     /// The position in the history, starting at 0, without gaps.
     pub index: u64,
-    /// Nanoseconds since the start of the load.
+    /// Nanoseconds since the start of the load phase.
     pub time: u64,
     /// The client, node or nemesis that the event belongs to.
     pub process: Process,
-    /// Whether the event is an invocation or a completion, and with which outcome.
+    /// The event type: an invocation, or a completion with its outcome.
     #[serde(rename = "type")]
     pub kind: EventType,
-    /// The name of the operation: `read`, `write`, `cas`, …; for the nemesis the kind of the fault.
+    /// The operation name, such as `read`, `write` or `cas`. For nemesis events, this is the fault kind.
     pub f: Name,
-    /// The object; absent if the test has a single object.
+    /// The object's key; absent if the test has a single object.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<Value>,
-    /// The arguments of an `invoke`, the result of an `ok`. The shape depends on `f`.
+    /// The arguments of an `invoke`, or the result of an `ok`. The shape depends on `f`.
     #[serde(default)]
     pub value: Value,
-    /// The reason of a `fail` or `info`.
+    /// The reason for a `fail` or `info`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<OpError>,
     /// The name of the node that the client used, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<Name>,
-    /// For an `invoke` at a fixed rate: when it should have started, in nanoseconds since the start of the
-    /// load. Latency from this time shows what coordinated omission hides.
+    /// The scheduled start time of a fixed-rate `invoke`, in nanoseconds since the start of the load phase.
+    /// Measuring latency from this time corrects for coordinated omission.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub intended: Option<u64>,
 }
 
 impl Event {
-    /// An event without a key, an error, a node and an intended time.
+    /// Creates an event with no key, error, node or intended time.
     pub fn new(index: u64, time: u64, process: Process, kind: EventType, f: Name, value: Value) -> Self {
         Self { index, time, process, kind, f, key: None, value, error: None, node: None, intended: None }
     }
@@ -155,7 +155,8 @@ impl Event {
     }
 }
 
-/// A span of time in nanoseconds, the unit of the times of a history. A span of more than 584 years gives the largest number.
+/// Converts a duration to nanoseconds, the time unit used in histories. Saturates for durations longer than
+/// 584 years.
 pub fn nanos(span: Duration) -> u64 {
     u64::try_from(span.as_nanos()).unwrap_or(u64::MAX)
 }

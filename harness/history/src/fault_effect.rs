@@ -2,27 +2,27 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Something that a fault does to the nodes that it targets, or to the messages between nodes.
+/// An effect that a fault has on the nodes it targets, or on messages between nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum FaultEffect {
-    /// The process of a node may end at any time during the fault. The node then loses its memory.
+    /// A node's process may be terminated at any time during the fault, losing its in-memory state.
     EndsProcess,
-    /// The nodes are certainly down from the start of the fault until it is healed.
+    /// The nodes are guaranteed to be down from the start of the fault until it is healed.
     KeepsDown,
-    /// All nodes of the cluster are down at the start of the fault, and some may return before it is healed.
+    /// The entire cluster is down at the start of the fault, and some nodes may restart before it is healed.
     StopsCluster,
-    /// A process ends between two effects of one step, so only some of its messages are sent.
+    /// A process is terminated partway through a step, so only some of its messages are sent.
     InterruptsStep,
-    /// A node whose process ends may lose the writes that it has not synced, as in a power failure.
+    /// A terminated node may lose unsynced writes, as in a power loss.
     LosesUnsyncedData,
-    /// The nodes do not run until the fault is healed, but they keep their memory.
+    /// The nodes are suspended until the fault is healed, but keep their in-memory state.
     Pauses,
-    /// Writes of the nodes may block or fail, or their stored data may be damaged.
+    /// The nodes' disk writes may block or fail, or their stored data may be corrupted.
     DisturbsDisk,
-    /// The clocks of the nodes jump, or run fast or slow.
+    /// The nodes' clocks jump, or run fast or slow.
     MovesClock,
-    /// Links between nodes carry nothing.
+    /// Links between nodes are cut.
     CutsLinks,
     /// Messages between nodes arrive late.
     DelaysMessages,
@@ -30,27 +30,27 @@ pub enum FaultEffect {
     LosesMessages,
     /// Messages between nodes arrive more than once.
     DuplicatesMessages,
-    /// Messages between nodes overtake each other.
+    /// Messages between nodes are reordered.
     ReordersMessages,
-    /// Messages or writes that the fault has delayed are still under way after it is healed.
+    /// Messages or writes delayed by the fault are still in flight after it is healed.
     Lingers,
     /// Clients cannot reach the nodes.
     CutsClients,
     /// The nodes send messages that their protocol does not allow.
     Byzantine,
-    /// Nodes are removed from the cluster, and added to it.
+    /// Nodes are added to and removed from the cluster.
     ChangesMembers,
-    /// Nodes may be started with another version of their program, which they keep after the fault.
+    /// Nodes may be started with a different software version, which they keep running after the fault.
     ChangesVersion,
-    /// Commands that the target defines are run. Only the target knows what they do.
+    /// The fault runs target-defined commands, whose effects are known only to the target.
     Custom,
-    /// An effect that this version of the program does not know.
+    /// An effect that this version of Ordalia does not recognize.
     #[serde(other)]
     Unknown,
 }
 
 impl FaultEffect {
-    /// The effects that concern the links between nodes.
+    /// The effects that apply to links between nodes.
     pub const OF_LINKS: &[Self] = &[
         Self::CutsLinks,
         Self::DelaysMessages,
@@ -59,9 +59,10 @@ impl FaultEffect {
         Self::ReordersMessages,
     ];
 
-    /// The effects of a fault whose events record none, by the name of its kind. Empty if the name is unknown.
+    /// Returns the effects of the named fault kind, for histories whose events do not record them. The result
+    /// is empty if the name is unknown.
     ///
-    /// A new kind of fault needs no row here, because its events record its effects.
+    /// New fault kinds do not need an entry here, because their events record their effects.
     pub fn for_unrecorded(kind: &str) -> &'static [Self] {
         match kind {
             "kill" => &[Self::EndsProcess, Self::KeepsDown],

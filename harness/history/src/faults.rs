@@ -16,44 +16,46 @@ use crate::{Event, FaultEffect, Process};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum FaultPhase {
-    /// The injection begins.
+    /// Injection has started.
     Start,
     /// The fault is active.
     Started,
-    /// The heal begins.
+    /// Healing has started.
     Heal,
-    /// The fault is not active any more.
+    /// The fault is no longer active.
     Healed,
 }
 
-/// The time span in which a fault was active.
+/// The interval during which a fault was active.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FaultWindow {
     /// The fault's number in its schedule.
     pub fault: u64,
-    /// The name of its kind, such as `kill`. It is only for display: ask [`FaultWindow::has`] what the fault does.
+    /// The fault kind, such as `kill`, for display only. Use [`FaultWindow::has`] to find out what the fault
+    /// does.
     pub kind: String,
-    /// What the fault does. Empty if that is unknown.
+    /// The fault's effects. Empty if they are unknown.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub effects: Vec<FaultEffect>,
-    /// The name for reports: `kill n2`.
+    /// The label used in reports, such as `kill n2`.
     pub label: String,
     /// The nodes that the fault targets. Empty if it affects links, or was skipped.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<String>,
-    /// When the injection of the fault began, in nanoseconds since the start of the load.
+    /// When injection started, in nanoseconds since the start of the load phase.
     pub start_ns: u64,
-    /// When the fault was healed, in nanoseconds since the start of the load; `None` if it never was.
+    /// When the fault was healed, in nanoseconds since the start of the load phase; `None` if it never was.
     pub end_ns: Option<u64>,
 }
 
 impl FaultWindow {
-    /// Whether the fault has this effect.
+    /// Returns whether the fault has the given effect.
     pub fn has(&self, effect: FaultEffect) -> bool {
         self.effects.contains(&effect)
     }
 
-    /// Whether the fault ends or pauses the processes of its nodes, and leaves all other nodes, links and disks alone.
+    /// Returns whether the fault only terminates or pauses its nodes, leaving all other nodes, links and
+    /// disks unaffected.
     pub fn only_stops_its_nodes(&self) -> bool {
         use FaultEffect::{EndsProcess, InterruptsStep, KeepsDown, LosesUnsyncedData, Pauses};
         let stops = |effect: &FaultEffect| {
@@ -62,18 +64,18 @@ impl FaultWindow {
         !self.effects.is_empty() && self.effects.iter().all(stops)
     }
 
-    /// Whether the fault begins by killing the processes of its nodes.
+    /// Returns whether the fault starts by killing its nodes.
     pub fn kills_at_start(&self) -> bool {
         self.has(FaultEffect::KeepsDown) || self.has(FaultEffect::StopsCluster)
     }
 
-    /// Whether the fault was active at some time from the first to the second, both included.
+    /// Returns whether the fault was active at any time between `from_ns` and `to_ns`, inclusive.
     pub fn overlaps(&self, from_ns: u64, to_ns: u64) -> bool {
         self.start_ns <= to_ns && self.end_ns.is_none_or(|end_ns| end_ns >= from_ns)
     }
 }
 
-/// The value of a nemesis event, without nodes and effects.
+/// Builds the value of a nemesis event, without nodes or effects.
 pub fn fault_event_value(fault: u64, phase: FaultPhase, label: &str) -> Value {
     json!({"fault": fault, "phase": phase, "label": label})
 }
@@ -90,10 +92,10 @@ struct Mark {
     effects: Option<Vec<FaultEffect>>,
 }
 
-/// The windows of all faults in a history, in order of their start.
+/// Returns all fault windows in a history, ordered by start time.
 ///
-/// A window begins with the first event of the fault, and ends with its `healed` event. If no nemesis
-/// event has this shape, they are read as those of Jepsen's nemesis.
+/// A window starts at the fault's first event and ends at its `healed` event. If no nemesis event has this
+/// format, the events are interpreted as Jepsen nemesis operations.
 pub fn fault_windows(events: &[Event]) -> Vec<FaultWindow> {
     let mut windows = FaultWindows::default();
     for event in events {
@@ -102,7 +104,7 @@ pub fn fault_windows(events: &[Event]) -> Vec<FaultWindow> {
     windows.finish()
 }
 
-/// Finds the windows of faults as [`fault_windows`] does, one event at a time.
+/// Computes the same windows as [`fault_windows`], one event at a time.
 #[derive(Debug, Default)]
 pub struct FaultWindows {
     windows: Vec<FaultWindow>,
@@ -113,7 +115,7 @@ pub struct FaultWindows {
 }
 
 impl FaultWindows {
-    /// Takes the next event of a history.
+    /// Adds the next history event.
     pub fn add(&mut self, event: &Event) {
         if event.process != Process::Nemesis {
             return;
@@ -146,7 +148,7 @@ impl FaultWindows {
         }
     }
 
-    /// The windows, in order of their start.
+    /// Returns the windows, ordered by start time.
     pub fn finish(self) -> Vec<FaultWindow> {
         if self.windows.is_empty() { crate::jepsen_faults::windows(&self.foreign) } else { self.windows }
     }

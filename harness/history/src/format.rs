@@ -1,29 +1,29 @@
 //! The formats of recorded histories.
 
-/// A format of recorded histories. Files may be compressed with gzip or zstd.
+/// A history file format. Files may be compressed with gzip or zstd.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Format {
-    /// One JSON event in each line: the format that Ordalia writes.
+    /// Ordalia's native format, with one JSON event per line.
     #[default]
     Jsonl,
-    /// Operation maps in EDN, as Jepsen and Knossos write them.
+    /// EDN operation maps, as written by Jepsen and Knossos.
     Edn,
-    /// The logs of Porcupine's tests.
+    /// Porcupine's test logs.
     Porcupine,
     /// Jepsen's `history.txt` or `jepsen.log`.
     Jepsen,
-    /// A table with a header.
+    /// CSV with a header row.
     Csv,
-    /// The text of Plume and AWDIT, or that of AWDIT's own tests.
+    /// The text format used by Plume and AWDIT, or the one used in AWDIT's tests.
     Plume,
-    /// The bincode or JSON of dbcop.
+    /// dbcop's bincode or JSON format.
     Dbcop,
-    /// A directory with a log of Cobra for each session.
+    /// A directory containing one Cobra log per session.
     Cobra,
 }
 
 impl Format {
-    /// Whether the format has sessions of transactions, but no times.
+    /// Returns whether the format records sessions of transactions without timestamps.
     pub fn has_only_sessions(self) -> bool {
         matches!(self, Format::Plume | Format::Dbcop | Format::Cobra)
     }

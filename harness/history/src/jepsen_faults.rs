@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::verdict::text::{shorten, value};
 use crate::{Event, FaultEffect, FaultWindow, Process};
 
-/// The most characters of a label.
+/// The maximum label length, in characters.
 const LABEL: usize = 60;
 
 /// The first words of operations that begin a fault, each with the words of those that end it.

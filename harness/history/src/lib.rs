@@ -1,15 +1,15 @@
-//! Histories: the operations of clients, their results, and when they happened.
+//! Histories of client operations, with their results and timing.
 //!
-//! A history is a list of [`Event`]s in order of time. Each client operation is an `invoke`, followed by at
-//! most one completion of the same process: `ok` (it happened), `fail` (it certainly did not happen) or
-//! `info` (the outcome is unknown). The fields have the same meaning as in Jepsen. Faults are in the same
-//! list, as events of the process `"nemesis"`. So are the events of nodes, with processes such as `"node:3"`.
+//! A history is a chronological list of [`Event`]s. Each client operation is an `invoke`, followed by at most
+//! one completion from the same process: `ok` (it took effect), `fail` (it definitely did not) or `info` (it
+//! is indeterminate). The fields have the same meaning as in Jepsen. The list also contains faults, as events
+//! from the `"nemesis"` process, and node events, from processes such as `"node:3"`.
 //!
-//! [`pair`] turns events into [`Operation`]s. [`jsonl`] reads and writes our file format, and [`edn`] and
-//! [`porcupine`] read those of other tools. [`Import`] reads all usual forms. [`fault_windows`] finds the
-//! time spans in which faults were active.
+//! [`pair`] converts events into [`Operation`]s. [`jsonl`] reads and writes Ordalia's file format, while
+//! [`edn`] and [`porcupine`] read other tools' formats. [`Import`] reads all common formats.
+//! [`fault_windows`] finds the intervals during which faults were active.
 //!
-//! This crate knows nothing of processes, networks, checkers or targets.
+//! This crate is independent of processes, networks, checkers and targets.
 
 mod answer;
 mod detect;

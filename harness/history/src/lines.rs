@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-/// The line of each event in a file, starting at 1.
+/// Maps each event to its 1-based line number in a file.
 ///
-/// Most files have one event in each line, so only the exceptions are stored. Formats without lines have no
-/// lines here.
+/// Most files have one event per line, so only the exceptions are stored. The map is empty for formats that
+/// are not line-based.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Lines {
     /// The index and the line of each event that is not on the line after the previous event.
@@ -29,14 +29,14 @@ impl Lines {
         }
     }
 
-    /// The line of the event with this index; `None` if the file has no lines.
+    /// Returns the line number of the event at `index`, or `None` if the format is not line-based.
     pub fn line(&self, index: u64) -> Option<u64> {
         let at = self.jumps.partition_point(|(first, _)| *first <= index).checked_sub(1)?;
         let (first, line) = self.jumps[at];
         Some(line.saturating_add(index - first))
     }
 
-    /// The file, and the line of the event with this index if there is one: `history.jsonl:12`.
+    /// Formats the path and, if available, the line number of the event at `index`, as in `history.jsonl:12`.
     pub fn location(&self, path: &Path, index: u64) -> String {
         match self.line(index) {
             Some(line) => format!("{}:{line}", path.display()),

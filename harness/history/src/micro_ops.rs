@@ -5,7 +5,7 @@
 
 use serde_json::{Value, json};
 
-/// The most digits of an integer. With so many, no sum overflows.
+/// The maximum number of digits in an integer, chosen so that no sum overflows.
 const MAX_DIGITS: usize = 18;
 /// The lengths that stand for an operand that is no list.
 const NIL: i64 = -1;
@@ -39,7 +39,7 @@ pub enum Operand<'a> {
     List(&'a [i64]),
 }
 
-/// One of [`MicroOps`].
+/// A single micro-operation in a [`MicroOps`] list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MicroOp<'a> {
     /// Whether the operation reads, writes or appends.
@@ -51,18 +51,19 @@ pub struct MicroOp<'a> {
 }
 
 impl MicroOps {
-    /// Parses the JSON value at the beginning of a text, and returns it with its length in bytes. `None` if the value has any
-    /// other shape, is empty, is incomplete or has a newline. A general parser must then read it.
+    /// Parses the JSON value at the start of `text`, and returns it with its length in bytes. Returns `None`
+    /// if the value has a different shape, is empty or incomplete, or contains a newline, in which case the
+    /// caller must fall back to a general parser.
     pub fn from_json(text: &[u8]) -> Option<(Self, usize)> {
         Parser::<false>::parse(text)
     }
 
-    /// Parses the EDN form at the beginning of a text, as [`from_json`](Self::from_json) does for JSON.
+    /// Parses the EDN form at the start of `text`, as [`from_json`](Self::from_json) does for JSON.
     pub fn from_edn(text: &[u8]) -> Option<(Self, usize)> {
         Parser::<true>::parse(text)
     }
 
-    /// The micro-operations in their order.
+    /// Iterates over the micro-operations in order.
     #[inline]
     pub fn iter(&self) -> impl Iterator<Item = MicroOp<'_>> {
         let mut rest = self.0.as_slice();
@@ -79,7 +80,7 @@ impl MicroOps {
         })
     }
 
-    /// The value that a general parser makes of the same text.
+    /// Returns the value that a general parser would produce from the same input.
     pub fn to_value(&self) -> Value {
         let name = |verb| ["r", "w", "append"][verb as usize];
         self.iter().map(|op| json!([name(op.verb), op.key, op.operand.to_value()])).collect()
@@ -87,7 +88,7 @@ impl MicroOps {
 }
 
 impl Operand<'_> {
-    /// The operand as null, a number or an array.
+    /// Converts the operand to null, a number or an array.
     pub fn to_value(self) -> Value {
         match self {
             Self::Nil => Value::Null,

@@ -1,8 +1,8 @@
 //! Names of operations and nodes, which are repeated in many events.
 
-/// A short text that many events share, such as the name of an operation or a node.
+/// A short string shared by many events, such as an operation or node name.
 ///
-/// It behaves like a string. Copies share the text, so a history of millions of events stores each name only a few times.
+/// Clones share the same allocation, so a history with millions of events stores each name only a few times.
 pub type Name = arcstr::ArcStr;
 
 /// Operations on names that avoid comparing their texts, and changing their reference counts.
@@ -37,7 +37,7 @@ pub(crate) struct Names {
     known: Vec<Name>,
 }
 
-/// The most names that are reused; a nemesis has some dozens of names, and so have large clusters.
+/// The maximum number of names to reuse. A nemesis or a large cluster has a few dozen.
 const MAX_KNOWN: usize = 64;
 
 impl Names {

@@ -81,11 +81,12 @@ fn shows_write(event: &Event, initial: &Value) -> bool {
 }
 
 impl Recorded {
-    /// Makes the results of reads of nil unknown, if the initial value is not nil and nothing shows that their register had
-    /// been written. They become `info` with the error `value-unknown`. If `initial` is an object of registers, such reads are
-    /// also removed from the steps of transactions. Returns the number of all these reads, which callers should report.
+    /// Marks nil reads as indeterminate if the initial value is not nil and there is no evidence that the
+    /// register had been written. These reads become `info` with a `value-unknown` error. If `initial` is an
+    /// object of registers, they are also removed from transactions. Returns the number of affected reads,
+    /// which callers should report.
     ///
-    /// This applies only to the formats of Jepsen. In all others a read of nil is always an observation.
+    /// This applies only to Jepsen's formats. In all other formats, a nil read is always an observation.
     pub fn forget_unknown_reads(&mut self, initial: &Value) -> usize {
         if !self.has_unknown_nil(initial) {
             return 0;
@@ -121,7 +122,7 @@ impl Recorded {
         reads + steps
     }
 
-    /// Whether [`Self::forget_unknown_reads`] may change these events of the file.
+    /// Returns whether [`Self::forget_unknown_reads`] might change the given events.
     pub fn may_have_unknown_reads(&self, events: &PackedEvents, initial: &Value) -> bool {
         self.has_unknown_nil(initial) && (initial.is_object() || events.find(&mut is_read_of_nil).is_some())
     }

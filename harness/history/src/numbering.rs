@@ -4,53 +4,55 @@ use std::collections::BTreeMap;
 
 use crate::{Lines, Process};
 
-/// What the numbers of a [`Numbering`] are.
+/// The source of the numbers in a [`Numbering`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum NumberedBy {
-    /// The field `index` of the file.
+    /// The file's `index` field.
     Index,
-    /// The line in the file, from 1.
+    /// The 1-based line number.
     Line,
-    /// The position of the record in the file, from 0.
+    /// The record's 0-based position in the file.
     #[default]
     Position,
 }
 
-/// The number in the file of each event of a history. By default it is the index of the event.
+/// Maps each history event to its number in the source file, which defaults to the event's index.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Numbering {
-    /// Whether the numbers are the file's indices or its lines.
+    /// Whether the numbers are indices, line numbers or record positions.
     pub by: NumberedBy,
-    /// The name in the file of each client that has no number there, by the number that it was given.
+    /// The original names of clients that are not numbered in the file, keyed by their assigned numbers.
     pub names: BTreeMap<u64, String>,
-    /// The time of the file that became time 0, as a decimal number. `None` if the times were not shifted.
+    /// The timestamp in the file that maps to time 0, as a decimal number. `None` if the times were not
+    /// shifted.
     pub time_zero: Option<String>,
-    /// Whether the file has no times, so that the position of each event stands for its time.
+    /// Whether the file lacks timestamps, in which case each event's position serves as its time.
     pub lacks_times: bool,
     numbers: Lines,
 }
 
 impl Numbering {
-    /// The number of the event with this index. Both events of a whole operation have the same number.
+    /// Returns the number of the event at `index`. If one record holds a complete operation, both its events
+    /// have the same number.
     pub fn number(&self, index: u64) -> u64 {
         self.numbers.line(index).unwrap_or(index)
     }
 
-    /// The name that a process has in the file; `None` if it is the one that the process prints.
+    /// Returns a process's name in the file, or `None` if it matches the process's display name.
     pub fn name(&self, process: Process) -> Option<&str> {
         let Process::Client(number) = process else { return None };
         self.names.get(&number).map(String::as_str)
     }
 
-    /// A sentence that says how the times differ from those of the file; `None` if they do not.
+    /// Describes how the times differ from the file's timestamps, or returns `None` if they are the same.
     pub fn describe_times(&self) -> Option<String> {
         if self.lacks_times {
-            return Some("the file has no times, so only the order of its events is known".to_owned());
+            return Some("the file has no timestamps, so only the order of its events is known".to_owned());
         }
-        self.time_zero.as_ref().map(|zero| format!("times count from the earliest time in the file, {zero}"))
+        self.time_zero.as_ref().map(|zero| format!("times are relative to the earliest timestamp in the file, {zero}"))
     }
 
-    /// The numbering of a history that consists of the events with these indices, in this order.
+    /// Returns the numbering for a history made up of the events at the given indices, in that order.
     #[must_use]
     pub fn reordered(&self, indices: impl IntoIterator<Item = u64>) -> Self {
         let mut numbers = Lines::default();

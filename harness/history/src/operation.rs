@@ -11,10 +11,10 @@ use crate::{Event, EventType, Name, Numbering, OpError, Process};
 pub enum Outcome {
     /// The operation took effect between its invocation and its completion.
     Ok,
-    /// The operation certainly did not take effect.
+    /// The operation definitely did not take effect.
     Fail,
-    /// The outcome is unknown: the operation may take effect at any time after its invocation, even after the last event of
-    /// the history. This is also the outcome of an invocation without a completion.
+    /// The operation is indeterminate: it may take effect at any time after its invocation, even after the
+    /// history ends. An invocation without a completion also has this outcome.
     Info,
 }
 
@@ -25,19 +25,19 @@ pub struct Operation {
     pub process: Process,
     /// The name of the operation, such as `read` or `write`.
     pub f: Name,
-    /// The object; `None` if the test has a single object.
+    /// The object's key; `None` if the test has a single object.
     pub key: Option<Value>,
-    /// The arguments: the value of the invocation.
+    /// The arguments, taken from the invocation's value.
     pub input: Value,
-    /// The result: the value of the completion; `Null` if there is none.
+    /// The result, taken from the completion's value; `Null` if there is none.
     pub output: Value,
-    /// Whether the operation took effect, did not, or may have.
+    /// Whether the operation succeeded, failed or is indeterminate.
     pub outcome: Outcome,
-    /// Why the operation failed, or why its outcome is unknown.
+    /// The reason the operation failed or is indeterminate.
     pub error: Option<OpError>,
     /// The node that was used, if known.
     pub node: Option<Name>,
-    /// The time of the invocation, in nanoseconds since the start of the load.
+    /// The invocation time, in nanoseconds since the start of the load phase.
     pub invoked_ns: u64,
     /// When the operation should have started, in nanoseconds; `None` unless the rate was fixed.
     pub intended_ns: Option<u64>,
@@ -50,35 +50,37 @@ pub struct Operation {
 }
 
 impl Operation {
-    /// Whether the process is a client, and not a part of the system under test.
+    /// Returns whether the process is a client rather than part of the system under test.
     pub fn is_client(&self) -> bool {
         self.process.is_client()
     }
 
-    /// The time from invocation to completion in nanoseconds; `None` without a completion.
+    /// Returns the time from invocation to completion in nanoseconds, or `None` if the operation never
+    /// completed.
     pub fn latency_ns(&self) -> Option<u64> {
         self.completed_ns.map(|end| end.saturating_sub(self.invoked_ns))
     }
 
-    /// Whether the operation ended with an error of this kind.
+    /// Returns whether the operation completed with an error of the given kind.
     pub fn has_error(&self, kind: &str) -> bool {
         self.error.as_ref().is_some_and(|error| error.kind == kind)
     }
 
-    /// The steps of a transaction, each of the form `[verb, key, value]`: with their results if it is ok, and otherwise as
-    /// they were invoked.
+    /// Returns a transaction's steps, each of the form `[verb, key, value]`. They include results if the
+    /// transaction succeeded, and otherwise appear as invoked.
     pub fn steps(&self) -> &[Value] {
         let steps = if self.outcome == Outcome::Ok { &self.output } else { &self.input };
         steps.as_array().map_or(&[], Vec::as_slice)
     }
 }
 
-/// Why a list of events is not a history.
+/// The error returned when a list of events is not a well-formed history.
 #[derive(Debug, Error, PartialEq, Eq)]
 pub enum PairError {
-    /// A process began an operation before its previous one was complete.
+    /// A process invoked an operation before its previous one completed.
     #[error(
-        "event {index}: process {process} invokes {f} while its operation of event {open} is still open; expected a completion first"
+        "event {index}: process {process} invokes {f} while its operation from event {open} is still \
+         open; expected a completion first"
     )]
     AlreadyOpen {
         /// The index of the offending event in the history.
@@ -92,7 +94,8 @@ pub enum PairError {
     },
     /// A completion has no invocation.
     #[error(
-        "event {index}: process {process} completes {f}, but it has no operation open; expected an invoke first"
+        "event {index}: process {process} completes {f}, but has no open operation; expected an invoke \
+         first"
     )]
     NothingOpen {
         /// The index of the offending event in the history.
@@ -102,9 +105,10 @@ pub enum PairError {
         /// The name of the operation in the completion.
         f: Name,
     },
-    /// A completion names another operation than its invocation.
+    /// A completion's operation name does not match its invocation.
     #[error(
-        "event {index}: process {process} completes {f}, but its open operation of event {open} is {expected}"
+        "event {index}: process {process} completes {f}, but its open operation from event {open} is \
+         {expected}"
     )]
     OtherOperation {
         /// The index of the offending event in the history.
@@ -118,9 +122,10 @@ pub enum PairError {
         /// The name of the operation in the open invocation.
         expected: Name,
     },
-    /// An event has an earlier time than the event before it.
+    /// An event's timestamp is earlier than the previous event's.
     #[error(
-        "event {index}: time {time} ns is before the time of the event ahead of it, {previous} ns; events must be in time order"
+        "event {index}: time {time} ns is before the previous event's time, {previous} ns; events must \
+         be in time order"
     )]
     TimeBackwards {
         /// The index of the offending event in the history.
@@ -133,7 +138,7 @@ pub enum PairError {
 }
 
 impl PairError {
-    /// The index of the offending event in the history.
+    /// Returns the index of the offending event in the history.
     pub fn index(&self) -> u64 {
         match self {
             PairError::AlreadyOpen { index, .. }
@@ -143,7 +148,7 @@ impl PairError {
         }
     }
 
-    /// The error with the numbers that its events have in their file.
+    /// Returns the error with its events renumbered to match the source file.
     #[must_use]
     pub fn renumbered(mut self, numbering: &Numbering) -> Self {
         let (index, open) = match &mut self {
@@ -159,13 +164,13 @@ impl PairError {
     }
 }
 
-/// Pairs the events of a history into operations, in order of invocation.
+/// Pairs a history's events into operations, in invocation order.
 ///
-/// Events of the nemesis are ignored. An invocation without a completion becomes an operation with outcome
+/// Nemesis events are ignored. An invocation without a completion becomes an operation with outcome
 /// [`Outcome::Info`].
 ///
 /// # Errors
-/// Fails at the first event that does not follow from the events before it; see [`PairError`].
+/// Fails at the first event that is inconsistent with earlier events; see [`PairError`].
 pub fn pair(events: &[Event]) -> Result<Vec<Operation>, PairError> {
     let mut operations: Vec<Operation> = Vec::with_capacity(events.len() / 2 + 1);
     let mut open = Open::default();

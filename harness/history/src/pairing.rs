@@ -5,20 +5,21 @@ use foldhash::HashMap;
 use crate::operation::{begin, complete};
 use crate::{Event, EventType, Operation, PairError, Process};
 
-/// What an event has done to the operations. A position counts the invocations before that of the operation, so it is the
-/// position in the result of [`pair`](crate::pair).
+/// The result of pairing one event. An operation's position is the number of earlier invocations, which
+/// matches its position in the result of [`pair`](crate::pair).
 #[derive(Debug, PartialEq)]
 #[expect(clippy::large_enum_variant, reason = "a box would cost an allocation for each operation")]
 pub enum Paired<'a> {
-    /// An operation has begun, at that position. Its outcome is unknown so far.
+    /// The operation at the given position was invoked. Its outcome is not yet known.
     Invoked(usize, &'a Operation),
-    /// The operation at that position has its completion.
+    /// The operation at the given position completed.
     Completed(usize, Operation),
     /// The event belongs to the nemesis, which has no operations.
     Nemesis,
 }
 
-/// Does what [`pair`](crate::pair) does, for a history that is still growing or too long for the memory.
+/// An incremental version of [`pair`](crate::pair), for histories that are still growing or too large to fit
+/// in memory.
 #[derive(Debug, Default)]
 pub struct Pairing {
     open: HashMap<Process, (usize, Operation)>,
@@ -27,10 +28,10 @@ pub struct Pairing {
 }
 
 impl Pairing {
-    /// Takes the next event.
+    /// Adds the next event.
     ///
     /// # Errors
-    /// Fails if the event does not follow from the events before it; see [`PairError`].
+    /// Fails if the event is inconsistent with earlier events; see [`PairError`].
     pub fn push(&mut self, event: &Event) -> Result<Paired<'_>, PairError> {
         let Event { index, time, process, .. } = *event;
         if time < self.previous_ns {
@@ -55,7 +56,8 @@ impl Pairing {
         Ok(Paired::Invoked(*at, operation))
     }
 
-    /// Ends the history. Returns the operations without a completion, each with its position, in order of invocation.
+    /// Finishes the history and returns the operations that never completed, with their positions, in
+    /// invocation order.
     pub fn finish(self) -> Vec<(usize, Operation)> {
         let mut open: Vec<_> = self.open.into_values().collect();
         open.sort_unstable_by_key(|(at, _)| *at);

@@ -8,7 +8,7 @@ use std::thread;
 /// for it.
 const MAX_WORKERS: usize = 8;
 
-/// The most blocks that one worker holds at a time, finished or not. This limits the memory.
+/// The maximum number of blocks that a worker holds, finished or not. This bounds memory use.
 const BLOCKS_EACH: usize = 2;
 
 /// Calls `work` for all blocks of `next`, and passes the results to `join` in order, until the first error.

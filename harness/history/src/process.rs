@@ -6,14 +6,14 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// A process: a client, a part of the system under test, or the nemesis.
 ///
-/// A process has at most one pending operation, and is not used again after an `info`. In JSON a client is a
-/// number, and all others are strings: `"node:3"`, `"service:0"`, `"nemesis"`. A number is always a client,
-/// because other tools number clients by thread ids, which can be any number.
+/// A process has at most one pending operation and is never reused after an `info`. In JSON, clients are
+/// numbers and all other processes are strings: `"node:3"`, `"service:0"`, `"nemesis"`. A number always
+/// denotes a client, because other tools identify clients by arbitrary thread IDs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Process {
     /// A client process.
     Client(u64),
-    /// A thread of a node that records events. The name of the node is in the field `node` of the event.
+    /// A node thread that records events. The event's `node` field contains the node name.
     Node(u64),
     /// A thread of an external service, such as one that receives HTTP calls.
     Service(u64),
@@ -22,17 +22,17 @@ pub enum Process {
 }
 
 impl Process {
-    /// Whether the process is a client.
+    /// Returns whether the process is a client.
     pub fn is_client(self) -> bool {
         matches!(self, Process::Client(_))
     }
 
-    /// Whether the process is a thread of a node or of a service.
+    /// Returns whether the process is a node or service thread.
     pub fn is_of_system(self) -> bool {
         matches!(self, Process::Node(_) | Process::Service(_))
     }
 
-    /// Parses the name of a process; `None` if it is not valid. Clients have numbers, not names.
+    /// Parses a process name, returning `None` if it is invalid. Clients have numbers, not names.
     pub fn named(text: &str) -> Option<Self> {
         if text == "nemesis" {
             return Some(Process::Nemesis);

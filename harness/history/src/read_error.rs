@@ -6,17 +6,18 @@ use std::path::{Path, PathBuf};
 use thiserror::Error;
 
 const EXPECTED: &str =
-    "expected a history as JSON, EDN or CSV, or one of Jepsen, Porcupine, Plume, dbcop or Cobra";
+    "expected a history in JSON, EDN, CSV, Jepsen, Porcupine, Plume, dbcop or Cobra format";
 
-/// The reason for which a history beyond this many bytes is refused.
+/// Returns the error message for a history that exceeds the given size in bytes.
 pub fn too_large(bytes: u64) -> String {
     format!(
-        "the history needs more than {} MB by this line; raise --check-memory, or check a part of it",
+        "the history needs more than {} MB up to this line; raise --check-memory, or check only part \
+         of the history",
         bytes >> 20
     )
 }
 
-/// Why a history could not be read.
+/// The error returned when a history file cannot be read.
 #[derive(Debug, Error)]
 pub enum ReadError {
     /// The file is not a history in any known format.
@@ -32,19 +33,19 @@ pub enum ReadError {
     Refused {
         /// The path of the history file.
         path: PathBuf,
-        /// The line number, counted from 1.
+        /// The 1-based line number.
         line: u64,
         /// Why the content cannot be used.
         why: String,
     },
-    /// The content can be read in several ways, and a flag must say which one is meant.
+    /// The content is ambiguous, and a flag is required to select an interpretation.
     #[error("{}:{line}: {why}", path.display())]
     Ambiguous {
         /// The path of the history file.
         path: PathBuf,
-        /// The line number, counted from 1.
+        /// The 1-based line number.
         line: u64,
-        /// What is unclear, and the flags that decide it.
+        /// A description of the ambiguity and the flags that resolve it.
         why: String,
     },
     /// The file could not be opened, read or decompressed.
@@ -52,15 +53,15 @@ pub enum ReadError {
     Io {
         /// The path of the history file.
         path: PathBuf,
-        /// The error of the operating system.
+        /// The underlying I/O error.
         source: io::Error,
     },
-    /// The indices of the events are not 0, 1, 2, ….
+    /// The event indices are not consecutive from 0.
     #[error("{}:{line}: expected index {expected}, found {found}; events must be numbered from 0 without gaps", path.display())]
     Index {
         /// The path of the history file.
         path: PathBuf,
-        /// The line number, counted from 1.
+        /// The 1-based line number.
         line: u64,
         /// The expected index.
         expected: u64,
@@ -72,46 +73,46 @@ pub enum ReadError {
     Form {
         /// The path of the history file.
         path: PathBuf,
-        /// The line number, counted from 1.
+        /// The 1-based line number.
         line: u64,
-        /// What the format requires at this line, in words.
+        /// A description of what the format requires on this line.
         expected: String,
         /// What the line contains instead.
         found: String,
     },
 }
 
-/// Why an input without a name could not be read.
+/// The error returned when a history cannot be parsed from an unnamed input.
 #[derive(Debug, Error)]
 pub enum ParseError {
-    /// The input is not a history in any known format. The text is its beginning.
+    /// The input is not a history in any known format. Contains the start of the input.
     #[error("{EXPECTED}, found {0}")]
     Foreign(String),
     /// The content is well-formed, but cannot be used.
     #[error("line {line}: {why}")]
     Refused {
-        /// The line number, counted from 1.
+        /// The 1-based line number.
         line: u64,
         /// Why the content cannot be used.
         why: String,
     },
-    /// The content can be read in several ways, and a flag must say which one is meant.
+    /// The content is ambiguous, and a flag is required to select an interpretation.
     #[error("line {line}: {why}")]
     Ambiguous {
-        /// The line number, counted from 1.
+        /// The 1-based line number.
         line: u64,
-        /// What is unclear, and the flags that decide it.
+        /// A description of the ambiguity and the flags that resolve it.
         why: String,
     },
     /// The input could not be read.
     #[error(transparent)]
     Io(#[from] io::Error),
-    /// The indices of the events are not 0, 1, 2, ….
+    /// The event indices are not consecutive from 0.
     #[error(
         "line {line}: expected index {expected}, found {found}; events must be numbered from 0 without gaps"
     )]
     Index {
-        /// The line number, counted from 1.
+        /// The 1-based line number.
         line: u64,
         /// The expected index.
         expected: u64,
@@ -121,9 +122,9 @@ pub enum ParseError {
     /// The content does not match the format.
     #[error("line {line}: expected {expected}, found {found}")]
     Form {
-        /// The line number, counted from 1.
+        /// The 1-based line number.
         line: u64,
-        /// What the format requires at this line, in words.
+        /// A description of what the format requires on this line.
         expected: String,
         /// What the line contains instead.
         found: String,

@@ -2,25 +2,26 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// An account of how a file was read, so that nothing is left out in silence.
+/// A report on how a file was imported, so that nothing is dropped silently.
 #[derive(Clone, Debug, Default)]
 pub struct Reading {
-    /// The number of records. A record is an event, or a whole operation with its call and its return.
+    /// The number of records. A record is either an event or a complete operation with both a call and a
+    /// return.
     pub records: u64,
-    /// The fields that were used, by their names in the file, each with its name in [`FIELDS`](crate::FIELDS). Empty for a
-    /// format whose fields have no names.
+    /// Maps each used field's name in the file to its name in [`FIELDS`](crate::FIELDS). Empty for formats
+    /// without named fields.
     pub used: BTreeMap<String, &'static str>,
-    /// The fields that were never used, by their names in the file.
+    /// The names of the file's unused fields.
     pub ignored: BTreeSet<String>,
-    /// The number of records that are not checked, for each reason.
+    /// The number of unchecked records, by reason.
     pub dropped: BTreeMap<Dropped, u64>,
-    /// The settings of the [`Import`](crate::Import) that changed nothing.
+    /// The [`Import`](crate::Import) settings that had no effect.
     pub idle: Vec<Setting>,
-    /// The number of operations that are taken for ok although no field says so.
+    /// The number of operations assumed to be ok because no field specifies their outcome.
     pub assumed_ok: u64,
-    /// Whether the operations have no process, so that nothing is known about sessions.
+    /// Whether the operations lack processes, in which case nothing is known about sessions.
     pub lacks_processes: bool,
-    /// An ignored field that may name the sessions.
+    /// An ignored field that may identify sessions.
     pub session_candidate: Option<String>,
 }
 
@@ -36,30 +37,30 @@ impl Reading {
 /// Why a record is not checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Dropped {
-    /// The record is the last line, and its writer was killed while writing it.
+    /// The record is a truncated last line, left behind when its writer was killed.
     Torn,
     /// The record is a line of Jepsen's table that is not an operation.
     NoOperation,
-    /// The record is an event of the nemesis.
+    /// The record is a nemesis event.
     Nemesis,
-    /// The record is an event of a node or a service, and the checkers see only clients.
+    /// The record is a node or service event, and the checkers see only client operations.
     NoClient,
-    /// The record is not a transaction, and the checker judges an isolation level.
+    /// The record is not a transaction, and an isolation level is being checked.
     NoTransaction,
-    /// The key of the record was not selected.
+    /// The record's key was not selected.
     OtherKey,
-    /// The record is the result of a read of nil, which counts as unknown.
+    /// The record is the result of a nil read that is treated as indeterminate.
     NilRead,
 }
 
 /// One setting of an [`Import`](crate::Import).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Setting {
-    /// A pair of [`Import::fields`](crate::Import::fields).
+    /// An entry in [`Import::fields`](crate::Import::fields).
     Map(String, String),
-    /// A name of [`Import::ignored`](crate::Import::ignored).
+    /// An entry in [`Import::ignored`](crate::Import::ignored).
     Ignore(String),
-    /// A pair of [`Import::renames`](crate::Import::renames).
+    /// An entry in [`Import::renames`](crate::Import::renames).
     Rename(String, String),
     /// [`Keys::Plain`](crate::edn::Keys::Plain).
     PlainKeys,

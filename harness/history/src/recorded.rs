@@ -11,25 +11,25 @@ pub struct Recorded {
     pub events: Vec<Event>,
     /// The format of the file.
     pub format: Format,
-    /// The lines of the events, for messages.
+    /// The events' line numbers, for use in messages.
     pub lines: Lines,
-    /// The numbers by which a person finds the events in the file.
+    /// The numbers that identify the events in the source file.
     pub numbering: Numbering,
     /// The fields that were used and ignored, and the records that were dropped.
     pub reading: Reading,
     /// Whether the last line is incomplete, because the writer was killed while writing it. All complete
     /// events are in `events`. Only for [`Format::Jsonl`].
     pub torn_tail: bool,
-    /// Whether each record has a call and a return. Then the order of the file means nothing.
+    /// Whether each record has both a call and a return, in which case the order of records is irrelevant.
     pub has_whole_operations: bool,
-    /// The value that the file shows for a key that was never written, if that is not nil. Go writes the empty string.
+    /// The value that the file uses for unwritten keys, if it is not nil. Go uses the empty string.
     pub initial: Option<Value>,
-    /// What was repaired while reading, for the user.
+    /// User-facing notices about the repairs made during import.
     pub notices: Vec<String>,
 }
 
 impl Recorded {
-    /// The number of events that each record of the file has given: 2 for whole operations, and otherwise 1.
+    /// Returns the number of events per record: 2 for complete operations, and 1 otherwise.
     pub fn events_per_record(&self) -> u64 {
         1 + u64::from(self.has_whole_operations)
     }

@@ -10,7 +10,7 @@ use flate2::write::GzEncoder;
 /// The fastest level of zstd. A history still shrinks to about a tenth.
 const ZSTD_LEVEL: i32 = 1;
 
-/// A history file for writing. It is complete only after [`Sink::finish`].
+/// A history file opened for writing. The file is incomplete until [`Sink::finish`] is called.
 pub struct Sink(Inner);
 
 type Output = BufWriter<Box<dyn Write>>;

@@ -29,8 +29,8 @@ const EXPANDED_BYTES: u64 = 256 << 20;
 /// A stream with the bytes that were already read put back.
 pub(crate) type Rejoined<R> = io::Chain<Cursor<Vec<u8>>, R>;
 
-/// Opens a file. If its first bytes are those of gzip or zstd, it is decompressed. Reading fails if it holds more than
-/// 256 MiB and more than 1,000 times its size.
+/// Opens a file, decompressing it if it starts with a gzip or zstd header. Reading fails if the contents
+/// exceed both 256 MiB and 1,000 times the file size.
 ///
 /// # Errors
 /// Fails if the file cannot be opened.
@@ -38,10 +38,10 @@ pub fn open(path: &Path) -> Result<Box<dyn BufRead>, ReadError> {
     File::open(path).and_then(decompress).map_err(|source| ReadError::Io { path: path.to_owned(), source })
 }
 
-/// The content of an open file, decompressed and limited as by [`open`].
+/// Returns a reader for an open file, with the same decompression and size limits as [`open`].
 ///
 /// # Errors
-/// Fails if its first bytes cannot be read.
+/// Fails if the start of the file cannot be read.
 pub fn decompress(file: File) -> io::Result<Box<dyn BufRead>> {
     let meta = file.metadata()?;
     // The size of a pipe is unknown.
@@ -67,7 +67,7 @@ fn decoder(file: impl BufRead + 'static, is_gzip: bool) -> io::Result<Box<dyn Re
 
 #[cfg(not(feature = "compression"))]
 fn decoder(_: impl BufRead, _: bool) -> io::Result<Box<dyn Read>> {
-    let why = "the file is compressed, which needs the feature `compression` of ordalia-history";
+    let why = "the file is compressed, which requires ordalia-history's `compression` feature";
     Err(io::Error::new(io::ErrorKind::Unsupported, why))
 }
 
@@ -86,7 +86,7 @@ impl<R> Expanded<R> {
             io::ErrorKind::UnexpectedEof => "the end of the file, which is truncated".to_owned(),
             // The errors of zstd have the kind `Other`.
             io::ErrorKind::InvalidData | io::ErrorKind::InvalidInput | io::ErrorKind::Other => {
-                format!("damaged data ({error})")
+                format!("corrupt data ({error})")
             }
             _ => return error,
         };
@@ -103,8 +103,8 @@ impl<R: Read> Read for Expanded<R> {
         let left = self.left.checked_sub(length as u64);
         self.left = left.ok_or_else(|| {
             let mib = EXPANDED_BYTES >> 20;
-            let expected = format!("expected at most {mib} MiB in so small a compressed file, found more");
-            io::Error::new(io::ErrorKind::InvalidData, format!("{expected}; decompress it to read it"))
+            let expected = format!("expected at most {mib} MiB from a compressed file this small, found more");
+            io::Error::new(io::ErrorKind::InvalidData, format!("{expected}; decompress it first"))
         })?;
         Ok(length)
     }
@@ -142,6 +142,6 @@ mod tests {
         let read =
             |left| io::read_to_string(Expanded { content: &b"abc"[..], format: "gzip", left, newlines: 0 });
         assert_eq!(read(3).unwrap(), "abc");
-        assert!(read(2).unwrap_err().to_string().contains("decompress it to read it"));
+        assert!(read(2).unwrap_err().to_string().contains("decompress it first"));
     }
 }

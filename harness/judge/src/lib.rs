@@ -1,28 +1,29 @@
-//! The rules of a pass.
+//! The criteria that a run must meet to pass.
 //!
-//! A checker says whether a history breaks a property. That is not enough for a pass, because a system that does nothing breaks
-//! few properties, and neither does a test whose faults hit nothing. A run is valid only if its checkers find no violation, and
-//! all of these hold:
+//! A checker determines whether a history violates a property. That alone is not enough to pass, because
+//! violations are unlikely if the system does nothing or the faults have no effect. A run is valid only if
+//! its checkers find no violation and all of the following hold:
 //!
 //! | rule | otherwise | module |
 //! |---|---|---|
-//! | the run has met its [requirements](Requirement): faults, failovers, operations and its claim | unknown | `coverage/` |
-//! | no key, shape of request or late part of the run contradicts that evidence | unknown | `evidence/` |
-//! | no injector has failed | unknown | `run/faults.rs` |
-//! | the run came to its end, and no node ended by itself | unknown or invalid | `run/completion.rs` |
-//! | the system came back, and each node serves each kind of operation | invalid | `run/liveness.rs`, `run/probe.rs` |
-//! | the answers were well formed, and no assertion of a client failed | invalid | `run/answers.rs`, `run/clients.rs` |
+//! | the run met its [requirements](Requirement): faults, failovers, operations and its claim | unknown | `coverage/` |
+//! | that evidence holds up across keys, request shapes and the later part of the run | unknown | `evidence/` |
+//! | no fault injector failed | unknown | `run/faults.rs` |
+//! | the run finished, and no node exited unexpectedly | unknown or invalid | `run/completion.rs` |
+//! | the system recovered, and every node serves every operation type | invalid | `run/liveness.rs`, `run/probe.rs` |
+//! | responses were well-formed, and no client assertion failed | invalid | `run/answers.rs`, `run/clients.rs` |
 //! | the terms and states that the nodes report are consistent | invalid | `run/status.rs` |
 //!
-//! Two more rules protect the system from blame: `run/blame/` withdraws findings that an overloaded machine or a broken client
-//! explains, and `run/interference.rs` doubts those of a run that something else has disturbed.
+//! Two more rules guard against false positives: `run/blame/` withdraws findings that are explained by an
+//! overloaded machine or a broken client, and `run/interference.rs` downgrades findings from a run that
+//! suffered outside interference.
 //!
-//! [`judge`] applies all rules, for real and simulated runs alike, and a [`Pool`] applies them to a batch. A workload adds [`Stats`] to its checkers, because only the
-//! workload knows what counts as an observation. A history from elsewhere has no record of its run, and gets only
-//! [`require_observation`].
+//! [`judge`] applies all the rules to both real and simulated runs, and a [`Pool`] applies them to a batch.
+//! Each workload adds [`Stats`] to its own checkers, because only the workload knows what counts as an
+//! observation. An imported history has no run record, so only [`require_observation`] applies to it.
 //!
-//! The rules are the same under every claim. For a stored run that violates its claim, [`judge_claim`] finds the strongest
-//! weaker claims that hold.
+//! The rules are the same for every claim. If a stored run violates its claim, [`judge_claim`] finds the
+//! strongest weaker claims that still hold.
 
 mod coverage;
 mod evidence;

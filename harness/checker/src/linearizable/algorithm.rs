@@ -2,7 +2,7 @@
 
 use super::{BudgetTracker, Limit, Model, Rounds, Task};
 
-/// The result of a search. Calls are named by their position in [`Task::calls`].
+/// The result of a linearization search. Calls are identified by their position in [`Task::calls`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Finding<S> {
     /// The history is linearizable.
@@ -16,9 +16,9 @@ pub enum Finding<S> {
     Exhausted {
         /// The limit that was reached.
         limit: Limit,
-        /// The most completed calls that were placed in an order.
+        /// The largest number of completed calls that the search linearized.
         placed: usize,
-        /// The event that the search had reached, for searches that go from event to event.
+        /// The event the search had reached, for searches that advance event by event.
         at: Option<Reached>,
     },
 }
@@ -30,7 +30,7 @@ impl<S> Finding<S> {
     }
 }
 
-/// How far a search had come when its budget ran out.
+/// How far a search had progressed when its budget ran out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Reached {
     /// The index of the next event.
@@ -39,22 +39,22 @@ pub struct Reached {
     pub configurations: usize,
 }
 
-/// Why a history is not linearizable: the first completion that no order can reach.
+/// Evidence that a history is not linearizable: the first completion that no legal order can reach.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Counterexample<S> {
     /// A longest legal order of the calls up to this point.
     pub prefix: Vec<usize>,
-    /// The call that completes next, and cannot be placed before its completion.
+    /// The next call to complete, which cannot be linearized before its completion.
     pub stuck: usize,
     /// The possible states at this point, at most [`Counterexample::MAX_STATES`]. The first is the state
     /// after `prefix`. Empty if no order before the call is known.
     pub states: Vec<S>,
-    /// Whether the states come from all legal orders, and not only from `prefix`.
+    /// Whether the states cover all legal orders rather than just `prefix`.
     pub has_all_states: bool,
 }
 
 impl<S> Counterexample<S> {
-    /// The most states that are kept for the explanation.
+    /// The maximum number of states kept for the explanation.
     pub const MAX_STATES: usize = 16;
 
     /// A failure without an order before it.
@@ -80,14 +80,14 @@ impl<S> Counterexample<S> {
 
 /// An algorithm that decides whether a history is linearizable.
 pub trait Algorithm<M: Model>: Send + Sync {
-    /// The name of the algorithm, as it appears in the verdict.
+    /// Returns the algorithm's name as it appears in the verdict.
     fn name(&self) -> &'static str;
 
     /// Searches for a legal order within the budget.
     fn search(&self, model: &M, task: &Task<M>, tracker: &BudgetTracker) -> Finding<M::State>;
 
-    /// Like `search`, and also returns the name of the algorithm that decided: [`Auto`](super::Auto) calls
-    /// others.
+    /// Searches like `search`, but also returns the name of the deciding algorithm, since
+    /// [`Auto`](super::Auto) delegates to other algorithms.
     fn decide(
         &self,
         model: &M,
@@ -97,8 +97,8 @@ pub trait Algorithm<M: Model>: Send + Sync {
         (self.search(model, task, tracker), self.name())
     }
 
-    /// Like `decide`, but may stop with [`Limit::Steps`] to let other keys have their turn. Then it is called again with the
-    /// same `rounds`.
+    /// Searches like `decide`, but may return [`Limit::Steps`] to yield to other keys, in which case it is
+    /// called again with the same `rounds`.
     fn attempt(
         &self,
         model: &M,

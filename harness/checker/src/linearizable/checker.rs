@@ -30,18 +30,19 @@ pub struct Linearizable<M: Model> {
 }
 
 impl<M: Model> Linearizable<M> {
-    /// A checker with [`Auto`], which is the best choice for most histories.
+    /// Creates a checker that uses [`Auto`], the best choice for most histories.
     pub fn new(model: M) -> Self {
         Self::with_algorithm(model, Box::new(Auto))
     }
 
-    /// A checker with the given algorithm.
+    /// Creates a checker that uses the given algorithm.
     pub fn with_algorithm(model: M, algorithm: Box<dyn Algorithm<M>>) -> Self {
         Self { model, algorithm }
     }
 
-    /// The [online checker](Checker::online) that forgets the older operations of a key whenever it holds `window` of them.
-    /// With a larger window it needs more memory, and leaves fewer keys to the end of the history. The verdict is the same.
+    /// Returns an [online checker](Checker::online) that discards a key's older operations whenever it has
+    /// buffered `window` of them. A larger window uses more memory but defers fewer keys to the end of the
+    /// history. The window size does not affect the verdict.
     pub fn online_with_window(&self, budget: &Budget, window: usize) -> Box<dyn OnlineChecker + '_> {
         Box::new(Online::new(self, (&self.model, self.algorithm.as_ref()), budget, window))
     }

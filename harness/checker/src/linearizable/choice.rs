@@ -7,21 +7,22 @@ use super::{
     Algorithm, Auto, BudgetTracker, Decision, DecisionProcedure, Finding, Frontier, Limit, Model, Task, Wgl,
 };
 
-/// The algorithms that every model has: name and short description.
+/// The algorithms available for every model, each with its name and a short description.
 pub const ALGORITHMS: [(&str, &str); 3] = [
-    ("auto", "the default: a polynomial algorithm if one applies, then several searches in turns"),
+    ("auto", "the default: uses a polynomial-time algorithm if one applies, and otherwise alternates \
+         between several searches"),
     (
         "frontier",
-        "all configurations that can be reached, event by event (Lowe's just-in-time linearization)",
+        "tracks all reachable configurations, event by event (Lowe's just-in-time linearization)",
     ),
-    ("wgl", "the depth-first search of Wing and Gong with Lowe's cache, as an independent check"),
+    ("wgl", "Wing and Gong's depth-first search with Lowe's cache, useful as an independent check"),
 ];
 
-/// The model has no algorithm with that name.
+/// The error returned when a model has no algorithm with the requested name.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[error("there is no algorithm {name:?} for the model {model}; it has {known}")]
+#[error("unknown algorithm {name:?} for the {model} model; expected one of {known}")]
 pub struct UnknownAlgorithm {
-    /// The name that was asked for.
+    /// The requested name.
     pub name: String,
     /// The name of the model.
     pub model: &'static str,
@@ -29,7 +30,7 @@ pub struct UnknownAlgorithm {
     pub known: String,
 }
 
-/// Looks up an algorithm of the model by its name.
+/// Looks up one of the model's algorithms by name.
 ///
 /// # Errors
 /// Fails if the model has no algorithm with that name.

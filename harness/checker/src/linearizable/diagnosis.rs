@@ -22,7 +22,7 @@ pub(super) struct Diagnosis<'a> {
     pub observed: Option<Value>,
     /// The possible states before the stuck call, as text.
     pub states: Vec<String>,
-    /// Those of the possible states that are values of the history.
+    /// The possible states that occur as values in the history.
     pub state_values: Vec<Value>,
     /// True if the states come from all legal orders, and not only from `prefix`.
     pub has_all_states: bool,

@@ -7,22 +7,23 @@ use super::{BudgetTracker, Limit};
 /// Steps between two checks of the clock, and two reports of progress.
 const STEPS_PER_REPORT: u64 = 4096;
 
-/// How many steps a search may take. A step is a small piece of work, such as one lookup in a cache.
+/// The number of steps a search may take. A step is a small unit of work, such as a cache lookup.
 ///
-/// A search earns steps by placing calls. So one that is slow from the start ends early, however long the history is.
+/// A search earns more steps by linearizing calls, so a search that is slow from the outset stops early,
+/// however long the history is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Allowance {
-    /// The steps that a search has at its start.
+    /// The initial number of steps.
     pub steps: u64,
-    /// The steps that it earns for each completed call in its longest order.
+    /// The number of steps earned per completed call in the search's longest legal order.
     pub steps_per_call: u64,
 }
 
 impl Allowance {
-    /// Only the budget of the check ends the search.
+    /// No step limit: the search is bounded only by the overall budget.
     pub const UNLIMITED: Self = Self { steps: u64::MAX, steps_per_call: 0 };
 
-    /// So many times as many steps.
+    /// Multiplies the step limits by `factor`.
     #[must_use]
     pub fn times(self, factor: u64) -> Self {
         Self {
@@ -32,7 +33,7 @@ impl Allowance {
     }
 }
 
-/// Counts the steps of one search, watches the clock, and reports the progress.
+/// Counts a search's steps, enforces the time limit and reports progress.
 #[derive(Debug)]
 pub struct Effort<'a> {
     tracker: &'a BudgetTracker,
@@ -47,7 +48,7 @@ pub struct Effort<'a> {
 }
 
 impl<'a> Effort<'a> {
-    /// The effort of the first search of a history.
+    /// Creates a step counter for the first search of a history.
     pub fn new(tracker: &'a BudgetTracker, allowance: Allowance) -> Self {
         Self::after(0, tracker, allowance)
     }
@@ -58,22 +59,22 @@ impl<'a> Effort<'a> {
         Self { tracker, allowance, spent: zero(), recent: zero(), placed: zero(), reported: reported.into() }
     }
 
-    /// The budget of the whole check.
+    /// Returns the budget tracker for the whole check.
     pub fn tracker(&self) -> &'a BudgetTracker {
         self.tracker
     }
 
-    /// Counts steps.
+    /// Charges the given number of steps to the search.
     ///
     /// # Errors
-    /// Fails soon after the steps or the time have run out, or the check was interrupted.
+    /// Fails shortly after the step or time limit is reached, or after the check is interrupted.
     #[inline]
     pub fn spend(&self, steps: usize) -> Result<(), Limit> {
         self.recent.set(self.recent.get() + steps as u64);
         if self.recent.get() < STEPS_PER_REPORT { Ok(()) } else { self.check() }
     }
 
-    /// Notes that an order has so many completed calls.
+    /// Records that the search has linearized `placed` completed calls.
     #[inline]
     pub fn reach(&self, placed: usize) {
         self.placed.set(self.placed.get().max(placed as u64));

@@ -73,7 +73,7 @@ impl<'a> FailureContext<'a> {
             // A conditional write that is applied twice takes effect the first time, and is refused the second time.
             Cause::NeverWritten { state, failed: Some(failed) } if failed.is_answered() => {
                 let why = never_written(&brief(state), Some(failed));
-                (Failure::DUPLICATED_WRITE, message!("{}, as it would if it were applied twice", why))
+                (Failure::DUPLICATED_WRITE, message!("{}, which suggests that it was applied twice", why))
             }
             Cause::NeverWritten { state, failed } => ("never-written", never_written(&brief(state), *failed)),
             Cause::FutureRead { state, writer } => {
@@ -98,7 +98,8 @@ impl<'a> FailureContext<'a> {
             Some(Cause::NeverWritten { state, failed: Some(failed) }) if failed.is_answered() => {
                 let state = brief(state);
                 let why = message!(
-                    "{}; the refused value {state} appeared later, as it would if it were applied twice",
+                    "{}; the rejected value {state} appeared later, which suggests that the request \
+                     was applied twice",
                     why
                 );
                 (Failure::DUPLICATED_WRITE, why)
@@ -135,7 +136,7 @@ impl<'a> FailureContext<'a> {
         let what = self.named(first);
         let began = at_event(writer.invoke_index);
         message!(
-            "{text} was not written yet: {} began{} {} after this {} completed",
+            "{text} had not been written yet: {} began{} {} after this {} completed",
             what,
             began,
             later,
@@ -164,9 +165,9 @@ impl<'a> FailureContext<'a> {
         let object = self.object;
         let states: Vec<String> = self.diagnosis.states.iter().map(|state| brief(state)).collect();
         let shown = match states.as_slice() {
-            [] => return "no order of the operations that had begun by then explains it".into(),
+            [] => return "no ordering of the operations invoked by then explains this result".into(),
             many if many.len() >= Counterexample::<()>::MAX_STATES => {
-                format!("one of {} values or more", many.len())
+                format!("one of at least {} values", many.len())
             }
             [only] => only.clone(),
             [firsts @ .., last] => format!("{} or {last}", firsts.join(", ")),
@@ -181,7 +182,8 @@ impl<'a> FailureContext<'a> {
             message!("the {object} must have been {shown} at that point{}", setter)
         } else {
             message!(
-                "no order of the operations allows that; in one of them the {object} was {shown}{}",
+                "no ordering of the operations allows this; in one possible ordering, the {object} was \
+                 {shown}{}",
                 setter
             )
         }

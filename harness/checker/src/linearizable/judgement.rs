@@ -20,10 +20,10 @@ use crate::{Judgement, Message, message};
 /// The kind of finding for a history in which no result depends on the state.
 pub(super) const NOTHING: &str = "nothing";
 
-/// The most keys that are listed by name.
+/// The maximum number of keys listed by name.
 const MAX_KEYS: usize = 20;
 
-/// The most operations of the legal order that are listed, from its end.
+/// The maximum number of operations listed from the end of the legal order.
 const MAX_PREFIX: usize = 200;
 
 /// The most concurrent operations that are listed.
@@ -47,7 +47,7 @@ pub(super) fn conclude(
     let completed: usize = keys.iter().map(|key| key.completed()).sum();
     let observed = keys.iter().filter(|key| key.is_observed()).count();
     if observed == 0 {
-        let reason = format!("nothing was observed: no completed operation shows the state of the {object}");
+        let reason = format!("nothing was observed: no completed operation reveals the state of the {object}");
         judgement.unknown(NOTHING, reason);
     }
     let failing = failing(keys);
@@ -119,7 +119,7 @@ fn failing(keys: &Keys<'_>) -> Vec<usize> {
     sorted_by(failing, &|at| failed_at(at).unwrap_or(0))
 }
 
-/// The most failures that are explained.
+/// The maximum number of failures to explain.
 pub(super) const MAX_EXPLAINED: usize = 50;
 
 /// Explains the first failure in time. `failing` lists its key, and then the other keys that fail.
@@ -174,7 +174,7 @@ fn unknowns(keys: &Keys<'_>, counts: &mut KeyCounts, judgement: &mut Judgement) 
             });
             let advice = advice(limit, (0..key.sources().len()).map(|call| key.interval(call)).collect());
             let reason = message!(
-                "{}undecided, because {limit} after {placed} of {total} operations were placed{}{advice}",
+                "{}undecided: {limit} after {placed} of {total} operations were linearized{}{advice}",
                 of,
                 stood
             );
@@ -205,15 +205,15 @@ fn advice(limit: Limit, mut calls: Vec<Call<()>>) -> String {
     let causes = [
         (
             concurrent > EASY_CONCURRENCY,
-            format!("fewer clients on each key ({concurrent} operations were concurrent)"),
+            format!("fewer clients per key ({concurrent} operations were concurrent)"),
         ),
         (crashed > 0, format!("longer timeouts or shorter-lived keys ({crashed} of the operations crashed)")),
     ];
     let causes: Vec<String> =
         causes.into_iter().filter_map(|(applies, cause)| applies.then_some(cause)).collect();
     match causes.join(", or with ") {
-        none if none.is_empty() => format!("; a higher {limit} limit may help"),
-        causes => format!("; a higher {limit} limit may help, and so would a test with {causes}"),
+        none if none.is_empty() => format!("; try a higher {limit} limit"),
+        causes => format!("; try a higher {limit} limit, or rerun the test with {causes}"),
     }
 }
 

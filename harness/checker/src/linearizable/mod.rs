@@ -1,11 +1,12 @@
-//! Linearizability: does each operation seem to take effect at one instant between its invocation and its
-//! completion? (Herlihy and Wing, 1990)
+//! Linearizability: each operation appears to take effect atomically between its invocation and its
+//! completion (Herlihy and Wing, 1990).
 //!
-//! A [`Model`] is the sequential specification of an object. An [`Algorithm`] decides whether the history of
-//! one object is linearizable. A [`DecisionProcedure`] is a fast algorithm for some histories of one model.
-//! A [`Guide`] has necessary conditions and a search for the other histories of a model. [`Auto`] lets all
-//! algorithms take turns. The checker [`Linearizable`] splits a history by key, shares one budget among the
-//! keys, and explains the earliest failure that it has found. A hard key does not hide another that fails.
+//! A [`Model`] is the sequential specification of an object, and an [`Algorithm`] decides whether a single
+//! object's history is linearizable. A [`DecisionProcedure`] is a fast algorithm for a subset of one model's
+//! histories. For the remaining histories, a [`Guide`] provides necessary conditions and a model-specific
+//! search. [`Auto`] alternates between all the algorithms. The [`Linearizable`] checker splits a history by
+//! key, shares one budget among the keys, and explains the earliest failure it finds. A key that is expensive
+//! to check cannot mask a failure on another key.
 
 mod aftermath;
 mod algorithm;

@@ -12,66 +12,68 @@ use super::{
 
 /// A sequential specification.
 ///
-/// A model first parses each recorded operation into a small type of its own, so that the search handles no
-/// JSON. Then it says how each operation changes the object. Its functions are pure.
+/// A model parses each recorded operation into its own compact type, so that the search never handles JSON,
+/// and defines how each operation changes the object. All its methods must be pure.
 pub trait Model: Send + Sync {
-    /// The state of the object. It should be small: a search keeps many states.
+    /// The object's state. Keep it small, because a search stores many states.
     type State: Clone + Eq + Hash + Debug + Send + Sync + 'static;
     /// An operation with its result.
     type Op: Clone + Eq + Hash + Debug + Send + Sync + 'static;
 
-    /// The model's name on the command line.
+    /// Returns the model's name on the command line.
     fn name(&self) -> &'static str;
 
-    /// The noun for such an object in messages: `register`.
+    /// Returns the noun used for the object in messages, such as `register`.
     fn object(&self) -> &'static str;
 
-    /// The state of the object before the first operation.
+    /// Returns the object's initial state.
     fn init(&self, values: &mut Values) -> Self::State;
 
-    /// Parses a recorded operation, and says whether it must or may have taken effect. The online checker also parses
-    /// operations that are still open, as crashed ones. So a crashed operation must allow all that it could with any result.
+    /// Parses a recorded operation and determines whether it must or may have taken effect. The online
+    /// checker parses pending operations as crashed, so a crashed operation must permit every effect it could
+    /// have had with any result.
     ///
     /// # Errors
-    /// Fails if the model does not have such an operation, or if its value has the wrong shape.
+    /// Fails if the model does not support the operation, or if its value is malformed.
     fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<Self::Op>, Unsupported>;
 
-    /// The state after the operation; `None` if the operation cannot return its result in this state.
+    /// Returns the state after the operation, or `None` if the operation's result is illegal in this state.
     fn step(&self, state: &Self::State, op: &Self::Op) -> Option<Self::State>;
 
-    /// Heap memory of the state in bytes, for the memory budget.
+    /// Returns the state's heap usage in bytes, which is charged to the memory budget.
     fn heap_bytes(&self, state: &Self::State) -> usize {
         let _ = state;
         0
     }
 
-    /// Whether the operation never changes the state. Searches place such operations as soon as they are
-    /// legal. `false` is always correct, but makes searches slower.
+    /// Returns whether the operation is read-only. Searches linearize read-only operations as soon as they
+    /// are legal. Returning `false` is always correct, but slows searches down.
     fn is_observation(&self, op: &Self::Op) -> bool {
         let _ = op;
         false
     }
 
-    /// Whether the result of the operation depends on the state. Only such operations can show a violation: a
-    /// blind write is always legal.
+    /// Returns whether the operation's result depends on the state. Only these operations can reveal a
+    /// violation, since a blind write is always legal.
     fn depends_on_state(&self, op: &Self::Op) -> bool;
 
-    /// The results that operations can have from that state on, in any order. With it a result that no order
-    /// explains is found at once, even with high concurrency. `None` if the model does not support this.
+    /// Returns the results that are reachable from `init` under any ordering, or `None` if the model does not
+    /// support this. The checker uses it to detect impossible results immediately, even under high
+    /// concurrency.
     fn reachable(&self, init: &Self::State) -> Option<Box<dyn Reachable<Self::Op>>> {
         let _ = init;
         None
     }
 
-    /// Which other operations this one depends on. Shrinking needs this: it says which operations can be left
-    /// out of a history such that the rest still proves the failure.
+    /// Returns the operation's dependencies. Shrinking uses them to determine which operations can be removed
+    /// from a history without invalidating the proof of failure.
     fn dependency(&self, op: &Self::Op) -> Dependency {
         let _ = op;
         Dependency::All
     }
 
-    /// The polynomial algorithms for this model, the fastest first. Each decides some histories, and abstains
-    /// from the others.
+    /// Returns this model's polynomial-time algorithms, fastest first. Each decides some histories and
+    /// abstains on the rest.
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>>
     where
         Self: Sized,
@@ -79,10 +81,11 @@ pub trait Model: Send + Sync {
         Vec::new()
     }
 
-    /// Necessary conditions and a search that use the structure of this model, prepared for one history.
+    /// Prepares model-specific necessary conditions and a guided search for one history.
     ///
     /// # Errors
-    /// Fails with [`Limit::NotApplicable`] if the model has none for this history, and if the memory cannot be reserved.
+    /// Fails with [`Limit::NotApplicable`] if the model offers neither for this history. Also fails if memory
+    /// cannot be reserved.
     fn guide(
         &self,
         task: &Task<Self>,
@@ -95,8 +98,8 @@ pub trait Model: Send + Sync {
         Err(Limit::NotApplicable("the model has no guide"))
     }
 
-    /// A model with fewer states, in which exactly the same orders of this history are legal. It merges states that no call
-    /// of the history can tell apart. `None` if there is no such model.
+    /// Returns a model with fewer states that allows exactly the same orderings of this history, or `None` if
+    /// there is no such model. The reduced model merges states that no call in the history can distinguish.
     fn reduced(&self, task: &Task<Self>) -> Option<Self>
     where
         Self: Sized,
@@ -105,90 +108,96 @@ pub trait Model: Send + Sync {
         None
     }
 
-    /// The state that the operation observed, if its result shows it: the only one in which the operation is legal.
+    /// Returns the state that the operation observed, if its result is legal in exactly one state.
     fn observes(&self, op: &Self::Op) -> Option<Self::State> {
         let _ = op;
         None
     }
 
-    /// The state after the operation, if it is the same from every state.
+    /// Returns the state after the operation, if it is independent of the previous state.
     fn produces(&self, op: &Self::Op) -> Option<Self::State> {
         let _ = op;
         None
     }
 
-    /// The state after the operation, if it is the same from every state in which the operation is legal. The online checker
-    /// proves violations from such operations on. `None` is always correct, but then it may find a violation only at the end.
+    /// Returns the state after the operation, if it is the same for every state in which the operation is
+    /// legal. The online checker uses these operations as starting points for proving violations. Returning
+    /// `None` is always correct, but may delay detection until the end of the history.
     fn state_after(&self, op: &Self::Op) -> Option<Self::State> {
         self.produces(op).or_else(|| self.step(&self.observes(op)?, op))
     }
 
-    /// The same state, with each value in it replaced by its `new` number. With this the online checker forgets the values
-    /// that are no longer in the state. `None` is always correct, but then it leaves a key with many values to the end.
+    /// Returns the state with each value ID mapped through `new`, which lets the online checker discard
+    /// values that the state no longer contains. Returning `None` is always correct, but defers keys with
+    /// many values to the end of the history.
     fn renumber(&self, state: &Self::State, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<Self::State> {
         let _ = (state, new);
         None
     }
 
-    /// Why the call at this position is illegal in every order, as the end of a sentence: `7 was never
-    /// enqueued`. For explanations only.
+    /// Explains why the call at position `stuck` is illegal in every order, as a clause such as `7 was never
+    /// enqueued`. Used only in explanations.
     fn why(&self, calls: &[Call<Self::Op>], stuck: usize, values: &Values) -> Option<Message> {
         let _ = (calls, stuck, values);
         None
     }
 
-    /// A state as a value of the history, if it is one. Findings give it as the expected value.
+    /// Converts a state to a history value, if possible. Findings report it as the expected value.
     fn state_value(&self, state: &Self::State, values: &Values) -> Option<Value> {
         let _ = (state, values);
         None
     }
 
-    /// A state as text.
+    /// Formats a state.
     fn show_state(&self, state: &Self::State, values: &Values) -> String;
 
-    /// An operation as text: `write 5`.
+    /// Formats an operation, for example `write 5`.
     fn show(&self, op: &Self::Op, values: &Values) -> String;
 
-    /// The result of the operation as the end of a sentence: `returned 3`.
+    /// Describes the operation's result as a verb phrase, such as `returned 3`.
     fn claim(&self, op: &Self::Op, values: &Values) -> String;
 
-    /// The operation with the result that would be legal in that state: `read 5`.
+    /// Formats the operation with the result that would be legal in `state`, for example `read 5`.
     fn legal(&self, state: &Self::State, op: &Self::Op, values: &Values) -> String;
 }
 
-/// Which operations must stay in a history together, when others are left out.
+/// Specifies which operations must be kept together when a history is shrunk.
 ///
-/// The contract of a model: take a legal order. Group the operations such that two operations with a common
-/// value are in the same group. Leave out whole groups. The rest is still a legal order, if no operation that
-/// stays is [`Dependency::All`] or [`Dependency::AllValues`], and none that is left out is
+/// A model must uphold the following contract. Partition the operations of a legal order so that any two that
+/// share a value are in the same group. Removing entire groups must leave a legal order, provided that no
+/// remaining operation is [`Dependency::All`] or [`Dependency::AllValues`], and no removed operation is
 /// [`Dependency::Kept`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Dependency {
-    /// The operation depends on all operations. While it is kept, only observations can be left out.
+    /// The operation depends on all other operations. While it is kept, only observations can be removed.
     All,
-    /// The operation observes all values (a refused cas, a read of a whole set). It must be left out as soon as any group
-    /// is left out.
+    /// The operation observes all values, like a rejected cas or a read of an entire set. It must be removed
+    /// as soon as any group is removed.
     AllValues,
-    /// The operation depends on the operations with one of these values; on none, if the list is empty.
+    /// The operation depends on every operation that involves one of these values. An empty list means no
+    /// dependencies.
     Values(Vec<ValueId>),
-    /// The operation is never left out, because it may have made room for others. Others can be left out, since it may not
-    /// have taken effect. Only for crashed operations, and for those that are legal in every state.
+    /// The operation is never removed, because it may have enabled others. Other operations can still be
+    /// removed, since it may not have taken effect. Use this only for crashed operations and for operations
+    /// that are legal in every state.
     Kept,
 }
 
-/// A parsed operation: whether it must have taken effect.
+/// A parsed operation, classified by whether it must have taken effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Parsed<Op> {
     /// The operation took effect between its invocation and its completion.
     Required(Op),
-    /// The outcome is unknown: the operation took effect at any time after its invocation, or never.
+    /// The operation is indeterminate: it may have taken effect at any time after its invocation, or not at
+    /// all.
     Optional(Op),
-    /// The operation has no effect and shows nothing about the object, like a failed write.
+    /// The operation has no effect and reveals nothing about the object, like a failed write.
     Ignored,
 }
 
 impl<Op> Parsed<Op> {
-    /// An update with this outcome: required if it is ok, optional if it is unknown, and ignored if it failed.
+    /// Classifies an update by its outcome: required if it succeeded, optional if it is indeterminate, and
+    /// ignored if it failed.
     pub fn update(op: Op, outcome: Outcome) -> Self {
         match outcome {
             Outcome::Ok => Parsed::Required(op),

@@ -8,24 +8,25 @@ use thiserror::Error;
 use super::checker::Linearizable;
 use super::{LinearizabilityChecker, Model, UnknownAlgorithm, algorithm};
 
-/// A model on the command line and in lists.
+/// A registry entry that lets a model be listed and selected on the command line.
 #[derive(Clone, Copy, Debug)]
 pub struct ModelInfo {
     /// The name of the model on the command line.
     pub name: &'static str,
-    /// A short description: its state and its operations.
+    /// A short description of the model's state and operations.
     pub about: &'static str,
     /// Creates the model's checker from the initial value of each object (`None` for the model's default) and the name of
     /// an algorithm.
     pub make: MakeChecker,
-    /// Whether a history looks like one of this model. This chooses the model if the user names none.
+    /// Returns whether a history appears to match this model. Used to select a model when the user does not
+    /// specify one.
     pub fits: fn(&Words<'_>) -> bool,
 }
 
-/// A function that creates the checker of a model from an initial value and the name of an algorithm.
+/// A function that creates a model's checker from an initial value and an algorithm name.
 pub type MakeChecker = fn(Option<&Value>, &str) -> Result<Box<dyn LinearizabilityChecker>, ModelError>;
 
-/// The names of a history's operations, and what they returned.
+/// The operation names and results in a history, used to detect its model.
 #[derive(Debug)]
 pub struct Words<'a> {
     names: BTreeSet<&'a str>,
@@ -33,24 +34,25 @@ pub struct Words<'a> {
 }
 
 impl<'a> Words<'a> {
-    /// Collects the names of the clients' operations in a history.
+    /// Collects the names of the client operations in a history.
     pub fn new(operations: impl Into<Operations<'a>>) -> Self {
         let operations = operations.into();
         Self { names: operations.names(), operations }
     }
 
-    /// The distinct names of the clients' operations.
+    /// Returns the distinct names of the client operations.
     pub fn names(&self) -> &BTreeSet<&'a str> {
         &self.names
     }
 
-    /// Whether the history has an operation named in `some`, and no operations but those in `some` and `others`.
+    /// Returns whether the history contains an operation listed in `some`, and only operations listed in
+    /// `some` or `others`.
     pub fn has(&self, some: &[&str], others: &[&str]) -> bool {
         some.iter().any(|name| self.names.contains(name))
             && self.names.iter().all(|name| some.contains(name) || others.contains(name))
     }
 
-    /// Whether some operation named `f` was ok and satisfies the predicate.
+    /// Returns whether any successful operation named `f` satisfies the predicate.
     pub fn returned(&self, f: &str, is: fn(&Operation) -> bool) -> bool {
         self.operations
             .find(&mut |_, operation| operation.f == f && operation.outcome == Outcome::Ok && is(operation))
@@ -58,13 +60,13 @@ impl<'a> Words<'a> {
     }
 }
 
-/// Why no checker could be created for a model.
+/// The error returned when a checker cannot be created for a model.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum ModelError {
-    /// There is no model of that name.
-    #[error("there is no model {name:?}; known are {known}")]
+    /// No model has the requested name.
+    #[error("unknown model {name:?}; expected one of {known}")]
     UnknownModel {
-        /// The name that was asked for.
+        /// The requested name.
         name: String,
         /// The names of all models, separated by commas.
         known: String,
@@ -73,13 +75,13 @@ pub enum ModelError {
     #[error(transparent)]
     Algorithm(#[from] UnknownAlgorithm),
     /// The initial value is not valid for this model.
-    #[error("the model {model} begins with {expected}, found {found}")]
+    #[error("invalid initial value for the {model} model: expected {expected}, found {found}")]
     Initial {
         /// The name of the model.
         model: &'static str,
-        /// The initial values that the model accepts, in words.
+        /// A description of the initial values that the model accepts.
         expected: &'static str,
-        /// The initial value that was given, as JSON.
+        /// The supplied initial value, as JSON.
         found: String,
     },
 }

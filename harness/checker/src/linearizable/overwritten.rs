@@ -42,8 +42,8 @@ struct Other {
 }
 
 impl<M: Model> Search<'_, M> {
-    /// Looks for a proof among the calls after which `leaves` knows the state. Every source of the stale state must have
-    /// been followed by one of them. The proof is that of the last source.
+    /// Looks for a proof among the calls whose resulting state `leaves` can determine. Every source of the
+    /// stale state must have been followed by such a call. Returns the proof for the last source.
     fn by(&self, leaves: impl Fn(&M::Op) -> Option<M::State>) -> Option<Overwritten> {
         let others = self.others(leaves);
         let first_after = |end: u64| others.get(others.partition_point(|other| other.invoke <= end));

@@ -1,7 +1,7 @@
-//! Tries the cheap algorithms first, and then lets the searches take turns.
+//! Tries the cheap algorithms first, then interleaves the searches.
 //!
-//! Each search is hopeless on some histories that another decides at once. So they run in rounds, each with a limit on its
-//! steps that grows from round to round. The time is then within a constant factor of that of the best search.
+//! Each search is intractable on some histories that another decides immediately, so they run in rounds with
+//! a growing step limit. The total time is then within a constant factor of the best search's time.
 
 use super::locate::{Suspicion, locate, unexplained};
 use super::rounds::{Rounds, Turn};
@@ -10,8 +10,9 @@ use super::{
     Algorithm, BudgetTracker, Counterexample, Decision, Finding, Frontier, Guided, Limit, Model, Task, Wgl,
 };
 
-/// The default algorithm. It tries the polynomial algorithms of the model, and looks for results that no order explains.
-/// Then the frontier search, the model's [`Guide`](super::Guide) and the depth-first search take turns.
+/// The default algorithm. It first tries the model's polynomial-time algorithms and looks for results that no
+/// order explains. It then alternates between the frontier search, the model's [`Guide`](super::Guide) and
+/// the depth-first search.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Auto;
 
@@ -175,7 +176,7 @@ impl<M: Model> Round<'_, M> {
             Ok(Guided::Illegal { near }) => {
                 return Some((locate(model, task, Suspicion::Near(near, allowance), tracker), name));
             }
-            Ok(Guided::Legal { .. }) => Limit::NotApplicable("the order of the guided search is not legal"),
+            Ok(Guided::Legal { .. }) => Limit::NotApplicable("the guided search produced an illegal order"),
             Err(limit) => limit,
         };
         self.rounds.stop(Turn::Guided, limit, &effort, None);

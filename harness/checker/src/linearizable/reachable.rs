@@ -1,12 +1,12 @@
 //! What a model tells about the results that some order of operations may have.
 
-/// The results that are possible after the noted operations: at least all that some order of them allows.
+/// An over-approximation of the results that are possible after any ordering of the recorded operations.
 ///
-/// The contract: if an operation is legal after some of the noted operations, each applied once and in any
-/// order, then `allows` returns true. It may also return true for others; then fewer violations are found
-/// this way.
+/// `allows` must return true for any operation that is legal after some subset of the recorded operations,
+/// each applied once and in any order. It may also return true for other operations, at the cost of detecting
+/// fewer violations this way.
 pub trait Reachable<Op> {
-    /// Whether this result is possible.
+    /// Returns whether the operation's result is possible.
     fn allows(&self, op: &Op) -> bool;
 
     /// Adds an operation that may have taken effect.

@@ -10,11 +10,11 @@ fn known() -> String {
     MODELS.iter().map(|model| model.name).collect::<Vec<_>>().join(", ")
 }
 
-/// The checker for a model and an algorithm, both by name (`auto` for the default algorithm). `initial` is
-/// the initial value of each object; `None` for the default of the model.
+/// Creates a checker for the named model and algorithm (`auto` selects the default algorithm). `initial` is
+/// each object's initial value, or `None` for the model's default.
 ///
 /// # Errors
-/// Fails if there is no such model or algorithm, or if the initial value is not valid for the model.
+/// Fails if the model or algorithm is unknown, or if the initial value is invalid for the model.
 pub fn linearizability_checker(
     model: &str,
     initial: Option<&Value>,

@@ -1,9 +1,10 @@
-//! What the earlier rounds of the searches for one key have left.
+//! State carried over from earlier search rounds for one key.
 //!
 //! # Searches are limited by steps, not by time
-//! Each search for a linearization is hopeless on some histories that another decides at once, so they take turns with
-//! growing limits, and so do the keys. With time slices, the algorithm that decides, the keys that are found invalid and the
-//! explanation would depend on the machine, and a simulated run would not repeat exactly.
+//! Each linearization search is intractable on some histories that another decides immediately, so both
+//! searches and keys are interleaved under growing limits. With time slices, the deciding algorithm, the keys
+//! found invalid and the explanation would depend on the machine, and simulated runs would not be exactly
+//! reproducible.
 
 use super::{Allowance, BudgetTracker, Effort, Finding, Limit, Reached};
 
@@ -24,7 +25,7 @@ pub(super) enum Turn {
     Recent,
 }
 
-/// The state of one key between two calls of [`Algorithm::attempt`](super::Algorithm::attempt).
+/// A key's search state between calls to [`Algorithm::attempt`](super::Algorithm::attempt).
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Rounds {
     /// The number of rounds that have ended.

@@ -5,12 +5,13 @@ use std::collections::BinaryHeap;
 
 use super::Model;
 
-/// An operation, and the interval in which it took effect, in event indices.
+/// An operation and the interval, in event indices, within which it took effect.
 ///
-/// Only the index orders events, not the time: histories of other tools have coarse times or none.
+/// Events are ordered by index rather than by time, because histories from other tools may have coarse
+/// timestamps or none at all.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Call<Op> {
-    /// The operation with its result, as the model has parsed it.
+    /// The operation and its result, as parsed by the model.
     pub op: Op,
     /// The index of the call's invocation in the history.
     pub invoke: u64,
@@ -35,12 +36,12 @@ pub struct Task<M: Model> {
 }
 
 impl<M: Model> Task<M> {
-    /// The number of completed calls. Each of them must be in the order.
+    /// Returns the number of completed calls, all of which must appear in a linearization.
     pub fn completed(&self) -> usize {
         self.calls.iter().filter(|call| call.complete.is_some()).count()
     }
 
-    /// The most calls that are open at once. Crashed calls stay open.
+    /// Returns the peak number of concurrently open calls. Crashed calls stay open.
     pub(super) fn peak_concurrency(&self) -> usize {
         peak_concurrency(&mut self.calls.iter().map(|call| call.with(())))
     }

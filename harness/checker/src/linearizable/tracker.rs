@@ -11,25 +11,25 @@ use crate::{Budget, Progress};
 /// The limit that was reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum Limit {
-    /// The limit of wall-clock time was reached.
-    #[error("the time limit of {0:?} passed")]
+    /// The wall-clock time limit was reached.
+    #[error("the time limit of {0:?} was reached")]
     Time(Duration),
-    /// The limit of working memory, in bytes, was reached.
+    /// The working memory limit, in bytes, was reached.
     #[error("the memory limit of {0} bytes was reached")]
     Memory(u64),
-    /// The steps that a search had in one round.
+    /// The search reached its step limit for this round.
     #[error("the limit of {0} steps was reached")]
     Steps(u64),
     /// The algorithm cannot decide this history, for the given reason.
     #[error("the algorithm does not apply: {0}")]
     NotApplicable(&'static str),
-    /// The check was interrupted from outside.
+    /// The check was interrupted externally.
     #[error("the check was interrupted")]
     Interrupted,
 }
 
 impl Limit {
-    /// Whether no algorithm can go on.
+    /// Returns whether this limit prevents every algorithm from continuing.
     pub fn ends_check(self) -> bool {
         matches!(self, Self::Time(_) | Self::Interrupted)
     }
@@ -46,20 +46,20 @@ pub struct BudgetTracker {
 }
 
 impl BudgetTracker {
-    /// Starts the clock.
+    /// Creates a tracker and starts its timer.
     pub fn new(budget: &Budget) -> Self {
         Self::with_progress(budget, Arc::default())
     }
 
-    /// Starts the clock, and reports the progress of the check.
+    /// Creates a tracker that reports the check's progress, and starts its timer.
     pub fn with_progress(budget: &Budget, progress: Arc<Progress>) -> Self {
         let deadline = Instant::now().checked_add(budget.time);
         Self { progress, budget: *budget, deadline, used_bytes: AtomicU64::new(0) }
     }
 
-    /// A smaller budget for an attempt that may fail: at most the given time and memory, and at most the time
-    /// that is left. The memory of the attempt is not counted in this budget, so the caller must reserve
-    /// `memory_bytes` meanwhile.
+    /// Creates a smaller budget for a speculative attempt, capped at the given time and memory and at the
+    /// time remaining. The attempt's memory is not charged to this budget, so the caller must reserve
+    /// `memory_bytes` while it runs.
     #[must_use]
     pub fn slice(&self, time: Duration, memory_bytes: u64) -> Self {
         let left = self.deadline.map_or(Duration::MAX, |end| end.saturating_duration_since(Instant::now()));
@@ -68,12 +68,12 @@ impl BudgetTracker {
         Self::with_progress(&Budget { time: time.min(left), memory_bytes }, Arc::new(silent))
     }
 
-    /// The limits of the whole check.
+    /// Returns the limits for the whole check.
     pub fn budget(&self) -> &Budget {
         &self.budget
     }
 
-    /// Reports that so many more completed calls are decided.
+    /// Reports that `calls` more completed calls have been decided.
     pub fn advance(&self, calls: u64) {
         self.progress.advance(calls);
     }
@@ -83,10 +83,10 @@ impl BudgetTracker {
         self.progress.count_steps(steps);
     }
 
-    /// Checks that the check may go on.
+    /// Verifies that the check may continue.
     ///
     /// # Errors
-    /// Fails if the time is up, or if the check was interrupted.
+    /// Fails if the time limit has been reached or the check was interrupted.
     pub fn check_time(&self) -> Result<(), Limit> {
         if self.progress.is_interrupted() || crate::shutdown::is_shutting_down() {
             return Err(Limit::Interrupted);
@@ -97,7 +97,7 @@ impl BudgetTracker {
         }
     }
 
-    /// A reservation of memory. It returns all its memory to the budget when it is dropped.
+    /// Creates a memory reservation, which returns its memory to the budget when dropped.
     pub fn reservation(&self) -> MemoryReservation<'_> {
         MemoryReservation { tracker: self, bytes: 0 }
     }
@@ -111,10 +111,10 @@ pub struct MemoryReservation<'a> {
 }
 
 impl MemoryReservation<'_> {
-    /// Reserves memory. Call this before the allocation.
+    /// Reserves memory. Call this before allocating.
     ///
     /// # Errors
-    /// Fails if not enough memory is left. Nothing is reserved then.
+    /// Fails, without reserving anything, if there is not enough memory left.
     pub fn charge(&mut self, bytes: usize) -> Result<(), Limit> {
         let bytes = bytes as u64;
         let limit = self.tracker.budget.memory_bytes;

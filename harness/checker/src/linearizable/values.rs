@@ -5,7 +5,7 @@ use std::hash::BuildHasher;
 use foldhash::fast::RandomState;
 use ordalia_history::Value;
 
-/// The number of a JSON value in the history of one key: equal values have equal numbers.
+/// The ID of an interned JSON value in one key's history. Equal values have equal IDs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ValueId(u32);
 
@@ -24,7 +24,7 @@ impl ValueId {
     }
 }
 
-/// The values in the history of one key, numbered so that a search neither compares nor hashes JSON.
+/// Interns the values in one key's history, so that a search never has to compare or hash JSON.
 #[derive(Clone, Debug)]
 pub struct Values {
     values: Vec<Value>,
@@ -41,7 +41,7 @@ impl Default for Values {
 }
 
 impl Values {
-    /// The number of a value; a new value gets the next number.
+    /// Returns the value's ID, assigning the next free ID if the value is new.
     pub fn intern(&mut self, value: &Value) -> ValueId {
         if value.is_null() {
             return ValueId::NIL;
@@ -100,12 +100,12 @@ impl Values {
         values
     }
 
-    /// The value with that number; null if there is none.
+    /// Returns the value with the given ID, or null if there is none.
     pub fn value(&self, id: ValueId) -> &Value {
         self.values.get(id.0 as usize).unwrap_or(&Value::Null)
     }
 
-    /// The value as text: `nil`, or JSON.
+    /// Formats the value as `nil` or JSON.
     pub fn text(&self, id: ValueId) -> String {
         match self.value(id) {
             Value::Null => "nil".to_owned(),

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use super::partition::KeyTask;
 use super::{Examination, KeyVisualization, Model, Visualization};
 
-/// The most characters of states for one key. Beyond it only the last states are written.
+/// The maximum total length of one key's states, in characters. Above this, only the last states are written.
 const MAX_STATE_CHARACTERS: usize = 8 << 20;
 
 /// This many states at the end of the order are always written, because the failure is there.

@@ -30,60 +30,60 @@ pub struct Buffer<D> {
 /// An operation on a buffer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum BufferOp {
-    /// This value was put in.
+    /// This value was added.
     Put(ValueId),
-    /// This value was taken out.
+    /// This value was removed.
     Take(ValueId),
     /// The buffer was empty.
     Empty,
-    /// A crashed take. If it took effect, the value is unknown.
+    /// A crashed removal. If it took effect, the removed value is unknown.
     TakeUnknown,
 }
 
-/// The rule that says which value of a buffer can be taken next.
+/// The rule that determines which value can be removed from a buffer next.
 pub trait Discipline: Clone + Debug + Default + Send + Sync + 'static {
     /// The state of the buffer.
     type State: Clone + Eq + Hash + Debug + Send + Sync;
 
     /// The model's name on the command line.
     const NAME: &'static str;
-    /// The noun for such an object in messages.
+    /// The noun used for the object in messages.
     const OBJECT: &'static str;
-    /// The verbs in messages: `enqueue`, `enqueued`, `dequeue`.
+    /// The verbs used in messages, such as `enqueue`, `enqueued` and `dequeue`.
     const WORDS: [&'static str; 3];
 
-    /// An empty buffer.
+    /// Returns an empty buffer.
     fn empty() -> Self::State;
 
     /// Adds a value.
     fn put(state: &Self::State, value: ValueId) -> Self::State;
 
-    /// Removes this value; `None` if it cannot be taken now.
+    /// Removes the given value, or returns `None` if it cannot be removed next.
     fn take(state: &Self::State, value: ValueId) -> Option<Self::State>;
 
-    /// Removes an unknown value; `None` if the buffer is empty. The discipline defines the result if several
-    /// values can be taken.
+    /// Removes an unknown value, or returns `None` if the buffer is empty. If several values are eligible,
+    /// the discipline defines the result.
     fn take_unknown(state: &Self::State) -> Option<Self::State>;
 
-    /// Whether the buffer is empty.
+    /// Returns whether the buffer is empty.
     fn is_empty(state: &Self::State) -> bool;
 
-    /// The values that can be taken now.
+    /// Returns the values that can be removed next.
     fn takeable(state: &Self::State) -> Vec<ValueId>;
 
-    /// All values in the buffer, and possibly some that are already removed.
+    /// Returns all values in the buffer, possibly including some that have already been removed.
     fn held(state: &Self::State) -> Vec<ValueId>;
 
-    /// The same buffer, with each value replaced by its `new` number.
+    /// Returns the buffer with each value ID mapped through `new`.
     fn renumber(state: &Self::State, new: &mut dyn FnMut(ValueId) -> ValueId) -> Self::State;
 
-    /// Heap memory of a state in bytes, without what it shares.
+    /// Returns a state's heap usage in bytes, excluding shared data.
     fn heap_bytes(state: &Self::State) -> usize;
 
-    /// A state as text.
+    /// Formats a state.
     fn show(state: &Self::State, values: &Values) -> String;
 
-    /// The polynomial algorithms.
+    /// Returns the polynomial-time algorithms for this discipline.
     fn decision_procedures() -> Vec<Box<dyn DecisionProcedure<Buffer<Self>>>>;
 
     /// See [`Model::guide`].
@@ -100,7 +100,7 @@ pub trait Discipline: Clone + Debug + Default + Send + Sync + 'static {
 }
 
 impl<D: Discipline> Buffer<D> {
-    /// A buffer with these initial values, in the order in which they were put in.
+    /// Creates a buffer with the given initial values, in insertion order.
     pub fn new(initial: Vec<Value>) -> Self {
         Self { initial, discipline: PhantomData }
     }
@@ -232,11 +232,12 @@ impl<D: Discipline> Model for Buffer<D> {
         let shown = values.text(value);
         match (puts.first(), put) {
             (None, _) => Some(message!("{shown} was never {put_in}")),
-            (Some(first), 0) => Some(message!("{shown} was {put_in} only later{}", at_event(*first))),
+            (Some(first), 0) => Some(message!("{shown} was not {put_in} until later{}", at_event(*first))),
             (Some(first), 1) if taken > 1 => {
                 let other = at_event(calls.iter().filter(taken_by).filter_map(|call| call.complete).min()?);
                 Some(message!(
-                    "{shown} was {put_in} once{} and returned {taken} times, also by another {take}{}",
+                    "{shown} was {put_in} once{} and returned {taken} times, including by another \
+                     {take}{}",
                     at_event(*first),
                     other
                 ))
@@ -273,7 +274,7 @@ impl<D: Discipline> Model for Buffer<D> {
             BufferOp::Put(value) => format!("{} {}", D::WORDS[1], values.text(value)),
             BufferOp::Take(value) => format!("returned {}", values.text(value)),
             BufferOp::Empty => "found nothing".to_owned(),
-            BufferOp::TakeUnknown => "took an unknown value".to_owned(),
+            BufferOp::TakeUnknown => "removed an unknown value".to_owned(),
         }
     }
 

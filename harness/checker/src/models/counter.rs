@@ -20,7 +20,7 @@ use crate::linearizable::{
 /// The entry of the model `counter` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "counter",
-    about: "a number: add, increment, decrement, read; begins with an integer",
+    about: "an integer counter: add, increment, decrement, read; initial value is an integer",
     make: |initial, algorithm| checker(Counter::new(initially(initial)?), algorithm),
     fits: |words| {
         let is_sum = || words.returned("read", |read| read.output.is_number());
@@ -34,12 +34,12 @@ fn initially(initial: Option<&Value>) -> Result<i64, ModelError> {
     match initial {
         None | Some(Value::Null) => Ok(0),
         Some(other) => {
-            other.as_i64().ok_or_else(|| ModelError::initial("counter", "an integer of 64 bits", other))
+            other.as_i64().ok_or_else(|| ModelError::initial("counter", "a 64-bit integer", other))
         }
     }
 }
 
-/// The model `counter`.
+/// The `counter` model.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Counter {
     initial: i64,
@@ -64,13 +64,13 @@ pub enum CounterOp {
 }
 
 impl Counter {
-    /// A counter with this initial value.
+    /// Creates a counter with the given initial value.
     pub fn new(initial: i64) -> Self {
         Self { initial }
     }
 
-    /// The linearizability checker for this model. It is created here so that the searches are compiled only
-    /// once.
+    /// Returns this model's linearizability checker. Constructing it here ensures that the searches are
+    /// compiled only once.
     pub fn checker(self) -> Box<dyn Checker> {
         Box::new(Linearizable::new(self))
     }
@@ -81,7 +81,7 @@ pub(crate) fn integer(value: &Value) -> Option<i128> {
     value.as_i64().map(i128::from).or_else(|| value.as_u64().map(i128::from))
 }
 
-const INTEGER: &str = "an integer of 64 bits";
+const INTEGER: &str = "a 64-bit integer";
 
 /// The number that an operation adds; `None` if it is not a change.
 ///
@@ -96,7 +96,7 @@ pub(crate) fn change(operation: &Operation) -> Result<Option<i128>, &'static str
     };
     match &operation.input {
         Value::Null => Ok(Some(sign)),
-        by => integer(by).ok_or("nothing or an integer of 64 bits").map(|by| Some(sign * by)),
+        by => integer(by).ok_or("no value or a 64-bit integer").map(|by| Some(sign * by)),
     }
 }
 
@@ -215,7 +215,7 @@ impl Model for Counter {
     fn show(&self, op: &CounterOp, _: &Values) -> String {
         match *op {
             CounterOp::Add(delta) => format!("add {delta}"),
-            CounterOp::AddAndGet(delta, left) => format!("add {delta} giving {left}"),
+            CounterOp::AddAndGet(delta, left) => format!("add {delta} returning {left}"),
             CounterOp::Read(value) => format!("read {value}"),
         }
     }

@@ -18,7 +18,8 @@ use crate::linearizable::{
 /// The entry of the model `fenced-lock` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "fenced-lock",
-    about: "a lock with owner: acquire returns a fencing token that rises, release; begins \"free\"",
+    about: "a lock with an owner: acquire (returns an increasing fencing token), release; initially \
+         \"free\"",
     make: |initial, algorithm| checker(free(initial)?, algorithm),
     fits: |words| words.has(&["acquire"], &["release"]) && gives_tokens(words),
 };
@@ -37,7 +38,7 @@ pub(super) fn gives_tokens(words: &Words<'_>) -> bool {
     words.returned("acquire", |operation| operation.output.is_number() && operation.output != operation.input)
 }
 
-/// The model `fenced-lock`. The lock is free at first.
+/// The `fenced-lock` model. The lock is initially free.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct FencedLock;
 
@@ -46,7 +47,7 @@ pub struct FencedLock;
 pub struct Fence {
     /// The token of the last acquisition.
     pub last: Option<ValueToken>,
-    /// Who holds the lock now.
+    /// The current lock holder.
     pub holder: Holder,
 }
 
@@ -62,25 +63,25 @@ pub enum Holder {
     Crashed,
 }
 
-/// A token, and its number as a value.
+/// A fencing token and its interned value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct ValueToken {
     /// The token as an integer.
     pub number: u64,
-    /// The token as an interned value of the history.
+    /// The token as an interned history value.
     pub value: ValueId,
 }
 
-/// An operation on a fenced lock. Processes are numbered like values.
+/// An operation on a fenced lock. Processes are interned like values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum FencedLockOp {
-    /// The process acquired the free lock, with that token.
+    /// The process acquired the free lock and received the given token.
     Acquire(ValueId, ValueToken),
     /// A crashed acquire took the free lock.
     CrashedAcquire,
-    /// The process released the lock that it held, with that token if it named one.
+    /// The process released the lock it held, optionally specifying its token.
     Release(ValueId, Option<ValueToken>),
-    /// Somebody held the lock.
+    /// Some process held the lock.
     Held,
     /// The process did not hold the lock.
     NotHeld(ValueId),
@@ -96,7 +97,7 @@ impl FencedLock {
             Outcome::Ok => {
                 let found = token(&operation.output, values);
                 let context = ParseContext { model: self.name(), operation };
-                let token = found.ok_or_else(|| context.output("a token, an integer from 0 to 2⁶⁴ − 1"))?;
+                let token = found.ok_or_else(|| context.output("a token (an integer from 0 to 2⁶⁴ − 1)"))?;
                 Ok(Parsed::Required(FencedLockOp::Acquire(process(operation, values), token)))
             }
             Outcome::Info => Ok(Parsed::Optional(FencedLockOp::CrashedAcquire)),
@@ -123,7 +124,7 @@ impl FencedLock {
             Value::Null => None,
             given => {
                 let context = ParseContext { model: self.name(), operation };
-                let expected = "a token, an integer from 0 to 2⁶⁴ − 1, or null";
+                let expected = "a token (an integer from 0 to 2⁶⁴ − 1) or null";
                 Some(token(given, values).ok_or_else(|| context.input(expected))?)
             }
         };
@@ -250,8 +251,8 @@ impl Model for FencedLock {
             FencedLockOp::CrashedAcquire => "acquire".to_owned(),
             FencedLockOp::Release(_, Some(token)) => format!("release {}", token.number),
             FencedLockOp::Release(_, None) => "release".to_owned(),
-            FencedLockOp::Held => "refused acquire".to_owned(),
-            FencedLockOp::NotHeld(_) => "refused release".to_owned(),
+            FencedLockOp::Held => "rejected acquire".to_owned(),
+            FencedLockOp::NotHeld(_) => "rejected release".to_owned(),
         }
     }
 
@@ -261,8 +262,8 @@ impl Model for FencedLock {
             FencedLockOp::CrashedAcquire => "acquired the lock".to_owned(),
             FencedLockOp::Release(_, Some(token)) => format!("released the lock with token {}", token.number),
             FencedLockOp::Release(_, None) => "released the lock".to_owned(),
-            FencedLockOp::Held => "was refused because the lock was held".to_owned(),
-            FencedLockOp::NotHeld(_) => "was refused because its process did not hold the lock".to_owned(),
+            FencedLockOp::Held => "was rejected because the lock was held".to_owned(),
+            FencedLockOp::NotHeld(_) => "was rejected because its process did not hold the lock".to_owned(),
         }
     }
 
@@ -270,7 +271,7 @@ impl Model for FencedLock {
         let stands = self.show_state(state, values);
         match *op {
             FencedLockOp::Acquire(..) | FencedLockOp::CrashedAcquire if state.holder != Holder::Nobody => {
-                format!("refused acquire, because the lock was {stands}")
+                format!("rejected acquire, because the lock was {stands}")
             }
             FencedLockOp::Acquire(..) | FencedLockOp::CrashedAcquire | FencedLockOp::Held => match state.last
             {
@@ -285,7 +286,7 @@ impl Model for FencedLock {
                 "release".to_owned()
             }
             FencedLockOp::Release(..) | FencedLockOp::NotHeld(_) => {
-                format!("refused release, because the lock was {stands}")
+                format!("rejected release, because the lock was {stands}")
             }
         }
     }

@@ -13,12 +13,13 @@ use crate::linearizable::{
 /// The entry of the model `fifo-queue` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "fifo-queue",
-    about: "first in, first out: enqueue, dequeue (fails with \"empty\" if it finds nothing); begins with a list",
+    about: "a FIFO queue: enqueue, dequeue (fails with \"empty\" on an empty queue); initial value is a \
+         list",
     make: |initial, algorithm| checker(FifoQueue::new(list("fifo-queue", initial)?), algorithm),
     fits: |words| words.has(&["enqueue", "dequeue"], &[]),
 };
 
-/// The model `fifo-queue`.
+/// The `fifo-queue` model.
 pub type FifoQueue = Buffer<Fifo>;
 
 /// First in, first out.
@@ -26,8 +27,8 @@ pub type FifoQueue = Buffer<Fifo>;
 pub struct Fifo;
 
 impl FifoQueue {
-    /// The linearizability checker for this model. It is created here so that the searches are compiled only
-    /// once.
+    /// Returns this model's linearizability checker. Constructing it here ensures that the searches are
+    /// compiled only once.
     pub fn checker(self) -> Box<dyn Checker> {
         Box::new(Linearizable::new(self))
     }

@@ -16,7 +16,7 @@ use super::FencedLock;
 use crate::linearizable::Linearizable;
 use crate::{Budget, Checker, Inputs, Judgement, View};
 
-/// Checks fenced locks that may be lost.
+/// Checks fenced locks that a client may lose before releasing them.
 #[derive(Clone, Debug)]
 pub struct LeaseLock {
     name: &'static str,
@@ -25,13 +25,13 @@ pub struct LeaseLock {
 }
 
 impl LeaseLock {
-    /// The names of the operations that acquire and release the lock. All others are ignored. An acquire returns a
-    /// token, or a list that begins with it.
+    /// Creates a checker from the names of the acquire and release operations. All other operations are
+    /// ignored. An acquire must return a token, or a list that starts with one.
     pub fn new(take: &'static str, give: &'static str) -> Self {
         Self { name: "linearizable", take, give }
     }
 
-    /// Gives the checker another name in verdicts.
+    /// Sets the checker's name in verdicts.
     #[must_use]
     pub fn named(self, name: &'static str) -> Self {
         Self { name, ..self }

@@ -1,13 +1,12 @@
-//! The leaders of a consensus protocol: at most one in each term (election safety; Ongaro and Ousterhout, *In
-//! search of an understandable consensus algorithm*, 2014, figure 3).
+//! Election safety: a consensus protocol has at most one leader per term (Ongaro and Ousterhout, *In search
+//! of an understandable consensus algorithm*, 2014, figure 3).
 //!
-//! `leader`, `elect`, `campaign` and `leads` report the leader of a term, as `[term, leader]` or `{"term": …,
-//! "leader": …}`. The value is taken from the completion, or from the invocation if the completion has none.
-//! Operations without a leader, with the leader nil, or with another outcome than ok are ignored. So is
-//! `resign`.
+//! `leader`, `elect`, `campaign` and `leads` report a term's leader, as `[term, leader]` or `{"term": …,
+//! "leader": …}`. The value comes from the completion, falling back to the invocation. Operations with a
+//! missing or nil leader, or an outcome other than ok, are ignored, as is `resign`.
 //!
-//! The leader of a term never changes, so the order of the reports does not matter. Not checked: whether a
-//! process sees terms go back, because a deposed leader may still answer.
+//! A term's leader never changes, so the order of the reports is irrelevant. Not checked: whether a process
+//! sees terms decrease, because a deposed leader may still respond.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -25,28 +24,28 @@ use crate::linearizable::{
 /// The entry of the model `leader` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "leader",
-    about: "at most one leader in each term: leader, elect, leads",
+    about: "at most one leader per term: leader, elect, leads",
     make: |initial, algorithm| checker(nothing("leader", initial, Leader)?, algorithm),
     fits: |words| words.has(&["leader", "elect", "leads"], &[]),
 };
 
-/// The model `leader`.
+/// The `leader` model.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Leader;
 
-/// A report of the leader of a term.
+/// An observation of a term's leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Leads {
-    /// The term, as the number of its value.
+    /// The interned term.
     pub term: ValueId,
-    /// The name of the leader, as the number of its value.
+    /// The leader's interned name.
     pub leader: ValueId,
 }
 
-/// The known leader of each term, sorted by the number of the term.
+/// The known leader of each term, sorted by the term's value ID.
 pub type Leaders = Arc<[(ValueId, ValueId)]>;
 
-/// The most terms of a state that are shown.
+/// The maximum number of terms shown per state.
 const SHOWN: usize = 8;
 
 /// Reads the term and the leader from a value.
@@ -62,8 +61,8 @@ fn term_and_leader(value: &Value) -> Option<(&Value, &Value)> {
 }
 
 impl Leader {
-    /// The linearizability checker for this model. It is created here so that the searches are compiled only
-    /// once.
+    /// Returns this model's linearizability checker. Constructing it here ensures that the searches are
+    /// compiled only once.
     pub fn checker(self) -> Box<dyn Checker> {
         Box::new(Linearizable::new(self))
     }
@@ -78,7 +77,7 @@ impl Model for Leader {
     }
 
     fn object(&self) -> &'static str {
-        "leaders of the terms"
+        "per-term leaders"
     }
 
     fn init(&self, _: &mut Values) -> Leaders {
@@ -148,11 +147,11 @@ impl Model for Leader {
     }
 
     fn show(&self, op: &Leads, values: &Values) -> String {
-        format!("{} leads term {}", values.text(op.leader), values.text(op.term))
+        format!("{} is leader in term {}", values.text(op.leader), values.text(op.term))
     }
 
     fn claim(&self, op: &Leads, values: &Values) -> String {
-        format!("saw {} lead term {}", values.text(op.leader), values.text(op.term))
+        format!("saw {} as the leader in term {}", values.text(op.leader), values.text(op.term))
     }
 
     fn legal(&self, state: &Leaders, op: &Leads, values: &Values) -> String {
@@ -237,12 +236,12 @@ mod tests {
     #[test]
     fn errors_name_the_event_and_the_expected_value() {
         let error = part("leader", json!(null), json!([3]), Outcome::Ok).unwrap_err().to_string();
-        let expected = "event 7: the model leader expected [term, leader] or {\"term\": …, \"leader\": …}, found leader with [3]";
+        let expected = "event 7: the leader model expected [term, leader] or {\"term\": …, \"leader\": …}, found leader with [3]";
         assert_eq!(error, expected);
         let error = part("read", json!(null), json!(null), Outcome::Ok).unwrap_err().to_string();
         assert_eq!(
             error,
-            "event 7: the model leader expected leader, elect, campaign, resign or leads, found \"read\""
+            "event 7: the leader model expected leader, elect, campaign, resign or leads, found \"read\""
         );
     }
 }

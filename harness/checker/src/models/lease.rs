@@ -20,7 +20,8 @@ use crate::linearizable::{
 /// The entry of the model `lease` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "lease",
-    about: "a lock that may expire: acquire returns a fencing token that rises, renew, release; begins \"free\"",
+    about: "a lock that may expire: acquire (returns an increasing fencing token), renew, release; \
+         initially \"free\"",
     make: |initial, algorithm| match initial.filter(|state| !state.is_null() && *state != "free") {
         None => checker(Lease, algorithm),
         Some(other) => Err(ModelError::initial("lease", "\"free\"", other)),
@@ -28,7 +29,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
     fits: |words| words.has(&["renew"], &["acquire", "release"]),
 };
 
-/// The model `lease`. Nobody has the lease at first.
+/// The `lease` model. The lease is initially free.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Lease;
 
@@ -37,31 +38,31 @@ pub struct Lease;
 pub struct LeaseState {
     /// The highest token so far.
     pub last: Option<u64>,
-    /// The process that may still have the lease, and whether it has the token `last` and not an unknown one.
+    /// The process that may still hold the lease, and whether its token is `last` rather than unknown.
     pub holder: Option<(ValueId, bool)>,
 }
 
-/// How an operation names its lease.
+/// How an operation identifies its lease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum LeaseName {
     /// The lease with this token. Any process may use it.
     Token(ValueToken),
-    /// The lease that this process has acquired. Processes are numbered like values.
+    /// The lease acquired by this process. Processes are interned like values.
     Process(ValueId),
 }
 
 /// An operation on a lease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum LeaseOp {
-    /// The process got the lease, with that token unless the outcome is unknown.
+    /// The process acquired the lease. The token is absent if the operation is indeterminate.
     Acquire(ValueId, Option<ValueToken>),
-    /// The lease was in force.
+    /// The lease was active.
     Renew(LeaseName),
-    /// The lease was in force, and has ended.
+    /// The lease was active and has now ended.
     Release(LeaseName),
-    /// A renew or a release was refused, so the lease has ended.
+    /// A renew or release was rejected, so the lease has ended.
     Expired(LeaseName),
-    /// An acquire was refused, so some lease was in force.
+    /// An acquire was rejected, so some lease was active.
     Held,
 }
 
@@ -108,7 +109,7 @@ impl Model for Lease {
             Value::Null => Ok(LeaseName::Process(process)),
             given => token(given, values)
                 .map(LeaseName::Token)
-                .ok_or_else(|| context.input("a token, an integer from 0 to 2⁶⁴ − 1, or null")),
+                .ok_or_else(|| context.input("a token (an integer from 0 to 2⁶⁴ − 1) or null")),
         };
         let has_expired = ["not-held", "expired"].iter().any(|kind| operation.has_error(kind));
         Ok(match (operation.f.as_str(), operation.outcome) {
@@ -119,7 +120,7 @@ impl Model for Lease {
             }
             ("acquire", Outcome::Ok) => {
                 let token = token(&operation.output, values);
-                let token = token.ok_or_else(|| context.output("a token, an integer from 0 to 2⁶⁴ − 1"))?;
+                let token = token.ok_or_else(|| context.output("a token (an integer from 0 to 2⁶⁴ − 1)"))?;
                 Parsed::Required(LeaseOp::Acquire(process, Some(token)))
             }
             ("acquire", Outcome::Info) => Parsed::Optional(LeaseOp::Acquire(process, None)),
@@ -200,7 +201,7 @@ impl Model for Lease {
             LeaseOp::Renew(name) => with("renew", name),
             LeaseOp::Release(name) => with("release", name),
             LeaseOp::Expired(name) => with("expired", name),
-            LeaseOp::Held => "refused acquire".to_owned(),
+            LeaseOp::Held => "rejected acquire".to_owned(),
         }
     }
 
@@ -210,8 +211,8 @@ impl Model for Lease {
             LeaseOp::Acquire(_, None) => "acquired the lease".to_owned(),
             LeaseOp::Renew(name) => format!("renewed {}", named(name)),
             LeaseOp::Release(name) => format!("released {}", named(name)),
-            LeaseOp::Expired(name) => format!("was refused because {} had ended", named(name)),
-            LeaseOp::Held => "was refused because the lease was held".to_owned(),
+            LeaseOp::Expired(name) => format!("was rejected because {} had ended", named(name)),
+            LeaseOp::Held => "was rejected because the lease was held".to_owned(),
         }
     }
 
@@ -221,7 +222,7 @@ impl Model for Lease {
                 format!("acquire with a token above {last}")
             }
             (LeaseOp::Acquire(..) | LeaseOp::Held, None) => "acquire with any token".to_owned(),
-            _ => format!("a refusal, because the lease was {}", self.show_state(state, values)),
+            _ => format!("a rejection, because the lease was {}", self.show_state(state, values)),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The models: sequential specifications, one in each module, with their entry for the command line.
+//! The built-in models. Each module defines one sequential specification and its command-line registry entry.
 
 mod buffer;
 mod counter;
@@ -44,7 +44,7 @@ pub(crate) use words::returned_false;
 
 use crate::linearizable::{ModelInfo, barrier};
 
-/// All models by their names on the command line.
+/// All models that can be selected by name on the command line.
 pub static MODELS: &[ModelInfo] = &[
     register::INFO,
     register::CAS_INFO,

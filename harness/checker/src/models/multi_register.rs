@@ -22,7 +22,7 @@ use crate::linearizable::{
 /// The entry of the model `multi-register` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "multi-register",
-    about: "several registers read and written together: txn, read, write",
+    about: "multiple registers that are read and written atomically: txn, read, write",
     make: |initial, algorithm| checker(MultiRegister::new(registers(initial)?), algorithm),
     fits: |words| words.has(&["txn"], &[]),
 };
@@ -32,17 +32,17 @@ fn registers(initial: Option<&Value>) -> Result<Map<String, Value>, ModelError> 
     match initial {
         None | Some(Value::Null) => Ok(Map::new()),
         Some(Value::Object(registers)) => Ok(registers.clone()),
-        Some(other) => Err(ModelError::initial("multi-register", "an object of registers and values", other)),
+        Some(other) => Err(ModelError::initial("multi-register", "an object mapping registers to values", other)),
     }
 }
 
-/// The model `multi-register`.
+/// The `multi-register` model.
 #[derive(Clone, Debug, Default)]
 pub struct MultiRegister {
     initial: Map<String, Value>,
 }
 
-/// The registers that do not hold nil, with their values, sorted by their numbers.
+/// The non-nil registers and their values, sorted by register ID.
 pub type Registers = Arc<[(ValueId, ValueId)]>;
 
 /// One step of a transaction.
@@ -50,22 +50,22 @@ pub type Registers = Arc<[(ValueId, ValueId)]>;
 pub struct Step {
     /// True if the step is a write, false if it is a read.
     pub writes: bool,
-    /// The name of the register, as the number of its value.
+    /// The register's interned name.
     pub register: ValueId,
     /// The value that was read or written.
     pub value: ValueId,
-    /// The pair of register and value, as the number of its value.
+    /// The interned pair of register and value.
     pub pair: ValueId,
 }
 
-/// The steps of a transaction, without reads of unknown values.
+/// A transaction's steps, excluding reads whose values are unknown.
 pub type Transaction = Arc<[Step]>;
 
-/// The most registers of a state that are shown.
+/// The maximum number of registers shown per state.
 const SHOWN: usize = 16;
 
 impl MultiRegister {
-    /// Registers with these initial values; all others hold nil.
+    /// Creates a model with the given initial register values. All other registers hold nil.
     pub fn new(initial: Map<String, Value>) -> Self {
         Self { initial }
     }
@@ -90,7 +90,7 @@ impl MultiRegister {
             ("read" | "write" | "txn", Value::Array(steps)) => steps.iter().map(listed).collect(),
             ("read", Value::Null) => Some(Vec::new()),
             ("read" | "write" | "txn", other) => {
-                let expected = "an object of registers and values, or a list of steps";
+                let expected = "an object mapping registers to values, or a list of steps";
                 return self.unsupported(operation, expected, format!("{} with {other}", operation.f));
             }
             (other, _) => return self.unsupported(operation, "read, write or txn", format!("{other:?}")),
@@ -406,11 +406,11 @@ mod tests {
                 .unwrap_err()
                 .to_string()
         };
-        let begin = "event 7: the model multi-register expected";
+        let begin = "event 7: the multi-register model expected";
         assert_eq!(error("pop", json!([])), format!("{begin} read, write or txn, found \"pop\""));
         assert_eq!(
             error("txn", json!(5)),
-            format!("{begin} an object of registers and values, or a list of steps, found txn with 5")
+            format!("{begin} an object mapping registers to values, or a list of steps, found txn with 5")
         );
         assert_eq!(
             error("txn", json!([["read", "x"]])),

@@ -15,7 +15,7 @@ use crate::linearizable::{Dependency, Model, Parsed, Unsupported, Values};
 /// The entry of the model `mutex` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "mutex",
-    about: "a lock without owners: acquire, release; begins \"free\" or \"held\"",
+    about: "a lock with no owner: acquire, release; initially \"free\" or \"held\"",
     make: |initial, algorithm| checker(Mutex { held: held(initial)? }, algorithm),
     fits: |words| words.has(&["acquire"], &["release"]) && !gives_tokens(words),
 };
@@ -30,21 +30,21 @@ fn held(initial: Option<&Value>) -> Result<bool, ModelError> {
     }
 }
 
-/// The model `mutex`.
+/// The `mutex` model.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Mutex {
-    /// Whether the lock is held at first.
+    /// Whether the lock is initially held.
     pub held: bool,
 }
 
 /// An operation on a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum MutexOp {
-    /// The lock was free, and is held afterwards.
+    /// The lock was free and is now held.
     Acquire,
-    /// The lock was held, and is free afterwards.
+    /// The lock was held and is now free.
     Release,
-    /// An acquire was refused, because the lock was held.
+    /// An acquire was rejected because the lock was held.
     Refused,
 }
 
@@ -112,7 +112,7 @@ impl Model for Mutex {
         let words = match op {
             MutexOp::Acquire => "acquire",
             MutexOp::Release => "release",
-            MutexOp::Refused => "refused acquire",
+            MutexOp::Refused => "rejected acquire",
         };
         words.to_owned()
     }
@@ -121,17 +121,17 @@ impl Model for Mutex {
         let words = match op {
             MutexOp::Acquire => "acquired the lock",
             MutexOp::Release => "released the lock",
-            MutexOp::Refused => "was refused because the lock was held",
+            MutexOp::Refused => "was rejected because the lock was held",
         };
         words.to_owned()
     }
 
     fn legal(&self, held: &bool, op: &MutexOp, _: &Values) -> String {
         let words = match (op, held) {
-            (MutexOp::Acquire, true) => "refused acquire, because the lock was held",
-            (MutexOp::Release, false) => "refused release, because the lock was free",
+            (MutexOp::Acquire, true) => "rejected acquire, because the lock was held",
+            (MutexOp::Release, false) => "rejected release, because the lock was free",
             (MutexOp::Refused, false) | (MutexOp::Acquire, false) => "acquire",
-            (MutexOp::Refused, true) => "refused acquire",
+            (MutexOp::Refused, true) => "rejected acquire",
             (MutexOp::Release, true) => "release",
         };
         words.to_owned()

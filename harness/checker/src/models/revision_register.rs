@@ -1,11 +1,14 @@
-//! A register whose revisions only rise: they may begin anywhere and have gaps, as when many keys share one counter.
+//! A register with increasing revisions, which may start anywhere and have gaps, as when many keys share one
+//! counter.
 //!
-//! The operations are those of `versioned-register`. `read` completes with `[value, revision]`, or with nil if nothing was
-//! written yet. `write` is invoked with the value, and `cas` with `[revision, value]`; both complete with the new revision. A
-//! cas with null as its revision takes effect only if nothing was written yet. If a cas failed with `precondition-failed`, the
-//! revision was another one; with `key-does-not-exist`, nothing was written yet.
+//! The operations are the same as for `versioned-register`. `read` completes with `[value, revision]`, or
+//! with nil if nothing has been written yet. `write` is invoked with the value, and `cas` with `[revision,
+//! value]`; both complete with the new revision. A cas with a null revision takes effect only if nothing has
+//! been written yet. For a failed cas, `precondition-failed` means that the revision did not match, and
+//! `key-does-not-exist` that nothing had been written.
 //!
-//! A write with an unknown outcome has an unknown revision. The state keeps what is known about it, until a read shows it.
+//! An indeterminate write has an unknown revision. The state tracks what is known about that revision until a
+//! read reveals it.
 //!
 //! Not supported: deletes.
 
@@ -21,40 +24,43 @@ use crate::linearizable::{
 /// The entry of the model `revision-register` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "revision-register",
-    about: "versioned-register whose versions need only rise; begins with a value of any revision, or nothing",
+    about: "like versioned-register, but versions may increase by any amount; starts empty, or with a \
+         value at any revision",
     make: |initial, algorithm| checker(RevisionRegister { initial: any(initial) }, algorithm),
     fits: |_| false,
 };
 
-/// The model `revision-register`.
+/// The `revision-register` model.
 #[derive(Clone, Debug, Default)]
 pub struct RevisionRegister {
-    /// The initial value, whose revision is unknown; null if the register is empty at first.
+    /// The initial value, whose revision is unknown, or null if the register is initially empty.
     pub initial: Value,
 }
 
 /// What is known about the revision of a value.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Revision {
-    /// An operation has shown the revision.
+    /// An operation has observed the revision.
     Known(u64),
-    /// The revision is this one or a higher one, but none of the list. The list is sorted, and all in it are higher.
+    /// The revision is at least the given bound and is not in the exclusion list. The list is sorted, and all
+    /// its entries exceed the bound.
     AtLeast(u64, Vec<u64>),
 }
 
-/// The value of the register and its revision, or nothing.
+/// The register's value and revision, or `None` if it is empty.
 pub type Revised = Option<(ValueId, Revision)>;
 
-/// An operation on a register with revisions. A revision of `None` in a condition stands for the empty register.
+/// An operation on a register with revisions. An expected revision of `None` denotes the empty register.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum RevisionOp {
-    /// The register held this value and revision, or nothing.
+    /// The register held this value and revision, or was empty.
     Read(Option<(ValueId, u64)>),
-    /// The register holds the value afterwards, with that revision if one was returned.
+    /// The register was set to the given value. Includes the new revision if one was returned.
     Write(ValueId, Option<u64>),
-    /// The register had the first revision, and holds the value afterwards, with that revision if one was returned.
+    /// The register had the expected revision and was set to the given value. Includes the new revision if
+    /// one was returned.
     Cas(Option<u64>, ValueId, Option<u64>),
-    /// A cas was refused, so the register had another revision.
+    /// A cas was rejected, so the register had a different revision.
     Refused(Option<u64>),
 }
 
@@ -271,7 +277,7 @@ impl Model for RevisionRegister {
             RevisionOp::Cas(at, value, returned) => {
                 format!("cas from {} to {}", condition(at), with_revision(value, returned, values))
             }
-            RevisionOp::Refused(at) => format!("refused cas from {}", condition(at)),
+            RevisionOp::Refused(at) => format!("rejected cas from {}", condition(at)),
         }
     }
 
@@ -282,9 +288,9 @@ impl Model for RevisionRegister {
             }
             RevisionOp::Write(value, returned) => format!("wrote {}", with_revision(value, returned, values)),
             RevisionOp::Cas(at, value, returned) => {
-                format!("replaced {} by {}", condition(at), with_revision(value, returned, values))
+                format!("replaced {} with {}", condition(at), with_revision(value, returned, values))
             }
-            RevisionOp::Refused(at) => format!("was refused although it expected {}", condition(at)),
+            RevisionOp::Refused(at) => format!("was rejected although it expected {}", condition(at)),
         }
     }
 
@@ -295,9 +301,9 @@ impl Model for RevisionRegister {
             RevisionOp::Cas(at, value, _)
                 if self.step(state, &RevisionOp::Cas(at, value, None)).is_none() =>
             {
-                format!("refused cas from {}, because the value was {held}", condition(at))
+                format!("rejected cas from {}, because the value was {held}", condition(at))
             }
-            RevisionOp::Write(..) | RevisionOp::Cas(..) => format!("a higher revision than that of {held}"),
+            RevisionOp::Write(..) | RevisionOp::Cas(..) => format!("a higher revision than {held}"),
             RevisionOp::Refused(at) => format!("cas from {}", condition(at)),
         }
     }

@@ -25,7 +25,7 @@ use crate::linearizable::{
 /// The entry of the model `set` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "set",
-    about: "elements: add, remove, contains, read of all; begins with a list",
+    about: "a set: add, remove, contains, read (returns all elements); initial value is a list",
     make: |initial, algorithm| checker(Set::new(list("set", initial)?), algorithm),
     fits: |words| {
         words.has(&["add", "remove", "contains"], &["read"])
@@ -33,7 +33,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
     },
 };
 
-/// The model `set`.
+/// The `set` model.
 #[derive(Clone, Debug, Default)]
 pub struct Set {
     initial: Vec<Value>,
@@ -42,11 +42,11 @@ pub struct Set {
 /// An operation on a set.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum SetOp {
-    /// The element is in the set afterwards.
+    /// The element was added, or was already present.
     Add(ValueId),
-    /// The element is not in the set afterwards.
+    /// The element was removed, or was already absent.
     Remove(ValueId),
-    /// The element was in the set, or was not.
+    /// A membership test and its result.
     Contains(ValueId, bool),
     /// The set held exactly these elements.
     Read(Elements),
@@ -61,7 +61,7 @@ pub struct Elements {
 }
 
 impl Elements {
-    /// Takes elements in any order and with duplicates.
+    /// Creates a set from elements that may be unsorted and contain duplicates.
     pub fn new(mut elements: Vec<ValueId>) -> Self {
         elements.sort_unstable();
         elements.dedup();
@@ -69,7 +69,7 @@ impl Elements {
         Self { list: elements.into(), hash }
     }
 
-    /// The elements, sorted by their numbers.
+    /// Returns the elements, sorted by ID.
     pub fn list(&self) -> &[ValueId] {
         &self.list
     }
@@ -97,12 +97,12 @@ impl Hash for Elements {
 }
 
 impl Set {
-    /// A set with these initial elements.
+    /// Creates a set with the given initial elements.
     pub fn new(initial: Vec<Value>) -> Self {
         Self { initial }
     }
 
-    /// The linearizability checker for this model.
+    /// Returns this model's linearizability checker.
     pub fn checker(self) -> Box<dyn Checker> {
         Box::new(Linearizable::new(self))
     }
@@ -263,7 +263,7 @@ impl Model for Set {
             SetOp::Add(element) => format!("add {}", values.text(*element)),
             SetOp::Remove(element) => format!("remove {}", values.text(*element)),
             SetOp::Contains(element, true) => format!("contains {}", values.text(*element)),
-            SetOp::Contains(element, false) => format!("contains no {}", values.text(*element)),
+            SetOp::Contains(element, false) => format!("does not contain {}", values.text(*element)),
             SetOp::Read(elements) => format!("read {}", shown(&elements.list, values)),
         }
     }
@@ -289,7 +289,7 @@ impl Model for Set {
                 let held = shown(&state.iter().collect::<Vec<_>>(), values);
                 let mut text = format!("read {held}");
                 if !also.is_empty() {
-                    text += &format!(", also {}", brief(&also, ", ", values));
+                    text += &format!(", including {}", brief(&also, ", ", values));
                 }
                 if !without.is_empty() {
                     text += &format!(", without {}", brief(&without, ", ", values));

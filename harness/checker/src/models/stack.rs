@@ -9,12 +9,12 @@ use crate::linearizable::{DecisionProcedure, StackRules, ValueId, Values};
 /// The entry of the model `stack` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "stack",
-    about: "last in, first out: push, pop (fails with \"empty\" if it finds nothing); begins with a list",
+    about: "a LIFO stack: push, pop (fails with \"empty\" on an empty stack); initial value is a list",
     make: |initial, algorithm| checker(Stack::new(list("stack", initial)?), algorithm),
     fits: |words| words.has(&["push", "pop"], &[]),
 };
 
-/// The model `stack`.
+/// The `stack` model.
 pub type Stack = Buffer<Lifo>;
 
 /// Last in, first out.

@@ -16,21 +16,21 @@ use crate::linearizable::{BagRules, DecisionProcedure, Linearizable, ValueId, Va
 /// The entry of the model `unordered-queue` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "unordered-queue",
-    about: "out in any order: enqueue, dequeue as of a fifo-queue; begins with a list",
+    about: "like fifo-queue, but values may be dequeued in any order; initial value is a list",
     make: |initial, algorithm| checker(UnorderedQueue::new(list("unordered-queue", initial)?), algorithm),
     fits: |words| words.has(&["enqueue", "dequeue"], &[]),
 };
 
-/// The model `unordered-queue`.
+/// The `unordered-queue` model.
 pub type UnorderedQueue = Buffer<Unordered>;
 
-/// Values leave in any order.
+/// Values may be dequeued in any order.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Unordered;
 
 impl UnorderedQueue {
-    /// The linearizability checker for this model. It is created here so that the searches are compiled only
-    /// once.
+    /// Returns this model's linearizability checker. Constructing it here ensures that the searches are
+    /// compiled only once.
     pub fn checker(self) -> Box<dyn Checker> {
         Box::new(Linearizable::new(self))
     }

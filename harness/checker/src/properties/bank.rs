@@ -2,16 +2,15 @@
 //!
 //! Source: Jepsen's `jepsen.tests.bank`.
 //!
-//! Assumes: `read` completes with the balances of all accounts, as a map, a list of `[account, balance]`, or a
-//! list of numbers; `transfer` takes `{"from", "to", "amount"}`. The expected total is given, or is that of the first read.
-//! Each key is checked alone.
+//! Assumes: `read` completes with all account balances, as a map, a list of `[account, balance]`, or a list
+//! of numbers; `transfer` takes `{"from", "to", "amount"}`. The expected total is either specified or taken
+//! from the first read. Each key is checked independently.
 //!
-//! Every read must show the same accounts and the same total, no balance of nil, and no negative balance unless that is
-//! allowed.
-//! A violation means that a read saw a part of a transfer (snapshot isolation is violated), or that a
-//! transfer was applied in part.
+//! Every read must show the same accounts and the same total, with no nil balances and, unless allowed, no
+//! negative ones. A violation means that a read observed part of a transfer (violating snapshot isolation),
+//! or that a transfer was only partially applied.
 //!
-//! Not checked: which transfer it was. A lost transfer does not change the total.
+//! Not checked: which transfer was responsible. A lost transfer does not change the total.
 
 use std::collections::BTreeMap;
 
@@ -20,10 +19,10 @@ use ordalia_history::{Operation, Outcome, Value};
 use crate::wording::{OfKey, by_key, describe, found, key_prefix, listed, show, wrong};
 use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
 
-/// Checks the total and the balances.
+/// Checks that transfers preserve the total and leave every balance valid.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Bank {
-    /// The expected total of all accounts; `None`: that of the first read.
+    /// The expected total across all accounts, or `None` to use the total from the first read.
     pub total: Option<i64>,
     /// Whether balances may be negative.
     pub allow_negative: bool,
@@ -56,9 +55,9 @@ impl Checker for Bank {
         }
         if reads == 0 {
             findings
-                .unknown("nothing", || "no read was ok, so nothing is known about the balances".to_owned());
+                .unknown("nothing", || "no read succeeded, so nothing is known about the balances".to_owned());
         } else if transfers == 0 {
-            findings.unknown("nothing", || "no transfer was ok, so the totals prove nothing".to_owned());
+            findings.unknown("nothing", || "no transfer succeeded, so the totals prove nothing".to_owned());
         }
         findings.detail("reads", reads);
         findings.detail("transfers", transfers);
@@ -94,7 +93,7 @@ impl Bank {
                 findings.broken(kind, || message!("{}{} {}", key_prefix(of.key), wrong(read), what));
             };
             if let Some(what) = other_accounts(balances, expected) {
-                broken("wrong-accounts", message!("{} (as {} did)", what, describe(first)));
+                broken("wrong-accounts", message!("{} (as seen in {})", what, describe(first)));
             }
             if let Some(what) = self.other_total(balances, first, expected) {
                 broken("wrong-total", what);
@@ -108,8 +107,8 @@ impl Bank {
 
     fn other_total(&self, balances: &Balances, first: &Operation, expected: &Balances) -> Option<Message> {
         let source = match self.total {
-            Some(_) => "the given total".into(),
-            None => message!("the total of the first {}", describe(first)),
+            Some(_) => "the configured total".into(),
+            None => message!("the total seen in the first {}", describe(first)),
         };
         let total = self.total.map_or_else(|| expected.values().sum(), i128::from);
         let sum: i128 = balances.values().sum();
@@ -117,7 +116,7 @@ impl Bank {
             |number: i128| i64::try_from(number).map_or_else(|_| number.to_string().into(), Value::from);
         (sum != total).then(|| {
             message!(
-                "found a sum of {} over all accounts, expected {}, {}",
+                "found a sum of {} across all accounts, expected {}, {}",
                 found(&number(sum)),
                 wording::expected(&number(total)),
                 source
@@ -176,7 +175,7 @@ fn check_movement(of: &OfKey<'_>, reads: &[(&Operation, Balances)], findings: &m
     let between = transfers.filter(|operation| is_between(operation)).count();
     if between >= MANY_TRANSFERS && reads.iter().all(|(_, other)| other == balances) {
         findings.unknown("nothing", || {
-            format!("all reads found the same balances, although {between} transfers were ok in between")
+            format!("all reads found the same balances, although {between} transfers succeeded in between")
         });
     }
 }
@@ -190,9 +189,9 @@ fn other_accounts(balances: &Balances, expected: &Balances) -> Option<Message> {
     let strange = lacking(expected, balances);
     match (missing.is_empty(), strange.is_empty()) {
         (true, true) => None,
-        (false, _) => Some(message!("found no balance of {}, expected the same accounts", listed(missing))),
+        (false, _) => Some(message!("found no balance for {}, expected the same accounts", listed(missing))),
         (_, false) => {
-            Some(message!("found the accounts {} too, expected the same accounts", listed(strange)))
+            Some(message!("found the extra accounts {}, expected the same accounts", listed(strange)))
         }
     }
 }

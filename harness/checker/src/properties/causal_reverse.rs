@@ -17,7 +17,7 @@ use ordalia_history::{Operation, Outcome, Value};
 use crate::wording::{OfKey, by_key, describe, expected, found, key_prefix, show, wrong};
 use crate::{Budget, Checker, Findings, Judgement, View, message, wording};
 
-/// Checks that writes become visible in the order of real time.
+/// Checks that writes become visible in real-time order.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct CausalReverse;
 
@@ -50,7 +50,7 @@ impl Checker for CausalReverse {
             }
         }
         if reads == 0 {
-            findings.unknown("nothing", || "no read shows an element, so nothing is known about their order");
+            findings.unknown("nothing", || "no read returned any elements, so nothing is known about their order");
         }
         findings.detail("reads_with_elements", reads);
         findings.conclude()
@@ -107,7 +107,7 @@ impl<'a> Writes<'a> {
                 Some(_) => {}
                 None => findings.broken("made-up", || {
                     message!(
-                        "{}{} shows element {}, which no write can have inserted by then",
+                        "{}{} returned element {}, which no write could have inserted by then",
                         key(),
                         wrong(read),
                         found(element)
@@ -122,7 +122,7 @@ impl<'a> Writes<'a> {
         if let Some(earlier) = before.find(|write| !shown.contains(&write.input)) {
             findings.broken("reversed", || {
                 message!(
-                    "{}{} shows element {} and not {}, although {} was acknowledged before {} began",
+                    "{}{} returned element {} but not {}, although {} was acknowledged before {} began",
                     key(),
                     wrong(read),
                     found(&later.input),

@@ -20,7 +20,7 @@ use ordalia_history::{Operation, Outcome, Value};
 use crate::wording::{OfKey, at_event, by_key, events, found, key_prefix, listed};
 use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
 
-/// Checks that the last reads of all nodes agree.
+/// Checks that the last reads from all nodes agree.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Convergence {
     /// Whether the order of elements in a list matters.
@@ -41,7 +41,7 @@ impl Checker for Convergence {
             seen.operations.iter().filter_map(|operation| operation.node.as_deref()).collect();
         if nodes.len() < 2 {
             findings.unknown("nothing", || {
-                format!("the history names {} nodes, expected at least 2", nodes.len())
+                format!("the history mentions {} nodes, expected at least 2", nodes.len())
             });
             return findings.conclude();
         }
@@ -116,7 +116,7 @@ impl Convergence {
         if explained(&shown, &crashed) {
             findings.unknown("perhaps-diverged", || {
                 message!(
-                    "{}; writes with unknown outcome may have taken effect between the reads",
+                    "{}; indeterminate writes may have taken effect between the reads",
                     sentence()
                 )
             });
@@ -153,11 +153,11 @@ fn differences(shown: &[(Value, Vec<&str>)], last: &LastReads<'_>) -> Message {
         Some(lists) if lists.iter().any(|list| *list != all_elements) => {
             let lacks: Vec<&String> = all_elements.difference(&lists[at]).collect();
             let what = if lacks.is_empty() { "nothing".into() } else { listed(lacks) };
-            message!("{} lacks {}", reads(nodes), what)
+            message!("{} is missing {}", reads(nodes), what)
         }
-        _ => message!("{} shows {}", reads(nodes), found(value)),
+        _ => message!("{} returned {}", reads(nodes), found(value)),
     });
-    message!("the nodes differ: {}", listed(parts))
+    message!("the nodes disagree: {}", listed(parts))
 }
 
 /// The elements of a list.

@@ -20,7 +20,7 @@ use crate::models::{change, integer, returned};
 use crate::wording::{OfKey, by_key, key_prefix, show, wrong};
 use crate::{Budget, Checker, Findings, Inputs, Judgement, Message, View, message, wording};
 
-/// Checks the bounds of all reads.
+/// Checks that every counter read falls within the bounds that the additions allow.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Counter {
     /// The initial value of each counter.
@@ -86,7 +86,7 @@ impl Checker for Counter {
             reads += self.check_key(&of, &mut findings);
         }
         if reads == 0 {
-            findings.unknown("nothing", || "no value of the counter was returned".to_owned());
+            findings.unknown("nothing", || "no operation returned the counter's value".to_owned());
         }
         findings.detail("reads", reads);
         findings.conclude()
@@ -159,7 +159,7 @@ impl Counter {
                 let why = if found < low {
                     "additions that were acknowledged before it began are missing"
                 } else {
-                    "this is more than everything that was added before it completed"
+                    "this exceeds the sum of everything added before it completed"
                 };
                 let of = key_prefix(key);
                 let what = wrong(read);
@@ -176,7 +176,7 @@ fn part(operation: &Operation) -> Result<Parsed, Message> {
     let ok = operation.outcome == Outcome::Ok;
     let sum = |value: &Value| {
         integer(value)
-            .ok_or_else(|| message!("{f} with an integer of at most 64 bits, found {}", show(value)))
+            .ok_or_else(|| message!("{f} with a 64-bit integer, found {}", show(value)))
     };
     let misshapen = |expected: &str| message!("{f} with {expected}, found {}", show(&operation.input));
     match change(operation).map_err(misshapen)? {

@@ -22,7 +22,7 @@ use ordalia_history::{Operation, Outcome, Value};
 use crate::wording::{describe, show, wrong};
 use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
 
-/// Checks that any two reads of a group are comparable.
+/// Checks that no two reads of a key group observe writes in opposite orders.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct LongFork;
 
@@ -75,7 +75,7 @@ impl Checker for LongFork {
             }
         }
         if compared == 0 {
-            findings.unknown("nothing", || "no two reads are of the same group of keys".to_owned());
+            findings.unknown("nothing", || "no two reads cover the same group of keys".to_owned());
         }
         findings.detail("groups", groups.len());
         findings.detail("reads", groups.values().map(Vec::len).sum::<usize>());
@@ -97,7 +97,7 @@ impl<'a> Written<'a> {
                 let what = describe(operation);
                 let first = describe(first);
                 message!(
-                    "key {key}: {} writes the key again after {}; expected one write for each key",
+                    "key {key}: {} writes the key again after {}; expected one write per key",
                     what,
                     first
                 )
@@ -111,7 +111,7 @@ impl<'a> Written<'a> {
         for (key, value) in seen.iter().filter(|(_, value)| !value.is_null()) {
             if self.0.get(key).is_none_or(|(_, written)| written != value) {
                 findings.unknown("unsupported", || {
-                    message!("key {key}: {} saw {}, which nobody wrote", describe(read), show(value))
+                    message!("key {key}: {} saw {}, which was never written", describe(read), show(value))
                 });
             }
         }
@@ -136,7 +136,8 @@ fn compare(first: &(&Operation, Seen<'_>), second: &(&Operation, Seen<'_>), find
         findings.broken("fork", || {
             let a = describe(first.0);
             let b = wrong(second.0);
-            message!("{} saw the write of key {first_key} but not that of key {second_key}, while {} saw that of {second_key} but not that of {first_key}", a, b)
+            message!("{} saw the write to key {first_key} but not the write to key {second_key}, while {} \
+                 saw the write to {second_key} but not the write to {first_key}", a, b)
         });
     }
 }

@@ -1,11 +1,11 @@
-//! Properties of a history other than linearizability, one checker in each module.
+//! Checkers for properties other than linearizability, one per module.
 //!
-//! The comment of each module gives the property, its source, what the checker assumes about the history, and
-//! what goes wrong if the property is violated. The verdict is `unknown`, with the reason, if a history
-//! proves nothing or is not supported. No checker needs more than a sort of the history, except
-//! [`Sequential`] and [`EtcdRequests`], whose searches are limited by the budget.
+//! Each module's documentation describes the property, its source, the checker's assumptions about the
+//! history, and the consequences of a violation. If a history is inconclusive or unsupported, the verdict is
+//! `unknown` and includes the reason. No checker costs more than sorting the history, except [`Sequential`]
+//! and [`EtcdRequests`], whose searches are bounded by the budget.
 //!
-//! Checkers for the workloads of one kind are beside these workloads.
+//! Workload-specific checkers are defined alongside their workloads.
 
 mod bank;
 mod causal_reverse;

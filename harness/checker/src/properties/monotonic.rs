@@ -21,10 +21,10 @@ use ordalia_history::{Operation, Outcome, Process, Value};
 use crate::wording::{OfKey, by_key, describe, expected, found, key_prefix, show, wrong};
 use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
 
-/// Checks that nothing goes backwards.
+/// Checks that values from a monotonically increasing source never go backwards.
 #[derive(Clone, Copy, Debug)]
 pub struct Monotonic {
-    /// Whether operations of different processes are compared too, in real time.
+    /// Whether to also compare operations across processes, in real-time order.
     pub global: bool,
 }
 
@@ -57,7 +57,7 @@ impl Checker for Monotonic {
             self.judge(of.key, &observations, &mut findings);
         }
         if reads == 0 {
-            findings.unknown("nothing", || "no read was ok".to_owned());
+            findings.unknown("nothing", || "no read succeeded".to_owned());
         }
         findings.detail("reads", reads);
         findings.conclude()

@@ -8,51 +8,53 @@ use super::{
 };
 use crate::{Checker, CheckerInfo};
 
-/// The checkers of all properties other than linearizability.
+/// The checkers for all properties other than linearizability.
 pub static PROPERTIES: &[CheckerInfo] = &[
     CheckerInfo {
         name: "sequential",
-        about: "one order of all register operations keeps each process's own order; real time does not count",
+        about: "register operations have a total order consistent with each process's order; real time is \
+             ignored",
         make: |initial| Box::new(Sequential::registers(initial.clone())),
     },
     CheckerInfo {
         name: "read-your-writes",
-        about: "a process never reads a register as it was before its own write",
+        about: "a process that reads a register always sees its own latest write or a newer one",
         make: |initial| session(Guarantee::ReadYourWrites, initial),
     },
     CheckerInfo {
         name: "monotonic-reads",
-        about: "a process never reads an older value of a register than it read before",
+        about: "a process never reads a register value older than one it has already read",
         make: |initial| session(Guarantee::MonotonicReads, initial),
     },
     CheckerInfo {
         name: "monotonic-writes",
-        about: "a process's writes to registers are seen in the order in which it made them",
+        about: "a process's register writes become visible in the order it issued them",
         make: |initial| session(Guarantee::MonotonicWrites, initial),
     },
     CheckerInfo {
         name: "writes-follow-reads",
-        about: "who sees a write sees what its process had read before it",
+        about: "any process that sees a write also sees everything the writer had previously read",
         make: |initial| session(Guarantee::WritesFollowReads, initial),
     },
     CheckerInfo {
         name: "set-full",
-        about: "no element of a set is lost, duplicated or made up",
+        about: "a set has no lost, duplicated or unexpected elements",
         make: |_| Box::new(SetFull { linearizable: false }),
     },
     CheckerInfo {
         name: "set-full-linearizable",
-        about: "set-full, and each read shows all that was acknowledged before it",
+        about: "like set-full, but each read must also include every element acknowledged before the read \
+             began",
         make: |_| Box::new(SetFull { linearizable: true }),
     },
     CheckerInfo {
         name: "total-queue",
-        about: "what was enqueued is dequeued once by the time the queue is drained",
+        about: "every enqueued value has been dequeued exactly once by the time the queue is drained",
         make: |_| Box::new(TotalQueue::default()),
     },
     CheckerInfo {
         name: "total-queue-at-least-once",
-        about: "total-queue, but a value may be dequeued again",
+        about: "like total-queue, but a value may be dequeued more than once",
         make: |_| Box::new(TotalQueue { at_least_once: true, ..TotalQueue::default() }),
     },
     CheckerInfo {
@@ -62,12 +64,12 @@ pub static PROPERTIES: &[CheckerInfo] = &[
     },
     CheckerInfo {
         name: "counter",
-        about: "each read of a counter lies within what was certainly and what was possibly added",
+        about: "each counter read falls within the bounds set by the acknowledged and attempted additions",
         make: |initial| Box::new(Counter { initial: initial.as_i64().unwrap_or(0) }),
     },
     CheckerInfo {
         name: "bank",
-        about: "transfers between accounts keep the total, and no balance is negative",
+        about: "transfers between accounts preserve the total, and no balance is negative",
         make: |_| Box::new(Bank::default()),
     },
     CheckerInfo {
@@ -77,42 +79,46 @@ pub static PROPERTIES: &[CheckerInfo] = &[
     },
     CheckerInfo {
         name: "causal-reverse",
-        about: "a read that shows a write also shows those that were acknowledged before it began",
+        about: "a read that sees a write also sees every write acknowledged before that write began",
         make: |_| Box::new(CausalReverse),
     },
     CheckerInfo {
         name: "monotonic",
-        about: "values from one increasing source are never seen to go backwards",
+        about: "values from a monotonically increasing source never appear to go backwards",
         make: |_| Box::new(Monotonic::default()),
     },
     CheckerInfo {
         name: "convergence",
-        about: "after the last write all nodes come to show the same",
+        about: "all nodes converge on the same value after the last write",
         make: |_| Box::new(Convergence::default()),
     },
     CheckerInfo {
         name: "kafka",
-        about: "each offset has one message, and polls return only committed ones, skip none and never go back",
+        about: "each offset holds one message, and polls return only committed messages, without skipping \
+             or going backwards",
         make: |_| Box::new(Kafka { strict: false }),
     },
     CheckerInfo {
         name: "kafka-strict",
-        about: "kafka, and transactions do not interleave, offsets follow real time, and subscribers do not jump",
+        about: "like kafka, but transactions must not interleave, offsets must follow real-time order, \
+             and subscribers must not skip or rewind",
         make: |_| Box::new(Kafka { strict: true }),
     },
     CheckerInfo {
         name: "watch",
-        about: "a watch reports every change of its keys once and in order, and can be resumed from a revision",
+        about: "a watch reports every change to its keys exactly once and in order, and can be resumed \
+             from a revision",
         make: |_| Box::new(Watch),
     },
     CheckerInfo {
         name: GlobalRevision::NAME,
-        about: "the revisions of all keys of a revision-register come from one counter, and follow real time",
+        about: "all revision-register keys share one revision counter, which follows real-time order",
         make: |_| Box::new(GlobalRevision),
     },
     CheckerInfo {
         name: EtcdRequests::NAME,
-        about: "in a report of etcd's robustness tests, requests are linearizable and watches report their changes",
+        about: "the requests in an etcd robustness test report are linearizable, and watches deliver the \
+             resulting changes",
         make: |_| Box::new(EtcdRequests),
     },
 ];

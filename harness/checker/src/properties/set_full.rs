@@ -32,13 +32,13 @@ use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wordin
 /// The stale reads that [`SetFull`] found, whether or not it allows them.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct StaleElements {
-    /// The number of stable elements that a read missed after they were known.
+    /// The number of stable elements that a read missed after they were known to be in the set.
     pub stale_count: u64,
 }
 
 impl Details for StaleElements {}
 
-/// Checks that no element is lost, duplicated or made up.
+/// Checks that a set has no lost, duplicated or unexpected elements.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SetFull {
     /// Whether a stale element is a violation.
@@ -157,8 +157,8 @@ impl Checker for SetFull {
 }
 
 impl SetFull {
-    /// Judges a history whose keys are copies of one set, and in which the operation that adds an element has this name.
-    /// Each element is counted once: it is lost if any copy has lost it.
+    /// Checks a history whose keys are replicas of a single set. `add` is the name of the operation that adds
+    /// an element. Each element is counted once, and is considered lost if any replica has lost it.
     pub fn judge_copies(&self, add: &str, seen: &View<'_>) -> Judgement {
         self.judge_keys(add, seen, true)
     }
@@ -176,7 +176,7 @@ impl SetFull {
         let mut findings = tally.findings;
         if counts.stable == 0 && findings.count("lost") == 0 {
             findings
-                .unknown("nothing", || "no element is in the last reads, so nothing shows that any stays");
+                .unknown("nothing", || "the last reads returned no elements, so there is no evidence that elements persist");
         }
         findings.set(&StaleElements { stale_count: counts.stale as u64 });
         findings.detail("elements", &counts);
@@ -198,7 +198,8 @@ impl SetFull {
                 f if f == add && returned_false(operation) => {
                     tally.findings.unknown("unsupported", || {
                         let event = wording::event(operation.invoke_index);
-                        message!("{}: {add} returned false, which may mean that it failed, or that the element was there", event)
+                        message!("{}: {add} returned false, which could mean either that it failed or that \
+                             the element was already present", event)
                     });
                     // Its outcome is unknown, so the element may or may not be read.
                     let element = elements.entry(&operation.input).or_default();
@@ -265,17 +266,17 @@ impl SetFull {
         if present.is_some() && absent < present {
             if let (Some(read), true) = (missing, self.linearizable) {
                 tally.broken("stale", value, || {
-                    lacking("does not show it, although later reads do".into(), key, value, added, read)
+                    lacking("did not return it, although subsequent reads did".into(), key, value, added, read)
                 });
             }
             return Fate::Stable { is_stale: missing.is_some(), latency_ns: latency(absent) };
         }
         let Some(read) = missing else { return Fate::NeverRead };
-        let seen = present.map_or("no read ever showed it".into(), |at| {
-            message!("the last read that showed it was {}", describe(reads[at]))
+        let seen = present.map_or("no read ever returned it".into(), |at| {
+            message!("the last read that returned it was {}", describe(reads[at]))
         });
         tally.broken("lost", value, || {
-            lacking(message!("does not show it, and {}", seen), key, value, added, read)
+            lacking(message!("did not return it, and {}", seen), key, value, added, read)
         });
         Fate::Lost { latency_ns: latency(present) }
     }
@@ -290,7 +291,7 @@ fn lacking(
 ) -> Message {
     let known = match added.outcome {
         Outcome::Ok => "acknowledged",
-        _ => "shown by a read",
+        _ => "observed by a read",
     };
     let of = key_prefix(key);
     let value = expected(value);
@@ -324,7 +325,7 @@ fn note_read<'a>(
         let element = elements.entry(value).or_default();
         if element.shown_by.last() == Some(&at) {
             tally.broken("duplicated", value, || {
-                message!("{}{} shows element {} more than once", key_prefix(key), wrong(read), found(value))
+                message!("{}{} returned element {} more than once", key_prefix(key), wrong(read), found(value))
             });
             continue;
         }
@@ -334,11 +335,11 @@ fn note_read<'a>(
         if element.added.filter(begun).is_none() {
             tally.broken("made-up", value, || {
                 let why = match (element.added, element.failed) {
-                    (Some(added), _) => message!("{} began only later", describe(added)),
+                    (Some(added), _) => message!("{} did not begin until later", describe(added)),
                     (None, Some(failed)) => message!("{} failed", describe(failed)),
-                    (None, None) => "nobody added it".into(),
+                    (None, None) => "it was never added".into(),
                 };
-                message!("{}{} shows element {}, but {}", key_prefix(key), wrong(read), found(value), why)
+                message!("{}{} returned element {}, but {}", key_prefix(key), wrong(read), found(value), why)
             });
         }
     }

@@ -31,19 +31,22 @@ const AFTERMATH_NS: u64 = 1_000_000_000;
 pub struct TotalQueue {
     /// Whether a value may be dequeued more than once, as in Jepsen's checker.
     pub at_least_once: bool,
-    /// Whether the verdict stays valid if a dequeue whose outcome is unknown because of a fault may have taken a missing value. Use
-    /// this together with a checker of the order, which decides whether it can have, or with `hides_values`.
+    /// Whether the verdict remains valid when a missing value may have been removed by a dequeue that a fault
+    /// left indeterminate. Combine this with an ordering checker, which decides whether that was possible, or
+    /// with `hides_values`.
     pub crashed_take: bool,
-    /// Whether a queue may seem empty while it holds values, as that of a message broker does while a consumer has not
-    /// acknowledged them. Then no checker of the order applies, and other evidence is required: a queue counts as drained
-    /// only if its last dequeue found it empty, and more values must have been dequeued than are missing.
+    /// Whether a queue may appear empty while it still holds values, as a message broker's queue does when
+    /// messages are unacknowledged. No ordering checker applies in that case, so other evidence is required:
+    /// a queue counts as drained only if its last dequeue found it empty, and dequeued values must outnumber
+    /// missing ones.
     pub hides_values: bool,
 }
 
-/// The values that may have been lost. A judgement has these details with [`TotalQueue::hides_values`].
+/// The values that may have been lost. A judgement includes these details when [`TotalQueue::hides_values`]
+/// is set.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct PerhapsLost {
-    /// The number of acknowledged values that only dequeues with an unknown outcome can have taken.
+    /// The number of acknowledged values that only indeterminate dequeues could have removed.
     pub perhaps_lost_count: u64,
 }
 
@@ -165,8 +168,9 @@ impl Checker for TotalQueue {
             if perhaps_lost > distinct {
                 findings.unknown("mostly-missing", || {
                     format!(
-                        "most acknowledged values were never dequeued ({perhaps_lost}, against {distinct} that were), unless \
-                         by dequeues with unknown outcome; a longer --client-timeout gives fewer of those"
+                        "most acknowledged values were never dequeued ({perhaps_lost} missing, \
+                         {distinct} dequeued), unless indeterminate dequeues removed them; use a \
+                         longer --client-timeout to reduce indeterminate outcomes"
                     )
                 });
             }
@@ -231,9 +235,9 @@ impl TotalQueue {
             let Some(history) = queue.values.get(value) else { continue };
             let Some(taker) = history.taken.iter().min_by_key(|taker| taker.complete_index) else { continue };
             let why = match history.first_attempt {
-                None => Some("nobody enqueued".into()),
+                None => Some("was never enqueued".into()),
                 Some(first) if taker.complete_index < Some(first.invoke_index) => {
-                    Some(message!("{} added only later", describe(first)))
+                    Some(message!("{} did not add until later", describe(first)))
                 }
                 Some(_) => None,
             };
@@ -256,7 +260,7 @@ fn twice(key: Option<&Value>, value: &Value, history: &ValueHistory<'_>) -> Mess
     let times = history.taken.len();
     let allowed = history.attempts;
     message!(
-        "{}{} was dequeued {times} times, expected at most {allowed}, as often as it was enqueued: {}",
+        "{}{} was dequeued {times} times, expected at most {allowed} (once per enqueue): {}",
         of,
         value,
         takers
@@ -292,7 +296,8 @@ impl TotalQueue {
                     let value = expected(value);
                     let what = describe(enqueue);
                     message!(
-                        "{}{} of {} was acknowledged and never dequeued, although the queue was empty later",
+                        "{}{} from {} was acknowledged but never dequeued, although the queue was \
+                         later found empty",
                         of,
                         value,
                         what
@@ -310,7 +315,8 @@ impl TotalQueue {
                 let names = values(lost.iter().map(|(value, _)| *value));
                 let of = key_prefix(key);
                 message!(
-                    "{}{}: acknowledged and never dequeued, unless by a dequeue with unknown outcome{advice}",
+                    "{}{}: acknowledged but never dequeued, except possibly by an indeterminate \
+                     dequeue{advice}",
                     of,
                     names
                 )
@@ -320,7 +326,8 @@ impl TotalQueue {
             findings.unknown("not-drained", || {
             let of = key_prefix(key);
             let names = values(waiting.iter().copied());
-            message!("{}{}: acknowledged and not dequeued, and nothing shows that the queue was drained afterwards", of, names)
+            message!("{}{}: acknowledged but not dequeued, and there is no evidence that the queue was \
+                 drained afterwards", of, names)
         });
         }
         perhaps_lost

@@ -62,5 +62,5 @@ fn twice(earlier: &Operation, later: &Operation) -> Message {
     let what = wrong(later);
     let earlier = describe(earlier);
     let id = found(&later.output);
-    message!("{} returned {}, which {} had returned too; every identifier must be new", what, id, earlier)
+    message!("{} returned {}, which {} had also returned; every identifier must be unique", what, id, earlier)
 }

@@ -22,9 +22,9 @@ const SIDE_WORK: (u64, u64) = (5_000_000, 30);
 
 const REPEATABLE_READ: Level = Level(Base::RepeatableRead, Order::Any);
 
-/// What is known about the levels of a history.
+/// An analysis of which isolation levels a history satisfies.
 pub struct Analysis<'h> {
-    /// The level that decides the verdict.
+    /// The level that determines the verdict.
     pub level: Level,
     pub(crate) facts: Facts<'h>,
     unplaced: OnceCell<Groups<Id>>,
@@ -44,15 +44,17 @@ pub struct Analysis<'h> {
 }
 
 impl<'h> Analysis<'h> {
-    /// Decides a level, and the others as far as that is cheap. Without invocations, sessions take the place of real time.
-    /// Without sessions too, no order is demanded.
+    /// Checks the given level, along with any other levels that are cheap to decide. If the history has no
+    /// invocations, session order replaces real-time order. If it has no sessions either, no order is
+    /// required.
     ///
-    /// The budget limits only the search for open orders of versions, and the clocks for `causal`.
+    /// The budget limits only the search for unresolved version orders and the vector clocks for `causal`.
     pub fn new(history: &'h Transactions, level: Level, budget: &Budget) -> Self {
         Self::begin(history, level, budget).decide_all(true)
     }
 
-    /// Like [`Analysis::new`], but without searching any level that `level` does not imply.
+    /// Analyses a history like [`Analysis::new`], but skips the search for any level that `level` does not
+    /// imply.
     pub fn up_to(history: &'h Transactions, level: Level, budget: &Budget) -> Self {
         Self::begin(history, level, budget).decide_all(false)
     }
@@ -124,7 +126,7 @@ impl<'h> Analysis<'h> {
         effective_level(self.facts.history, level)
     }
 
-    /// Whether a level holds, on the keys that can be judged.
+    /// Returns whether a level holds on the keys that can be checked.
     pub fn verdict(&self, level: Level) -> Verdict {
         match self.violation(level) {
             Some(_) => Verdict::Invalid,
@@ -135,7 +137,8 @@ impl<'h> Analysis<'h> {
         }
     }
 
-    /// The anomalies, the simplest first: direct ones, then Adya's cycles, then those of visibility, each by their level.
+    /// Returns the anomalies, simplest first: direct anomalies, Adya's cycles, then visibility anomalies,
+    /// each sorted by level.
     pub(crate) fn findings(&self) -> Vec<&Finding> {
         let mut findings: Vec<&Finding> = self.facts.findings.iter().collect();
         let rank = |found: &Finding| match found.evidence {
@@ -187,7 +190,7 @@ impl<'h> Analysis<'h> {
         self.facts.findings.extend(found);
     }
 
-    /// Whether one of the anti-dependencies of a proof is that of a row that a predicate read has left out.
+    /// Whether any anti-dependency in a proof involves a row that a predicate read omitted.
     pub(crate) fn has_phantom(&self, proof: &Proof) -> bool {
         let mut missed = proof.cycles().flatten().filter(|edge| edge.kind == Kind::Rw);
         self.facts.history.has_predicates()

@@ -14,15 +14,15 @@ use super::finding::{Case, Evidence, Finding, Subject};
 use super::history::{Access, Op};
 use super::{Analysis, Base, Id, Level, Transactions};
 
-/// The most reads that are chosen at a time, which bounds the depth of the recursion.
+/// The maximum number of reads chosen at a time, which bounds the recursion depth.
 const DEEPEST: usize = 1_000;
 /// The operations that may be analysed for a level that nobody has asked for, and what an analysis costs beyond its operations.
 const SIDE_WORK: usize = 500_000;
 const OVERHEAD: usize = 50;
-/// The most cases in a sentence.
+/// The maximum number of cases per sentence.
 const MAX_SHOWN: usize = 4;
-const TOO_MANY: &str = "too many reads leave open which version of an absent row they saw; \
-                        change each key fewer times, or raise the time limit";
+const TOO_MANY: &str = "too many reads could have seen any of several versions of an absent row; use fewer writes per \
+     key, or raise the time limit";
 
 /// A read whose version is open.
 #[derive(Clone, Copy)]
@@ -124,7 +124,7 @@ impl Cases {
                 Some(&Node::Split(txn, at)) => {
                     match self.open_reads().find(|read| (read.txn, read.at) == (txn, at)) {
                         Some(read) => splits.push((read, self.versions(read).into_iter())),
-                        None => break Err("a case is not about an open read".to_owned()),
+                        None => break Err("a case does not refer to an ambiguous read".to_owned()),
                     }
                 }
                 Some(Node::Leaf(claim)) => {
@@ -266,7 +266,7 @@ impl Cases {
         let name =
             leaves.iter().max_by_key(|leaf| leaf.level).map(|leaf| leaf.name.clone()).unwrap_or_default();
         let mut sentences =
-            vec!["several versions explain why a row was not found, but each leads to an anomaly".to_owned()];
+            vec!["several versions could explain why a row was not found, but each leads to an anomaly".to_owned()];
         for leaf in leaves.iter().take(MAX_SHOWN) {
             let choices: Vec<String> =
                 leaf.choices.iter().rev().map(|(read, version)| self.describe(*read, *version)).collect();
@@ -294,8 +294,8 @@ impl Cases {
     fn describe(&self, read: Read, version: Id) -> String {
         let history = &self.history;
         let state = match history.value(version) {
-            _ if history.is_initial(version) => "as it was at first".to_owned(),
-            serde_json::Value::Null => format!("as {} deleted it", history.name(history.writer(version))),
+            _ if history.is_initial(version) => "in its initial state".to_owned(),
+            serde_json::Value::Null => format!("after {} deleted it", history.name(history.writer(version))),
             _ => format!("with the value {}", history.text(version)),
         };
         format!("{} saw key {} {state}", history.name(read.txn), history.key_name(read.key))

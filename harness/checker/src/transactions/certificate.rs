@@ -1,6 +1,6 @@
 //! A proof of a verdict, which can be verified without a search.
 //!
-//! Transactions are numbered in the order of their completion, and versions in that of their first appearance, both from 0.
+//! Transactions are numbered from 0 in completion order, and versions from 0 in order of first appearance.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +17,7 @@ use crate::transactions::history::Access;
 use crate::transactions::search::Chain;
 use crate::transactions::{Analysis, Base, Id, Level, NONE, Order, Transactions, cursor};
 
-/// The proof that an isolation level holds in a history, or that it does not.
+/// A proof that a history satisfies or violates an isolation level.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Certificate {
     /// The name of the level.
@@ -25,18 +25,18 @@ pub struct Certificate {
     proof: Claim,
 }
 
-/// Why a [`Certificate`] proves nothing about a history.
+/// The error returned when a [`Certificate`] fails verification against a history.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CertificateError {
-    /// The certificate is for another isolation level. It may be right for that one.
-    #[error("expected a proof for {expected}, found one for {found}; --level selects another")]
+    /// The certificate is for a different isolation level, for which it may still be valid.
+    #[error("expected a proof for {expected}, found one for {found}; use --level to select a different level")]
     OtherLevel {
-        /// The level that was to be proved.
+        /// The requested level.
         expected: Level,
         /// The name of the level in the certificate.
         found: String,
     },
-    /// The proof is malformed, or does not hold in the history. The text names the step that fails.
+    /// The proof is malformed or does not hold for this history. The message identifies the failing step.
     #[error("{0}")]
     Refuted(String),
 }
@@ -46,7 +46,7 @@ fn demand(holds: bool, why: &str) -> Result<(), String> {
 }
 
 impl Analysis<'_> {
-    /// The certificate of the verdict; `None` if the verdict is unknown.
+    /// Returns a certificate for the verdict, or `None` if the verdict is unknown.
     pub fn certificate(&self) -> Option<Certificate> {
         let history = self.facts.history;
         let proof = match self.violation(self.level) {
@@ -97,7 +97,7 @@ impl Analysis<'_> {
     fn verify_execution(&self, execution: &[Id]) -> Result<(), String> {
         let history = self.facts.history;
         self.doubts().into_iter().next().map_or(Ok(()), Err)?;
-        demand(!history.has_open_reads, "the versions of absent rows are not named")?;
+        demand(!history.has_open_reads, "the versions of absent rows are not specified")?;
         let mut spans = vec![Vec::new(); history.txns.len()];
         for (at, txn) in execution.iter().enumerate() {
             spans.get_mut(*txn as usize).ok_or("there is no such transaction")?.push(at);
@@ -112,7 +112,7 @@ impl Analysis<'_> {
         demand(is_serial || self.level.0 == Base::SnapshotIsolation, "transactions overlap")?;
         demand(
             respects(history, self.level.1, &spans),
-            "the order of sessions or of real time is not respected",
+            "session order or real-time order is not respected",
         )?;
         let span = |version: &Id| &spans[history.writer(*version) as usize];
         let is_in_order =
@@ -149,17 +149,17 @@ impl Analysis<'_> {
                 && cycle.iter().zip(cycle.iter().cycle().skip(1)).all(|(edge, next)| edge.to == next.from);
             demand(
                 is_closed && cycle.iter().all(|edge| self.is_justified(proof, *edge)),
-                "the history does not have this cycle",
+                "the history does not contain this cycle",
             )?;
             Ok::<BTreeSet<(Id, Id)>, String>(steps.into_iter().flatten().copied().collect())
         };
         for (id, &Step { earlier, later, ref otherwise }) in &proof.steps {
-            demand(heads.contains(&later) && earlier != later, "a step does not name two chains")?;
+            demand(heads.contains(&later) && earlier != later, "a step does not identify two chains")?;
             let key = history.key_of(later);
             let is_first = earlier == self.facts.root(key) && self.facts.known(earlier).child != later;
             demand(
                 is_first || heads.contains(&earlier) && history.key_of(earlier) == key,
-                "a step does not name two chains",
+                "a step does not identify two chains",
             )?;
 
             // The first chain of a key precedes the others without any assumption. A step without a cycle assumes its own
@@ -172,7 +172,7 @@ impl Analysis<'_> {
             open.remove(&(later, earlier));
             assumed.insert(*id, open);
         }
-        demand(rests_on(&proof.cycle, &assumed)?.is_empty(), "the cycle rests on an assumption")?;
+        demand(rests_on(&proof.cycle, &assumed)?.is_empty(), "the cycle depends on an assumption")?;
 
         // The cycle is real. It is a violation only if the level forbids its class.
         let (shape, order) = proof.class();
@@ -210,7 +210,7 @@ impl Analysis<'_> {
         match claim {
             Claim::Cycle(proof) => self.verify_proof(proof),
             Claim::Anomaly(name, level) => self.verify_anomaly(name, level.parse()?),
-            _ => Err("a case is no cycle and no anomaly".to_owned()),
+            _ => Err("a case is neither a cycle nor an anomaly".to_owned()),
         }
     }
 
@@ -259,7 +259,7 @@ fn execute(
                 (true, Access::Write) => {
                     demand(
                         [NONE, txn].contains(&std::mem::replace(holder, txn)),
-                        "concurrent transactions write one key",
+                        "concurrent transactions write the same key",
                     )?;
                     versions.push(op.version);
                 }
@@ -272,7 +272,7 @@ fn execute(
                     let seen = history.seen(op);
                     if visible.last() != seen.last() || history.is_list(op.key) && visible != seen {
                         return Err(format!(
-                            "in this order, {} would not read {} in key {}",
+                            "in this order, {} would not read {} from key {}",
                             history.name(txn),
                             history.result(op),
                             history.key_name(op.key)

@@ -29,7 +29,8 @@ pub(crate) fn violation(facts: &Facts<'_>) -> Option<Finding> {
     let (txn, key, versions) = facts.item_reads().find_map(of_read)?;
     let [parent, other, written] = versions.map(|version| history.text(version));
     let sentence = format!(
-        "{} read key {} when its last write was {parent}, and then wrote {written}; but in between it became {other}",
+        "{} read key {} when its last write was {parent}, and then wrote {written}, but the key \
+         changed to {other} in between",
         history.name(txn),
         history.key_name(key)
     );

@@ -10,30 +10,31 @@ use crate::transactions::history::{self, Access, Op};
 use crate::transactions::search::Chain;
 use crate::transactions::{Analysis, Id, NONE};
 
-/// The most edges in a sentence, and steps under an edge.
+/// The maximum number of edges per sentence, and of steps per edge.
 const MAX_SHOWN: usize = 8;
-/// The most transactions that a finding cites.
+/// The maximum number of transactions that a finding cites.
 const CITED: usize = 100;
 
-/// One case of an anomaly.
+/// One instance of an anomaly.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Example {
-    /// What happened, as a sentence.
+    /// A one-sentence description of the anomaly.
     pub sentence: String,
     /// The name of the weakest level that forbids the anomaly.
     pub violates: String,
-    /// The transactions of the anomaly. Those of a cycle are in the order of the cycle.
+    /// The transactions involved, in cycle order if the anomaly is a cycle.
     pub transactions: Vec<Shown>,
-    /// The edge from each transaction to the next, and from the last to the first. Empty if it is no cycle.
+    /// The edges from each transaction to the next, and from the last back to the first. Empty if the anomaly
+    /// is not a cycle.
     pub cycle: Vec<Arrow>,
     /// The faults between the first invocation and the last completion.
     pub faults: Vec<String>,
 }
 
-/// A transaction, as an example of an anomaly shows it.
+/// A transaction as displayed in an anomaly example.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Shown {
-    /// `T` and the number of its completion in the file.
+    /// The display name: `T` followed by the number of the transaction's completion event in the file.
     pub name: String,
     /// The process that performed the transaction.
     pub process: Process,
@@ -41,20 +42,20 @@ pub struct Shown {
     pub node: Option<String>,
     /// `committed`, `aborted` or `outcome unknown`.
     pub outcome: String,
-    /// The times of the transaction's invocation and completion in nanoseconds, if the history has times.
+    /// The transaction's invocation and completion times in nanoseconds, if the history has timestamps.
     pub times: Option<[u64; 2]>,
-    /// The micro-operations of the transaction, each with whether it forces an edge.
+    /// The transaction's micro-operations, each flagged with whether it induces an edge.
     pub operations: Vec<(String, bool)>,
 }
 
-/// An edge of a cycle.
+/// An edge in a dependency cycle.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Arrow {
     /// `ww`, `wr`, `rw`, `process` or `realtime`.
     pub kind: String,
-    /// Why the first transaction of the edge comes before the second.
+    /// Why the edge's source transaction precedes its destination.
     pub because: String,
-    /// How the order of the versions is known.
+    /// How the version order was inferred.
     pub reasons: Vec<String>,
 }
 
@@ -88,7 +89,7 @@ impl Analysis<'_> {
                     [edge.from, edge.to].into_iter().zip(<[Id; 2]>::from(self.versions(proof, *edge)))
                 });
                 let sentence = format!(
-                    "{}. So each comes before the next, in a cycle",
+                    "{}. Each transaction must therefore precede the next, which forms a cycle",
                     self.describe_cycle(proof, &edges)
                 );
                 (
@@ -154,8 +155,8 @@ impl Analysis<'_> {
         message
     }
 
-    /// A cycle is about a key if all its dependencies are on that one. If it has only one anti-dependency, the transaction that
-    /// has missed a write is the wrong one, and the key is that of the write.
+    /// A cycle concerns a key if all its dependencies are on that key. If it has a single anti-dependency,
+    /// the transaction that missed a write is blamed, and that write's key is used.
     fn subject(&self, proof: &Proof) -> Subject {
         let key_of = |edge: &Edge| {
             Some(self.versions(proof, *edge).1)
@@ -234,7 +235,7 @@ impl Analysis<'_> {
         // An edge without a version comes from the order of a process or from real time.
         if later == NONE {
             return format!(
-                "{from} ended before {to} began{}",
+                "{from} completed before {to} began{}",
                 if edge.kind == Kind::Process { " in the same process" } else { "" }
             );
         }
@@ -262,11 +263,11 @@ impl Analysis<'_> {
                 )
             }
             (_, Some(rows)) => {
-                format!("{from} read {rows} without key {key}, so before {to} {}", wrote(later))
+                format!("{from} read {rows} without key {key}, and therefore before {to} {}", wrote(later))
             }
             _ if is_list => format!("{from} read key {key} without the {second} that {to} appended"),
-            _ if is_deleted => format!("{from} read {first} in key {key}, which {to} deleted"),
-            _ => format!("{from} read {first} in key {key}, which {to} overwrote with {second}"),
+            _ if is_deleted => format!("{from} read {first} from key {key}, which {to} deleted"),
+            _ => format!("{from} read {first} from key {key}, which {to} overwrote with {second}"),
         }
     }
 
@@ -288,7 +289,7 @@ impl Analysis<'_> {
                 [first_stamp, second_stamp].map(|timestamp| text::value(&timestamp.to_value()));
             let [first, second] = [earlier, later].map(|version| history.name(history.writer(version)));
             return vec![format!(
-                "{first} has the commit timestamp {first_stamp}, and {second} has {second_stamp}"
+                "{first} has commit timestamp {first_stamp}, and {second} has {second_stamp}"
             )];
         }
         let key = history.key(history.key_of(later));
@@ -304,7 +305,7 @@ impl Analysis<'_> {
                 history.list_text(list)
             ),
             None => format!(
-                "{} read {}, without {second}; a list only grows",
+                "{} read {}, without {second}, and lists are append-only",
                 history.name(key.witness),
                 history.list_text(&key.longest)
             ),
@@ -336,7 +337,7 @@ impl Analysis<'_> {
             );
             if !otherwise.is_empty() {
                 sentences.push(format!(
-                    "{order}. Otherwise there is this cycle: {}",
+                    "{order}. The opposite order would create this cycle: {}",
                     self.describe_cycle(proof, otherwise)
                 ));
             } else if *earlier == self.facts.root(history.key_of(*earlier)) {

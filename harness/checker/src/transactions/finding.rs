@@ -139,7 +139,8 @@ impl Proof {
 }
 
 impl Finding {
-    /// The finding of a cycle. `has_phantom` says whether one of its anti-dependencies is that of a predicate read.
+    /// Creates the finding for a cycle. `has_phantom` indicates whether any of its anti-dependencies comes
+    /// from a predicate read.
     pub fn new(proof: Proof, has_phantom: bool) -> Self {
         let (shape, order) = proof.class();
         let g2 = if has_phantom { "G2" } else { "G2-item" };

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::transactions::history::Access;
 use crate::transactions::{Analysis, Builder, Example, Level, Order};
 
-/// The checker of an isolation level.
+/// Checks an isolation level.
 #[derive(Clone, Copy, Debug)]
 pub struct Isolation(pub Level);
 
@@ -18,10 +18,10 @@ impl Isolation {
     pub const NAME: &str = "isolation";
 }
 
-/// The details of an [`Isolation`] judgement, which also has [`Levels`].
+/// The details of an [`Isolation`] judgement, which also includes [`Levels`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct IsolationDetails {
-    /// The name of the level that the verdict is about.
+    /// The name of the level that the verdict applies to.
     pub level: String,
     /// The data model of the transactions, such as `list-append`.
     pub model: String,
@@ -29,9 +29,9 @@ pub struct IsolationDetails {
     pub transactions: u64,
     /// The number of transactions that are known to have committed.
     pub committed: u64,
-    /// Whether the analysis had to search for the order of versions.
+    /// Whether the analysis had to search for a version order.
     pub searched: bool,
-    /// Examples of each anomaly, by its name. This includes the anomalies that the level allows.
+    /// Examples of each anomaly, keyed by name, including anomalies that the level allows.
     pub anomalies: BTreeMap<String, Vec<Example>>,
 }
 
@@ -68,14 +68,14 @@ impl Analysis<'_> {
         let mut doubts = history.doubts();
         doubts.extend(self.facts.coarse_timestamps());
         if !history.has_predicates() && history.ops.pairs().all(|(_, op)| op.kind == Access::Write) {
-            doubts.push("nothing was observed: no committed transaction has a read".to_owned());
+            doubts.push("nothing was observed: no committed transaction contains a read".to_owned());
         } else {
             doubts.extend(self.facts.unobserved());
         }
         doubts
     }
 
-    /// The verdict on the level that was analysed, with [`IsolationDetails`] and [`Levels`].
+    /// Returns the judgement for the analysed level, including [`IsolationDetails`] and [`Levels`].
     pub fn judgement(&self) -> Judgement {
         let history = self.facts.history;
         let mut judgement = Judgement::new(Verdict::Valid);
@@ -97,7 +97,7 @@ impl Analysis<'_> {
         if lacks_sessions(self.level) {
             judgement.unknown(
                 "no-sessions",
-                format!("the transactions have no sessions, so {} cannot be judged", self.level),
+                format!("the transactions have no sessions, so {} cannot be checked", self.level),
             );
         }
         let verdict = |level| {

@@ -3,8 +3,9 @@
 use std::fmt;
 use std::str::FromStr;
 
-/// What transactions may see of each other. Each rules out what those before it do, with two exceptions: the three after
-/// cursor stability allow lost updates, and repeatable read allows phantoms, which those four before it do not.
+/// The visibility guarantee of an isolation level. Each variant forbids everything that the earlier variants
+/// forbid, with two exceptions: the three after cursor stability allow lost updates, and repeatable read
+/// allows phantoms, unlike the four before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Base {
     /// The writes of concurrent transactions do not interleave.
@@ -13,17 +14,20 @@ pub enum Base {
     ReadCommitted,
     /// A transaction that reads a key and then writes it installs the next version. This is Adya's PL-CS.
     CursorStability,
-    /// After a transaction has read from another one, it sees all writes of that one. Biswas and Enea call this read committed.
+    /// Once a transaction has read from another, it sees all of that transaction's writes. Biswas and Enea
+    /// call this read committed.
     MonotonicAtomicView,
-    /// A transaction that reads from another one sees all writes of that one, also in its earlier reads.
+    /// A transaction that reads from another sees all of that transaction's writes, even in its earlier
+    /// reads.
     ReadAtomic,
-    /// A transaction that reads from another one sees all writes of that one, and all that it could have seen.
+    /// A transaction that reads from another sees all of that transaction's writes, and everything that
+    /// transaction could have seen.
     Causal,
-    /// Each transaction reads one snapshot, and concurrent ones write different keys.
+    /// Each transaction reads from a single snapshot, and concurrent transactions write disjoint keys.
     SnapshotIsolation,
-    /// Serializable, except for the rows that predicate reads leave out. This is Adya's PL-2.99.
+    /// Serializable, except for rows that predicate reads exclude. This is Adya's PL-2.99.
     RepeatableRead,
-    /// The transactions seem to run one after the other.
+    /// Transactions appear to execute one at a time.
     Serializable,
 }
 
@@ -42,12 +46,12 @@ impl Base {
     }
 }
 
-/// Which order of transactions must be respected in addition.
+/// An additional constraint on the order of transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Order {
-    /// No order of transactions has to be respected.
+    /// The order of transactions is unconstrained.
     Any,
-    /// The order of the transactions within each process must be respected.
+    /// Each process's transactions must appear in the order it executed them.
     Session,
     /// A transaction that completed before another one was invoked must come first.
     RealTime,
@@ -61,7 +65,7 @@ impl Level {
     /// The strongest level.
     pub const STRICT: Self = Self(Base::Serializable, Order::RealTime);
 
-    /// All levels with their names. No level implies a different one that is earlier in the list.
+    /// All levels and their names. No level implies a different level that appears earlier in the list.
     pub const ALL: [(&str, Self); 19] = [
         ("strict-serializable", Self::STRICT),
         ("strong-session-serializable", Self(Base::Serializable, Order::Session)),
@@ -95,18 +99,19 @@ impl Level {
         names
     };
 
-    /// Whether every history of this level is one of the other too.
+    /// Returns whether every history that satisfies this level also satisfies `other`.
     pub fn implies(self, other: Self) -> bool {
         self.0.implies(other.0) && self.1 >= other.1
     }
 
-    /// Elle's other names for this level.
+    /// Returns Elle's alternative names for this level.
     pub fn aliases(self) -> Vec<&'static str> {
         let name = self.to_string();
         ALIASES.iter().filter(|(_, of)| *of == name).map(|(alias, _)| *alias).collect()
     }
 
-    /// What dbcop, Cobra, Plume and AWDIT mean by its name: for them, sessions always count.
+    /// Returns the level as dbcop, Cobra, Plume and AWDIT define it. These tools always enforce session
+    /// order.
     #[must_use]
     pub fn with_sessions(self) -> Self {
         match self {

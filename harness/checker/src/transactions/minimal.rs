@@ -11,8 +11,9 @@ use crate::transactions::search::Chain;
 use crate::transactions::{Analysis, Builder, Id, NONE};
 
 impl Analysis<'_> {
-    /// The events of a part of the history that has its first anomaly, and no longer has it without any one transaction or
-    /// key, if the time is enough to try that. Reads lose the values of the transactions that are left out.
+    /// Returns the events of a subhistory that exhibits the first anomaly. Time permitting, it is shrunk
+    /// until removing any single transaction or key eliminates the anomaly. Values written by removed
+    /// transactions are stripped from reads.
     pub fn minimal(&self) -> Option<Vec<Event>> {
         let history = self.facts.history;
         let finding = self.violation(self.level)?;

@@ -1,20 +1,23 @@
-//! Which isolation levels a history of transactions satisfies, and which anomalies rule out the others.
+//! Determines which isolation levels a transaction history satisfies, and which anomalies rule out the
+//! others.
 //!
-//! A transaction is a list of `["r", key, value]`, `["w", key, value]` and `["append", key, element]`. Each value is written
-//! to a key only once, so a read names its writer. Registers can also be deleted, and read by predicates.
+//! A transaction is a list of `["r", key, value]`, `["w", key, value]` and `["append", key, element]`
+//! micro-operations. Each value is written to a key only once, so a read identifies its writer. Registers
+//! also support deletes and predicate reads.
 //!
 //! | step | module | source |
 //! |---|---|---|
-//! | events become compact tables | `history/` | |
-//! | anomalies of single reads; who read and wrote which version | `facts/` | Kingsbury and Alvaro, *Elle*, VLDB 2020 |
-//! | the graph of dependencies, and its cycles | `graph/` | Adya, *Weak Consistency*, 1999 |
-//! | monotonic atomic view, read atomic, causal | `visibility.rs` | Biswas and Enea, OOPSLA 2019; Møldrup and Pavlogiannis, *AWDIT*, PLDI 2025 |
-//! | cursor stability | `cursor.rs` | Adya |
-//! | versions of absent rows that no read shows | `cases.rs` | |
-//! | orders of versions that no read shows | `search/` | Papadimitriou 1979; Zhang et al., *Viper*, EuroSys 2023 |
-//! | sentences, a minimal history, a certificate | `explanation.rs`, `minimal.rs`, `certificate.rs` | |
+//! | convert events to compact tables | `history/` | |
+//! | find single-read anomalies, and each version's readers and writer | `facts/` | Kingsbury and Alvaro, *Elle*, VLDB 2020 |
+//! | build the dependency graph and find cycles | `graph/` | Adya, *Weak Consistency*, 1999 |
+//! | check monotonic atomic view, read atomic and causal | `visibility.rs` | Biswas and Enea, OOPSLA 2019; Møldrup and Pavlogiannis, *AWDIT*, PLDI 2025 |
+//! | check cursor stability | `cursor.rs` | Adya |
+//! | resolve ambiguous versions of absent rows | `cases.rs` | |
+//! | search for version orders that no read reveals | `search/` | Papadimitriou 1979; Zhang et al., *Viper*, EuroSys 2023 |
+//! | produce explanations, a minimal history and a certificate | `explanation.rs`, `minimal.rs`, `certificate.rs` | |
 //!
-//! Unlike Elle it is complete, and assumes nothing about the order of versions: a level holds only if some order exists.
+//! Unlike Elle, this checker is complete and makes no assumptions about the version order: a level holds only
+//! if a suitable order exists.
 
 mod analysis;
 mod cases;

@@ -67,7 +67,7 @@ impl<'a> Visibility<'a> {
                 inner.push(sight);
             }
         });
-        // A read of an older version than that of the visible writer is the likely culprit.
+        // The likely culprit is a read of a version older than the visible writer's.
         inner.sort_by_key(|sight| sight.other < writer(sight));
         let mut paths = Paths::new(view.vertices());
         let through = |sight: &Sight| {
@@ -102,7 +102,8 @@ impl<'a> Visibility<'a> {
             let value = history.text(version);
             let reader = history.name(reader);
             let other = history.name(other);
-            sentences.push(format!("{other} wrote key {key} and is visible to {reader}, but the last write that {reader} read there is {value}"));
+            sentences.push(format!("{other} wrote key {key} and is visible to {reader}, but the last write that {reader} \
+                 saw on that key is {value}"));
         }
         sentences.extend(
             (!cycle.is_empty())
@@ -249,7 +250,8 @@ impl Clocks {
         let mut tips = Vec::new();
         let mut sessions = Vec::new();
         for (id, txn) in (0..).zip(&history.txns) {
-            // Nothing follows a transaction with an unknown outcome, so its process goes on in a new session.
+            // Nothing is ordered after an indeterminate transaction, so its process continues in a new
+            // session.
             let session = sessions
                 .get(txn.previous as usize)
                 .copied()
@@ -263,7 +265,7 @@ impl Clocks {
         }
         let width = tips.len();
         if (4 * width * sessions.len()) as u64 > bytes {
-            return Err("the vector clocks of so many sessions need more memory");
+            return Err("there is not enough memory for vector clocks with this many sessions");
         }
         let mut clocks = Self { entries: vec![0; width * sessions.len()], sessions, width };
         clocks.fill(facts).then_some(clocks).ok_or("transactions read from each other in a cycle")
@@ -321,7 +323,8 @@ impl Clocks {
         &self.entries[txn as usize * self.width..][..self.width]
     }
 
-    /// Of each session, the last writer in the causal past of the reader, unless it is in that of the version's writer too.
+    /// Visits each session's last writer in the reader's causal past, unless it also causally precedes the
+    /// version's writer.
     fn sights(&self, facts: &Facts<'_>, visit: Visit<'_>) {
         let keys = facts.history.keys.len();
         let writers = Groups::from_pairs(
@@ -355,7 +358,7 @@ impl Clocks {
     }
 }
 
-/// The number of writers below a bound. It is usually near that of the last read.
+/// Returns the number of writers below a bound, which is usually close to the result for the previous read.
 fn gallop(writers: &[(Id, Id)], near: usize, bound: Id) -> usize {
     let low = near.saturating_sub(4);
     let high = writers.len().min(near + 4);

@@ -68,7 +68,7 @@ fn too_little_memory_gives_the_same_unknown_verdict_each_time() {
     assert_eq!(judgement.valid, Verdict::Unknown);
     let of = |key, event| {
         format!(
-            "key {key}: undecided, because the memory limit of 1048576 bytes was reached after 26 of 28 operations were placed, at event {event} with "
+            "key {key}: undecided: the memory limit of 1048576 bytes was reached after 26 of 28 operations were linearized, at event {event} with "
         )
     };
     let reasons = judgement.reasons().into_iter().zip([of("a", 30), of("c", 92)]);
@@ -77,7 +77,7 @@ fn too_little_memory_gives_the_same_unknown_verdict_each_time() {
         "{:?}",
         judgement.reasons()
     );
-    let advice = "a higher memory limit may help, and so would a test with fewer clients on each key (26 operations were concurrent)";
+    let advice = "try a higher memory limit, or rerun the test with fewer clients per key (26 operations were concurrent)";
     assert!(judgement.reasons()[0].ends_with(advice), "{:?}", judgement.reasons());
     assert_eq!(judgement.details["unknown_keys"], json!(["a", "c"]));
     assert_eq!(judgement, recorder.judged(Duration::MAX, 1 << 20));
@@ -101,7 +101,7 @@ fn with_a_time_limit_of_zero_every_key_is_unknown() {
     recorder.hard_key("a", 0, 24);
     let judgement = recorder.judged(Duration::ZERO, u64::MAX);
     assert_eq!(judgement.valid, Verdict::Unknown);
-    let start = "key a: undecided, because the time limit of 0ns passed after 0 of 28 operations were placed; a higher time";
+    let start = "key a: undecided: the time limit of 0ns was reached after 0 of 28 operations were linearized; try a higher time";
     assert!(
         matches!(&judgement.reasons()[..], [reason] if reason.starts_with(start)),
         "{:?}",
@@ -126,5 +126,5 @@ fn the_first_undecided_keys_are_named_and_the_others_counted() {
 fn the_error_for_an_unknown_model_lists_the_known_ones() {
     let error = linearizability_checker("regster", None, "auto").err().unwrap();
     let text = error.to_string();
-    assert!(text.starts_with("there is no model \"regster\"; known are register, cas-register"), "{text}");
+    assert!(text.starts_with("unknown model \"regster\"; expected one of register, cas-register"), "{text}");
 }

@@ -136,7 +136,7 @@ fn reason(input: &Value, output: &Value) -> String {
 #[test]
 fn a_result_must_be_in_its_range_ascending_and_within_its_limit() {
     for (input, output, expected) in [
-        (json!(["a", "b"]), json!({"a": 1, "b": 2}), "key b is outside of that range"),
+        (json!(["a", "b"]), json!({"a": 1, "b": 2}), "key b is outside that range"),
         (json!(["a", "c"]), json!([["b", 2], ["a", 1]]), "it listed key b before the lower key a"),
         (json!(["a", "b"]), json!([["a", 1], ["a", 1]]), "it listed key a twice"),
         (json!(["a", "c", 1]), json!({"a": 1, "b": 2}), "its limit was 1"),

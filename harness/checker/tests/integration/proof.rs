@@ -597,7 +597,7 @@ fn a_process_that_releases_a_lock_has_acquired_it() {
     };
     let refused = checker.verify(&history, &forged);
     assert!(
-        matches!(&refused, Err(Refusal::Refuted(why)) if why.contains("continues after event 0")),
+        matches!(&refused, Err(Refusal::Refuted(why)) if why.contains("follows event 0 in the same process")),
         "{refused:?}"
     );
 }
@@ -632,7 +632,7 @@ fn crashed_takes_are_not_left_out_of_proofs() {
     };
     let refused = checker.verify(&history, &forged);
     assert!(
-        matches!(&refused, Err(Refusal::Refuted(why)) if why.contains("event 2 cannot be left out")),
+        matches!(&refused, Err(Refusal::Refuted(why)) if why.contains("event 2 cannot be omitted")),
         "{refused:?}"
     );
 }

@@ -1,18 +1,19 @@
-//! EDN, as Jepsen and Knossos write their histories.
+//! The EDN history format used by Jepsen and Knossos.
 //!
-//! A history is a sequence of operation maps, which may be in a vector or list: `{:process 0, :type :invoke,
-//! :f :cas, :value [1 2], :time 123, :index 4}`. Each may have the tag `#jepsen.history.Op`. Fields and
-//! values may be keywords or strings; both become strings. Lists, vectors and sets become arrays. Maps become
-//! objects; a map key that is neither keyword nor string becomes its JSON text. Unknown fields are ignored.
+//! A history is a sequence of operation maps, optionally wrapped in a vector or list: `{:process 0, :type
+//! :invoke, :f :cas, :value [1 2], :time 123, :index 4}`. Each map may be tagged `#jepsen.history.Op`. Fields
+//! and values may be keywords or strings; both become strings. Lists, vectors and sets become arrays. Maps
+//! become objects, and a map key that is neither a keyword nor a string is replaced with its JSON
+//! representation. Unknown fields are ignored.
 //!
-//! Events are sorted by their times, and then numbered. A missing `:f` with a vector as value means `txn`, as
-//! for Elle. If no operation has a `:process`, each gets its own, which requires that the operations do not
+//! Events are sorted by time and then numbered. As in Elle, an operation with a vector value and no `:f` is a
+//! `txn`. If no operation has a `:process`, each is assigned its own, in which case operations must not
 //! overlap.
 //!
-//! `[key value]` of an independent test cannot be distinguished from a plain vector. So it stays the value,
-//! unless it has a tag (`#jepsen.independent/tuple`, `#jepsen.independent.Tuple` or
-//! `#clojure.lang.MapEntry`), or [`Keys::Plain`] is used. Other tags are dropped. Numbers that would lose
-//! digits, such as ratios and exact decimals, are kept as text.
+//! An independent test's `[key value]` tuple is indistinguishable from a plain vector, so it is treated as
+//! the value unless it is tagged (`#jepsen.independent/tuple`, `#jepsen.independent.Tuple` or
+//! `#clojure.lang.MapEntry`) or [`Keys::Plain`] is used. Other tags are dropped. Numbers that would lose
+//! precision, such as ratios and exact decimals, are kept as strings.
 
 mod draft;
 mod number;
@@ -34,15 +35,17 @@ use crate::{Event, Format, Import, ParseError};
 /// Reads a history with tagged keys; see [`parse_with`].
 ///
 /// # Errors
-/// Fails if the input cannot be read, or contains anything but operations. The message names the line.
+/// Fails if the input cannot be read or contains anything other than operations. The message includes the
+/// line number.
 pub fn parse(input: impl Read) -> Result<Vec<Event>, ParseError> {
     parse_with(input, Keys::Tagged)
 }
 
-/// Reads a history. Besides the events, only the text of one operation is in memory.
+/// Reads a history, buffering only one operation's text at a time in addition to the parsed events.
 ///
 /// # Errors
-/// Fails if the input cannot be read, or contains anything but operations. The message names the line.
+/// Fails if the input cannot be read or contains anything other than operations. The message includes the
+/// line number.
 pub fn parse_with(input: impl Read, keys: Keys) -> Result<Vec<Event>, ParseError> {
     Ok(Import { keys, ..Import::default() }
         .collect(Format::Edn, BufReader::new(input), Path::new(""))?

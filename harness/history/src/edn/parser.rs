@@ -179,7 +179,7 @@ impl<'a> Parser<'a> {
     #[inline]
     fn nested<T>(&mut self, read: impl FnOnce(&mut Self) -> Parsed<T>) -> Parsed<T> {
         if self.depth == MAX_DEPTH {
-            return Err(refuse(self.line, format!("forms nested at most {MAX_DEPTH} deep"), "a deeper one"));
+            return Err(refuse(self.line, format!("forms nested at most {MAX_DEPTH} deep"), "deeper nesting"));
         }
         self.depth += 1;
         let form = read(self);
@@ -342,7 +342,7 @@ pub(super) fn refuse(line: u64, expected: impl Into<String>, found: impl Into<St
 /// Adds a member to a map. Duplicates are errors.
 fn insert(members: &mut Map<String, Value>, name: String, value: Value, line: u64) -> Parsed<()> {
     if members.contains_key(&name) {
-        return Err(refuse(line, "each key of a map once", format!("{} again", excerpt(name.as_bytes()))));
+        return Err(refuse(line, "unique map keys", format!("{} again", excerpt(name.as_bytes()))));
     }
     members.insert(name, value);
     Ok(())
@@ -355,5 +355,5 @@ pub(super) fn closing(closer: u8, begun: u64) -> String {
         b')' => '(',
         _ => '{',
     };
-    format!("{} to close the {opener} of line {begun}", char::from(closer))
+    format!("{} to close the {opener} on line {begun}", char::from(closer))
 }

@@ -24,7 +24,7 @@ impl Parser<'_> {
                     text.extend_from_slice(character.encode_utf8(&mut [0; 4]).as_bytes());
                 }
                 Some(byte) => text.push(byte),
-                None => return Err(self.ends(&format!("\" to close the string of line {begun}"))),
+                None => return Err(self.ends(&format!("\" to close the string on line {begun}"))),
             }
         }
         String::from_utf8(text).map(Value::String).or_else(|error| Ok(utf8(error.as_bytes(), begun)?.into()))
@@ -62,7 +62,7 @@ impl Parser<'_> {
                 unit = 0x10000 + ((unit - 0xd800) << 10) + (low - 0xdc00);
             }
         }
-        let found = || format!("\\u{unit:04x}, half of a character");
+        let found = || format!("\\u{unit:04x}, an unpaired surrogate");
         char::from_u32(unit).ok_or_else(|| refuse(line, "a character", found()))
     }
 

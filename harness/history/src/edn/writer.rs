@@ -7,11 +7,11 @@ use serde_json::Value;
 use crate::import::Keys;
 use crate::{Event, EventType, OpError, Process};
 
-/// Writes one event as an operation map, and a newline.
+/// Writes one event as an operation map, followed by a newline.
 ///
-/// The event can be read back unchanged, except for its index. Names become keywords if EDN allows it: types,
-/// operations, error kinds, members of maps, and the functions in transactions, as Elle expects them. All
-/// other strings stay strings. `keys` says how the key is written.
+/// The event round-trips unchanged, except for its index. As Elle expects, types, operation names, error
+/// kinds, map keys and micro-operation names are written as keywords wherever EDN allows. All other strings
+/// remain strings. `keys` controls how the key is encoded.
 ///
 /// # Errors
 /// Fails if the writer returns an error.

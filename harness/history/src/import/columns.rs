@@ -169,7 +169,7 @@ impl<'a> Columns<'a> {
                 && success != Success::Certain
                 && column.suggests == Suggests::Nothing;
             if denies_cas || column.denies(success, value) {
-                return Err(column.outcome_error(line, &format!("has {}", excerpt(text(value).as_bytes()))));
+                return Err(column.outcome_error(line, &format!("contains {}", excerpt(text(value).as_bytes()))));
             }
             column.observe(value, success, line);
             remember(&mut column.ignored.operations, f);
@@ -191,7 +191,7 @@ impl<'a> Columns<'a> {
         // An ignored field that matters would change the verdict. Refuse the history if a field looks like the
         // outcome or the value.
         if let Some(column) = self.all.iter().find(|column| column.has_mixed_signals(self.assumed_ok)) {
-            return Err(column.outcome_error(column.ignored.signal_line, "is not the same in all operations"));
+            return Err(column.outcome_error(column.ignored.signal_line, "varies between operations"));
         }
         if let Some(column) = self.all.iter().find(|column| judges_values && self.has_the_values(column)) {
             return Err(column.value_error(self.with_values.is_empty()));
@@ -247,8 +247,9 @@ impl<'a> Columns<'a> {
         Ok(())
     }
 
-    /// Whether an ignored field looks like the values that operations lack: only operations without a value have it, and
-    /// either others do have values, or its own values repeat as those of writes and reads do.
+    /// Whether an ignored field appears to hold the missing operation values: it occurs only in operations
+    /// without a value, and either other operations do have values, or its values recur as they would across
+    /// writes and reads.
     fn has_the_values(&self, column: &Column) -> bool {
         let Ignored { count, hashes, operations, has_others, .. } = &column.ignored;
         let repeats = column.varies() && (hashes.len() as u64) < *count && !has_others;
@@ -359,13 +360,13 @@ impl Column {
             (self.suggests == Suggests::Code).then(|| format!("--map output={name} if it is the result, "));
         let result = result.unwrap_or_default();
         let why = format!(
-            "the unused field {name} looks like an outcome and {what}, so the operation cannot be taken for ok; \
-             use --map {ours}={name}, {result}or --ignore {name}"
+            "the unused field {name} looks like an outcome and {what}, so the operation cannot be \
+             assumed to be ok; use --map {ours}={name}, {result}or --ignore {name}"
         );
         ParseError::Ambiguous { line, why }
     }
 
-    /// Whether the column is named like a time, and would put the events in another order than that of the file.
+    /// Whether the column has a time-like name and would order the events differently from the file.
     fn is_unsorted_time(&self) -> bool {
         let name = folded(&self.name);
         let is_time =
@@ -376,7 +377,8 @@ impl Column {
     fn time_error(&self) -> ParseError {
         let name = &self.name;
         let why = format!(
-            "the unused field {name} looks like a time, and is not in the order of the file; use --map time={name}, or --ignore {name}"
+            "the unused field {name} looks like a timestamp, but the file is not sorted by it; use \
+             --map time={name}, or --ignore {name}"
         );
         ParseError::Ambiguous { line: self.ignored.first_line, why }
     }

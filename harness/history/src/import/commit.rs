@@ -23,7 +23,8 @@ pub(super) fn append(fields: &mut Fields<'_, '_>, value: &mut Value, line: u64) 
     Ok(())
 }
 
-/// An integer, or a pair of integers: that of a hybrid logical clock, or a whole number and its billionths.
+/// Parses an integer or a pair of integers: either a hybrid logical clock, or a whole number and its
+/// billionths.
 fn timestamp(found: &Value) -> Option<Value> {
     if let Some(pair) = found.as_array() {
         let is_integer = |part: &Value| part.is_i64() || part.is_u64();

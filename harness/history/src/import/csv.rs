@@ -81,7 +81,7 @@ pub(super) fn read(mut input: impl BufRead, import: &Import, entries: Entries<'_
     if let Some(twice) = names.iter().find(|name| !name.is_empty() && !distinct.insert(*name)) {
         return Err(ParseError::form(
             line,
-            "each name of a column once",
+            "unique column names",
             format!("{} again", excerpt(twice.as_bytes())),
         ));
     }

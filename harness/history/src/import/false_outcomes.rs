@@ -36,13 +36,14 @@ impl FalseOutcomes {
             return Ok(None);
         };
         let Some(other) = self.of_other else {
-            let notice = "a cas whose outcome is false counts as refused; if its outcome is unknown, use --rename false=info";
+            let notice = "a cas whose outcome is false is treated as rejected; if false means indeterminate, \
+                 use --rename false=info";
             return Ok(Some(notice.to_owned()));
         };
         let why = format!(
-            "the outcome false may say that this cas was refused, but the operation of line {other} has it too; use \
-             --rename false=info if the outcome is unknown, --rename false=fail if there was no effect, or \
-             --rename false=ok if only a cas sets that field"
+            "the outcome false may mean that this cas was rejected, but the operation on line {other} \
+             has the same outcome; use --rename false=info if it means indeterminate, --rename \
+             false=fail if it means no effect, or --rename false=ok if only a cas sets that field"
         );
         Err(ParseError::Ambiguous { line, why })
     }

@@ -11,8 +11,9 @@ use super::settings::Import;
 use super::words::folded;
 use crate::ParseError;
 
-/// Our fields, each with the other names that are understood, in any case and with any punctuation. A record with a `call` is
-/// a whole operation. `commit`, the commit timestamp of a transaction, is used only if it is mapped.
+/// Ordalia's field names and their recognized aliases, which are matched ignoring case and punctuation. A
+/// record with a `call` field is a complete operation. The `commit` field, a transaction's commit timestamp,
+/// is used only if it is mapped explicitly.
 pub const FIELDS: [(&str, &[&str]); 15] = [
     ("type", &["outcome", "status", "kind", "event", "phase", "ok", "success"]),
     ("f", &["op", "operation", "function", "method", "action", "cmd"]),
@@ -101,7 +102,7 @@ impl Field {
         ]
     };
 
-    /// The field that usually has this name, and the position of the name among those of the field.
+    /// Returns the field that usually has this name, and the name's index among the field's names.
     pub fn named(name: &str) -> Option<(Self, usize)> {
         static BY_NAME: LazyLock<HashMap<String, (Field, usize)>> = LazyLock::new(|| {
             let names = |(field, (ours, others)): (Field, (&'static str, &'static [&'static str]))| {

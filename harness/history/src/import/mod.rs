@@ -54,31 +54,33 @@ use crate::{
 /// An item that [`Import::stream`] passes to its receiver.
 #[derive(Debug)]
 pub enum Streamed<'a> {
-    /// An event of a format that has invocations and completions.
+    /// An event from a format that records invocations and completions.
     Event(Event),
     /// An event whose value is a list of micro-operations on integers. The value in the event itself is null.
     MicroOps(Event, MicroOps),
-    /// A transaction of a format that has only sessions.
+    /// A transaction from a format that records only sessions.
     Txn(&'a SessionTxn),
 }
 
 impl Import {
-    /// Reads a file, a directory of Cobra or dbcop, or one with a file of Porcupine's operations for each client.
+    /// Reads a history from a file, a Cobra or dbcop directory, or a directory containing one Porcupine
+    /// operations file per client.
     ///
     /// # Errors
-    /// Fails if the file cannot be read, is not a history, or is too large. The message names the file, and the line if
-    /// there is one.
+    /// Fails if the file cannot be read, is not a history, or is too large. The message includes the path
+    /// and, where applicable, the line number.
     pub fn read(&self, path: &Path) -> Result<Recorded, ReadError> {
         let (format, input) = self.open(path)?;
         self.collect(format, input, path).map_err(|error| error.in_file(path))
     }
 
-    /// Reads a file like [`Self::read`], but leaves its events packed. The [`Recorded`] has none. The limit of memory is for
-    /// [`PackedEvents::bytes`], so the history can be about four times as long.
+    /// Reads a file like [`Self::read`], but returns the events in packed form rather than in the
+    /// [`Recorded`]. The memory limit applies to [`PackedEvents::bytes`], so the history can be about four
+    /// times as long.
     ///
     /// # Errors
-    /// Fails if the file cannot be read, is not a history, or is too large. The message names the file, and the line if
-    /// there is one.
+    /// Fails if the file cannot be read, is not a history, or is too large. The message includes the path
+    /// and, where applicable, the line number.
     pub fn read_packed(&self, path: &Path) -> Result<(PackedEvents, Recorded), ReadError> {
         let (format, mut input) = self.open(path)?;
         self.pack(format, &mut input, path, PackedEvents::bytes).map_err(|error| error.in_file(path))
@@ -109,11 +111,11 @@ impl Import {
         Ok((collector.finish(&mut recorded), recorded))
     }
 
-    /// Reads a file without keeping it. The result has no events.
+    /// Streams a file without keeping it in memory. The result contains no events.
     ///
     /// # Errors
-    /// Fails if the file cannot be read or is not a history, if the receiver refuses an item, or if the events would have
-    /// to be sorted.
+    /// Fails if the file cannot be read or is not a history, if the receiver rejects an item, or if the
+    /// events would need sorting.
     pub fn stream(
         &self,
         path: &Path,
@@ -135,7 +137,7 @@ impl Import {
                     .filter(|time| *time >= last);
                 index += 1;
                 last = time
-                    .ok_or_else(|| ParseError::form(line, "times that are integers and rise", "another"))?;
+                    .ok_or_else(|| ParseError::form(line, "increasing integer timestamps", "another"))?;
                 let event = Event { index: index - 1, time: last, ..event.take() };
                 match micro_ops {
                     Some(micro_ops) => give(Streamed::MicroOps(event, micro_ops), line),
@@ -228,7 +230,7 @@ impl Import {
                 if count > 0 {
                     recorded
                         .notices
-                        .push(format!("lines that are no operations are skipped, at first {first:?}"));
+                        .push(format!("skipped lines that are not operations, starting with {first:?}"));
                 }
             }
             Format::Csv => csv::read(input, self, entries)?,
@@ -250,7 +252,8 @@ impl Import {
 /// Reads a history in a known format.
 ///
 /// # Errors
-/// Fails if the file cannot be read, or has another format. The message names the file, and the line if there is one.
+/// Fails if the file cannot be read or is in a different format. The message includes the path and, where
+/// applicable, the line number.
 pub fn read(path: &Path, format: Format) -> Result<Recorded, ReadError> {
     read_with(path, Some(format), Keys::Tagged)
 }
@@ -265,10 +268,10 @@ pub fn read_auto(path: &Path) -> Result<Recorded, ReadError> {
     read_with(path, None, Keys::Tagged)
 }
 
-/// Reads a history in a known format, or detects the format. `keys` says how keys are written in EDN.
+/// Reads a history in the given format, or detects the format. `keys` specifies how keys are encoded in EDN.
 ///
 /// # Errors
-/// Fails if the file cannot be read, if its format is unknown or not the given one, or if its content is malformed.
+/// Fails if the file cannot be read, is in an unrecognized or unexpected format, or is malformed.
 pub fn read_with(path: &Path, format: Option<Format>, keys: Keys) -> Result<Recorded, ReadError> {
     Import { format, keys, ..Import::default() }.read(path)
 }

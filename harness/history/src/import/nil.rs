@@ -2,10 +2,11 @@
 
 use serde_json::Value;
 
-/// Replaces `word` by null in the value of an operation named `f`, and returns whether it was there.
+/// Replaces `word` with null in the value of an operation named `f`, and returns whether it was found.
 ///
-/// Only places that hold the value of an object are looked at, so that a key can be 0 although 0 means nil: the value itself,
-/// the second of `[key value]`, both values of a cas, and the value of each step of a transaction.
+/// Only positions that hold an object's value are examined: the value itself, the second element of `[key
+/// value]`, both values of a cas, and the value in each transaction step. A key can therefore be 0 even when
+/// 0 means nil.
 pub fn replace_by_nil(f: &str, value: &mut Value, word: &str) -> bool {
     match value.as_array_mut().map(Vec::as_mut_slice) {
         // The values of this register are lists. They must change as they do in its reads and writes.

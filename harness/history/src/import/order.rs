@@ -14,7 +14,7 @@ const SORTING_BYTES: u64 = 100;
 pub(super) struct Collector {
     events: PackedEvents,
     lines: Lines,
-    /// The time of the last event. An event without a time has that of the one before it.
+    /// The time of the last event. An event without a time inherits its predecessor's.
     last: Time,
     /// The time of each event. It is empty as long as the events have their final times: if the times of the file are rising
     /// nanoseconds, or if it has none.
@@ -144,7 +144,8 @@ fn describe_disorder(times: &[Time], order: &[u64], scale: &Scale) -> String {
     let positions = (0..).zip(order).map(|(now, before)| before.abs_diff(now)).max().unwrap_or(0);
     let span = std::time::Duration::from_nanos(scale.nanoseconds(max_disorder));
     format!(
-        "the times are not in the order of the file, so the events are sorted: {late} moved forward, by up to {positions} positions and {span:?}"
+        "the file is not in time order, so the events were sorted: {late} moved earlier, by up to \
+         {positions} positions and {span:?}"
     )
 }
 
@@ -173,7 +174,8 @@ fn sort(order: &mut [u64], heads: &[Head], times: &[Time]) {
             turns.push((if is_completion { 2 * counts[1] + 1 } else { 2 * (counts[0] + open) }, *at));
             counts[usize::from(is_completion)] += 1;
         }
-        // The last completion of a process at a time can wait for all invocations, unless the process goes on.
+        // A process's last completion at a given time can follow all invocations, unless the process
+        // continues.
         turns.sort_by_key(|(turn, _)| *turn);
         for (turn, at) in turns.iter_mut().rev() {
             let (process, is_completion) = event(*at);

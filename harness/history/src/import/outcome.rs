@@ -139,10 +139,12 @@ fn stated(
 
 fn unknown_type(word: Option<&Value>, line: u64) -> ParseError {
     let found = word.map_or_else(
-        || "no type; if it has another name, use --map type=NAME; if a record is a whole operation, use --map call=NAME,return=NAME".to_owned(),
+        || "no type; if the field has a different name, use --map type=NAME; if each record is a \
+             complete operation, use --map call=NAME,return=NAME".to_owned(),
         |word| {
             format!(
-                "{}; --rename WORD=ok, WORD=fail or WORD=info says what it means, and the word null stands for an empty field",
+                "{}; specify its meaning with --rename WORD=ok, WORD=fail or WORD=info (use the word \
+                 null for an empty field)",
                 excerpt(text(word).as_bytes())
             )
         },

@@ -51,7 +51,8 @@ pub(super) fn separate(events: &mut [Head], times: &[Time], recorded: &mut Recor
     if let Some(name) = overlapping {
         recorded.reading.lacks_processes = true;
         recorded.notices.push(format!(
-            "operations of the process {name} overlap, so only the times order operations, and processes are no sessions"
+            "process {name} has overlapping operations, so operations are ordered only by time, and \
+             processes are not treated as sessions"
         ));
     }
 }

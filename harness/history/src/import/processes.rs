@@ -47,7 +47,7 @@ impl Processes {
         match found {
             Some(found) if self.is_nemesis(found, origin) => Ok(Process::Nemesis),
             _ if is_mixed => {
-                Err(ParseError::form(line, "all operations with a process or all without", "both"))
+                Err(ParseError::form(line, "a process on all operations or on none", "both"))
             }
             Some(found) => {
                 let own = if origin.is_own { found.as_str().and_then(Process::named) } else { None };
@@ -61,8 +61,8 @@ impl Processes {
             None => match self.open.replace(line) {
                 Some(begun) => Err(ParseError::form(
                     line,
-                    format!("the completion of line {begun}'s operation, or a process"),
-                    "no process; if it has another name, use --map process=NAME",
+                    format!("the completion of the operation on line {begun}, or a process"),
+                    "no process; if the field has a different name, use --map process=NAME",
                 )),
                 None => Ok(Process::Client(self.unnamed)),
             },
@@ -118,6 +118,6 @@ impl Processes {
             .take(8)
             .map(|(name, number)| format!("{} is {number}", excerpt(name.as_bytes())))
             .collect();
-        (!some.is_empty()).then(|| format!("processes are numbered as they appear: {}", some.join(", ")))
+        (!some.is_empty()).then(|| format!("processes are numbered in order of appearance: {}", some.join(", ")))
     }
 }

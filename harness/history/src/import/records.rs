@@ -21,7 +21,7 @@ use crate::numbering::Numbers;
 use crate::read_error::excerpt;
 use crate::{Dropped, Event, EventType, Format, Name, Numbering, ParseError, Process, Recorded};
 
-/// The most names in [`Records::stated_ok`].
+/// The maximum number of names in [`Records::stated_ok`].
 const MAX_STATED: usize = 16;
 
 pub(super) struct Records<'a> {
@@ -54,7 +54,7 @@ enum Times {
 }
 
 fn wrong(line: u64, expected: &str, found: Option<&Value>, field: &str) -> ParseError {
-    let absent = || format!("no {field}; if it has another name, use --map {field}=NAME");
+    let absent = || format!("no {field}; if the field has a different name, use --map {field}=NAME");
     ParseError::form(line, expected, found.map_or_else(absent, |found| excerpt(text(found).as_bytes())))
 }
 
@@ -222,8 +222,9 @@ impl<'a> Records<'a> {
         let Some((at, line)) = self.silences.add(f, outcome, line) else { return Ok(()) };
         let name = &self.columns.all[at].name;
         let why = format!(
-            "the field {name} says that another {f} was ok, but has no known outcome here; \
-             --rename WORD=ok, WORD=fail or WORD=info says what a word means, and the word null stands for an empty field"
+            "the {name} field marks another {f} as ok, but contains no recognized outcome here; \
+             specify a word's meaning with --rename WORD=ok, WORD=fail or WORD=info (use the word null \
+             for an empty field)"
         );
         Err(ParseError::Ambiguous { line, why })
     }
@@ -281,9 +282,9 @@ impl<'a> Records<'a> {
     fn notices(&self) -> impl Iterator<Item = String> {
         let gaps = self.numbers.gaps;
         let indices = (gaps > 0)
-            .then(|| format!("the indices are not consecutive ({gaps} of them), so events may be missing"));
+            .then(|| format!("the indices are not consecutive (gaps: {gaps}), so events may be missing"));
         let values = (self.numbers.records > 0 && !self.has_values).then(|| {
-            "no operation has a value; if that field has another name, use --map value=NAME".to_owned()
+            "no operation has a value; if the field has a different name, use --map value=NAME".to_owned()
         });
         self.processes.notice().into_iter().chain(indices).chain(values)
     }
@@ -299,7 +300,7 @@ fn require_known_field(fields: &Fields<'_, '_>) -> Result<(), ParseError> {
     }
     let names: Vec<&str> = fields.columns.all.iter().take(8).map(|column| column.name.as_str()).collect();
     let names = excerpt(names.join(", ").as_bytes());
-    Err(ParseError::Foreign(format!("a record with the fields {names}; --map type=NAME renames a field")))
+    Err(ParseError::Foreign(format!("a record with the fields {names}; use --map type=NAME to map a field")))
 }
 
 /// Whether a value is a list of the steps of a transaction.
@@ -334,7 +335,8 @@ fn values(
         let name = &column.name;
         let word = excerpt(word.as_bytes());
         let why = format!(
-            "the read has a value, and {word} in the field {name}, which may be its outcome; use --map type={name}, or --map value={name}"
+            "the read has a value, but its {name} field contains {word}, which may be its outcome; use \
+             --map type={name}, or --map value={name}"
         );
         return Err(ParseError::Ambiguous { line, why });
     }
@@ -373,7 +375,7 @@ fn name(
         other if process == Process::Nemesis => names.name(&other.unwrap_or_default().to_string()),
         Some(code @ (Value::Number(_) | Value::Bool(_))) if is_whole => names.name(&code.to_string()),
         None if value.is_array() => names.name("txn"),
-        other => return Err(wrong(line, "the name of an operation, such as read", other.as_ref(), "f")),
+        other => return Err(wrong(line, "an operation name, such as read", other.as_ref(), "f")),
     })
 }
 
@@ -386,12 +388,13 @@ fn whole(
     events: Events<'_>,
 ) -> Result<(), ParseError> {
     let end = match (event.kind, end) {
-        // It may take effect at any later time anyway, and its process may go on before the recorded return.
+        // It may take effect at any later time anyway, and its process may continue before the recorded
+        // return.
         (EventType::Info, _) | (EventType::Fail, None) => call,
         (_, Some(end)) if end >= call => end,
         (_, end) => {
-            let found = end.map_or("none".to_owned(), |end| format!("the return {end} and the call {call}"));
-            return Err(ParseError::form(line, "a return that is not before its call", found));
+            let found = end.map_or("none".to_owned(), |end| format!("a return at {end} and a call at {call}"));
+            return Err(ParseError::form(line, "a return no earlier than its call", found));
         }
     };
     let value = argument.unwrap_or_default();

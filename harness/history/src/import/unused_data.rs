@@ -37,13 +37,13 @@ impl UnusedData {
         let (_, f, line) = self.first.as_ref()?;
         let why = if f.starts_with(|first: char| first.is_ascii_digit()) {
             format!(
-                "the unused field {name} belongs to the operation {f}, which has no name; give the codes their names, as in \
-                 --rename 0=read,1=write,2=cas"
+                "the unused field {name} belongs to operation {f}, which has no name; assign names to \
+                 the operation codes, as in --rename 0=read,1=write,2=cas"
             )
         } else {
             format!(
-                "the unused field {name} looks like an argument or a result of {f}, and no model would see it; make it a \
-                 part of the value, or use --ignore {name} if it does not matter"
+                "the unused field {name} looks like an argument or a result of {f}, but no model would \
+                 see it; include it in the value, or use --ignore {name} if it is irrelevant"
             )
         };
         Some(ParseError::Ambiguous { line: *line, why })

@@ -266,7 +266,7 @@ impl Suggests {
         meanings.into_iter().find(is_meant).map_or(Self::Nothing, |(_, meaning)| meaning)
     }
 
-    /// Whether a value of such a field says that the operation was ok; `None` if the name is not that of an outcome.
+    /// Whether this field value indicates success; `None` if the field name does not denote an outcome.
     pub fn is_ok(self, value: &Value) -> Option<bool> {
         let is_word = || kind(value) == Some(EventType::Ok) || is_one_of(value, &["yes", "done"]);
         match self {

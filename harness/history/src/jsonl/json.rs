@@ -168,7 +168,7 @@ impl<'a> Reader<'a> {
                 let begun = self.at;
                 let name = self.name()?.into_owned();
                 if members.contains_key(&name) {
-                    return Err(Refusal { expected: "each name of an object once".into(), at: begun });
+                    return Err(Refusal { expected: "unique object keys".into(), at: begun });
                 }
                 let value = self.member(&name)?;
                 members.insert(name, value);
@@ -242,7 +242,7 @@ impl<'a> Reader<'a> {
                 Some(b'"') => break,
                 Some(b'\\') => text.push(self.escape()?),
                 Some(_) => return self.refuse("no control character in a string"),
-                None => return Err(Refusal { expected: "a string that ends".into(), at: begun }),
+                None => return Err(Refusal { expected: "a terminated string".into(), at: begun }),
             }
             text.push_str(self.plain_text()?);
         }
@@ -285,7 +285,7 @@ impl<'a> Reader<'a> {
 
     /// A character as UTF-16, with one or two units.
     fn unicode(&mut self) -> Result<char, Refusal> {
-        const EXPECTED: &str = "\\u and four hexadecimal digits that make a character";
+        const EXPECTED: &str = "\\u and four hexadecimal digits that encode a character";
         let Some(high) = self.unit(self.at) else { return self.refuse(EXPECTED) };
         let low = self.unit(self.at + 6);
         let units = [high, low.unwrap_or_default()];
@@ -352,7 +352,7 @@ impl<'a> Reader<'a> {
             Some(number) if negative => 0_i64.checked_sub_unsigned(number).map(Number::from),
             number => number.map(Number::from),
         };
-        number.ok_or(Refusal { expected: "an integer of 64 bits without leading zeros".into(), at: begun })
+        number.ok_or(Refusal { expected: "a 64-bit integer without leading zeros".into(), at: begun })
     }
 
     /// A number with a fraction or an exponent.
@@ -374,7 +374,7 @@ impl<'a> Reader<'a> {
         number
             .and_then(|number| number.parse().ok())
             .and_then(Number::from_f64)
-            .ok_or(Refusal { expected: "a floating-point number of 64 bits".into(), at: begun })
+            .ok_or(Refusal { expected: "a 64-bit floating-point number".into(), at: begun })
     }
 
     /// Takes digits. Returns false if there are none.

@@ -103,17 +103,17 @@ fn other_member(reader: &mut Reader<'_>, draft: &mut Draft) -> Result<(), Refusa
 /// Reads the value of one of our fields.
 #[inline(always)]
 fn member(field: Field, reader: &mut Reader<'_>, draft: &mut Draft) -> Result<(), Refusal> {
-    const TIME: &str = "a time: nanoseconds of 64 bits from 0";
+    const TIME: &str = "a time in nanoseconds (an unsigned 64-bit integer)";
     let Draft { event, fields, error, names, takes_micro_ops, micro_ops, .. } = draft;
     if !fields.insert(field) {
-        return reader.refuse(format!("no second \"{}\"", crate::FIELDS[field as usize].0));
+        return reader.refuse(format!("only one \"{}\"", crate::FIELDS[field as usize].0));
     }
     match field {
-        Field::Index => event.index = reader.unsigned("an index: an integer of 64 bits from 0")?,
+        Field::Index => event.index = reader.unsigned("an index (an unsigned 64-bit integer)")?,
         Field::Time => event.time = reader.unsigned(TIME)?,
         Field::Process => event.process = process(reader)?,
         Field::Type => event.kind = kind(reader)?,
-        Field::F => event.f.assign(reader.known_name(names, "an operation's name in quotes")?),
+        Field::F => event.f.assign(reader.known_name(names, "an operation name in quotes")?),
         Field::Key => event.key = Some(reader.value()?).filter(|key| !key.is_null()),
         Field::Value => {
             match (*takes_micro_ops && reader.peek().is_some()).then(|| MicroOps::from_json(reader.rest())) {
@@ -126,7 +126,7 @@ fn member(field: Field, reader: &mut Reader<'_>, draft: &mut Draft) -> Result<()
         }
         Field::Error => *error = reader.value()?,
         _ if reader.take_word(b"null") => {}
-        Field::Node => event.node = Some(reader.known_name(names, "a node's name in quotes")?.clone()),
+        Field::Node => event.node = Some(reader.known_name(names, "a node name in quotes")?.clone()),
         _ => event.intended = Some(reader.unsigned(TIME)?),
     }
     Ok(())

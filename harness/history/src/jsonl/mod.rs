@@ -1,6 +1,6 @@
-//! JSON Lines: one event in each line, in order of time.
+//! The JSON Lines format: one event per line, in chronological order.
 //!
-//! The text is split into blocks of whole lines, which are parsed in parallel and joined in order.
+//! The input is split into blocks of whole lines, which are parsed in parallel and concatenated in order.
 
 mod blocks;
 mod json;
@@ -25,25 +25,25 @@ pub use crate::{ReadError, Recorded};
 /// Reads a history from a file, which may be compressed with gzip or zstd.
 ///
 /// # Errors
-/// Fails if the file cannot be read, or if a line is not an event. The message names the file and the line. An incomplete
-/// last line is not an error; see [`Recorded::torn_tail`].
+/// Fails if the file cannot be read or a line is not an event. The message includes the path and line number.
+/// An incomplete last line is not an error; see [`Recorded::torn_tail`].
 pub fn read(path: &Path) -> Result<Recorded, ReadError> {
     read_from(open(path)?, path)
 }
 
-/// Reads a history from a stream; the path is for messages.
+/// Reads a history from a stream. `path` is used only in messages.
 ///
 /// # Errors
-/// Fails if the stream cannot be read, or is not a history.
+/// Fails if the stream cannot be read or is not a history.
 pub fn read_from(reader: impl BufRead, path: &Path) -> Result<Recorded, ReadError> {
     parse(reader).map_err(|error| error.in_file(path))
 }
 
-/// Reads a history from a stream, and hands its events to `take` in order, some thousands at a time. The result has no events.
-/// The path is for messages.
+/// Reads a history from a stream and passes its events to `take` in order, in batches of a few thousand. The
+/// result contains no events. `path` is used only in messages.
 ///
 /// # Errors
-/// Fails if the stream cannot be read, or is not a history. `take` may have got some events by then.
+/// Fails if the stream cannot be read or is not a history. `take` may already have received some events.
 pub fn stream(
     reader: impl BufRead,
     path: &Path,
@@ -165,7 +165,7 @@ fn refused(line: u64, refusal: &Refusal, text: &[u8]) -> ParseError {
     ParseError::form(line, format!("an event such as {example}: after {at} bytes {expected}"), found)
 }
 
-/// Writes one event and its newline.
+/// Writes one event, followed by a newline.
 ///
 /// # Errors
 /// Fails if the writer returns an error.

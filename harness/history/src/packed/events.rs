@@ -24,7 +24,7 @@ const BLOCK_EVENTS: usize = 1 << 15;
 /// The number of names that are compared by their address before the table is asked.
 const FIRST_NAMES: usize = 12;
 
-/// When an event happened, to whom, and of which type it is.
+/// An event's index, time, process and type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Head {
     /// The position of the event in its history.
@@ -33,7 +33,7 @@ pub struct Head {
     pub time: u64,
     /// The client, node or nemesis that the event belongs to.
     pub process: Process,
-    /// Whether the event is an invocation or a completion, and with which outcome.
+    /// The event type: an invocation, or a completion with its outcome.
     pub kind: EventType,
 }
 
@@ -65,14 +65,14 @@ impl Block {
     }
 }
 
-/// The events of a history, in little memory. The index of an event is its position.
+/// A compact representation of a history's events. An event's index is its position.
 #[derive(Debug, Default)]
 pub struct PackedEvents {
     blocks: Vec<Block>,
     len: usize,
     names: Vec<Name>,
     numbers: HashMap<Name, usize>,
-    /// For each name: whether it is that of a client's operation.
+    /// Whether each name denotes a client operation.
     of_clients: Vec<bool>,
     of_system: u64,
     bytes: u64,
@@ -101,32 +101,32 @@ pub(super) struct Rest<'a> {
 }
 
 impl PackedEvents {
-    /// The number of events.
+    /// Returns the number of events.
     pub fn len(&self) -> usize {
         self.len
     }
 
-    /// Whether there is no event.
+    /// Returns whether there are no events.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// An estimate of the memory that the events take together with the tables of a checker, in bytes.
+    /// Estimates the memory used by the events and a checker's tables, in bytes.
     pub fn bytes(&self) -> u64 {
         self.bytes
     }
 
-    /// An estimate of the memory that the events take as a [`History`](crate::verdict::History), in bytes.
+    /// Estimates the memory that the events would use as a [`History`](crate::verdict::History), in bytes.
     pub fn unpacked_bytes(&self) -> u64 {
         self.unpacked_bytes
     }
 
-    /// The distinct names of the clients' operations.
+    /// Returns the distinct names of the client operations.
     pub fn names_of_clients(&self) -> impl Iterator<Item = &str> {
         self.names.iter().zip(&self.of_clients).filter(|(_, is)| **is).map(|(name, _)| name.as_str())
     }
 
-    /// The number of events of nodes and services.
+    /// Returns the number of node and service events.
     pub fn count_system_events(&self) -> u64 {
         self.of_system
     }
@@ -196,12 +196,12 @@ impl PackedEvents {
         Begun { head, f, flags, rest }
     }
 
-    /// The beginnings of all events, in order. They are much faster to get than the events.
+    /// Iterates over the event headers in order. This is much faster than unpacking the events.
     pub fn heads(&self) -> impl Iterator<Item = Head> {
         (0..self.len).map(|at| self.begin(at).head)
     }
 
-    /// All events in order, unpacked one at a time.
+    /// Iterates over all events in order, unpacking them one at a time.
     pub fn iter(&self) -> impl Iterator<Item = Event> {
         (0..self.len).map(|at| {
             let begun = self.begin(at);
@@ -224,10 +224,11 @@ impl PackedEvents {
         begun.read_rest(&self.names, Rest { key: Some(key), value, node, intended, error });
     }
 
-    /// The events at these positions, in this order, each as `change` leaves it. `change` sees the former index.
+    /// Returns the events at the given positions, in that order, after applying `change` to each. `change`
+    /// sees the event's original index.
     ///
     /// # Panics
-    /// Panics if there is no event at one of the positions.
+    /// Panics if a position is out of bounds.
     #[must_use]
     pub fn select(
         &self,
@@ -244,12 +245,12 @@ impl PackedEvents {
         selected
     }
 
-    /// Changes each event.
+    /// Applies `change` to each event.
     pub fn edit(&mut self, change: &mut dyn FnMut(&mut Event)) {
         *self = self.select(&mut (0..self.len as u64), change);
     }
 
-    /// The first event for which a test holds. The test sees the events in order.
+    /// Returns the first event that satisfies the predicate, visiting events in order.
     pub fn find(&self, test: &mut dyn FnMut(&Event) -> bool) -> Option<Event> {
         let mut event = Event::blank(Name::default());
         let is_found = (0..self.len).any(|at| {
@@ -259,7 +260,7 @@ impl PackedEvents {
         is_found.then_some(event)
     }
 
-    /// The index of the first event with which the unpacked history takes more than this number of bytes, if there is one.
+    /// Returns the index of the first event at which the unpacked history would exceed `max_bytes`, if any.
     pub fn first_beyond(&self, max_bytes: u64) -> Option<u64> {
         if self.unpacked_bytes <= max_bytes {
             return None;
@@ -315,7 +316,7 @@ impl<'a> Begun<'a> {
         self.flags & HAS_NODE != 0
     }
 
-    /// The bytes of the key, if there is one, and those of the value.
+    /// Returns the key bytes, if any, and the value bytes.
     #[inline(always)]
     pub fn key_and_value(mut self) -> (Option<&'a [u8]>, &'a [u8]) {
         ((self.flags & HAS_KEY != 0).then(|| self.rest.skip_value()), self.rest.skip_value())

@@ -16,7 +16,7 @@ const NONE: u32 = u32::MAX;
 /// The number of operations that are unpacked together when one of them is looked at.
 const GROUP: usize = 64;
 
-/// What a [`History`] is, in a twentieth of its memory.
+/// A compact equivalent of [`History`] that uses a twentieth of the memory.
 #[derive(Debug)]
 pub struct PackedHistory {
     events: PackedEvents,
@@ -48,13 +48,13 @@ impl Differences {
 }
 
 impl PackedHistory {
-    /// The most events of a history.
+    /// The maximum number of events in a history.
     pub const MAX_EVENTS: usize = NONE as usize;
 
-    /// Pairs the events, as [`pair`](crate::pair) does. There must be at most [`Self::MAX_EVENTS`].
+    /// Pairs the events like [`pair`](crate::pair). There must be at most [`Self::MAX_EVENTS`] events.
     ///
     /// # Errors
-    /// Fails at the first event that does not follow from the events before it; see [`PairError`].
+    /// Fails at the first event that is inconsistent with earlier events; see [`PairError`].
     pub fn new(events: PackedEvents) -> Result<Self, PairError> {
         let mut operations: Vec<[u32; 2]> = Vec::with_capacity(events.len() / 2 + 1);
         let mut open = Open::default();
@@ -102,18 +102,18 @@ impl PackedHistory {
         Self { events, operations, differences, unpacked }
     }
 
-    /// All events in order of time, with the faults.
+    /// Returns all events in chronological order, including faults.
     pub fn events(&self) -> &PackedEvents {
         &self.events
     }
 
-    /// The same history as lists of events and operations.
+    /// Unpacks the history into lists of events and operations.
     pub fn unpack(&self) -> History {
         History { events: self.events.iter().collect(), operations: self.unpack_range(0..self.len()) }
     }
 
-    /// The history with its events in another order, which must keep each invocation before its completion. `order` has the
-    /// former index of each event.
+    /// Returns the history with its events reordered. `order` lists each event's original index, and must
+    /// keep every invocation before its completion.
     ///
     /// # Panics
     /// Panics if `order` is not a permutation of the indices.
@@ -133,7 +133,7 @@ impl PackedHistory {
         )
     }
 
-    /// Whether an operation has a key in its completion that its invocation does not have.
+    /// Returns whether any completion has a key that its invocation lacks.
     pub fn has_keys_in_completions(&self) -> bool {
         self.differences.in_keys
     }

@@ -28,7 +28,7 @@ impl<'a> From<&'a Vec<Operation>> for Operations<'a> {
 }
 
 impl<'a> Operations<'a> {
-    /// The number of operations.
+    /// Returns the number of operations.
     pub fn len(self) -> usize {
         match self {
             Self::Listed(operations) => operations.len(),
@@ -36,15 +36,16 @@ impl<'a> Operations<'a> {
         }
     }
 
-    /// Whether there is no operation.
+    /// Returns whether there are no operations.
     pub fn is_empty(self) -> bool {
         self.len() == 0
     }
 
-    /// The operation at a position. A packed one stays unpacked from then on, so use [`Self::find`] to look at many.
+    /// Returns the operation at the given position. A packed operation stays unpacked afterwards, so use
+    /// [`Self::find`] to scan many operations.
     ///
     /// # Panics
-    /// Panics if there is no such position.
+    /// Panics if the position is out of bounds.
     pub fn at(self, at: usize) -> &'a Operation {
         match self {
             Self::Listed(operations) => &operations[at],
@@ -52,7 +53,8 @@ impl<'a> Operations<'a> {
         }
     }
 
-    /// The first operation for which a test holds. The test sees the operations in order, each with its position.
+    /// Returns the first operation that satisfies the predicate, which receives each operation and its
+    /// position in order.
     pub fn find(self, test: &mut dyn FnMut(usize, &Operation) -> bool) -> Option<&'a Operation> {
         let found = match self {
             Self::Listed(operations) => (0..operations.len()).find(|at| test(*at, &operations[*at])),
@@ -67,8 +69,9 @@ impl<'a> Operations<'a> {
         found.map(|at| self.at(at))
     }
 
-    /// The first operation that is ok, has one of these names and another result than its argument, and for which a test holds.
-    /// A packed history knows at once if all such operations return their argument.
+    /// Returns the first successful operation that has one of the given names, returns something other than
+    /// its argument, and satisfies the predicate. For a packed history, this returns immediately if all
+    /// candidates just echo their argument.
     pub fn find_result(self, names: &[&str], test: &dyn Fn(&Operation) -> bool) -> Option<&'a Operation> {
         if matches!(self, Self::Packed(history) if names.iter().all(|name| history.echoes(name))) {
             return None;
@@ -81,7 +84,8 @@ impl<'a> Operations<'a> {
         })
     }
 
-    /// The process, the name and the outcome of each operation, in order. They are much faster to get than the operations.
+    /// Iterates over each operation's process, name and outcome, in order. This is much faster than unpacking
+    /// the operations.
     pub fn briefs(self) -> impl Iterator<Item = (Process, &'a Name, Outcome)> {
         (0..self.len()).map(move |at| match self {
             Self::Listed(operations) => (operations[at].process, &operations[at].f, operations[at].outcome),
@@ -89,7 +93,7 @@ impl<'a> Operations<'a> {
         })
     }
 
-    /// The distinct names of the clients' operations.
+    /// Returns the distinct names of the client operations.
     pub fn names(self) -> BTreeSet<&'a str> {
         match self {
             Self::Listed(operations) => operations
@@ -101,7 +105,7 @@ impl<'a> Operations<'a> {
         }
     }
 
-    /// The operations as a list. Packed ones are all unpacked for it.
+    /// Returns the operations as a list, unpacking them if necessary.
     pub fn listed(self) -> Cow<'a, [Operation]> {
         match self {
             Self::Listed(operations) => Cow::Borrowed(operations),

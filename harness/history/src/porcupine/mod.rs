@@ -1,21 +1,21 @@
-//! The two log formats of Porcupine's tests.
+//! The two log formats used in Porcupine's tests.
 //!
-//! The log of Jepsen's etcd test, one register:
+//! The Jepsen etcd test log describes a single register:
 //! ```text
 //! INFO  jepsen.util - 0   :invoke :cas    [3 0]
 //! INFO  jepsen.util - 0   :fail   :cas    [3 0]
 //! ```
-//! A read that timed out counts as failed, because it changed nothing. A failed cas was refused because of
-//! the value, which is an observation; it gets the error `precondition-failed`. A write or cas with unknown
-//! outcome has no completion. Lines of other loggers are ignored.
+//! A read that timed out is treated as failed, because it changed nothing. A failed cas means that the value
+//! did not match, so it counts as an observation and is assigned the `precondition-failed` error. An
+//! indeterminate write or cas has no completion. Lines from other loggers are ignored.
 //!
-//! The key-value log, string keys and values:
+//! The key-value log has string keys and values:
 //! ```text
 //! {:process 0, :type :invoke, :f :append, :key "7", :value "x 0 1 y"}
 //! {:process 0, :type :ok, :f :append, :key "7", :value "x 0 1 y"}
 //! ```
-//! Its operations are `get`, `put` and `append`. Both logs have no times, so the time of an event is its
-//! position.
+//! Its operations are `get`, `put` and `append`. Neither log has timestamps, so each event's position serves
+//! as its time.
 
 mod etcd;
 
@@ -29,10 +29,10 @@ use crate::import::{Draft, Entries};
 use crate::source::{CHUNK_BYTES, with_head};
 use crate::{Event, Format, Import, ParseError};
 
-/// Reads a history, and detects which of the two logs it is.
+/// Reads a history, detecting which of Porcupine's two log formats it uses.
 ///
 /// # Errors
-/// Fails if the input cannot be read, or if a line belongs to neither log. The message names the line.
+/// Fails if the input cannot be read or a line matches neither format. The message includes the line number.
 pub fn parse(input: impl BufRead) -> Result<Vec<Event>, ParseError> {
     Ok(Import::default().collect(Format::Porcupine, input, Path::new(""))?.events)
 }
@@ -48,7 +48,8 @@ pub(crate) fn read(
     if text.starts_with(b"[")
         || text.strip_prefix(b"{").is_some_and(|rest| after_blanks(rest).starts_with(b"\""))
     {
-        let found = "JSON; the format porcupine is that of the logs of its tests, and operations as Go writes them need no --format";
+        let found = "JSON; the porcupine format is for Porcupine's test logs, so omit --format for operations \
+             serialized from Go";
         return Err(ParseError::Foreign(found.to_owned()));
     }
     if text.starts_with(b"{") { edn::read(input, import, draft, entries) } else { etcd::read(input, entries) }

@@ -19,7 +19,7 @@ pub(super) fn read_directory(directory: &Path, txns: Txns<'_>) -> Result<(), Par
     logs.retain(|path| path.extension().is_some_and(|ending| ending == "log"));
     logs.sort();
     if logs.is_empty() {
-        return Err(ParseError::Foreign("a directory without a history or logs of Cobra".to_owned()));
+        return Err(ParseError::Foreign("a directory that contains neither a history nor Cobra logs".to_owned()));
     }
     (0..).zip(logs).try_for_each(|(session, log)| read(BufReader::new(File::open(log)?), session, txns))
 }

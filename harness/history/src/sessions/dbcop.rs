@@ -75,7 +75,7 @@ fn json(input: impl Read, txns: Txns<'_>) -> Result<(), ParseError> {
     let document: Value = serde_json::from_reader(input.take(MAX_JSON)).map_err(|error| {
         ParseError::form(
             error.line() as u64,
-            format!("JSON of at most {} MiB", MAX_JSON >> 20),
+            format!("at most {} MiB of JSON", MAX_JSON >> 20),
             error.to_string(),
         )
     })?;
@@ -95,7 +95,7 @@ fn json(input: impl Read, txns: Txns<'_>) -> Result<(), ParseError> {
                 };
                 let numbers = key.as_i64().zip(value.as_i64().or(value.as_null().map(|()| 0)));
                 let (key, value) =
-                    numbers.ok_or_else(|| wrong("a variable and a version that are integers", event))?;
+                    numbers.ok_or_else(|| wrong("an integer variable and version", event))?;
                 parts.0[usize::from(event["success"] != false)].push(is_write, key, value, 1)?;
             }
             parts.give(txn["committed"] != false && txn["success"] != false, 1, txns)?;

@@ -1,4 +1,4 @@
-//! The formats of isolation checkers: sessions of transactions on registers, without times.
+//! The formats used by isolation checkers: sessions of register transactions, without timestamps.
 
 mod awdit;
 mod cobra;

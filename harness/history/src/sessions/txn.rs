@@ -6,10 +6,10 @@ use serde_json::{Map, Value, json};
 
 use crate::ParseError;
 
-/// The most operations of a transaction.
+/// The maximum number of operations per transaction.
 const MAX_OPERATIONS: usize = 1 << 24;
 
-/// A transaction. Those of one session come in their order.
+/// A transaction in a session. Each session's transactions appear in execution order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SessionTxn {
     /// The number of the session that ran the transaction.

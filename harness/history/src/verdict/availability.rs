@@ -1,7 +1,7 @@
-//! `availability`: for how much of the time did the system answer?
+//! `availability`: measures how much of the time the system was responsive.
 //!
 //! A consistent system may be unavailable during faults, so the verdict is never invalid. It is unknown if no
-//! operation was ever answered.
+//! operation ever received a response.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -13,8 +13,8 @@ use crate::verdict::details::Unavailability;
 use crate::verdict::{Budget, Checker, Judgement, OperationSource, Verdict, View};
 use crate::{FaultWindow, Operation, Outcome, nanos};
 
-/// Measures the fraction of operations that were ok, and the gaps in which clients waited and none was
-/// answered. A refusal because of the object's state is an answer.
+/// Measures the fraction of operations that succeeded, and the gaps during which clients were waiting but
+/// none received a response. A rejection based on the object's state counts as a response.
 #[derive(Clone, Copy, Debug)]
 pub struct Availability {
     /// The minimum length of a gap.
@@ -28,19 +28,20 @@ impl Default for Availability {
     }
 }
 
-/// A time span in which some client waited and none was answered.
+/// An interval during which at least one client was waiting and none received a response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Gap {
-    /// When a client began to wait, or the last answer before it, in nanoseconds since the start of the load.
+    /// When a client started waiting, or the time of the last response before the gap, in nanoseconds since
+    /// the start of the load phase.
     pub start_ns: u64,
-    /// The next answer, or the last event of any client.
+    /// The time of the next response or, if there is none, of the last client event.
     pub end_ns: u64,
     /// The numbers of the faults that were active during the gap.
     pub during_faults: Vec<u64>,
 }
 
 impl Gap {
-    /// The length of the gap, in nanoseconds.
+    /// Returns the length of the gap in nanoseconds.
     pub fn length_ns(&self) -> u64 {
         self.end_ns.saturating_sub(self.start_ns)
     }
@@ -77,7 +78,7 @@ impl Availability {
         });
         let mut judgement = Judgement::new(Verdict::Valid);
         if answered == 0 {
-            judgement.unknown("nothing-answered", format!("none of {total} operations was answered"));
+            judgement.unknown("nothing-answered", format!("none of the {total} operations received a response"));
         }
 
         let gaps = gaps.finish(&source.faults());
@@ -103,14 +104,15 @@ fn overlaps(fault: &FaultWindow, gap: &Gap) -> bool {
     fault.start_ns < gap.end_ns && fault.end_ns.is_none_or(|end| end > gap.start_ns)
 }
 
-/// How a client stops waiting. At equal times answers come first.
+/// How a client stops waiting. Responses sort first when times are equal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Ending {
     Answered,
     GaveUp,
 }
 
-/// Finds the time spans of a minimum length in which some client waited and none was answered.
+/// Finds intervals of at least a minimum length during which clients were waiting and none received a
+/// response.
 #[derive(Debug)]
 pub struct Gaps {
     min_gap_ns: u64,
@@ -118,14 +120,14 @@ pub struct Gaps {
     endings: BinaryHeap<Reverse<(u64, Ending)>>,
     /// The number of clients that wait, including those that never get a completion.
     waiting: usize,
-    /// When the current span without an answer began.
+    /// The start of the current period without a response.
     since_ns: Option<u64>,
     now_ns: u64,
     gaps: Vec<Gap>,
 }
 
 impl Gaps {
-    /// Starts without operations. Spans that are shorter than `min_gap` are ignored.
+    /// Creates an empty collector that ignores gaps shorter than `min_gap`.
     pub fn new(min_gap: Duration) -> Self {
         let min_gap_ns = nanos(min_gap).max(1);
         Self {
@@ -138,14 +140,14 @@ impl Gaps {
         }
     }
 
-    /// Adds the next operation of a client, in order of invocation.
+    /// Adds the next client operation, in invocation order.
     pub fn add(&mut self, operation: &Operation) {
         self.end_until(operation.invoked_ns);
         self.waiting += 1;
         self.now_ns = operation.invoked_ns;
         self.since_ns.get_or_insert(operation.invoked_ns);
         if let Some(completed_ns) = operation.completed_ns {
-            // An answer at the same time as its request comes after it.
+            // A response with the same timestamp as its request is ordered after it.
             let at_ns = completed_ns.max(operation.invoked_ns.saturating_add(1));
             self.endings.push(Reverse((
                 at_ns,
@@ -154,7 +156,7 @@ impl Gaps {
         }
     }
 
-    /// The gaps in order of time, each with the faults that were active.
+    /// Returns the gaps in chronological order, each with the faults that were active.
     pub fn finish(mut self, faults: &[FaultWindow]) -> Vec<Gap> {
         self.end_until(u64::MAX);
         self.close_span();
@@ -171,7 +173,7 @@ impl Gaps {
             self.endings.pop();
             self.waiting -= 1;
             self.now_ns = at_ns;
-            // A client that gave up was not answered, so the gap continues.
+            // A client that gave up received no response, so the gap continues.
             if ending == Ending::Answered {
                 self.close_span();
                 self.since_ns = (self.waiting > 0).then_some(at_ns);

@@ -11,21 +11,22 @@ use crate::verdict::{
     History, JudgedClaim, Judgement, Measured, Metric, OnlineChecker, OperationSource, Scope, Verdict, View,
 };
 
-/// A file in the directory of a run, for a person or for a section of the report.
+/// A file in the run directory, intended for the user or for a report section.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EvidenceFile {
-    /// The name of the file in the directory of the run.
+    /// The file's name in the run directory.
     pub name: &'static str,
-    /// The content of the file. `None` if there is nothing to show; then the file of an earlier verdict is removed.
+    /// The file's contents, or `None` if there is nothing to show, in which case any file left by an earlier
+    /// verdict is removed.
     pub content: Option<Vec<u8>>,
 }
 
-/// The limits of a check. If they are reached, the verdict is unknown, with the reason.
+/// Resource limits for a check. If a limit is reached, the verdict is unknown and includes the reason.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Budget {
     /// Wall-clock time for the whole check.
     pub time: Duration,
-    /// Working memory for the whole check in bytes, without the history.
+    /// Working memory for the whole check in bytes, excluding the history.
     pub memory_bytes: u64,
 }
 
@@ -36,28 +37,29 @@ impl Default for Budget {
     }
 }
 
-/// What a checker uses besides the operations of a history. `ordalia check` refuses the flags for everything else.
+/// The inputs that a checker uses in addition to a history's operations. `ordalia check` rejects flags for
+/// any other inputs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Inputs {
     /// The value that the checker assumes for objects before their first update; `None` if it needs none.
     pub initial: Option<Value>,
     /// Whether a [`Budget`] limits the checker.
     pub budget: bool,
-    /// Whether the checker judges the order within each process, so that the processes must be the real sessions.
+    /// Whether the checker relies on per-process order, which requires processes to be real sessions.
     pub sessions: bool,
 }
 
-/// A checker of one property.
+/// A checker for a single property.
 pub trait Checker: Send + Sync {
-    /// The name of the checker in `verdict.json`.
+    /// Returns the checker's name in `verdict.json`.
     fn name(&self) -> &str;
 
-    /// Whose operations the checker sees. By default it sees those of the clients, and no events of nodes.
+    /// Returns which operations the checker sees. By default, it sees client operations but not node events.
     fn scope(&self) -> Scope {
         Scope::Clients
     }
 
-    /// What the checker uses besides the operations.
+    /// Returns the inputs that the checker uses in addition to the operations.
     fn inputs(&self) -> Inputs {
         Inputs::default()
     }
@@ -70,114 +72,120 @@ pub trait Checker: Send + Sync {
         self.judge(&history.view(self.scope()), budget).with_property(self.name())
     }
 
-    /// A checker of the same property that follows a history while it grows; `None` if this one needs the whole history.
+    /// Returns an incremental checker for the same property, or `None` if this checker requires the whole
+    /// history.
     fn online(&self, budget: &Budget) -> Option<Box<dyn OnlineChecker + '_>> {
         let _ = budget;
         None
     }
 
-    /// Judges a history in a few passes, without keeping its operations, and with the result of [`judge`](Self::judge). The
-    /// source has the operations of everyone, whatever the scope. `None` if this checker needs the whole history.
+    /// Computes the same result as [`judge`](Self::judge) in a few streaming passes, without retaining
+    /// operations. The source yields all operations, regardless of scope. Returns `None` if this checker
+    /// requires the whole history.
     fn judge_in_passes(&self, source: &dyn OperationSource) -> Option<Judgement> {
         let _ = source;
         None
     }
 
-    /// Whether a violation in a prefix of a history, whose open operations count as crashed, is one in the whole history. Only
-    /// such a checker can end a test early. This is false if the checker waits for something, or relies on the final reads.
+    /// Returns whether a violation in a prefix of a history, with pending operations treated as crashed,
+    /// implies a violation in the whole history. Only checkers with this property can stop a test early. It
+    /// does not hold for checkers that wait for an event or rely on the final reads.
     fn judges_prefixes(&self) -> bool {
         false
     }
 
-    /// Whether a finding of this checker says only that the nodes missed a deadline. Such a finding is withdrawn if the
-    /// harness itself held them up.
+    /// Returns whether a finding means only that the nodes missed a deadline. These findings are withdrawn if
+    /// the harness itself caused the delay.
     fn is_about_time(&self, _finding: &crate::verdict::Finding) -> bool {
         false
     }
 
-    /// Whether a finding of this checker says only that something was still missing at the end. Such a finding is withdrawn if
-    /// data was still arriving when the final reads were stopped, or if the cluster had not recovered through no fault of its own.
+    /// Returns whether a finding means only that something was still missing at the end of the run. These
+    /// findings are withdrawn if data was still arriving when the final reads were stopped, or if the cluster
+    /// failed to recover through no fault of its own.
     fn relies_on_recovery(&self, _finding: &crate::verdict::Finding) -> bool {
         false
     }
 
-    /// Whether operations of this name must succeed again at the end of a run, if the load invokes them.
+    /// Returns whether operations with this name must succeed again at the end of a run, if they were invoked
+    /// during the load phase.
     fn requires(&self, f: &str) -> bool {
         let _ = f;
         false
     }
 
-    /// Why the checker has not worked, if it is a program of the user that has failed. Ask this after a check: its judgement
-    /// is then unknown, and says nothing about the system.
+    /// Returns the error if the checker is a user-supplied program that failed. Call this after a check. A
+    /// failed checker's judgement is unknown and implies nothing about the system.
     fn failure(&self) -> Option<String> {
         None
     }
 
-    /// The metrics that the checker measures in a run. They do not affect the verdict.
+    /// Returns the metrics that the checker measures for a run. Metrics do not affect the verdict.
     ///
-    /// A long run has none if all its checkers are [online](Self::online) or judge [in passes](Self::judge_in_passes),
-    /// because its history is then never in memory.
+    /// A long run has no metrics if all its checkers are [online](Self::online) or work [in
+    /// passes](Self::judge_in_passes), because its history is never loaded into memory.
     fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
         let _ = run;
         Vec::new()
     }
 
-    /// Judges a history, and hands over the files that show what the judgement rests on. They are kept in the run's directory,
-    /// where a section of the report finds them.
+    /// Checks a history and returns the judgement with its supporting evidence files. The files are stored in
+    /// the run directory, where report sections can read them.
     fn check_with_evidence(&self, history: &History, budget: &Budget) -> (Judgement, Vec<EvidenceFile>) {
         (self.check(history, budget), Vec::new())
     }
 }
 
-/// A checker by its name, for the command line and for lists.
+/// A registry entry that lets a checker be listed and selected on the command line.
 #[derive(Clone, Copy, Debug)]
 pub struct CheckerInfo {
     /// The name of the checker, as it appears in verdicts.
     pub name: &'static str,
-    /// What the checker demands, in one line.
+    /// A one-line description of the property being checked.
     pub about: &'static str,
     /// Creates the checker with its default settings. The argument is the initial value of each object, if the checker
     /// needs one; null selects the usual initial value.
     pub make: fn(&Value) -> Box<dyn Checker>,
 }
 
-/// What all checkers of a test concluded: `verdict.json`.
+/// The combined result of a test's checkers, stored in `verdict.json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct TestVerdict {
-    /// The worst verdict of all checkers.
+    /// The worst verdict from any checker.
     pub valid: Verdict,
-    /// The judgement of each checker, by its name.
+    /// Each checker's judgement, keyed by checker name.
     pub checkers: BTreeMap<String, Judgement>,
-    /// What the checkers have measured.
+    /// The metrics measured by the checkers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub metrics: Vec<Metric>,
-    /// The claim by which a stored run was judged. Absent if its workload has no claims to choose from.
+    /// The claim that a stored run was checked against. Absent if its workload offers no choice of claims.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub claim: Option<JudgedClaim>,
 }
 
 impl TestVerdict {
-    /// Runs all checkers, one after the other, and combines their judgements. Without any checker the verdict
-    /// is unknown.
+    /// Runs the checkers sequentially and combines their judgements. If there are no checkers, the verdict is
+    /// unknown.
     pub fn reach(checkers: &[Box<dyn Checker>], history: &History, budget: &Budget) -> Self {
         let judge = |checker: &dyn Checker| (checker.name().to_owned(), checker.check(history, budget));
         Self::compose(checkers.iter().map(|checker| judge(checker.as_ref())).collect())
     }
 
-    /// Combines the judgements of checkers, by name, into the verdict of a test.
+    /// Combines judgements, keyed by checker name, into a test verdict.
     pub fn compose(checkers: BTreeMap<String, Judgement>) -> Self {
         let valid = checkers.values().map(|judgement| judgement.valid).max().unwrap_or(Verdict::Unknown);
         let named = |(name, judgement): (String, Judgement)| (name.clone(), judgement.with_property(&name));
         Self { valid, checkers: checkers.into_iter().map(named).collect(), metrics: Vec::new(), claim: None }
     }
 
-    /// Returns the details of type `T` from the judgement of `checker`; `None` if there is no such judgement, or it lacks them.
+    /// Returns the details of type `T` from `checker`'s judgement, or `None` if the judgement or the details
+    /// are missing.
     pub fn get<T: Details>(&self, checker: &str) -> Option<T> {
         self.checkers.get(checker)?.get()
     }
 
-    /// Adds a judgement to the others.
+    /// Adds a judgement to the verdict.
     pub fn add(&mut self, name: &str, judgement: Judgement) {
         self.valid = self.valid.max(judgement.valid);
         self.checkers.insert(name.to_owned(), judgement.with_property(name));

@@ -8,26 +8,28 @@ use serde::{Deserialize, Serialize};
 
 use crate::verdict::{Budget, Checker, Judgement, Verdict, View};
 
-/// A property that a user can choose for the history of a workload.
+/// A property that a user can choose to check a workload's history against.
 pub struct ClaimInfo {
-    /// The value of the setting `claim`, which also appears in verdicts.
+    /// The value of the `claim` setting, which also appears in verdicts.
     pub name: &'static str,
-    /// Further names that select the claim, such as that of its model or checker in `ordalia check`.
+    /// Aliases for the claim, such as its model or checker name in `ordalia check`.
     pub other_names: Vec<&'static str>,
-    /// What the claim promises, in one line.
+    /// A one-line description of what the claim guarantees.
     pub about: String,
-    /// The names of all weaker claims of the same workload: those that hold whenever this one does.
+    /// The names of the workload's weaker claims, which hold whenever this claim does.
     pub implies: Vec<&'static str>,
-    /// Whether a test is judged by this claim unless it names another. One claim of each workload is.
+    /// Whether this claim is used when a test does not specify one. Each workload has exactly one default
+    /// claim.
     pub is_default: bool,
     /// The claim holds if all of these checkers pass.
     pub checkers: Vec<Box<dyn Checker>>,
-    /// The writes after which a real test replaces a key, if these checkers allow more than the default of the workload.
+    /// The number of writes after which a test on real processes retires a key, if these checkers allow more
+    /// than the workload's default.
     pub writes_per_key: Option<u64>,
 }
 
 impl ClaimInfo {
-    /// Creates a claim that is not the default, and implies no other.
+    /// Creates a non-default claim that implies no other claims.
     pub fn new(name: &'static str, about: &str, checkers: Vec<Box<dyn Checker>>) -> Self {
         let about = about.to_owned();
         Self {
@@ -47,77 +49,78 @@ impl ClaimInfo {
         Self { implies: weaker.to_vec(), ..self }
     }
 
-    /// Sets the further names of the claim.
+    /// Sets the claim's aliases.
     #[must_use]
     pub fn also_named(self, names: &[&'static str]) -> Self {
         Self { other_names: names.to_vec(), ..self }
     }
 
-    /// Lets a real test keep each key for so many writes.
+    /// Sets the number of writes per key for tests on real processes.
     #[must_use]
     pub fn with_writes_per_key(self, writes: u64) -> Self {
         Self { writes_per_key: Some(writes), ..self }
     }
 
-    /// Makes this the default claim of its workload.
+    /// Makes this the workload's default claim.
     #[must_use]
     pub fn by_default(self) -> Self {
         Self { is_default: true, ..self }
     }
 
-    /// Whether a name selects this claim. The case of its letters does not matter.
+    /// Returns whether `name` selects this claim, ignoring case.
     pub fn has_name(&self, name: &str) -> bool {
         self.name.eq_ignore_ascii_case(name)
             || self.other_names.iter().any(|other| other.eq_ignore_ascii_case(name))
     }
 
-    /// Whether one of the claim's checkers has this name.
+    /// Returns whether the claim includes a checker with the given name.
     pub fn has_checker(&self, name: &str) -> bool {
         self.checkers.iter().any(|checker| checker.name() == name)
     }
 }
 
-/// The claim by which a run was judged.
+/// The claim that a run was checked against.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct JudgedClaim {
-    /// The name of the claim, as for `--claim`.
+    /// The claim's name, as passed to `--claim`.
     pub name: String,
-    /// What the claim promises, in one line.
+    /// A one-line description of what the claim guarantees.
     pub about: String,
-    /// The names of the checkers that judge the claim.
+    /// The names of the checkers that verify the claim.
     pub checkers: Vec<String>,
-    /// What holds instead. Absent unless the claim is violated, and the workload has weaker claims.
+    /// The results for weaker claims. Present only if the claim is violated and the workload has weaker
+    /// claims.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub weaker: Option<WeakerClaims>,
 }
 
-/// The claims that a violated claim implies, judged on the same history.
+/// The claims implied by a violated claim, checked against the same history.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct WeakerClaims {
     /// The strongest claims that hold. None of them implies another.
     pub strongest: Vec<String>,
-    /// The claims that are violated too.
+    /// The claims that are also violated.
     pub violated: Vec<String>,
-    /// The claims that the history does not decide, or not within a small budget.
+    /// The claims that could not be decided from this history, or within a small budget.
     pub undecided: Vec<String>,
 }
 
-/// All that the history of a run is judged by.
+/// The checkers and claims that a run's history is checked against.
 #[derive(Default)]
 pub struct Criteria {
-    /// The checkers that decide the verdict: those of the claim, and the others of the workload.
+    /// The checkers that determine the verdict: the claim's checkers plus the workload's other checkers.
     pub checkers: Vec<Box<dyn Checker>>,
     /// The chosen claim; `None` if the workload has no claims.
     pub claim: Option<JudgedClaim>,
-    /// The claims that the chosen one implies, the strongest first.
+    /// The claims implied by the chosen claim, strongest first.
     pub weaker: Vec<ClaimInfo>,
 }
 
 impl Criteria {
-    /// Combines the `checkers` of a workload with the one of its `claims` that has the name `chosen`, or else with its
-    /// default claim. If no claim has that name, the verdict cannot be valid.
+    /// Combines a workload's `checkers` with the claim named `chosen` from its `claims`, or with the default
+    /// claim if none is chosen. If no claim has that name, the verdict cannot be valid.
     pub fn new(
         mut checkers: Vec<Box<dyn Checker>>,
         mut claims: Vec<ClaimInfo>,
@@ -135,7 +138,7 @@ impl Criteria {
             return Self::from(checkers);
         };
 
-        // The checkers of the claim take the place of those of the default claim.
+        // The claim's checkers replace the default claim's.
         if let Some(default) = default {
             checkers.retain(|checker| !claims[default].has_checker(checker.name()));
         }

@@ -7,20 +7,20 @@ use crate::{Event, EventType, Operation, Outcome, Process, Value};
 /// The result of shrinking a failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Shrunk {
-    /// Operations that prove the failure of the whole history.
+    /// Operations that prove that the whole history is invalid.
     pub proof: Core,
-    /// A much smaller part that illustrates the failure, if the proof is long.
+    /// A much smaller subhistory that illustrates the failure, if the proof is long.
     pub illustration: Option<Core>,
 }
 
 impl Shrunk {
-    /// The part to show to a person: the smaller one.
+    /// Returns the subhistory to display: the smaller of the proof and the illustration.
     pub fn shown(&self) -> &Core {
         self.illustration.as_ref().unwrap_or(&self.proof)
     }
 }
 
-/// Operations of one key that have no legal order. They are named by their position in
+/// A set of operations on one key that has no legal order. Operations are identified by their position in
 /// [`History::operations`](crate::verdict::History::operations).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Core {
@@ -28,19 +28,19 @@ pub struct Core {
     pub key: Option<Value>,
     /// The operations, in order of invocation.
     pub operations: Vec<usize>,
-    /// The operations of the core whose completion is ignored.
+    /// The operations in this subhistory whose completions are ignored.
     pub open: Vec<usize>,
-    /// The last event that is used; `None`: all events are used.
+    /// The last event used, or `None` if all events are used.
     pub until: Option<u64>,
-    /// Whether these operations prove the failure of the whole history. Otherwise they only illustrate it:
-    /// they have no legal order, and the writers of all observed values are included.
+    /// Whether these operations prove that the whole history is invalid. If false, they only illustrate the
+    /// failure: they have no legal order, and include the writers of all observed values.
     pub sound: bool,
 }
 
 impl Core {
-    /// The part as a history that any checker can read. Indices begin at 0; times and processes are kept. The
-    /// first event comes from the nemesis: it says what the history is, and lists the original index of each
-    /// later event.
+    /// Returns the subhistory as events that any checker can read. Indices start at 0, and times and
+    /// processes are preserved. The first event is a nemesis event that describes the subhistory and lists
+    /// the original index of each subsequent event.
     pub fn events(&self, operations: &[Operation]) -> Vec<Event> {
         let kept = self.operations.iter().filter_map(|at| Some((*at, operations.get(*at)?)));
         let mut events: Vec<Event> = Vec::new();
@@ -61,7 +61,7 @@ impl Core {
 
     fn header(&self, events: &[Event]) -> Event {
         let what = if self.sound {
-            "a minimal failing part of the history: the operations that were left out do not matter"
+            "a minimal failing subhistory: the omitted operations do not affect the verdict"
         } else {
             "an illustration: these operations alone have no legal order; the writers of all observed values are included"
         };

@@ -1,8 +1,8 @@
-//! The details of a judgement that other code reads.
+//! Typed judgement details for use by other code.
 //!
-//! In `verdict.json`, a judgement is one flat object. Details that are only displayed are added by name, with
-//! [`Judgement::detail`](super::Judgement::detail). Details that any code depends on are the fields of a struct that implements
-//! [`Details`], so the writer and the readers share one definition.
+//! In `verdict.json`, a judgement is a single flat object. Display-only details are added by name with
+//! [`Judgement::detail`](super::Judgement::detail). Details that code depends on are fields of a struct that
+//! implements [`Details`], so that writers and readers share one definition.
 
 use std::collections::BTreeMap;
 
@@ -16,16 +16,16 @@ use crate::{Name, Numbering, Operation, Process, Value};
 /// [`Judgement::get`](super::Judgement::get) reads them. Each field becomes a member of the judgement in `verdict.json`.
 pub trait Details: Serialize + DeserializeOwned {}
 
-/// A limit on what a valid verdict means. The summary of a run shows it.
+/// A caveat that qualifies a valid verdict. It is shown in the run summary.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Note {
-    /// One sentence.
+    /// The caveat, as a single sentence.
     pub note: String,
 }
 
 impl Details for Note {}
 
-/// Suggestions for an invalid history that may only have been misread.
+/// Suggestions for a history that may be invalid only because it was imported incorrectly.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Hints {
     /// One sentence per suggestion, each with the flags that make the history valid.
@@ -37,7 +37,7 @@ impl Details for Hints {}
 /// The duration of a check. Only `ordalia check` records it.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct CheckTime {
-    /// Wall-clock time, without reading the file.
+    /// Wall-clock time, excluding the time spent reading the file.
     pub seconds: f64,
 }
 
@@ -52,7 +52,7 @@ pub struct Locations {
 
 impl Details for Locations {}
 
-/// The periods in which clients waited and none got a response.
+/// The periods during which clients were waiting and none received a response.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Unavailability {
     /// The minimum length of a gap. Shorter ones are ignored.
@@ -74,7 +74,8 @@ pub struct Recoveries {
 
 impl Details for Recoveries {}
 
-/// The verdicts on all levels of a hierarchy, from a checker that decides them at once. Each list has the names of levels.
+/// The verdicts for all levels in a hierarchy, from a checker that decides them together. Each list contains
+/// level names.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Levels {
     /// The levels that hold.
@@ -83,7 +84,7 @@ pub struct Levels {
     pub violated: Vec<String>,
     /// The levels that the check did not decide.
     pub undecided: Vec<String>,
-    /// The levels that hold, and that no other such level implies.
+    /// The satisfied levels that are not implied by any other satisfied level.
     pub strongest: Vec<String>,
     /// The violated levels that imply no other violated level.
     pub weakest: Vec<String>,
@@ -126,9 +127,9 @@ impl Details for OperationCount {}
 pub struct KeyCounts {
     /// The number of keys in the history.
     pub keys_checked: u64,
-    /// The number of keys whose state a completed operation shows.
+    /// The number of keys whose state was observed by a completed operation.
     pub keys_observed: u64,
-    /// The number of operations with an unknown outcome, on all keys.
+    /// The number of indeterminate operations across all keys.
     pub crashed: u64,
     /// The number of keys that are not linearizable.
     pub failing_key_count: u64,
@@ -137,13 +138,13 @@ pub struct KeyCounts {
     /// The number of keys that were abandoned because another key is invalid; `None` instead of 0.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unfinished_key_count: Option<u64>,
-    /// The number of keys that each algorithm decided, by its name.
+    /// The number of keys decided by each algorithm, keyed by algorithm name.
     pub decided_by: BTreeMap<String, u64>,
 }
 
 impl Details for KeyCounts {}
 
-/// The kinds of all explained failures of a linearizability check. Present only if they differ.
+/// The kinds of failure explained by a linearizability check. Present only if there is more than one kind.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct FailureKinds {
     /// Distinct kinds of findings, such as `stale-read`.
@@ -157,17 +158,17 @@ impl Details for FailureKinds {}
 pub struct FirstFailure {
     /// The key that fails first; `None` if the test has a single object.
     pub key: Option<Value>,
-    /// The first few keys that fail, starting with that key.
+    /// The first few failing keys, starting with `key`.
     pub failing_keys: Vec<Option<Value>>,
     /// The operation that cannot be linearized.
     pub operation: FailedOperation,
-    /// The results that would have been legal, in the model's words.
+    /// The results that would have been legal, as formatted by the model.
     pub legal: Vec<String>,
-    /// The possible states of the object before that operation, in the model's words.
+    /// The object's possible states before the failing operation, as formatted by the model.
     pub states: Vec<String>,
     /// The number of operations in the longest linearization.
     pub prefix_length: u64,
-    /// The invocation indices of the last operations of that linearization, in order.
+    /// The invocation indices of the last operations in the longest linearization, in order.
     pub linearized: Vec<u64>,
 }
 
@@ -176,7 +177,7 @@ impl Details for FirstFailure {}
 /// The operations around a [`FirstFailure`]. Present only if a search found the failure.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct FailureSurroundings {
-    /// The operation that cannot be linearized, in the model's words.
+    /// The operation that cannot be linearized, as formatted by the model.
     pub shown: String,
     /// The number of completed operations on the key.
     pub key_operations: u64,
@@ -184,7 +185,7 @@ pub struct FailureSurroundings {
     pub since: Option<Mention>,
     /// The latest few operations that are concurrent with the failed one.
     pub concurrent: Vec<Mention>,
-    /// The number of all concurrent operations.
+    /// The total number of concurrent operations.
     pub concurrent_count: u64,
 }
 
@@ -195,14 +196,14 @@ impl Details for FailureSurroundings {}
 pub struct OperationRef {
     /// The process that invoked the operation.
     pub process: Process,
-    /// The name of that process in an imported file; `None` if it has none.
+    /// The process's name in an imported file, if it has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub process_name: Option<String>,
     /// The node that received the operation, if it is known.
     pub node: Option<Name>,
     /// The index of the invocation event.
     pub invoke_index: u64,
-    /// The index of the completion event; `None` if the outcome is unknown.
+    /// The index of the completion event; `None` if the operation is indeterminate.
     pub complete_index: Option<u64>,
 }
 
@@ -228,7 +229,7 @@ impl OperationRef {
 /// An operation that an explanation mentions.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Mention {
-    /// The operation in the model's words, such as `write 5`.
+    /// The operation as formatted by the model, such as `write 5`.
     pub shown: String,
     /// Where the operation is in the history.
     #[serde(flatten)]
@@ -247,10 +248,10 @@ pub struct FailedOperation {
     pub input: Value,
     /// The value of the completion.
     pub output: Value,
-    /// The time of the invocation; `None` if the file has no times.
+    /// The invocation time; `None` if the file has no timestamps.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub invoked_ns: Option<u64>,
-    /// The time of the completion; `None` if there is none, or the file has no times.
+    /// The completion time; `None` if the operation never completed or the file has no timestamps.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub completed_ns: Option<u64>,
 }

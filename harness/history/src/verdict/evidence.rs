@@ -7,17 +7,18 @@ use crate::verdict::{
     Budget, EvidenceFile, Examination, History, Judgement, LinearizabilityChecker, Verdict,
 };
 
-/// The file with what a picture of a history that is not linearizable needs beside the history: a
-/// [`Visualization`](crate::verdict::Visualization).
+/// The name of the file that stores the [`Visualization`](crate::verdict::Visualization) needed to render a
+/// diagram of a non-linearizable history.
 pub const LINEARIZATION: &str = "linearization.json";
 
-/// The few operations that a failure comes down to, as a history of their own.
+/// The name of the file that stores a minimal failing history.
 pub const MINIMAL: &str = "minimal.jsonl";
 
 /// The longest history whose keys are all kept for a picture; of longer ones the failing keys are.
 const MAX_DEPICTED: usize = 200_000;
 
-/// Judges a history with a checker of linearizability. If it fails, the files [`LINEARIZATION`] and [`MINIMAL`] show why.
+/// Checks a history for linearizability. If the check fails, the [`LINEARIZATION`] and [`MINIMAL`] files
+/// explain why.
 pub fn examine_with_evidence(
     linearizability_checker: &dyn LinearizabilityChecker,
     history: &History,
@@ -28,10 +29,11 @@ pub fn examine_with_evidence(
     (found.judgement, files)
 }
 
-/// The files [`LINEARIZATION`] and [`MINIMAL`] for the result of a check. They have no content unless it is invalid.
+/// Returns the [`LINEARIZATION`] and [`MINIMAL`] files for a check. They have content only if the verdict is
+/// invalid.
 ///
-/// Both files are always returned, because one without content removes the file of an earlier verdict. `found` is the result of
-/// examining `history`, and `budget` limits the search for the minimal history.
+/// Both are always returned, because an entry without content removes any file left by an earlier verdict.
+/// `found` is the result of examining `history`, and `budget` limits the search for the minimal history.
 pub fn evidence(
     linearizability_checker: &dyn LinearizabilityChecker,
     history: &History,

@@ -11,12 +11,12 @@ use crate::verdict::{Finding, History, Judgement, Verdict, message, wording};
 pub struct Examination {
     /// The judgement on the whole history.
     pub judgement: Judgement,
-    /// The result for each key, in the order of their first operations.
+    /// The per-key results, ordered by each key's first operation.
     pub keys: Vec<KeyExamination>,
 }
 
 impl Examination {
-    /// The key that failed first in time.
+    /// Returns the key with the earliest failure.
     pub fn first_failure(&self, history: &History) -> Option<&KeyExamination> {
         let failed =
             |key: &&KeyExamination| key.stuck.and_then(|at| history.operations.get(at)?.complete_index);
@@ -24,7 +24,7 @@ impl Examination {
     }
 }
 
-/// The result for one key. Operations are named by their position in [`History::operations`].
+/// The result for one key. Operations are identified by their position in [`History::operations`].
 #[derive(Clone, Debug)]
 pub struct KeyExamination {
     /// The key; `None` if the test has a single object.
@@ -36,7 +36,7 @@ pub struct KeyExamination {
     /// A legal order of all operations that took effect if the key is valid, a longest legal order up to the failure if it
     /// is invalid, and empty if the verdict is unknown.
     pub order: Vec<usize>,
-    /// The operation that cannot be placed; `None` unless the key is invalid.
+    /// The operation that cannot be linearized; `None` unless the key is invalid.
     pub stuck: Option<usize>,
     /// The explanation of the failure. It is present only for the first few keys that are invalid.
     pub failure: Option<Failure>,
@@ -47,29 +47,32 @@ pub struct KeyExamination {
 pub struct Failure {
     /// The failure as a finding.
     pub finding: Finding,
-    /// The operation that cannot be placed, as text.
+    /// A description of the operation that cannot be linearized.
     pub shown: String,
     /// The possible states of the object at this point.
     pub states: Vec<String>,
     /// The results that would have been legal.
     pub legal: Vec<String>,
-    /// The position of the operation that produced the first of these states.
+    /// The position of the operation that produced the first entry in `states`.
     pub setter: Option<usize>,
     /// The time window that shows the failure, in nanoseconds.
     pub window_ns: (u64, u64),
 }
 
 impl Failure {
-    /// The kind of a finding that has no simple explanation, unlike a stale read. Only a minimal history explains it.
+    /// The finding kind for a failure that has no simple explanation such as a stale read, and can only be
+    /// explained by a minimal history.
     pub const UNEXPLAINED: &str = "not-linearizable";
-    /// The kind of a finding in which an overwritten value was observed, unless the history shows one of the next two kinds.
+    /// The finding kind for an observation of an overwritten value, when there is no evidence of a lost or
+    /// duplicated write.
     pub const STALE_READ: &str = "stale-read";
-    /// The kind of a finding in which the system continued without a write that had taken effect.
+    /// The finding kind for a write that took effect but was later discarded by the system.
     pub const LOST_WRITE: &str = "lost-write";
-    /// The kind of a finding in which one request took effect twice.
+    /// The finding kind for a request that took effect twice.
     pub const DUPLICATED_WRITE: &str = "duplicated-write";
 
-    /// Whether two kinds can be the same defect, seen with more or less evidence.
+    /// Returns whether two finding kinds could be the same defect, observed with different amounts of
+    /// evidence.
     pub fn are_related(kind: &str, other: &str) -> bool {
         let related = [Self::STALE_READ, Self::LOST_WRITE, Self::DUPLICATED_WRITE];
         kind == other || (related.contains(&kind) && related.contains(&other))
@@ -78,7 +81,7 @@ impl Failure {
 
 /// A recorded operation that a model does not support.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-#[error("event {event}: the model {model} expected {expected}, found {found}")]
+#[error("event {event}: the {model} model expected {expected}, found {found}")]
 pub struct Unsupported {
     /// The index of the unsupported operation's event in the history.
     pub event: u64,
@@ -91,11 +94,11 @@ pub struct Unsupported {
 }
 
 impl Unsupported {
-    /// The reason why the history cannot be judged with this model.
+    /// Returns a finding that explains why this model cannot check the history.
     pub fn finding(&self) -> Finding {
         let Self { event, model, expected, found } = self;
         let message =
-            message!("{}: the model {model} expected {expected}, found {found}", wording::event(*event));
+            message!("{}: the {model} model expected {expected}, found {found}", wording::event(*event));
         Finding::new(Verdict::Unknown, "unsupported", message)
     }
 }

@@ -4,10 +4,10 @@ use std::borrow::Cow;
 
 use crate::{Event, Operation, PairError, pair};
 
-/// A history for checkers: its events, and the operations that they form.
+/// A history prepared for checking: its events and the operations they form.
 #[derive(Clone, Debug)]
 pub struct History {
-    /// All events in order of time, with the faults.
+    /// All events in chronological order, including faults.
     pub events: Vec<Event>,
     /// The operations of clients, nodes and services, in order of invocation.
     pub operations: Vec<Operation>,
@@ -23,7 +23,7 @@ impl History {
         Ok(Self { events, operations })
     }
 
-    /// The part that a checker with that scope sees.
+    /// Returns the part of the history that is visible to a checker with the given scope.
     pub fn view(&self, scope: Scope) -> View<'_> {
         let is_whole = scope == Scope::Everyone || self.operations.iter().all(Operation::is_client);
         let operations = if is_whole {
@@ -35,25 +35,25 @@ impl History {
     }
 }
 
-/// The operations of clients, each with its position.
+/// Iterates over the client operations and their positions.
 pub fn clients(operations: &[Operation]) -> impl Iterator<Item = (usize, &Operation)> {
     operations.iter().enumerate().filter(|(_, operation)| operation.is_client())
 }
 
-/// Whose operations a checker sees.
+/// Determines which operations a checker sees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scope {
-    /// Operations of clients: requests to the system under test, and its answers.
+    /// Client operations: requests to the system under test, and its responses.
     Clients,
-    /// Operations of clients, nodes and external services.
+    /// Operations from clients, nodes and external services.
     Everyone,
 }
 
 /// The part of a history that a checker sees.
 #[derive(Clone, Debug)]
 pub struct View<'a> {
-    /// All events in order of time, with the faults.
+    /// All events in chronological order, including faults.
     pub events: &'a [Event],
-    /// The operations in the scope of the checker, in order of invocation.
+    /// The operations in the checker's scope, in invocation order.
     pub operations: Cow<'a, [Operation]>,
 }

@@ -20,40 +20,42 @@ pub struct Judgement {
     pub valid: Verdict,
     /// The violations, and the reasons for an unknown verdict. It is empty if the verdict is valid.
     pub findings: Vec<Finding>,
-    /// What this checker counted and measured, by name, for display. Code that depends on a detail uses [`get`](Self::get).
+    /// The checker's named counts and measurements, for display. Code that depends on a detail should use
+    /// [`get`](Self::get).
     pub details: Map<String, Value>,
 }
 
 impl Judgement {
-    /// A judgement without findings or details.
+    /// Creates a judgement with no findings or details.
     pub fn new(valid: Verdict) -> Self {
         Self { valid, findings: Vec::new(), details: Map::new() }
     }
 
-    /// Adds a finding. The verdict becomes at least as bad as that of the finding.
+    /// Adds a finding, downgrading the verdict if the finding's verdict is worse.
     pub fn add(&mut self, finding: Finding) {
         self.valid = self.valid.max(finding.valid);
         self.findings.push(finding);
     }
 
-    /// Adds a violation of that kind.
+    /// Adds a violation of the given kind.
     pub fn broken(&mut self, kind: &str, message: impl Into<Message>) {
         self.add(Finding::new(Verdict::Invalid, kind, message));
     }
 
-    /// Adds a reason of that kind why the property cannot be decided.
+    /// Adds a finding of the given kind that explains why the property cannot be decided.
     pub fn unknown(&mut self, kind: &str, message: impl Into<Message>) {
         self.add(Finding::new(Verdict::Unknown, kind, message));
     }
 
-    /// Takes into account a violation that was found while the history was still growing. If this judgement of the whole history
-    /// is unknown, the violation stands. If it is valid, one of the two checks is wrong, so it becomes unknown.
+    /// Reconciles this judgement of the whole history with a violation found while the history was still
+    /// growing. If the judgement is unknown, the violation stands. If it is valid, one of the two checks must
+    /// be incorrect, so the verdict becomes unknown.
     pub fn reconcile(&mut self, early: &Finding) {
         match self.valid {
             Verdict::Invalid => {}
             Verdict::Unknown => self.add(early.clone()),
             Verdict::Valid => {
-                let why = "the check of the whole history does not confirm a violation that was found in its beginning";
+                let why = "checking the full history did not confirm a violation found in a prefix of it";
                 let finding =
                     Finding::new(Verdict::Unknown, "unconfirmed", format!("{why}: {}", early.sentence()));
                 self.add(Finding { property: early.property.clone(), ..finding });
@@ -61,7 +63,7 @@ impl Judgement {
         }
     }
 
-    /// Names the property in all findings.
+    /// Sets the property name on all findings.
     #[must_use]
     pub fn with_property(mut self, name: &str) -> Self {
         for finding in &mut self.findings {
@@ -70,18 +72,18 @@ impl Judgement {
         self
     }
 
-    /// The finding that explains the verdict: the first of those that are as bad as it.
+    /// Returns the finding that explains the verdict, which is the first finding of the same severity.
     pub fn main_finding(&self) -> Option<&Finding> {
         self.findings.iter().find(|finding| finding.valid == self.valid).or(self.findings.first())
     }
 
-    /// The findings as sentences, for people. Each sentence is there once, and so is what all findings have in common.
-    /// Findings that were only counted have one sentence for each kind.
+    /// Returns the findings as human-readable sentences. Duplicate sentences and text common to all findings
+    /// appear only once. Findings that were only counted are summarized in one sentence per kind.
     pub fn reasons(&self) -> Vec<String> {
         self.reasons_without(None)
     }
 
-    /// The [reasons](Self::reasons) without the sentence of a finding that is shown elsewhere.
+    /// Returns the [reasons](Self::reasons), omitting a finding that is displayed elsewhere.
     pub fn reasons_without(&self, shown: Option<&Finding>) -> Vec<String> {
         let mut reasons = Vec::new();
         let mut sentences_seen = BTreeSet::from_iter(shown.map(Finding::sentence));
@@ -98,7 +100,7 @@ impl Judgement {
         reasons
     }
 
-    /// The kinds of the violations, each once, in the order of the findings.
+    /// Returns the distinct violation kinds, in order of first appearance.
     pub fn kinds(&self) -> Vec<&str> {
         let mut kinds = Vec::new();
         for finding in self.findings.iter().filter(|finding| finding.valid == Verdict::Invalid) {
@@ -109,7 +111,7 @@ impl Judgement {
         kinds
     }
 
-    /// Whether both judgements are invalid and have a kind of violation in common, or have no findings.
+    /// Returns whether both judgements are invalid and either share a violation kind or have no findings.
     pub fn fails_like(&self, other: &Self) -> bool {
         let own = self.kinds();
         let others = other.kinds();
@@ -117,13 +119,13 @@ impl Judgement {
         self.valid == Verdict::Invalid && other.valid == Verdict::Invalid && is_alike
     }
 
-    /// Adds a detail that is only displayed. A value that JSON cannot represent becomes null, and one that is nested too
-    /// deeply to be read again is cut.
+    /// Adds a display-only detail. Values that JSON cannot represent become null, and values nested too
+    /// deeply to be parsed again are truncated.
     pub fn detail(&mut self, name: &str, value: impl Serialize) {
         self.details.insert(name.to_owned(), serde_json::to_value(value).map_or(Value::Null, shallow));
     }
 
-    /// Adds each field of `details`, and replaces an earlier detail of the same name.
+    /// Adds each field of `details`, replacing any existing detail with the same name.
     pub fn set(&mut self, details: &impl Details) {
         if let Ok(Value::Object(members)) = serde_json::to_value(details) {
             for (name, value) in members {
@@ -137,7 +139,7 @@ impl Judgement {
         T::deserialize(&self.details).ok()
     }
 
-    /// Like [`get`](Self::get), but also removes these details from the judgement.
+    /// Removes and returns the details that [`get`](Self::get) would return.
     pub fn take<T: Details>(&mut self) -> Option<T> {
         let taken = self.get::<T>()?;
         if let Ok(Value::Object(members)) = serde_json::to_value(&taken) {
@@ -146,7 +148,8 @@ impl Judgement {
         Some(taken)
     }
 
-    /// Names events and processes as an imported file does. Checkers know events only by their position after sorting.
+    /// Renumbers events and renames processes to match the imported file. Checkers identify events only by
+    /// their position after sorting.
     pub fn renumber(&mut self, numbering: &Numbering) {
         for finding in &mut self.findings {
             finding.renumber(numbering);
@@ -176,13 +179,13 @@ impl Judgement {
     }
 }
 
-/// The result of one checker. All other members are what this checker counted and measured.
+/// The result of one checker. Any additional members are the checker's counts and measurements.
 #[derive(Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[cfg_attr(test, schemars(rename = "Judgement"))]
 struct Written {
     valid: Verdict,
-    /// The findings as sentences, for people. Their wording can change; programs should read `findings`.
+    /// The findings as human-readable sentences. The wording may change, so programs should read `findings`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     reasons: Vec<String>,
     /// The violations, and the reasons for an unknown verdict.

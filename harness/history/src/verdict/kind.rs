@@ -2,27 +2,28 @@
 
 use crate::Value;
 
-/// The kind of a transaction that has at least one micro-operation other than a read.
+/// The operation type for transactions with at least one micro-operation other than a read.
 pub const WRITING_TXN: &str = "writing txn";
 
-/// The kind of a transaction that only reads.
+/// The operation type for read-only transactions.
 pub const READ_ONLY_TXN: &str = "read-only txn";
 
-/// Whether a micro-operation only reads: one key, or the rows that match a predicate.
+/// Returns whether a micro-operation is a single-key read or a predicate read.
 pub fn is_read_step(step: &Value) -> bool {
     step[0] == "r" || step[0] == "rp"
 }
 
-/// The keys and values that a micro-operation of a workload has read: those of `["r", key, value]`, or the rows of
-/// `["rp", predicate, [[key, value], …]]`. A write has none.
+/// Returns the keys and values read by a micro-operation: the pair in `["r", key, value]`, or the rows in
+/// `["rp", predicate, [[key, value], …]]`. Returns nothing for a write.
 pub fn rows_read(step: &Value) -> impl Iterator<Item = (&Value, &Value)> {
     let item = (step[0] == "r").then(|| (&step[1], &step[2]));
     let rows = if step[0] == "rp" { step[2].as_array() } else { None };
     item.into_iter().chain(rows.into_iter().flatten().map(|row| (&row[0], &row[1])))
 }
 
-/// The kind of an operation with this name and these arguments. It is the name, except that transactions have two kinds,
-/// because a system can serve those that read and abort all others.
+/// Returns the type of an operation with the given name and arguments. The type is normally just the name,
+/// but transactions are split into two types, because a system might serve read-only transactions and abort
+/// all others.
 pub fn operation_kind<'a>(f: &'a str, input: &Value) -> &'a str {
     if f != "txn" {
         return f;
@@ -34,12 +35,13 @@ pub fn operation_kind<'a>(f: &'a str, input: &Value) -> &'a str {
     }
 }
 
-/// Whether an operation is a read, a scan, or a transaction that only reads. Repeating it changes nothing.
+/// Returns whether an operation is a read, a scan or a read-only transaction, and is therefore safe to retry.
 pub fn only_reads(f: &str, input: &Value) -> bool {
     matches!(operation_kind(f, input), "read" | "scan" | READ_ONLY_TXN)
 }
 
-/// Like [`objects_read`], for a final operation. With `are_all_reads`, each shows a state of its own, whatever its name is.
+/// Returns the objects read by a final operation, like [`objects_read`]. If `are_all_reads` is set, every
+/// operation is treated as a read of its own state, regardless of its name.
 pub fn objects_shown(f: &str, key: Option<&Value>, value: &Value, are_all_reads: bool) -> Option<Vec<Value>> {
     match are_all_reads {
         true => Some(vec![f.into(), key.cloned().unwrap_or_default(), value.clone()]),
@@ -47,8 +49,8 @@ pub fn objects_shown(f: &str, key: Option<&Value>, value: &Value, are_all_reads:
     }
 }
 
-/// The keys that a read, a scan or a read-only transaction asks for; null stands for the only object of a test. `None` for any
-/// other operation. `value` is that of its invocation or of its completion.
+/// Returns the keys requested by a read, scan or read-only transaction, or `None` for any other operation.
+/// Null denotes a test's only object. `value` may come from either the invocation or the completion.
 pub fn objects_read(f: &str, key: Option<&Value>, value: &Value) -> Option<Vec<Value>> {
     match operation_kind(f, value) {
         "read" | "scan" => Some(vec![key.cloned().unwrap_or_default()]),

@@ -5,21 +5,21 @@ use std::fmt;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use serde_json::Value;
 
-/// A verdict. The order is a lattice: the greatest of several verdicts counts. So an unknown verdict never
-/// hides an invalid one, and never passes for valid.
+/// A verdict. Verdicts form a lattice and are combined by taking the greatest, so an unknown verdict never
+/// masks an invalid one and is never treated as valid.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Verdict {
     /// The property holds in this history.
     #[default]
     Valid,
-    /// The checker could not decide, or the history proves too little.
+    /// The checker could not decide, or the history provides too little evidence.
     Unknown,
     /// The property is violated.
     Invalid,
 }
 
 impl Verdict {
-    /// The exit status: 0, 2 and 1, as in Jepsen.
+    /// Returns the exit status: 0 for valid, 2 for unknown and 1 for invalid, as in Jepsen.
     pub fn exit_status(self) -> u8 {
         match self {
             Verdict::Valid => 0,
@@ -68,7 +68,7 @@ impl schemars::JsonSchema for Verdict {
     }
 
     fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
-        schemars::json_schema!({"description": "True is valid, and false is invalid.", "enum": [true, false, "unknown"]})
+        schemars::json_schema!({"description": "True means valid, and false means invalid.", "enum": [true, false, "unknown"]})
     }
 }
 

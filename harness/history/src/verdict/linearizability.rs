@@ -8,7 +8,7 @@ use crate::verdict::{
     Budget, Checker, Examination, History, KeyExamination, Progress, Shrunk, Unsupported, Visualization,
 };
 
-/// A checker that also gives detailed results, smaller failing histories, and certificates.
+/// A checker that also produces detailed results, shrunk failing histories and certificates.
 pub trait LinearizabilityChecker: Checker {
     /// Checks a history, and returns the detailed result.
     fn examine(&self, history: &History, budget: &Budget, progress: &Arc<Progress>) -> Examination {
@@ -23,18 +23,18 @@ pub trait LinearizabilityChecker: Checker {
         progress: &Arc<Progress>,
     ) -> Examination;
 
-    /// Shrinks the failure of one key to the operations that matter. `None` if the key did not fail, or this
-    /// checker cannot shrink failures.
+    /// Shrinks one key's failure to the relevant operations. Returns `None` if the key did not fail or this
+    /// checker does not support shrinking.
     fn shrink(&self, history: &History, found: &KeyExamination, budget: &Budget) -> Option<Shrunk> {
         let _ = (history, found, budget);
         None
     }
 
-    /// Verifies a certificate against the history and the model alone. The caller must make sure that the
-    /// certificate names this model.
+    /// Verifies a certificate using only the history and the model. The caller must ensure that the
+    /// certificate is for this model.
     ///
     /// # Errors
-    /// Fails if the certificate is not a proof. The error gives the reason.
+    /// Fails with an explanation if the certificate is not a valid proof.
     fn verify(&self, history: &History, certificate: &Certificate) -> Result<Proved, Refusal> {
         let _ = (history, certificate);
         Err(Refusal::Uncertified(self.name().to_owned()))
@@ -49,7 +49,8 @@ pub trait LinearizabilityChecker: Checker {
         Ok(())
     }
 
-    /// The result with the texts of the model, for a picture. Without a model there are no texts.
+    /// Returns the result with the model's labels, for rendering a diagram. Without a model, there are no
+    /// labels.
     fn visualize(&self, history: &History, examination: &Examination) -> Visualization {
         let _ = history;
         Visualization::without_words(examination)

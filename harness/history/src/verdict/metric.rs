@@ -17,11 +17,11 @@ pub enum Better {
     Neither,
 }
 
-/// A metric that a checker has measured. Reports show it, and comparisons have a row or a curve for it.
+/// A metric measured by a checker. It appears in reports, and as a row or curve in comparisons.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Metric {
-    /// The name of the metric in files and on the command line: `detection_ms`.
+    /// The metric's name in files and on the command line, such as `detection_ms`.
     pub name: String,
     /// The title of the metric in tables and plots.
     pub title: String,
@@ -29,26 +29,28 @@ pub struct Metric {
     pub unit: Unit,
     /// Whether higher or lower values of the metric are better.
     pub better: Better,
-    /// The value, in the metric's unit. A metric that is not finite, such as the mean of nothing, is left out of the verdict.
+    /// The value, in the metric's unit. Non-finite metrics, such as the mean of an empty sample, are omitted
+    /// from the verdict.
     pub value: f64,
 }
 
 impl Metric {
-    /// A metric that should be low.
+    /// Creates a metric for which lower values are better.
     pub fn cost(name: &str, title: &str, unit: Unit, value: f64) -> Self {
         Self { name: name.to_owned(), title: title.to_owned(), unit, better: Better::Lower, value }
     }
 
-    /// A metric that should be high.
+    /// Creates a metric for which higher values are better.
     pub fn quality(name: &str, title: &str, unit: Unit, value: f64) -> Self {
         Self { better: Better::Higher, ..Self::cost(name, title, unit, value) }
     }
 }
 
-/// The messages that nodes sent during the load, by their purpose. Those to crashed nodes count too.
+/// The number of messages that nodes sent during the load phase, by purpose. Includes messages to crashed
+/// nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MessageCounts {
-    /// The number of messages sent for requests of clients.
+    /// The number of messages sent to handle client requests.
     pub operation: u64,
     /// The number of messages sent for elections.
     pub election: u64,
@@ -56,21 +58,22 @@ pub struct MessageCounts {
     pub maintenance: u64,
 }
 
-/// A run, for [`Checker::metrics`](crate::verdict::Checker::metrics).
+/// The run data passed to [`Checker::metrics`](crate::verdict::Checker::metrics).
 #[derive(Clone, Copy, Debug)]
 pub struct Measured<'a> {
     /// The history of the run.
     pub history: &'a History,
     /// The number of nodes in the run.
     pub nodes: u16,
-    /// The length of the run's load, in nanoseconds.
+    /// The duration of the load phase, in nanoseconds.
     pub load_ns: u64,
-    /// The numbers of messages in the run; `None` unless it was simulated, because only the simulator counts them.
+    /// The run's message counts; `None` unless the run was simulated, because only the simulator counts
+    /// messages.
     pub messages: Option<MessageCounts>,
 }
 
 impl Measured<'_> {
-    /// The operations with this name that were invoked during the load.
+    /// Returns the operations named `f` that were invoked during the load phase.
     pub fn load<'a>(&'a self, f: &'a str) -> impl Iterator<Item = &'a crate::Operation> {
         self.history
             .operations
@@ -78,7 +81,8 @@ impl Measured<'_> {
             .filter(move |operation| operation.f == f && operation.invoked_ns < self.load_ns)
     }
 
-    /// Some of the messages, divided by a number. Not finite if they were not counted.
+    /// Divides the message count selected by `some` by `number`. The result is not finite if messages were
+    /// not counted.
     pub fn messages_per(&self, number: usize, some: fn(&MessageCounts) -> u64) -> f64 {
         self.messages.map_or(f64::NAN, |counts| some(&counts) as f64 / number as f64)
     }

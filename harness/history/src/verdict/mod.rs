@@ -1,11 +1,11 @@
-//! Verdicts on histories, and the interface of checkers.
+//! Verdicts and the checker interface.
 //!
-//! A [`Checker`] checks a [`History`] and returns a [`Judgement`]: a [`Verdict`] of the lattice valid <
-//! unknown < invalid, with its [`Finding`]s. A [`LinearizabilityChecker`] also gives detailed results, and proves
-//! them with a [`Certificate`]. The checkers in this crate measure outages and recoveries. The rules of a pass are in
-//! the crate `ordalia-judge`. The checkers of
-//! consistency are in the crate `ordalia-checker`, which takes long to compile, and beside the workloads that
-//! need them. [`Findings`] and [`wording`] help to write one.
+//! A [`Checker`] checks a [`History`] and returns a [`Judgement`], which consists of a [`Verdict`] (valid <
+//! unknown < invalid) and its [`Finding`]s. A [`LinearizabilityChecker`] also produces detailed results and
+//! proves them with a [`Certificate`]. The checkers in this crate measure outages and recovery. The pass
+//! criteria are in the `ordalia-judge` crate. Consistency checkers are in the `ordalia-checker` crate, which
+//! is slow to compile, or alongside the workloads that use them. Use [`Findings`] and [`wording`] to write a
+//! custom checker.
 
 mod availability;
 pub mod certificate;

@@ -3,35 +3,38 @@
 use crate::verdict::{EvidenceFile, Finding, History, Judgement};
 use crate::{Operation, Value};
 
-/// Reads the operations on some keys again, as a history whose events keep their indexes. `None` if that is not possible.
+/// Reloads the operations on the given keys as a history whose events keep their original indices. Returns
+/// `None` if this is not possible.
 pub type Reread<'a> = dyn Fn(&[Option<Value>]) -> Option<History> + 'a;
 
-/// How far an [`OnlineChecker`] is.
+/// The progress of an [`OnlineChecker`].
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct OnlineStatus {
-    /// The number of completed operations that are decided.
+    /// The number of completed operations checked so far.
     pub checked: u64,
-    /// The keys that are not followed any further. Only [`OnlineChecker::finish`] decides them.
+    /// The keys that are no longer checked incrementally, and are deferred to [`OnlineChecker::finish`].
     pub deferred: Vec<Option<Value>>,
-    /// The first violation that no later event can excuse.
+    /// The first violation that holds regardless of any later events.
     pub violation: Option<Finding>,
 }
 
-/// A checker that sees each operation once, in the order of the events, and forgets what it has decided. It serves a test
-/// that still runs, and a stored history that is too long for the memory. Its verdict is that of the
-/// [`Checker`](crate::verdict::Checker) that made it.
+/// An incremental checker that sees each operation once, in event order, and discards what it has already
+/// checked. It is used for running tests and for stored histories that do not fit in memory. It reaches the
+/// same verdict as the [`Checker`](crate::verdict::Checker) that created it.
 ///
-/// It is told of the operations in the scope of that checker. [`Pairing`](crate::Pairing) makes them from events.
+/// It receives the operations in that checker's scope, which [`Pairing`](crate::Pairing) builds from events.
 pub trait OnlineChecker: Send {
-    /// An operation has begun.
+    /// Handles an operation's invocation.
     fn invoked(&mut self, operation: &Operation);
 
-    /// An operation has ended. At the end of the history this is also called for the operations without a completion.
+    /// Handles an operation's completion. At the end of the history, this is also called for operations that
+    /// never completed.
     fn completed(&mut self, operation: &Operation);
 
-    /// Does the work that was put off, and says how far the check is.
+    /// Performs any outstanding work and returns the check's progress.
     fn status(&mut self) -> OnlineStatus;
 
-    /// Ends the history. Keys that are invalid or undecided are read again, to be decided and explained as a whole.
+    /// Finishes the check. Invalid and undecided keys are reloaded so that they can be checked and explained
+    /// in full.
     fn finish(self: Box<Self>, reread: &Reread<'_>) -> (Judgement, Vec<EvidenceFile>);
 }

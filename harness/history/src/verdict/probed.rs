@@ -11,27 +11,27 @@ use crate::OpError;
 const ENOUGH_UNANSWERED: u64 = 3;
 const ENOUGH_FAILED: u64 = 20;
 
-/// The outcomes of some operations of the probe.
+/// The outcomes of a set of probe operations.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Attempts {
     /// The number of operations that succeeded.
     pub ok: u64,
-    /// The number of operations that the node refused with a definite error.
+    /// The number of operations that the node rejected with a definite error.
     pub refused: u64,
-    /// The number of operations that timed out, could not be sent, or have an unknown outcome.
+    /// The number of operations that timed out, could not be sent, or are indeterminate.
     pub unanswered: u64,
-    /// The error of the last operation that did not succeed; absent if all did.
+    /// The error from the last unsuccessful operation; absent if all succeeded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_error: Option<OpError>,
 }
 
 impl Attempts {
-    /// The number of operations that did not succeed.
+    /// Returns the number of operations that did not succeed.
     pub fn failed(&self) -> u64 {
         self.refused.saturating_add(self.unanswered)
     }
 
-    /// Whether no attempt succeeded, and there were too many attempts for that to be an accident.
+    /// Returns whether every attempt failed, with enough attempts to rule out chance.
     pub fn always_failed(&self) -> bool {
         self.ok == 0 && (self.unanswered >= ENOUGH_UNANSWERED || self.failed() >= ENOUGH_FAILED)
     }
@@ -46,59 +46,63 @@ impl Attempts {
     }
 }
 
-/// What one node was asked in the probe.
+/// The probe results for one node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProbedNode {
-    /// The name of the node: `n2`.
+    /// The node name, such as `n2`.
     pub name: String,
-    /// The outcomes by [kind of operation](crate::verdict::operation_kind). A kind that was not sent to the node is absent.
+    /// The outcomes by [operation type](crate::verdict::operation_kind). Types that were not sent to the node
+    /// are absent.
     pub attempts: BTreeMap<String, Attempts>,
 }
 
 impl ProbedNode {
-    /// The outcomes of all kinds together.
+    /// Returns the combined outcomes of all operation types.
     pub fn total(&self) -> Attempts {
         Attempts::sum(self.attempts.values())
     }
 
-    /// Whether an operation of this kind succeeded at the node.
+    /// Returns whether an operation of the given type succeeded on the node.
     pub fn served(&self, kind: &str) -> bool {
         self.attempts.get(kind).is_some_and(|attempts| attempts.ok > 0)
     }
 
-    /// Whether the node served or refused any operation.
+    /// Returns whether the node served or rejected any operation.
     pub fn replied(&self) -> bool {
         self.attempts.values().any(|attempts| attempts.ok > 0 || attempts.refused > 0)
     }
 }
 
-/// The results of the probe. Its operations are not in the history, so they cannot hide what the final reads found.
+/// The results of the end-of-run probe. Probe operations are not recorded in the history, so they cannot mask
+/// what the final reads found.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Probed {
     /// How long the probe took, in nanoseconds.
     pub took_ns: u64,
-    /// The [kinds of operation](crate::verdict::operation_kind) that must succeed. If there are none, any operation will do.
+    /// The [operation types](crate::verdict::operation_kind) that must succeed. If empty, any operation is
+    /// sufficient.
     pub kinds: BTreeSet<String>,
-    /// Whether the target declares that nodes may refuse what another node serves. Then each node must only reply, and
-    /// each kind must succeed at some node. Otherwise each kind must succeed at each node.
+    /// Whether the target declares that nodes may reject requests that another node serves. If so, each node
+    /// only has to respond, and each operation type must succeed on at least one node. Otherwise, every type
+    /// must succeed on every node.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub followers_refuse: bool,
-    /// The nodes that were asked, in order.
+    /// The nodes that were probed, in order.
     pub nodes: Vec<ProbedNode>,
 }
 
 impl Probed {
-    /// The outcomes of one kind of operation at all nodes together.
+    /// Returns the outcomes of one operation type across all nodes.
     pub fn attempts_of(&self, kind: &str) -> Attempts {
         Attempts::sum(self.nodes.iter().filter_map(|node| node.attempts.get(kind)))
     }
 
-    /// The kinds of operation that must succeed, and did so at no node.
+    /// Returns the required operation types that did not succeed on any node.
     pub fn failing_kinds(&self) -> impl Iterator<Item = &str> {
         self.kinds.iter().map(String::as_str).filter(|kind| !self.nodes.iter().any(|node| node.served(kind)))
     }
 
-    /// Whether a node has shown all that is required of it.
+    /// Returns whether a node has met all the probe's requirements.
     pub fn is_confirmed(&self, node: &ProbedNode) -> bool {
         if self.followers_refuse {
             node.replied() && self.failing_kinds().next().is_none()

@@ -13,29 +13,31 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// The number of completed operations that are decided, and the total. The first number may lag behind,
-    /// and never exceeds the second.
+    /// Returns the number of completed operations checked so far, and the total. The first number may lag
+    /// behind, and never exceeds the second.
     pub fn read(&self) -> (u64, u64) {
         let total = self.total.load(Ordering::Relaxed);
         (self.placed.load(Ordering::Relaxed).min(total), total)
     }
 
-    /// The steps that all searches have taken. They also grow while no search gets further.
+    /// Returns the total number of search steps, which keeps increasing even when no search is making
+    /// progress.
     pub fn steps(&self) -> u64 {
         self.steps.load(Ordering::Relaxed)
     }
 
-    /// Adds steps of a search.
+    /// Adds to the search step count.
     pub fn count_steps(&self, steps: u64) {
         self.steps.fetch_add(steps, Ordering::Relaxed);
     }
 
-    /// Interrupts the check: it ends soon, and the verdict on undecided parts is unknown.
+    /// Interrupts the check. It stops shortly afterwards, with an unknown verdict for anything still
+    /// undecided.
     pub fn interrupt(&self) {
         self.interrupted.store(true, Ordering::Relaxed);
     }
 
-    /// Whether the check was interrupted.
+    /// Returns whether the check was interrupted.
     pub fn is_interrupted(&self) -> bool {
         self.interrupted.load(Ordering::Relaxed)
     }
@@ -45,12 +47,13 @@ impl Progress {
         self.total.fetch_add(operations, Ordering::Relaxed);
     }
 
-    /// Adds operations that are decided.
+    /// Adds to the number of checked operations.
     pub fn advance(&self, operations: u64) {
         self.placed.fetch_add(operations, Ordering::Relaxed);
     }
 
-    /// A separate progress for an attempt that may fail. It is interrupted together with this one.
+    /// Creates a separate progress tracker for a speculative attempt. Interrupting this tracker also
+    /// interrupts the new one.
     #[must_use]
     pub fn silent(&self) -> Self {
         Self { interrupted: Arc::clone(&self.interrupted), ..Self::default() }

@@ -1,7 +1,7 @@
 //! Quantiles of what was measured.
 
-/// The quantile `q`, 0 to 1, of values in ascending order, by nearest rank: one of the values, below or at which so large
-/// a part of them lies. `None` of nothing.
+/// Returns the nearest-rank quantile `q` (0 to 1) of values sorted in ascending order, or `None` if the slice
+/// is empty. The result is always one of the input values.
 pub fn quantile(ascending: &[u64], q: f64) -> Option<u64> {
     let rank = (ascending.len() as f64 * q).ceil() as usize;
     ascending.get(rank.saturating_sub(1)).or(ascending.last()).copied()

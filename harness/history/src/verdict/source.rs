@@ -3,21 +3,21 @@
 use crate::verdict::{History, View};
 use crate::{FaultWindow, Operation, fault_windows};
 
-/// The operations of a history, which can be visited any number of times.
+/// A source of history operations that can be traversed any number of times.
 ///
-/// A [`History`] is a source, and so is a file that is read again for each pass. Code that takes a source, and keeps little of
-/// what it visits, serves short and long histories alike. A pass over a long history takes seconds.
+/// Sources include a [`History`] and a file that is reread on each pass. Code that accepts a source and
+/// retains little state works for both short and long histories. A pass over a long history takes seconds.
 pub trait OperationSource {
     /// Visits all operations in order of invocation, each with its completion if it has one.
     fn each(&self, visit: &mut dyn FnMut(&Operation));
 
-    /// The number of operations.
+    /// Returns the number of operations.
     fn operation_count(&self) -> usize;
 
-    /// The windows of all faults, in order of their start.
+    /// Returns all fault windows, ordered by start time.
     fn faults(&self) -> Vec<FaultWindow>;
 
-    /// Visits the operations of clients in order of invocation.
+    /// Visits the client operations in invocation order.
     fn each_of_clients(&self, visit: &mut dyn FnMut(&Operation)) {
         self.each(&mut |operation| {
             if operation.is_client() {

@@ -1,13 +1,13 @@
-//! Formats numbers, durations and texts for people. Everything that is printed or drawn uses these functions.
+//! Formats numbers, durations and strings for display. All printed output and plots use these functions.
 
 use std::borrow::Cow;
 
 use crate::{Process, Value};
 
-/// The most characters of a value that are shown.
+/// The maximum displayed length of a value, in characters.
 const VALUE_LENGTH: usize = 80;
 
-/// A value of a history: `nil`, or JSON without padding, cut if it is long.
+/// Formats a history value as `nil` or JSON, stripping padding and truncating long values.
 pub fn value(value: &Value) -> String {
     if value.is_null() {
         return "nil".to_owned();
@@ -19,10 +19,11 @@ pub fn value(value: &Value) -> String {
     }
 }
 
-/// The beginning of the padding with which workloads give a value its size. Letters and digits follow.
+/// The prefix of the padding that workloads use to bring a value up to size. It is followed by letters and
+/// digits.
 pub const PADDING: &str = "-----";
 
-/// The text without the [padding](PADDING) at the ends of its values.
+/// Strips the trailing [padding](PADDING) from each value in `text`.
 pub fn unpadded(text: &str) -> String {
     let is_filler = |letter: char| letter.is_ascii_alphanumeric() || letter == '…';
     let parts = text.split('"').map(|part| match part.trim_end_matches(is_filler).strip_suffix(PADDING) {
@@ -32,9 +33,11 @@ pub fn unpadded(text: &str) -> String {
     parts.collect::<Vec<_>>().join("\"")
 }
 
-/// Names the performer of an operation: `client 3 at n2`, a node, or `process 3` if the number of clients is not known.
+/// Describes who performed an operation: `client 3 at n2`, a node name, or `process 3` if the number of
+/// clients is unknown.
 ///
-/// A client goes on as a new process after each operation of unknown outcome, as in Jepsen: it adds `concurrency` to its number.
+/// As in Jepsen, a client continues as a new process after each indeterminate operation, adding `concurrency`
+/// to its process number.
 pub fn actor(process: Process, node: Option<&str>, concurrency: Option<u64>) -> String {
     match (process, concurrency, node) {
         (Process::Client(number), Some(clients), None) => format!("client {}", number % clients.max(1)),
@@ -47,12 +50,12 @@ pub fn actor(process: Process, node: Option<&str>, concurrency: Option<u64>) -> 
     }
 }
 
-/// A process by the name that it has in a file, shortened if it is long: `process alice`.
+/// Formats a process using its name in a file, as in `process alice`. Long names are shortened.
 pub fn named_process(name: &str) -> String {
     format!("process {}", abridge(&one_line(name), 60))
 }
 
-/// A span of time with three significant digits: `53.1 µs`, `1.24 ms`, `12.4 s`, `2 m 05 s`.
+/// Formats a duration to three significant digits: `53.1 µs`, `1.24 ms`, `12.4 s`, `2 m 05 s`.
 pub fn duration(ns: u64) -> String {
     if ns >= 120_000_000_000 {
         let seconds = ns / 1_000_000_000;
@@ -67,7 +70,7 @@ pub fn duration(ns: u64) -> String {
     }
 }
 
-/// A number with three significant digits, without an exponent.
+/// Formats a number to three significant digits, without an exponent.
 pub fn three_digits(value: f64) -> String {
     let decimals = match value {
         f if f < 9.995 => 2,
@@ -77,12 +80,12 @@ pub fn three_digits(value: f64) -> String {
     format!("{value:.decimals$}")
 }
 
-/// A point in time, in seconds since the start of the load: `12.345 s`.
+/// Formats a time as seconds since the start of the load phase: `12.345 s`.
 pub fn time(ns: u64) -> String {
     format!("{:.3} s", ns as f64 / 1e9)
 }
 
-/// A whole number with its thousands apart: `12,345`.
+/// Formats an integer with thousands separators: `12,345`.
 pub fn count(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::with_capacity(digits.len() + digits.len() / 3);
@@ -95,13 +98,13 @@ pub fn count(number: u64) -> String {
     text
 }
 
-/// Formats a number with its noun, which is given in the singular: `1 fault`, `2 faults`, `12,345 faults`.
+/// Formats a count with a noun, pluralizing it as needed: `1 fault`, `2 faults`, `12,345 faults`.
 pub fn many(number: impl TryInto<u64>, what: &str) -> String {
     let number = number.try_into().unwrap_or(u64::MAX);
     format!("{} {what}{}", count(number), if number == 1 { "" } else { "s" })
 }
 
-/// A number of bytes: `840 B`, `12.3 kB`, `4.56 MB`.
+/// Formats a byte count: `840 B`, `12.3 kB`, `4.56 MB`.
 pub fn bytes(number: u64) -> String {
     match number {
         0..1_000 => format!("{number} B"),
@@ -111,7 +114,7 @@ pub fn bytes(number: u64) -> String {
     }
 }
 
-/// A share of a whole: `97.3 %`. All that is not quite everything stays below `100 %`.
+/// Formats a fraction as a percentage: `97.3 %`. Values below 1 are never rounded up to `100 %`.
 pub fn percent(fraction: f64) -> String {
     let value = fraction * 100.0;
     if value >= 100.0 {
@@ -120,8 +123,8 @@ pub fn percent(fraction: f64) -> String {
     format!("{:.1} %", value.min(99.9))
 }
 
-/// The text with its control characters escaped as in JSON, except for new lines and tabs. So nothing that a node or a
-/// file says can control a terminal, and JSON keeps its meaning.
+/// Escapes control characters as in JSON, except for newlines and tabs. This prevents text from a node or
+/// file from controlling the terminal, while preserving the meaning of any JSON.
 pub fn printable(text: &str) -> Cow<'_, str> {
     let is_unsafe = |c: char| c.is_control() && !matches!(c, '\n' | '\t');
     if !text.contains(is_unsafe) {
@@ -131,12 +134,14 @@ pub fn printable(text: &str) -> Cow<'_, str> {
     text.chars().map(shown).collect()
 }
 
-/// The text on one line, so that nothing a node or a history says can forge a line or move the cursor.
+/// Converts text to a single line, so that text from a node or history cannot forge a line or move the
+/// cursor.
 pub fn one_line(text: &str) -> String {
     text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect()
 }
 
-/// The text on one line of at most so many characters, without control characters, which XML forbids.
+/// Truncates text to a single line of at most `max_chars` characters, without control characters, which XML
+/// forbids.
 pub fn shorten(text: &str, max_chars: usize) -> String {
     if text.chars().count() <= max_chars {
         return one_line(text);
@@ -144,8 +149,8 @@ pub fn shorten(text: &str, max_chars: usize) -> String {
     one_line(&text.chars().take(max_chars.saturating_sub(1)).chain(['…']).collect::<String>())
 }
 
-/// The text on one line of at most so many characters, with what is too much left out of the middle: long values
-/// differ at their ends as often as at their beginnings.
+/// Shortens text to a single line of at most `max_chars` characters by eliding the middle, since long values
+/// are as likely to differ at the end as at the start.
 pub fn abridge(text: &str, max_chars: usize) -> String {
     let length = text.chars().count();
     if length <= max_chars {

@@ -38,7 +38,7 @@ impl Unit {
         sign.to_owned() + &self.unsigned(value.abs())
     }
 
-    /// Formats a difference: the same with its sign.
+    /// Formats a difference with its sign and unit.
     pub fn signed(self, value: f64) -> String {
         let sign = if value > 0.0 { "+" } else { "" };
         sign.to_owned() + &self.text(value)

@@ -5,27 +5,27 @@ use serde::{Deserialize, Serialize};
 use crate::Value;
 use crate::verdict::{Examination, Failure, Finding, KeyExamination, Shrunk, Verdict};
 
-/// The result of a check with texts. It is stored with a run, so that the picture can be drawn without
-/// another check.
+/// The result of a check, with display labels. It is stored with the run so that the diagram can be rendered
+/// without rerunning the check.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Visualization {
-    /// The verdict on all keys.
+    /// The overall verdict across all keys.
     pub verdict: Verdict,
     /// The findings behind the verdict.
     pub findings: Vec<Finding>,
     /// The name of the model; empty if it is unknown.
     pub model: String,
-    /// The noun for an object in messages: `register`.
+    /// The noun used for an object in messages, such as `register`.
     pub object: String,
-    /// The result for each key, in the order of their first operations.
+    /// The per-key results, ordered by each key's first operation.
     pub keys: Vec<KeyVisualization>,
-    /// If only some keys of a long history were examined: the index of the invocation of each of their operations, in order.
-    /// Positions then refer to this list. It is empty if they refer to the whole history.
+    /// The invocation indices of the examined operations, in order, if only some keys in a long history were
+    /// examined. Positions refer to this list, or to the whole history if the list is empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub invocations: Vec<u64>,
 }
 
-/// The result for one key. Operations are named by their position in
+/// The result for one key. Operations are identified by their position in
 /// [`History::operations`](crate::verdict::History::operations).
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct KeyVisualization {
@@ -37,28 +37,29 @@ pub struct KeyVisualization {
     pub algorithm: String,
     /// A legal order if the key is valid; a longest legal order up to the failure if it is invalid.
     pub order: Vec<usize>,
-    /// The operation that cannot be placed.
+    /// The operation that cannot be linearized.
     pub stuck: Option<usize>,
     /// The explanation of the failure; `None` if there is none for this key.
     pub failure: Option<Failure>,
     /// The operations that prove the failure, if they were searched for.
     pub core: Vec<usize>,
-    /// The fewest operations that show the failure: those of `core`, or an illustration if that is long.
+    /// The smallest set of operations that demonstrates the failure: either `core` or, if `core` is long, an
+    /// illustration.
     #[serde(default)]
     pub minimal: Vec<usize>,
-    /// All texts, without duplicates.
+    /// All display labels, deduplicated.
     pub texts: Vec<String>,
-    /// The operations that the model uses, each with the position of its text in `texts`.
+    /// The operations that the model uses, each with its label's index in `texts`.
     pub shown: Vec<(usize, u32)>,
-    /// The initial state, by its position in `texts`.
+    /// The initial state, as an index into `texts`.
     pub initial: Option<u32>,
-    /// The state after each operation of `order`, by its position in `texts`; `None` if it was left out
-    /// because of its length.
+    /// The state after each operation in `order`, as an index into `texts`; `None` if it was too long to
+    /// include.
     pub states: Vec<Option<u32>>,
 }
 
 impl Visualization {
-    /// The result without texts of the model.
+    /// Creates a visualization without the model's labels.
     pub fn without_words(examination: &Examination) -> Self {
         Self {
             verdict: examination.judgement.valid,
@@ -72,7 +73,7 @@ impl Visualization {
 }
 
 impl Visualization {
-    /// Adds the operations that prove the failure of a key, and those that show it.
+    /// Adds the operations that prove and illustrate a key's failure.
     pub fn mark(&mut self, shrunk: &Shrunk) {
         for key in self.keys.iter_mut().filter(|key| key.key == shrunk.proof.key) {
             key.core.clone_from(&shrunk.proof.operations);
@@ -80,7 +81,7 @@ impl Visualization {
         }
     }
 
-    /// Removes the results of all keys that did not fail, except their verdicts.
+    /// Discards everything but the verdict for keys that did not fail.
     pub fn keep_failures(&mut self) {
         for key in self.keys.iter_mut().filter(|key| key.verdict != Verdict::Invalid) {
             let name = key.key.take();

@@ -1,4 +1,5 @@
-//! The typed parts of a [`Message`]. Each function gives the words for something, and records it as a fact of the finding.
+//! The typed parts of a [`Message`]. Each function formats an item and records it as evidence for the
+//! finding.
 
 use std::collections::HashMap;
 
@@ -6,7 +7,7 @@ use crate::verdict::finding::bounded;
 use crate::verdict::{Facts, Message, Part, message};
 use crate::{Operation, Value};
 
-/// The most items of a list that are shown.
+/// The maximum number of list items shown.
 const SHOWN: usize = 10;
 
 fn with_facts(part: Part, add: impl FnOnce(&mut Facts)) -> Message {
@@ -15,22 +16,22 @@ fn with_facts(part: Part, add: impl FnOnce(&mut Facts)) -> Message {
     message
 }
 
-/// A value: `nil`, or JSON, cut if it is long.
+/// Formats a value as `nil` or JSON, truncating it if it is long.
 pub fn show(value: &Value) -> Message {
     Message::new(Part::Value(bounded(value)))
 }
 
-/// A value that was observed and is wrong.
+/// Cites an incorrect value that was observed.
 pub fn found(value: &Value) -> Message {
     with_facts(Part::Value(bounded(value)), |facts| facts.found.push(bounded(value)))
 }
 
-/// A value that would have been right.
+/// Cites an expected value.
 pub fn expected(value: &Value) -> Message {
     with_facts(Part::Value(bounded(value)), |facts| facts.expected.push(bounded(value)))
 }
 
-/// A list, shortened: `1, 2 and 7 more`.
+/// Formats an abbreviated list: `1, 2 and 7 more`.
 pub fn listed<T: Into<Message>>(items: impl IntoIterator<Item = T>) -> Message {
     let mut items = items.into_iter();
     let mut list = Message::default();
@@ -44,7 +45,7 @@ pub fn listed<T: Into<Message>>(items: impl IntoIterator<Item = T>) -> Message {
     }
 }
 
-/// A list of values, shortened.
+/// Formats an abbreviated list of values.
 pub fn values<'a>(values: impl IntoIterator<Item = &'a Value>) -> Message {
     listed(values.into_iter().map(show))
 }
@@ -55,7 +56,7 @@ pub fn events(operation: &Operation) -> Message {
     with_facts(part, |facts| facts.add_operation(operation))
 }
 
-/// Cites an operation by who performed it: `process 2`, or in a run `client 2 at n1`.
+/// Cites the process that performed an operation: `process 2`, or `client 2 at n1` for a run.
 pub fn actor(operation: &Operation) -> Message {
     let part = Part::Actor {
         process: operation.process,
@@ -65,45 +66,47 @@ pub fn actor(operation: &Operation) -> Message {
     with_facts(part, |facts| facts.add_operation(operation))
 }
 
-/// Cites an operation: `read by process 2 (events 340–345)`, or in a run `read by client 2 at n1`.
+/// Cites an operation: `read by process 2 (events 340–345)`, or `read by client 2 at n1` for a run.
 pub fn describe(operation: &Operation) -> Message {
     message!("{} by {}{}", &operation.f, actor(operation), events(operation))
 }
 
-/// Cites the operation whose result is wrong, in the words of [`describe`].
+/// Cites the operation whose result is incorrect, using the same format as [`describe`].
 pub fn wrong(operation: &Operation) -> Message {
     let mut message = describe(operation);
     message.facts.wrong = Some(operation.invoke_index);
     message
 }
 
-/// An event by its index in the history: `event 7`.
+/// Cites an event by its history index: `event 7`.
 pub fn event(index: u64) -> Message {
     Message::new(Part::Event(index))
 }
 
-/// When something happened, by the index of an event and with a leading space: ` (event 7)`.
+/// Cites the event at which something happened, with a leading space: ` (event 7)`.
 pub fn at_event(index: u64) -> Message {
     Message::new(Part::AtEvent(index))
 }
 
-/// The start of a sentence about a key: `key k7: `, or nothing in a test of a single object.
+/// Returns the prefix for a sentence about a key, such as `key k7: `. The prefix is empty if the test has a
+/// single object.
 pub fn key_prefix(key: Option<&Value>) -> Message {
     let part = |key| with_facts(Part::Key(bounded(key)), |facts| facts.key = Some(bounded(key)));
     key.map(part).unwrap_or_default()
 }
 
-/// A node that the finding is about, by its name.
+/// Cites a node that the finding concerns.
 pub fn node(name: &str) -> Message {
     with_facts(Part::Node(name.to_owned()), |facts| facts.add_node(name))
 }
 
-/// A time within the interval of the finding, given in nanoseconds since the start of the load: `1.900 s`.
+/// Cites a time within the finding's interval, given in nanoseconds since the start of the load phase: `1.900
+/// s`.
 pub fn at(ns: u64) -> Message {
     with_facts(Part::Time(ns), |facts| facts.add_time(ns))
 }
 
-/// A duration, given in nanoseconds: `12.3 ms`.
+/// Formats a duration given in nanoseconds: `12.3 ms`.
 pub fn span(ns: u64) -> Message {
     Message::new(Part::Duration(ns))
 }
@@ -116,7 +119,7 @@ pub struct OfKey<'a> {
     pub operations: Vec<&'a Operation>,
 }
 
-/// The operations of clients by key. Keys are in the order of their first operations.
+/// Groups the client operations by key, ordered by each key's first operation.
 pub fn by_key(operations: &[Operation]) -> Vec<OfKey<'_>> {
     let mut at_key: HashMap<Option<&Value>, usize> = HashMap::new();
     let mut keys: Vec<OfKey<'_>> = Vec::new();

@@ -119,10 +119,10 @@ fn transactions_without_processes_must_not_overlap() {
     let operations = pair(&edn_events(&[invoke, ok, invoke, ok].concat())).unwrap();
     let found: Vec<(Process, &str)> = operations.iter().map(|one| (one.process, one.f.as_str())).collect();
     assert_eq!(found, [(Process::Client(0), "txn"), (Process::Client(1), "txn")]);
-    assert!(edn_error(&[invoke, invoke].concat()).starts_with("line 2: expected the completion of line 1's"));
+    assert!(edn_error(&[invoke, invoke].concat()).starts_with("line 2: expected the completion of the operation on line 1"));
     let named = "{:process 0, :type :invoke, :f :txn}\n";
-    assert!(edn_error(&[invoke, ok, named].concat()).starts_with("line 3: expected all operations with"));
-    assert!(edn_error(&[named, invoke].concat()).starts_with("line 2: expected all operations with"));
+    assert!(edn_error(&[invoke, ok, named].concat()).starts_with("line 3: expected a process on all operations"));
+    assert!(edn_error(&[named, invoke].concat()).starts_with("line 2: expected a process on all operations"));
 }
 
 #[test]
@@ -131,12 +131,12 @@ fn errors_in_edn_name_the_line_and_the_expected_form() {
     for (text, words) in [
         (
             "\n[{:process 0 :type :ok :f :read}\n",
-            "line 3: expected ] to close the [ of line 2, found the end",
+            "line 3: expected ] to close the [ on line 2, found the end",
         ),
-        ("{:process 0\n:type", "line 2: expected } to close the { of line 1, found the end of the input"),
-        ("{:process 0 :f \"re\nad", "line 2: expected \" to close the string of line 1"),
+        ("{:process 0\n:type", "line 2: expected } to close the { on line 1, found the end of the input"),
+        ("{:process 0 :f \"re\nad", "line 2: expected \" to close the string on line 1"),
         ("{:process 0 :value [[:", "line 1: expected the rest of a keyword, found the end of the input"),
-        ("{:process 0)", "line 1: expected } to close the { of line 1, found )"),
+        ("{:process 0)", "line 1: expected } to close the { on line 1, found )"),
         ("\n]", "line 2: expected an operation such as"),
         (
             "\nnonsense",
@@ -145,12 +145,12 @@ fn errors_in_edn_name_the_line_and_the_expected_form() {
         ("{:process 0 :type}", "line 1: expected a value for \"type\", found }"),
         ("{:process 0 :f :read}", "found no type"),
         ("{:process 0 :f :read :type :begin}", "expected the type invoke, ok, fail or info"),
-        ("{:process 0 :type :ok}", "found no f; if it has another name, use --map f=NAME"),
+        ("{:process 0 :type :ok}", "found no f; if the field has a different name, use --map f=NAME"),
         ("{:process 0 :type :ok :f :read :time :noon}", "expected a time"),
-        ("{:f :a :f :b}", "line 1: expected each key of a map once, found \"f\" again"),
+        ("{:f :a :f :b}", "line 1: expected unique map keys, found \"f\" again"),
         (&operation("#jepsen.independent.Tuple [1]"), "line 2: expected [key value]"),
         (&operation("\"\\q\""), "line 2: expected one of the escapes"),
-        (&operation("\"\\ud800\""), "line 2: expected a character, found \\ud800, half of a character"),
+        (&operation("\"\\ud800\""), "line 2: expected a character, found \\ud800, an unpaired surrogate"),
         (&operation("[1 #_]"), "line 2: expected a value, found ]"),
         (&operation("::a"), "line 2: expected a keyword"),
         (&operation("\u{1}"), "line 2: expected a value"),
@@ -213,7 +213,7 @@ fn errors_in_logs_name_the_line_and_the_expected_form() {
         ("INFO  jepsen.util - x\t:invoke\t:read\tnil", "expected a process number or :nemesis"),
         ("INFO  jepsen.util - 0\t:begin\t:read\tnil", "expected the type"),
         ("INFO  jepsen.util - 0\t:invoke\t:pop\tnil", "expected the operation :read, :write or :cas"),
-        ("INFO  jepsen.util - 0\t:invoke\t:cas\t[1 2", "expected ] to close the [ of line 2"),
+        ("INFO  jepsen.util - 0\t:invoke\t:cas\t[1 2", "expected ] to close the [ on line 2"),
         ("INFO  jepsen.util", "expected a line such as"),
         ("0\t:invoke\t:read\tnil", "expected a line such as"),
     ] {
@@ -258,7 +258,7 @@ fn format_and_compression_are_detected() {
     }
     assert!(file(b"", None).unwrap().events.is_empty());
     let error = file(b"\n<html>", None).unwrap_err().to_string();
-    assert!(error.contains("history: expected a history as"), "{error}");
+    assert!(error.contains("history: expected a history in"), "{error}");
     let error = file(&gzip(EDN.replace(":type :info, :f :read", ":type :informed").as_bytes()), None)
         .unwrap_err()
         .to_string();
@@ -282,7 +282,7 @@ fn other_encodings_are_named_with_their_place() {
             (Vec::from_iter(marked.chars().flat_map(|one| u32::from(one).to_le_bytes())), "UTF-32"),
         ] {
             let expected =
-                format!("history:1: expected UTF-8 text, found {name}; `iconv -f {name} -t UTF-8`");
+                format!("history:1: expected UTF-8 text, found {name}; convert the file with `iconv -f {name} -t UTF-8`");
             assert!(error(&content).contains(&expected), "{}", error(&content));
         }
     }

@@ -25,9 +25,10 @@ pub(super) const COMMON_EFFECTS: [(FaultEffect, &str); 7] = [
     (FaultEffect::MovesClock, "clock skew"),
 ];
 
-/// The requirements of a test that has not started, without evidence.
+/// Returns a test's requirements before it starts, with no evidence recorded.
 ///
-/// A workload that is a program reveals its operation types only as it runs. Each of them is then required too.
+/// An external workload program reveals its operation types only at run time, at which point they also become
+/// requirements.
 pub fn requirements(info: &RunInfo, schedule: &Schedule, criteria: &Criteria) -> Vec<Entry> {
     let stats = criteria.checkers.iter().find(|checker| checker.name() == Stats::NAME);
     let empty = History { events: Vec::new(), operations: Vec::new() };

@@ -122,7 +122,7 @@ impl<'a> FailoverEvidence<'a> {
             })
     }
 
-    /// Says why the system is not known to continue without these suspects, and what to change.
+    /// Explains why no failover was observed for these suspects, and what to change.
     pub fn advise(&self, suspects: &[Suspect], cause: Option<Outage>) -> String {
         let mut names = Vec::new();
         let mut longest_ns = None;
@@ -140,7 +140,7 @@ impl<'a> FailoverEvidence<'a> {
 
         let absent = if names.is_empty() { "the leader".to_owned() } else { names.join(" or ") };
         let Some(longest_ns) = longest_ns else {
-            return format!("no fault removed {absent}; use a longer --time-limit");
+            return format!("no fault made {absent} unavailable; use a longer --time-limit");
         };
         let lack = if names.is_empty() {
             "became the leader and acknowledged a write"
@@ -148,14 +148,14 @@ impl<'a> FailoverEvidence<'a> {
             "acknowledged a write"
         };
         let longest = duration(longest_ns);
-        let missed = format!("no other node {lack} while {absent} was unavailable, for up to {longest}");
+        let missed = format!("no other node {lack} while {absent} was unavailable (for up to {longest})");
         let change = self.longer_faults(longest_ns);
         // A fault that is shorter than a known failover time is no sign that the system lacks a failover.
         if self.info.plan.pace().is_some_and(|pace| pace.failover_ms > Some(longest_ns / 1_000_000)) {
             return format!("{missed}; {change}");
         }
         let alternative = match cause {
-            Some(_) => "leave such faults out of --faults if they never cause a failover",
+            Some(_) => "omit these faults from --faults if they never cause a failover",
             None => "set failover-time = \"none\" if the system is not meant to fail over",
         };
         format!("{missed}; {change}, or {alternative}")
@@ -176,7 +176,7 @@ impl<'a> FailoverEvidence<'a> {
         }
         match plan.failover_time.and_then(|failover| failover.time()) {
             Some(time) => format!("use a --failover-time above {}", span::text(time)),
-            None => "give the system's --failover-time".to_owned(),
+            None => "specify the system's --failover-time".to_owned(),
         }
     }
 }
@@ -258,7 +258,7 @@ fn served_changes(info: &RunInfo, changes: &[LeaderChange], writes: &Writes) -> 
 /// claim it.
 pub(crate) struct LeaderChanges<'a> {
     info: &'a RunInfo,
-    /// The nodes whose last answer has claimed the lead, and those that have answered at all.
+    /// The nodes that claimed leadership in their last response, and the nodes that have ever responded.
     claimants: BTreeSet<NodeId>,
     known: BTreeSet<NodeId>,
     /// The latest leader of each replica set.
@@ -281,7 +281,7 @@ impl<'a> LeaderChanges<'a> {
     pub fn add(&mut self, sample: &StatusSample) {
         let Some(status) = &sample.status else { return };
         let node = sample.node;
-        // In a system with several leaders, each claims the lead in its first answer.
+        // In a multi-leader system, each leader claims leadership in its first response.
         let is_first_answer = self.known.insert(node);
         if !status.is_leader() {
             self.claimants.remove(&node);

@@ -104,8 +104,8 @@ impl<'a> FaultEvidence<'a> {
     /// Says why none of these scheduled faults counts, and what to change.
     pub fn advise(&self, candidates: &[&TimedFault]) -> String {
         let Some(first) = candidates.first() else {
-            return "the schedule has no such fault, because the load is too short or the cluster too small for it; use a \
-                    longer --time-limit, or more --nodes"
+            return "no such fault was scheduled, because the load phase is too short or the cluster is \
+                 too small; use a longer --time-limit, or more --nodes"
                 .to_owned();
         };
         let is_handwritten = self.run.schedule.seed.is_none();
@@ -113,7 +113,7 @@ impl<'a> FaultEvidence<'a> {
             self.effective.iter().any(|fault| candidates.iter().any(|timed| timed.id == fault.timed.id));
         if took_effect {
             let Some(first_write_ns) = self.first_write_ns else {
-                return "no write was acknowledged during the load; use a longer --time-limit".to_owned();
+                return "no write was acknowledged during the load phase; use a longer --time-limit".to_owned();
             };
             let change = if is_handwritten { "start the fault later" } else { "use a longer --time-limit" };
             return format!(
@@ -158,19 +158,20 @@ impl<'a> FaultEvidence<'a> {
     /// Says why a fault had no effect, and what to change.
     fn explain_miss(&self, timed: &TimedFault) -> String {
         if self.is_silent && timed.fault.kind().is_of_links() {
-            return "it had no effect, because the nodes never sent a message; if they share their data in another way, \
-                    leave it out of --faults"
+            return "it had no effect, because the nodes never sent a message; if they share data some \
+                 other way, omit it from --faults"
                 .to_owned();
         }
         let Some(records) = self.records.get(&timed.id) else {
-            return "it had no effect, because the load ended before it could begin; use a longer --time-limit".to_owned();
+            return "it had no effect, because the load phase ended before it could start; use a longer \
+                 --time-limit".to_owned();
         };
         let change = if self.run.schedule.seed.is_some() {
-            "use a longer --time-limit, or leave it out of --faults"
+            "use a longer --time-limit, or omit it from --faults"
         } else if timed.fault.kind() == ordalia_nemesis::FaultKind::Crash {
             "its nodes did not reach the crash point, so choose another `point` or a longer `for`"
         } else {
-            "change its time or its nodes"
+            "change its timing or the nodes it targets"
         };
         match records.iter().find_map(|record| record.error.as_ref()) {
             Some(error) => format!("it had no effect: {error}; {change}"),

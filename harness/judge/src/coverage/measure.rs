@@ -166,7 +166,7 @@ impl Evidence<'_> {
                 return "the workload has no checkers; choose a --claim".to_owned();
             }
             let change = if is_too_short { "use a longer --time-limit" } else { "see its finding" };
-            format!("{} could not decide; {change}", undecided.join(" and "))
+            format!("{} could not reach a verdict; {change}", undecided.join(" and "))
         });
     }
 }

@@ -39,10 +39,12 @@ pub(crate) use shortfall::shortfall;
 /// The name of the coverage judgement in a verdict.
 pub const COVERAGE: &str = "coverage";
 
-/// The kind of finding with which a checker reports that a history is too short to judge. A batch pools such runs.
+/// The finding kind that a checker reports when a history is too short to judge. A batch pools the evidence
+/// from these runs.
 pub const TOO_FEW: &str = "too-few";
 
-/// Whether findings of this kind only say that a history has too few relevant operations, or none at all.
+/// Returns whether findings of this kind mean only that a history has too few relevant operations, or none at
+/// all.
 pub fn is_shortage(kind: &str) -> bool {
     kind == TOO_FEW || kind == "nothing"
 }
@@ -50,8 +52,9 @@ pub fn is_shortage(kind: &str) -> bool {
 /// The kind of finding for acknowledged data that could not be read.
 pub(crate) const FINAL_READ_FAILED: &str = "final-read-failed";
 
-/// Whether an unknown of this kind may hide a violation in that very run, so that not even a valid rerun of its seed clears it. These
-/// are a checker timeout, an injector failure and an unreadable key.
+/// Returns whether an unknown finding of this kind could mask a violation in the run, so that even a valid
+/// rerun of the seed does not clear it. This applies to checker timeouts, injector failures and unreadable
+/// keys.
 pub fn may_hide_violation(kind: &str) -> bool {
     ["exhausted", "undecided", "no-effect", FINAL_READ_FAILED].contains(&kind)
 }
@@ -62,7 +65,7 @@ const NOT_TESTED: &str = "not-tested";
 /// The maximum number of unmet requirements that a verdict names.
 const MAX_NAMED: usize = 10;
 
-/// The requirements of one run, with its evidence. It is stored in the [`COVERAGE`] judgement.
+/// A run's requirements and evidence, stored in the [`COVERAGE`] judgement.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Coverage {
     /// The workload's name.
@@ -73,9 +76,9 @@ pub struct Coverage {
     pub is_thin: bool,
     /// The number of faults that took effect with data at risk.
     pub faults: u64,
-    /// The length of the longest of them, in nanoseconds.
+    /// The duration of the longest fault that took effect with data at risk, in nanoseconds.
     pub longest_fault_ns: u64,
-    /// For each of the first power losses, the number of writes that were acknowledged in the 30 s before it.
+    /// The number of writes acknowledged in the 30 s before each of the first few power losses.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub writes_at_risk: Vec<u64>,
     /// The points at which unmodified programs crashed, such as `after rename(log.tmp, log), before fsync(.)`.
@@ -86,18 +89,19 @@ pub struct Coverage {
 impl Details for Coverage {}
 
 impl Coverage {
-    /// Reads the coverage from a stored verdict. `None` for a history that was checked without a run.
+    /// Reads the coverage from a stored verdict. Returns `None` for a standalone history.
     pub fn from_verdict(verdict: &TestVerdict) -> Option<Self> {
         verdict.checkers.get(COVERAGE)?.get()
     }
 
-    /// The requirements of a single run that lack evidence.
+    /// Returns the per-run requirements that lack evidence.
     pub fn unmet(&self) -> impl Iterator<Item = &Entry> {
         self.requirements.iter().filter(|entry| entry.need == Need::Run && !entry.is_met())
     }
 }
 
-/// The verdict on a run. It is valid only if no judgement objects, and all of the run's requirements are met.
+/// The verdict for a run. It is valid only if every judgement is valid and all the run's requirements are
+/// met.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RunVerdict {
     verdict: TestVerdict,
@@ -134,12 +138,12 @@ impl RunVerdict {
         self
     }
 
-    /// The run's requirements and its evidence.
+    /// Returns the run's requirements and evidence.
     pub fn coverage(&self) -> &Coverage {
         &self.coverage
     }
 
-    /// The judgements, as they are stored in `verdict.json`.
+    /// Returns the judgements as they are stored in `verdict.json`.
     pub fn into_judgements(self) -> TestVerdict {
         self.verdict
     }

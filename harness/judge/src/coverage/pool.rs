@@ -13,9 +13,11 @@ use super::{Coverage, Entry, Need, Requirement, RunVerdict, wording};
 /// A requirement, with its workload if evidence from other workloads does not count for it.
 type Key = (Requirement, Option<String>);
 
-/// The combined evidence of the runs of one configuration: a sweep, a search, a cell of a campaign or a side of a comparison.
+/// The combined evidence from runs that share a configuration: a sweep, a search, a campaign cell or one side
+/// of a comparison.
 ///
-/// A batch has every requirement of any of its runs, and the observations of all runs count toward it.
+/// A batch's requirements are the union of its runs' requirements, and observations from every run count
+/// towards them.
 #[derive(Clone, Debug, Default)]
 pub struct Pool {
     entries: BTreeMap<Key, Entry>,
@@ -30,16 +32,17 @@ pub struct Pool {
     longest_fault_ns: u64,
 }
 
-/// The verdict on a batch. It is valid only if all requirements are met, and every run is valid or thin.
+/// The verdict for a batch. It is valid only if all requirements are met and every run is either valid or
+/// thin (unknown only for lack of evidence).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BatchVerdict {
     verdict: Verdict,
     /// The number of runs that were unknown only because they lacked evidence of their own.
     pub thin: u64,
-    /// For each requirement, the number of thin runs that lacked its evidence.
+    /// The number of runs that were unknown only for lack of evidence, by unmet requirement.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub thin_by_requirement: BTreeMap<String, u64>,
-    /// What the runs have tested together, as phrases.
+    /// Short descriptions of what the runs tested collectively.
     pub tested: Vec<String>,
     /// What no run has tested, whether it was required or not.
     pub not_tested: Vec<String>,
@@ -54,8 +57,8 @@ impl Pool {
         self.add(run.valid, Some(run.coverage()));
     }
 
-    /// Adds the stored result of a run. It has no coverage if it could not be completed, or if the pool did not
-    /// [need](Self::needs) it.
+    /// Adds a run's stored result. `coverage` is `None` if the run could not be completed, or if the pool did
+    /// not [need](Self::needs) it.
     pub fn add(&mut self, verdict: Verdict, coverage: Option<&Coverage>) {
         match coverage {
             Some(coverage) if coverage.is_thin && verdict == Verdict::Unknown => {
@@ -86,7 +89,8 @@ impl Pool {
         pooled.need = pooled.need.max(entry.need);
     }
 
-    /// Whether a run's coverage could change the [conclusion](Self::conclude). A large batch stores only such coverage.
+    /// Returns whether a run's coverage could change the [conclusion](Self::conclude). Large batches store
+    /// coverage only in that case.
     pub fn needs(&self, coverage: &Coverage) -> bool {
         let is_new = |entry: &Entry| match self.entries.get(&key(entry, coverage)) {
             Some(pooled) => entry.need > pooled.need || (!pooled.is_met() && entry.observed > 0),
@@ -95,14 +99,15 @@ impl Pool {
         coverage.is_thin || coverage.requirements.iter().any(is_new)
     }
 
-    /// Adds a requirement of the batch itself. `advise` is called only if it is unmet.
+    /// Adds a batch-level requirement. `advise` is called only if the requirement is unmet.
     pub fn require(&mut self, requirement: Requirement, is_met: bool, advise: impl FnOnce() -> String) {
         let mut entry = Entry::new(requirement.clone(), Need::Batch);
         entry.record(u64::from(is_met), advise);
         self.entries.insert((requirement, None), entry);
     }
 
-    /// Requires that `done` runs cover the `planned` seeds of a closed range. `change` says how to get the others.
+    /// Requires that the `done` runs cover the `planned` seeds of a closed range. `change` explains how to
+    /// run the remaining seeds.
     pub fn require_seeds(&mut self, planned: u64, done: u64, change: &str) {
         let advise = || format!("{} of {} ran; {change}", count(done), many(planned, "seed"));
         self.require(Requirement::Seeds, done >= planned.max(1), advise);
@@ -112,7 +117,7 @@ impl Pool {
     pub fn require_completion(&mut self, is_interrupted: bool, gaps: &[impl Display]) {
         self.require(Requirement::Completion, !is_interrupted && gaps.is_empty(), || {
             if gaps.is_empty() {
-                return "it was interrupted; run the same command to resume it".to_owned();
+                return "it was interrupted; rerun the same command to resume".to_owned();
             }
             format!(
                 "{}; run those shards again",
@@ -121,7 +126,7 @@ impl Pool {
         });
     }
 
-    /// The faults that some run has scheduled, and that have had no effect in any run.
+    /// Returns the faults that were scheduled in at least one run but never had any effect.
     pub fn missed_faults(&self) -> Vec<&RequestedFault> {
         let mut missed = Vec::new();
         for entry in self.entries.values() {
@@ -134,20 +139,21 @@ impl Pool {
         missed
     }
 
-    /// Requires each fault kind that any run has sampled. A search promises to try them all.
+    /// Requires every fault kind sampled by any run, since a search is expected to try them all.
     pub fn require_sampled_faults(&mut self) {
         for entry in self.entries.values_mut() {
             if matches!(entry.requirement, Requirement::Fault(_)) && entry.need == Need::Optional {
                 entry.need = Need::Batch;
                 entry.advice =
-                    "it had no effect in any test; use a longer --budget, or name the others with --faults"
+                    "it had no effect in any test; use a longer --budget, or list only the other \
+                     faults in --faults"
                         .to_owned();
             }
         }
     }
 
-    /// The verdict on the batch. Its phrases have no counts, so it is the same whether or not the pool was given the coverage
-    /// that it did not need.
+    /// Returns the verdict for the batch. Its descriptions omit counts, so the result is the same whether or
+    /// not redundant coverage was added to the pool.
     pub fn conclude(&self) -> BatchVerdict {
         let mut profiles = Vec::new();
         let workloads =
@@ -172,7 +178,7 @@ impl Pool {
             unmet.push(format!("not tested: the profiles {}; use a longer --budget", profiles.join(", ")));
         }
         if !self.has_coverage && unmet.is_empty() {
-            unmet.push("not tested: anything, because no test was completed".to_owned());
+            unmet.push("nothing was tested, because no test completed".to_owned());
         }
 
         let evidence = if unmet.is_empty() { Verdict::Valid } else { Verdict::Unknown };
@@ -187,7 +193,8 @@ impl Pool {
         }
     }
 
-    /// Like [`Pool::conclude`], but the phrases count the faults and the failovers. The pool must have the coverage of every run.
+    /// Returns the verdict like [`Pool::conclude`], but includes fault and failover counts. The pool must
+    /// contain every run's coverage.
     pub fn conclude_with_counts(&self) -> BatchVerdict {
         let entries = Vec::from_iter(self.entries.values().cloned());
         BatchVerdict {
@@ -203,7 +210,8 @@ fn explain(pooled: &Entry) -> String {
         return pooled.explain();
     }
     format!(
-        "not tested: {}; found {} in all runs, expected at least {}; use more seeds, or a longer --time-limit",
+        "not tested: {}; found {} across all runs, expected at least {}; use more seeds, or a longer \
+         --time-limit",
         pooled.requirement,
         count(pooled.observed),
         count(pooled.needed),
@@ -216,12 +224,14 @@ fn key(entry: &Entry, coverage: &Coverage) -> Key {
 }
 
 impl BatchVerdict {
-    /// The verdict. Even in a stored summary that was edited, it is never valid while a requirement is unmet.
+    /// Returns the verdict, which is never valid while a requirement is unmet, even if a stored summary has
+    /// been edited.
     pub fn verdict(&self) -> Verdict {
         if self.unmet.is_empty() { self.verdict } else { self.verdict.max(Verdict::Unknown) }
     }
 
-    /// Describes the thin runs, such as `2 runs with too little evidence alone: a failover (2)`. `None` if there are none.
+    /// Describes the runs that lacked evidence, as in `2 runs with insufficient evidence individually: a
+    /// failover (2)`. Returns `None` if there are none.
     pub fn describe_thin(&self) -> Option<String> {
         if self.thin == 0 {
             return None;
@@ -230,7 +240,7 @@ impl BatchVerdict {
         for (requirement, runs) in &self.thin_by_requirement {
             lacked.push(format!("{requirement} ({})", count(*runs)));
         }
-        Some(format!("{} with too little evidence alone: {}", many(self.thin, "run"), lacked.join("; ")))
+        Some(format!("{} with insufficient evidence individually: {}", many(self.thin, "run"), lacked.join("; ")))
     }
 }
 

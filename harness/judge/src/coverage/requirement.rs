@@ -12,12 +12,13 @@ use serde::{Deserialize, Serialize};
 pub enum Requirement {
     /// A fault of this kind took effect while acknowledged data was at risk.
     Fault(RequestedFault),
-    /// Any fault did. This replaces the individual kinds if the seed has sampled them.
+    /// A fault of any kind took effect while acknowledged data was at risk. This replaces the per-kind
+    /// requirements when fault kinds are sampled from the seed.
     AnyFault,
-    /// The trigger of this name started a fault, which took effect while acknowledged data was at risk. `None` if any of the
-    /// target's triggers will do.
+    /// The named trigger started a fault that took effect while acknowledged data was at risk. `None` accepts
+    /// any of the target's triggers.
     TriggeredFault(Option<String>),
-    /// A fault of a handwritten schedule took effect, and everything that it waited for happened.
+    /// A fault in a handwritten schedule took effect, and every event it waited for occurred.
     Step {
         /// The fault's number in the schedule.
         id: u64,
@@ -27,38 +28,40 @@ pub enum Requirement {
     /// Another node replaced the leader and acknowledged a write. If the target does not identify its leader, writes must
     /// continue while each serving node in turn is unavailable.
     Failover {
-        /// The group whose leader is meant. `None` for the main leader.
+        /// The group whose leader must fail over, or `None` for the main leader.
         group: Option<String>,
-        /// How the leader must have been removed. `None` if any way will do.
+        /// How the leader must have become unavailable, or `None` for any cause.
         cause: Option<Outage>,
     },
     /// The clients invoked an operation.
     AnyOperation,
-    /// Operations of this type received responses. A rejection because of an object's state, such as a failed `cas`, counts.
+    /// Operations of this type received responses, including rejections based on an object's state, such as a
+    /// failed `cas`.
     Responses(String),
     /// Operations of this type succeeded.
     Successes(String),
     /// A read observed an acknowledged write.
     ObservedWrite,
-    /// The checkers reached a verdict on the claim of this name.
+    /// The checkers reached a verdict on the named claim.
     Claim(String),
-    /// The node of this name served all final reads of the acknowledged data, except those that its target lets it refuse.
+    /// The named node served all final reads of the acknowledged data, except any that its target allows it
+    /// to reject.
     FinalRead(String),
     /// The state hashes of two replicas were compared at the same log index.
     SomeStates,
-    /// The state hash of every replica was compared with another one.
+    /// Every replica's state hash was compared with at least one other replica's.
     AllStates,
-    /// A fault hit nodes of this role and no others.
+    /// A fault affected only nodes with this role.
     Role(String),
     /// A fault outlasted a declared timeout of this many nanoseconds.
     Timeout(u64),
-    /// A fault had a common effect, given by its plural name such as `pauses`.
+    /// A fault had a common effect, identified by a plural name such as `pauses`.
     Effect(String),
     /// The system held large values during the faults.
     LargeValues,
-    /// A search completed a test of the profile with this name.
+    /// A search completed a test of the named profile.
     Profile(String),
-    /// A batch ran every seed of a closed range, or at least one of an open range.
+    /// A batch ran every seed in a closed range, or at least one seed in an open range.
     Seeds,
     /// A batch was not interrupted, and none of its results is missing.
     Completion,
@@ -67,7 +70,7 @@ pub enum Requirement {
 }
 
 impl Requirement {
-    /// Whether the evidence of other runs can make up for a run that lacks it.
+    /// Returns whether evidence from other runs can satisfy this requirement.
     pub fn is_poolable(&self) -> bool {
         match self {
             Self::Fault(_)
@@ -111,7 +114,7 @@ impl fmt::Display for Requirement {
         match self {
             Self::Fault(fault) => write!(f, "{fault} with acknowledged data at risk"),
             Self::AnyFault => f.write_str("any fault with acknowledged data at risk"),
-            Self::TriggeredFault(Some(name)) => write!(f, "a fault at the trigger {name}"),
+            Self::TriggeredFault(Some(name)) => write!(f, "a fault at the {name} trigger"),
             Self::TriggeredFault(None) => f.write_str("a fault at one of the target's triggers"),
             Self::Step { name, .. } => f.write_str(name),
             Self::Failover { group, cause } => {
@@ -133,9 +136,9 @@ impl fmt::Display for Requirement {
             Self::FinalRead(node) => write!(f, "a final read of the acknowledged data from {node}"),
             Self::SomeStates => f.write_str("a comparison of two replicas' states"),
             Self::AllStates => f.write_str("a comparison of all replicas' states"),
-            Self::Role(name) => write!(f, "the role {name} alone"),
+            Self::Role(name) => write!(f, "a fault on only the {name} role"),
             Self::Timeout(timeout_ns) => {
-                write!(f, "a fault that outlasts the timeout of {}", duration(*timeout_ns))
+                write!(f, "a fault that outlasts the {} timeout", duration(*timeout_ns))
             }
             Self::Effect(name) => f.write_str(name),
             Self::LargeValues => f.write_str("large values"),
@@ -147,15 +150,16 @@ impl fmt::Display for Requirement {
     }
 }
 
-/// Whose verdict depends on a requirement.
+/// Specifies which verdicts depend on a requirement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Need {
-    /// Nobody asked for it. It only appears under "tested" or "not tested".
+    /// The requirement was not requested, and is only listed under "tested" or "not tested".
     Optional,
-    /// A batch must meet it, but a single run need not, because its seed has sampled the faults.
+    /// A batch must meet the requirement, but a single run need not, because its faults are sampled from its
+    /// seed.
     Batch,
-    /// A single run must meet it, and so must a batch of such runs.
+    /// Both a single run and a batch of runs must meet the requirement.
     Run,
 }
 
@@ -164,19 +168,20 @@ pub enum Need {
 pub struct Entry {
     /// What must be demonstrated.
     pub requirement: Requirement,
-    /// Whose verdict depends on it.
+    /// Which verdicts depend on the requirement.
     pub need: Need,
-    /// The number of observations that meet it, at least 1.
+    /// The number of observations required, at least 1.
     pub needed: u64,
     /// The number of observations so far.
     pub observed: u64,
-    /// Why it is unmet, and the change that would meet it. Empty if it is met, or if another unmet entry explains it.
+    /// Why the requirement is unmet and how to meet it. Empty if it is met, or if another unmet entry
+    /// explains it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub advice: String,
 }
 
 impl Entry {
-    /// An entry without evidence, which a single observation meets.
+    /// Creates an entry with no evidence that requires a single observation.
     pub fn new(requirement: Requirement, need: Need) -> Self {
         Self { requirement, need, needed: 1, observed: 0, advice: String::new() }
     }
@@ -187,12 +192,12 @@ impl Entry {
         self.advice = if self.is_met() { String::new() } else { advise() };
     }
 
-    /// Whether there is enough evidence.
+    /// Returns whether there is enough evidence.
     pub fn is_met(&self) -> bool {
         self.observed >= self.needed.max(1)
     }
 
-    /// Names the unmet requirement, and says how to meet it.
+    /// Describes the unmet requirement and how to meet it.
     pub fn explain(&self) -> String {
         if self.advice.is_empty() {
             return format!("not tested: {}", self.requirement);

@@ -10,17 +10,17 @@ use super::writes::Writes;
 use super::{Coverage, Requirement};
 use crate::run::Replayed;
 
-/// The unmet requirements of a test whose load is still running, as far as more load and more faults can meet them.
+/// The unmet requirements that a running test could still satisfy with more load or more faults.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Shortfall {
-    /// Whether the load has completed too few operations of some type.
+    /// Whether too few operations of some type have completed.
     pub needs_load: bool,
-    /// The scheduled faults that were meant to meet an unmet requirement, each once.
+    /// The distinct scheduled faults that were intended to satisfy an unmet requirement.
     pub faults: Vec<TimedFault>,
 }
 
 impl Shortfall {
-    /// Whether extending the test would add nothing.
+    /// Returns whether there is nothing to gain from extending the test.
     pub fn is_empty(&self) -> bool {
         !self.needs_load && self.faults.is_empty()
     }

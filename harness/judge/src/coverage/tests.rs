@@ -397,7 +397,7 @@ fn a_role_that_no_fault_has_hit_is_listed_but_not_required() {
     let mut run = Run::new(vec![kill(10, 1, node(1))], &[(1, 1)]);
     run.info.groups = <[Group; 2]>::from(Group::split(3, ("store", 2), "cache")).to_vec();
     assert_eq!(run.unmet(), NONE);
-    assert!(run.coverage().not_tested().contains(&"the role cache alone".to_owned()));
+    assert!(run.coverage().not_tested().contains(&"a fault on only the cache role".to_owned()));
 }
 
 #[test]

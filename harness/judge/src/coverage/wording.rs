@@ -8,7 +8,7 @@ use super::{Coverage, Entry, Need, Requirement};
 const MAX_CRASH_POINTS: usize = 3;
 
 impl Coverage {
-    /// What the run has tested, as phrases for a list.
+    /// Returns short descriptions of what the run tested.
     pub fn tested(&self) -> Vec<String> {
         let mut phrases = tested(&self.requirements, Some((self.faults, self.longest_fault_ns)));
         if !self.writes_at_risk.is_empty() {
@@ -33,14 +33,14 @@ impl Coverage {
         phrases
     }
 
-    /// The number of failovers under load, in all groups.
+    /// Returns the number of failovers under load, across all groups.
     pub fn failovers(&self) -> u64 {
         let is_failover =
             |entry: &&Entry| matches!(entry.requirement, Requirement::Failover { cause: None, .. });
         self.requirements.iter().filter(is_failover).map(|entry| entry.observed).fold(0, u64::saturating_add)
     }
 
-    /// What the run says nothing about, each in a few words.
+    /// Returns short descriptions of what the run did not test.
     pub fn not_tested(&self) -> Vec<String> {
         not_tested(&self.requirements)
     }
@@ -75,7 +75,7 @@ pub(super) fn tested(entries: &[Entry], totals: Option<(u64, u64)>) -> Vec<Strin
         _ if faults.is_empty() => {}
         Some((total, longest_ns)) => {
             phrases.push(format!(
-                "{} ({faults}), the longest for {}",
+                "{} ({faults}), the longest lasting {}",
                 many(total, "fault"),
                 duration(longest_ns)
             ));
@@ -83,7 +83,7 @@ pub(super) fn tested(entries: &[Entry], totals: Option<(u64, u64)>) -> Vec<Strin
         None => phrases.push(format!("faults: {faults}")),
     }
     if !roles.is_empty() {
-        phrases.push(format!("each of these roles alone: {}", roles.join(", ")));
+        phrases.push(format!("roles targeted individually: {}", roles.join(", ")));
     }
     if !operations.is_empty() {
         phrases.push(format!("operations: {}", operations.join(", ")));

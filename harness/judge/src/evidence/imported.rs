@@ -12,11 +12,12 @@ const MANY_UPDATES: usize = 10;
 /// The operations that only read.
 const READS: [&str; 2] = ["read", "get"];
 
-/// The updates whose success says nothing about the state. That of any other operation, such as a cas, is an observation.
+/// Updates whose success reveals nothing about the state. Any other successful operation, such as a cas, is
+/// an observation.
 const BLIND_UPDATES: [&str; 4] = ["write", "put", "append", "transfer"];
 
-/// Makes a valid verdict unknown if many updates were tried, and no operation shows that any took effect. The first
-/// `invented` operations stand for initial values, and are no evidence.
+/// Downgrades a valid verdict to unknown if many updates were attempted but none was observed to take effect.
+/// The first `invented` operations represent initial values and do not count as evidence.
 pub fn require_observation(
     operations: Operations<'_>,
     invented: usize,
@@ -45,7 +46,8 @@ fn unobserved(operations: Operations<'_>, invented: usize) -> Option<String> {
     let committed = count(seen.committed);
     let updates = many(seen.updates, "update");
     Some(format!(
-        "nothing was observed: {committed} of {updates} succeeded, and no read shows the effect of any"
+        "nothing was observed: {committed} of {updates} succeeded, and no read saw the effect of any \
+         of them"
     ))
 }
 

@@ -133,7 +133,8 @@ impl KeyEvidence {
             let count = starved.len();
             let names = values(starved);
             let why = message!(
-                "{count} keys rejected every write while no fault was active, and only {working} took one: {}",
+                "{count} keys rejected every write while no fault was active, and only {working} \
+                 accepted a write: {}",
                 names
             );
             judgement.unknown("keys-not-written", why);
@@ -144,7 +145,8 @@ impl KeyEvidence {
             let count = unseen.len();
             let names = values(unseen);
             let why = message!(
-                "later reads showed the committed writes of {seen} keys, and never those of these {count}: {}",
+                "later reads observed the committed writes on {seen} keys, but never on these {count}: \
+                 {}",
                 names
             );
             judgement.unknown("keys-not-observed", why);

@@ -16,12 +16,12 @@ use ordalia_history::{FaultEffect, FaultWindow, Operation, Value};
 #[derive(Default)]
 struct Attempts {
     is_answered: bool,
-    /// The operations without an answer while no fault was active.
+    /// The number of operations that received no response while no fault was active.
     rejected: usize,
 }
 
-/// Makes the verdict unknown if most keys never served a kind of operation that `is_required` accepts, or if most keys were not
-/// used again after the last restart.
+/// Makes the verdict unknown if most keys never served an operation type that `is_required` accepts, or if
+/// most keys were not accessed after the last restart.
 pub fn judge_opaque_keys(seen: &View<'_>, is_required: &dyn Fn(&str) -> bool, judgement: &mut Judgement) {
     let faults = seen.faults();
     let mut by_kind: BTreeMap<&str, HashMap<&Value, Attempts>> = BTreeMap::new();
@@ -78,8 +78,8 @@ fn judge_revisits(operations: &[Operation], faults: &[FaultWindow], judgement: &
     let count = forgotten.len();
     if are_most_keys(count, before.len() - count) {
         let why = message!(
-            "{count} keys served no operation after the last kill, so their data may be lost; the final operations of the \
-             workload must read them: {}",
+            "{count} keys served no operation after the last kill, so their data may be lost; the \
+             workload's final operations must read them: {}",
             values(sorted(forgotten))
         );
         judgement.unknown("keys-not-revisited", why);

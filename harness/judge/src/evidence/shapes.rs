@@ -22,8 +22,8 @@ const SHAPES: [Shape; 6] = [
     ("both read and write", |steps| steps.iter().any(is_read) && !steps.iter().all(is_read)),
     ("write several keys", |steps| has_several_keys(steps.iter().filter(|step| !is_read(step)))),
     ("read several keys", |steps| has_several_keys(steps.iter().filter(|step| is_read(step)))),
-    ("write and have three steps or more", |steps| steps.len() > 2 && !steps.iter().all(is_read)),
-    ("write and have four steps or more", |steps| steps.len() > 3 && !steps.iter().all(is_read)),
+    ("write and have at least three steps", |steps| steps.len() > 2 && !steps.iter().all(is_read)),
+    ("write and have at least four steps", |steps| steps.len() > 3 && !steps.iter().all(is_read)),
 ];
 
 fn writes_in_several_steps(steps: &[Value]) -> bool {
@@ -46,7 +46,7 @@ struct SinceCommit {
     shaped: Tally,
     others: Tally,
     has_committed: bool,
-    /// Whether the last of the other transactions was answered, so that the system was not down.
+    /// Whether the most recent other transaction received a response, which shows that the system was up.
     is_serving: bool,
 }
 

@@ -15,23 +15,24 @@ use ordalia_history::verdict::{
 };
 use ordalia_history::{Name, Operation, Outcome};
 
-/// Counts operations by kind and outcome, and states the workload's [requirements](Requirement) on them. The verdict is unknown if a kind was answered too rarely, or if no
-/// [write was seen](Self::observing). It is never invalid.
+/// Counts operations by type and outcome, and defines the workload's [requirements](Requirement) for them.
+/// The verdict is unknown if a type received too few responses, or if no [write was
+/// observed](Self::observing). It is never invalid.
 ///
-/// A refusal because of the object's state (a cas whose precondition failed) is an answer too. But a kind
-/// that is always refused shows little, so a few operations must be ok.
+/// A rejection based on the object's state, such as a cas whose precondition failed, counts as a response.
+/// However, a type that is always rejected proves little, so a few operations must also succeed.
 #[derive(Clone, Debug)]
 pub struct Stats {
-    /// The minimum number of answers for each kind.
+    /// The minimum number of responses per operation type.
     pub min_answered: u64,
-    /// The minimum number of ok answers for each kind.
+    /// The minimum number of successes per operation type.
     pub min_ok: u64,
-    /// Kinds that must occur, in addition to those in the history.
+    /// Operation types that must occur, in addition to those found in the history.
     pub expected: BTreeSet<String>,
-    /// Kinds that may be rare or missing: events that a node records, such as that it is the leader now.
+    /// Operation types that may be rare or absent. These are node events, such as becoming the leader.
     pub rare: BTreeSet<String>,
-    /// The kinds of operation that write, and whether an ok operation shows the effect of another one's write. `None` for a
-    /// system without state.
+    /// The operation types that write, and a predicate for whether a successful operation observed another
+    /// operation's write. `None` for a stateless system.
     pub writes: Option<(&'static [&'static str], ShowsWrite)>,
 }
 
@@ -45,7 +46,7 @@ struct Stated {
 
 impl Details for Stated {}
 
-/// The details of [`Stats`] for a system with state.
+/// The [`Stats`] details for a stateful system.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct WriteDetails {
     /// How many writes committed and were seen.
@@ -59,14 +60,14 @@ impl Details for WriteDetails {}
 pub struct WriteCounts {
     /// The number of operations that tried to write.
     pub invoked: u64,
-    /// The number of writes that were ok.
+    /// The number of successful writes.
     pub committed: u64,
-    /// The number of operations whose result shows a write of another operation.
+    /// The number of operations that observed another operation's write.
     pub seen_by: u64,
 }
 
 impl Default for Stats {
-    /// Requires ten answers, three of them ok.
+    /// Requires ten responses, three of them ok.
     fn default() -> Self {
         Self { min_answered: 10, min_ok: 3, expected: BTreeSet::new(), rare: BTreeSet::new(), writes: None }
     }
@@ -81,22 +82,23 @@ impl Stats {
         judgement.take::<Stated>().map(|stated| stated.requirements).unwrap_or_default()
     }
 
-    /// Requires that these kinds of operations occur.
+    /// Requires the given operation types to occur.
     #[must_use]
     pub fn expecting<'a>(mut self, kinds: impl IntoIterator<Item = &'a str>) -> Self {
         self.expected.extend(kinds.into_iter().map(str::to_owned));
         self
     }
 
-    /// Requires that an operation of these [kinds](operation_kind) commits, and that `shows_write` holds for an ok operation
-    /// of a client. Otherwise a system that stores nothing would pass every checker that allows stale reads.
+    /// Requires that an operation of one of these [types](operation_kind) commits, and that `shows_write`
+    /// holds for a successful client operation. Without this, a system that stores nothing would pass every
+    /// checker that allows stale reads.
     #[must_use]
     pub fn observing(self, writes: &'static [&'static str], shows_write: fn(&Operation) -> bool) -> Self {
         Self { writes: Some((writes, shows_write)), ..self }
     }
 
-    /// Allows these kinds of operations to be rare or missing. Those that are also [expected](Self::expecting) must still
-    /// succeed at the end of a run.
+    /// Allows the given operation types to be rare or absent. Types that are also [expected](Self::expecting)
+    /// must still succeed at the end of a run.
     #[must_use]
     pub fn exempting<'a>(mut self, kinds: impl IntoIterator<Item = &'a str>) -> Self {
         self.rare.extend(kinds.into_iter().map(str::to_owned));
@@ -292,7 +294,7 @@ impl Stats {
         // Too few responses explain too few successes.
         let has_responses = responses.is_met();
         successes.record(count.ok, || {
-            if has_responses { advise(count.ok, "were ok", self.min_ok) } else { String::new() }
+            if has_responses { advise(count.ok, "succeeded", self.min_ok) } else { String::new() }
         });
         [responses, successes]
     }

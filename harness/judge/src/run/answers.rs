@@ -1,4 +1,4 @@
-//! `answers`: every answer of an external system has the form that its other answers have.
+//! `answers`: every response from an external system has the same format as its other responses.
 
 use ordalia_history::verdict::text::many;
 use ordalia_history::verdict::wording::{key_prefix, wrong};
@@ -7,7 +7,7 @@ use ordalia_history::{Operation, Outcome, Value};
 
 use ordalia_store::record::{MALFORMED_ANSWER, MatchedAnswers};
 
-/// The malformed answers of a history.
+/// The malformed responses in a history.
 #[derive(Default)]
 pub(super) struct Malformed {
     first: Option<Operation>,
@@ -23,7 +23,8 @@ impl Malformed {
         }
     }
 
-    /// Judges the malformed answers by the other answers of the history. Returns `None` if no answer was malformed.
+    /// Judges malformed responses against the history's other responses. Returns `None` if none were
+    /// malformed.
     pub fn judge(&self, history: &dyn OperationSource) -> Option<Judgement> {
         let first = self.first.as_ref()?;
         let mut judgement = Judgement::new(Verdict::Valid);
@@ -32,16 +33,16 @@ impl Malformed {
             Some(op) => {
                 let mut fitted = 0_u64;
                 history.each(&mut |other| fitted += u64::from(other.f == op.f && other.is_answered()));
-                let malformed = many(self.count, "malformed answer");
+                let malformed = many(self.count, "malformed response");
                 let f = &op.f;
                 let counts =
-                    format!("the run has {malformed}, and {} to a {f} that fitted", many(fitted, "answer"));
+                    format!("the run had {malformed}, and {} to {f} operations", many(fitted, "well-formed response"));
                 judgement.broken(MALFORMED_ANSWER, message!("{}; {counts}", describe(&op)));
             }
             None => judgement.unknown(
                 "answer-not-understood",
                 message!(
-                    "{}; no other answer shows whether the system or its description is wrong",
+                    "{}; no other response shows whether the system or the target definition is at fault",
                     describe(first)
                 ),
             ),
@@ -50,7 +51,7 @@ impl Malformed {
     }
 }
 
-/// The first malformed answer for which the system is to blame.
+/// Returns the first malformed response attributable to the system.
 fn first_without_doubt(history: &dyn OperationSource) -> Option<Operation> {
     let matched = matched_answers(history);
     let mut first = None;
@@ -63,7 +64,7 @@ fn first_without_doubt(history: &dyn OperationSource) -> Option<Operation> {
     first
 }
 
-/// Collects the forms of the answers that the clients have understood.
+/// Collects the response formats that the clients parsed successfully.
 fn matched_answers(history: &dyn OperationSource) -> MatchedAnswers {
     let mut matched = MatchedAnswers::default();
     history.each_of_clients(&mut |op| {
@@ -77,5 +78,5 @@ fn matched_answers(history: &dyn OperationSource) -> MatchedAnswers {
 
 fn describe(op: &Operation) -> Message {
     let why = op.error.as_ref().and_then(|error| error.text.as_deref()).unwrap_or_default();
-    message!("{}{} got a malformed answer: {why}", key_prefix(op.key.as_ref()), wrong(op))
+    message!("{}{} received a malformed response: {why}", key_prefix(op.key.as_ref()), wrong(op))
 }

@@ -36,7 +36,7 @@ pub(super) fn excuse_full_store(info: &RunInfo, schedule: &Schedule, liveness: &
     for finding in liveness.findings.iter_mut().filter(|finding| finding.kind == KIND_NOT_RECOVERED) {
         finding.valid = Verdict::Unknown;
         finding.kind = STORE_FULL.to_owned();
-        let advice = format!(". The test has filled the store; raise its size limit, or use {alternative}");
+        let advice = format!(". The test filled the store; raise its size limit, or use {alternative}");
         finding.message.push(Part::Text(advice));
     }
     liveness.valid = liveness.findings.iter().map(|finding| finding.valid).max().unwrap_or(Verdict::Valid);

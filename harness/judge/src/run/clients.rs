@@ -1,7 +1,8 @@
-//! `clients`: the assertions and the unexpected exceptions of a client program.
+//! `clients`: a client program's assertions and unexpected exceptions.
 //!
-//! A built-in client reports an answer that it cannot read as malformed. In a client of the user, such an answer becomes an
-//! exception, whose outcome is unknown. A checker excuses every unknown outcome, so these exceptions are judged here.
+//! A built-in client reports an unparsable response as malformed. In a custom client, such a response raises
+//! an exception, which makes the operation indeterminate. Checkers tolerate all indeterminate operations, so
+//! these exceptions are judged here.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -15,7 +16,8 @@ use serde::{Deserialize, Serialize};
 use super::probe::ERROR_LENGTH;
 use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_CONNECTION, CLIENT_EXCEPTION};
 
-/// The exceptions that client programs raised. The [`CLIENTS`](crate::CLIENTS) judgement has these details if there were any.
+/// The exceptions raised by client programs. The [`CLIENTS`](crate::CLIENTS) judgement includes these details
+/// if there were any.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ClientExceptions {
     /// The number of exceptions of each type.
@@ -87,26 +89,26 @@ fn judge_assertions(history: &dyn OperationSource, judgement: &mut Judgement) {
         let why = error_text(&first);
         let times = many(count, "time");
         let failure = message!(
-            "{}{} failed an assertion of the client: {why}",
+            "{}{} failed a client assertion: {why}",
             key_prefix(first.key.as_ref()),
             wrong(&first)
         );
         if answered.contains(&f) {
-            judgement.broken(CLIENT_ASSERTION, message!("{}; that happened {times}", failure));
+            judgement.broken(CLIENT_ASSERTION, message!("{}; this happened {times}", failure));
         } else {
             judgement.unknown(
                 "assertion-never-held",
-                message!("{}; no {f} has passed it, so it may be wrong", failure),
+                message!("{}; no {f} ever passed this assertion, so the assertion itself may be incorrect", failure),
             );
         }
     }
 }
 
-/// An exception is unexplained if the same client had an answer from the same node after the last fault had ended. An older
-/// connection may have been broken by that fault.
+/// An exception is unexplained if the same client received a response from the same node after the last fault
+/// ended. An older connection may have been broken by that fault.
 fn judge_exceptions(history: &dyn OperationSource, concurrency: u64, judgement: &mut Judgement) {
     let faults = history.faults();
-    // For each client and node, when its last answered operation was invoked.
+    // The invocation time of the last operation that received a response, per client and node.
     let mut last_answers = HashMap::new();
     let mut first = None;
     let mut count = 0;
@@ -135,8 +137,9 @@ fn judge_exceptions(history: &dyn OperationSource, concurrency: u64, judgement: 
     judgement.unknown(
         "unexplained-exceptions",
         message!(
-            "the client raised {exceptions} that no fault explains, so answers may be corrupt; the first was in {}: {why}. \
-             If the system may answer like that, report it as a definite or an indefinite error; if not, assert against it",
+            "the client raised {exceptions} that no fault explains, so responses may be corrupt; the \
+             first was in {}: {why}. If this response is legitimate, report it as a definite or an \
+             indefinite error; otherwise, add an assertion that rejects it",
             describe(&first)
         ),
     );

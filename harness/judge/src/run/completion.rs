@@ -25,7 +25,7 @@ pub(super) fn judge_run(info: &RunInfo, is_torn: bool) -> Judgement {
     let mut judgement = judge_start(info);
     // A second instance of a server that has outlived its kill must be expected to end.
     for death in info.deaths.iter().filter(|death| !info.survivors.contains(&death.node)) {
-        let reason = message!("{} ended by itself: {}", node(&death.node), &death.how).with([at(death.time)]);
+        let reason = message!("{} exited unexpectedly: {}", node(&death.node), &death.how).with([at(death.time)]);
         if info.damaged.contains(&death.node) {
             judgement.unknown("damaged-data", message!("{}; its damaged data may be the cause", reason));
         } else {
@@ -39,7 +39,7 @@ pub(super) fn judge_run(info: &RunInfo, is_torn: bool) -> Judgement {
         judgement.unknown("ended-early", format!("the run ended early: {why}"));
     }
     if is_torn {
-        judgement.unknown("torn-history", "the last line of the history is torn: its writer was killed");
+        judgement.unknown("torn-history", "the last line of the history is truncated because the process writing it was killed");
     }
 
     // A complete run has a record of its heal. If that is missing and no reason is recorded, the controller was killed.
@@ -56,7 +56,7 @@ pub(super) fn judge_run(info: &RunInfo, is_torn: bool) -> Judgement {
         None if info.ended_early.is_none() => {
             judgement.unknown(
                 "no-end",
-                "the run has no end: its controller was killed before the faults were healed",
+                "the run never finished: its controller was killed before the faults were healed",
             );
         }
         None => {}

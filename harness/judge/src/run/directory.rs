@@ -22,12 +22,13 @@ use ordalia_store::record::{
     read_json, write_json,
 };
 
-/// Judges a stored run by the criteria of its workload and claim. Writes `verdict.json`, and the evidence files of the checkers.
+/// Judges a stored run against the criteria for its workload and claim, and writes `verdict.json` and the
+/// checkers' evidence files.
 ///
-/// A long history is loaded only if a checker needs all of it at once.
+/// A long history is loaded into memory only if a checker requires all of it at once.
 ///
 /// # Errors
-/// Fails if the run is still under way, or if one of its files is missing or damaged, or if a checker fails.
+/// Fails if the run is still in progress, one of its files is missing or corrupt, or a checker fails.
 pub fn judge_directory(
     directory: &RunDirectory,
     criteria: &Criteria,
@@ -80,7 +81,8 @@ pub fn judge_directory(
     Ok(verdict)
 }
 
-/// Reads the records of a test whose load is still running, and finds what it lacks. `schedule` has all faults so far.
+/// Reads the records of a test that is still in its load phase, and returns the coverage it lacks. `schedule`
+/// contains all faults so far.
 ///
 /// # Errors
 /// Fails if a record cannot be read.

@@ -18,10 +18,10 @@ pub(super) const FAULTS: &str = "faults";
 /// The maximum number of spared changes that are named.
 const MAX_SPARED: usize = 10;
 
-/// What the faults of a run could not do, although their injectors worked.
+/// Ways in which a run's faults fell short, even though their injectors worked.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FaultLimits {
-    /// The names of the triggers that faults waited for, and that never fired.
+    /// The names of the triggers that faults waited for but that never fired.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub never_fired: BTreeSet<String>,
     /// Descriptions of the unsynced changes that power losses could not discard.
@@ -32,7 +32,7 @@ pub struct FaultLimits {
 impl Details for FaultLimits {}
 
 impl FaultLimits {
-    /// Reads them from a verdict. They are empty for a history that was checked without a run.
+    /// Reads the limitations from a verdict. They are empty for a standalone history.
     pub fn from_verdict(verdict: &TestVerdict) -> Self {
         verdict.checkers.get(FAULTS).and_then(Judgement::get).unwrap_or_default()
     }
@@ -70,7 +70,7 @@ fn spared(schedule: &Schedule, records: &[FaultRecord]) -> BTreeSet<String> {
         for node_evidence in record.evidence.as_array().into_iter().flatten() {
             let lost = &node_evidence["lost"];
             if has_run_command && lost.is_object() {
-                spared.insert("what a node wrote before the command of a custom fault ran on it".to_owned());
+                spared.insert("data that a node wrote before a custom fault's command ran on it".to_owned());
             }
             for change in lost["kept"].as_array().into_iter().flatten() {
                 if spared.len() < MAX_SPARED {

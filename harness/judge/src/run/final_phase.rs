@@ -22,9 +22,9 @@ pub(super) struct FinalPhase {
     are_all_reads: bool,
     /// The first invocation.
     pub asked_ns: Option<u64>,
-    /// The first answer.
+    /// The time of the first response.
     pub answered_ns: Option<u64>,
-    /// The last operation, as long as none was answered.
+    /// The last operation, as long as none has received a response.
     pub last_unanswered: Option<Operation>,
     /// For the keys of each read, the last attempt and the number of attempts; `None` if one of them showed the state.
     reads: HashMap<Vec<Value>, Option<Box<(Operation, usize)>>>,
@@ -97,9 +97,9 @@ pub(crate) fn advise_on_unread(info: &RunInfo, reads: &NodeReads) -> String {
         return format!("{shortfall} in time; raise --liveness");
     };
     let change = if error.kind == "timeout" {
-        "if it is only slow, raise --client-timeout"
+        "if it is just slow, raise --client-timeout"
     } else if reads.served == 0 && !info.all_groups().iter().any(|group| group.followers_refuse) {
-        "see its log, or declare `followers_refuse = true` if only a leader serves reads"
+        "see its log, or declare `followers_refuse = true` if only the leader serves reads"
     } else {
         "see its log, because it may have lost that data"
     };
@@ -112,9 +112,10 @@ pub(super) fn still_arriving(info: &RunInfo) -> Option<Finding> {
         return None;
     }
     let why = if info.was_cut_short || info.ended_early.is_some() {
-        "the final reads were interrupted, so what is missing may only be late"
+        "the final reads were interrupted, so the missing data may just be delayed"
     } else {
-        "data was still arriving when the final reads were stopped, so what is missing may only be late; raise --liveness"
+        "data was still arriving when the final reads were stopped, so the missing data may just be \
+         delayed; raise --liveness"
     };
     Some(Finding::new(Verdict::Unknown, "still-arriving", why))
 }
@@ -126,7 +127,8 @@ pub(super) fn judge_convergence(info: &RunInfo, judgement: &mut Judgement) {
     } else if !info.simulated && required_reads(info).any(|reads| reads.behind > 0) {
         let limit = span::text(info.plan.liveness());
         let note = format!(
-            "the final reads ended after {limit} without new data; if the system repairs or redelivers data later than that, raise --liveness"
+            "the final reads stopped after {limit} without new data; if the system takes longer to \
+             repair or redeliver data, raise --liveness"
         );
         judgement.set(&Note { note });
     }
@@ -137,8 +139,8 @@ pub(super) fn judge_convergence(info: &RunInfo, judgement: &mut Judgement) {
     };
     let Some((fewest, others)) = groups.split_first() else { return };
     let why = message!(
-        "the replicas did not converge within the liveness limit: {} still had different results. The first is the {example}, \
-         where {} disagreed with {}",
+        "the replicas did not converge within the liveness limit: {} still returned different results. \
+         The first is the {example}, where {} disagreed with {}",
         many(*reads, "final read"),
         listed(fewest.iter().map(|name| node(name))),
         listed(others.iter().flatten().map(|name| node(name)))

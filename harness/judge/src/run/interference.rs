@@ -10,15 +10,16 @@ use ordalia_history::verdict::{Judgement, TestVerdict, Verdict, message};
 
 use ordalia_store::record::{CrossCheck, Repetition, RunInfo};
 
-/// The only judgement of a run that the deterministic engine could not finish, or could not repeat. `None` for all other runs.
+/// Returns the sole judgement for a run that the deterministic engine could not finish or reproduce, and
+/// `None` for any other run.
 pub(super) fn judge_engine(info: &RunInfo) -> Option<Judgement> {
     let determinism = info.determinism.as_ref()?;
     let mut judgement = Judgement::new(Verdict::Valid);
-    let advice = "this says nothing about the system; test it without --deterministic";
+    let advice = "this does not indicate a problem with the system; test it without --deterministic";
     match (&determinism.failure, &determinism.repetition) {
         (Some(why), _) => judgement.unknown("engine-failed", format!("{why}; {advice}")),
         (None, Some(Repetition::Differs(why))) => {
-            judgement.unknown("not-repeated", format!("the run did not repeat: {why}; {advice}"));
+            judgement.unknown("not-repeated", format!("the run was not reproducible: {why}; {advice}"));
         }
         _ => return None,
     }

@@ -35,7 +35,7 @@ pub(super) fn judge_liveness(
         return judgement;
     };
 
-    // First the cluster must settle. The answers of the final phase are judged only if it did.
+    // The cluster must settle first. Final-phase responses are judged only if it did.
     judgement.detail("settled_ms", heal.took_ms);
     judge_heal(heal, limit_ms, &mut judgement);
     if heal.problems.is_empty() {
@@ -49,7 +49,8 @@ pub(super) fn judge_liveness(
         judge_probe(probed, info.followers_served, history, &mut judgement);
     }
 
-    // If the client may be at fault, missing answers prove nothing. Settling late does not depend on the client.
+    // If the client may be at fault, missing responses prove nothing. Settling late does not depend on the
+    // client.
     if heal.problems.is_empty() && may_be_mistake_of_client(info, final_phase) {
         let missing = judgement.findings.iter_mut().filter(|finding| finding.kind != SETTLED_LATE);
         for finding in missing {
@@ -61,8 +62,8 @@ pub(super) fn judge_liveness(
     judgement
 }
 
-/// Whether the answers are missing because of errors that a client of the user has reported for the user's own operations. Any
-/// exception in it becomes such an error, so only a timeout shows that the nodes are the cause.
+/// Whether responses are missing because a custom client reported errors for custom operations. Any exception
+/// in the client becomes such an error, so only a timeout implicates the nodes.
 fn may_be_mistake_of_client(info: &RunInfo, final_phase: &FinalPhase) -> bool {
     let is_final_reported =
         final_phase.last_unanswered.as_ref().is_some_and(|last| !last.has_error("timeout"));
@@ -84,7 +85,7 @@ fn judge_heal(heal: &HealInfo, limit_ms: u64, judgement: &mut Judgement) {
         );
     } else if heal.took_ms > limit_ms {
         let why = message!(
-            "the cluster was ready only {} after all faults were healed; at most {} are allowed",
+            "the cluster took {} to become ready after all faults were healed; the limit is {}",
             took,
             limit
         );
@@ -98,7 +99,7 @@ fn judge_final_reads(final_phase: &FinalPhase, judgement: &mut Judgement) {
     let Some((last, times)) = final_phase.failed_read() else { return };
     let key = key_prefix(last.key.as_ref());
     let times = many(*times, "attempt");
-    let error = last.error.as_ref().map_or("no answer", |error| &error.kind);
+    let error = last.error.as_ref().map_or("no response", |error| &error.kind);
     let why = message!(
         "{}a final read failed in {times}, so the data may be lost; the last was {}: {error}",
         key,
@@ -107,7 +108,7 @@ fn judge_final_reads(final_phase: &FinalPhase, judgement: &mut Judgement) {
     judgement.unknown(FINAL_READ_FAILED, why);
 }
 
-/// Checks that operations of the final phase, in which there are no faults, were answered in time.
+/// Checks that operations in the fault-free final phase received timely responses.
 fn judge_answers(info: &RunInfo, limit_ms: u64, final_phase: &FinalPhase, judgement: &mut Judgement) {
     let Some(phase) = info.phases.iter().find(|phase| phase.name == Phase::FINAL) else {
         return judgement.unknown("ended-early", "the run ended before its final phase");
@@ -124,12 +125,13 @@ fn judge_answers(info: &RunInfo, limit_ms: u64, final_phase: &FinalPhase, judgem
         Some(took_ns) => judgement.broken(
             "answered-late",
             format!(
-                "with all nodes up and no fault in force, the first answer came after {} ms; at most {limit_ms} ms are allowed",
+                "with all nodes up and no fault active, the first response took {} ms; the limit is \
+                 {limit_ms} ms",
                 took_ns / 1_000_000
             ),
         ),
         None if waited_ns < limit_ns => {
-            let why = format!("the final phase ended after {waited_ms} ms without an answer");
+            let why = format!("the final phase ended after {waited_ms} ms without a response");
             judgement.unknown("too-short", format!("{why}; the limit is {limit_ms} ms"));
         }
         None => {
@@ -141,7 +143,7 @@ fn judge_answers(info: &RunInfo, limit_ms: u64, final_phase: &FinalPhase, judgem
 
 fn not_answered(waited_ms: u64, last: Option<&Operation>) -> Message {
     let mut why =
-        message!("with all nodes up and no fault in force, no operation was answered for {waited_ms} ms");
+        message!("with all nodes up and no fault active, no operation received a response for {waited_ms} ms");
     // The error of another program often has the cause, such as a status of HTTP.
     if let Some(last) = last
         && let Some(error) = &last.error

@@ -51,8 +51,8 @@ use ordalia_store::record::{PreloadCheck, RunInfo, StatusSample};
 use crate::coverage::{self, LeaderChanges, Leadership};
 use crate::{RunVerdict, Stats, TOO_FEW, is_shortage};
 
-/// Judges a run: its history by the criteria of the workload, and whether the run itself went as planned. `status` has the
-/// samples of the nodes, in order of time.
+/// Judges a run by checking its history against the workload's criteria and verifying that the run went as
+/// planned. `status` contains the node status samples in chronological order.
 pub fn judge(
     run: &Recorded<'_>,
     status: &[StatusSample],
@@ -72,8 +72,8 @@ pub fn judge(
     conclude(&run, Some(history), &changes.found, criteria, judgements)
 }
 
-/// Combines the judgements of the checkers with those of the run itself, and with its coverage. `loaded_history` is the history,
-/// if it is in memory.
+/// Combines the checker judgements with the run-level judgements and coverage. `loaded_history` is the
+/// history, if it is in memory.
 fn conclude(
     run: &Replayed<'_>,
     loaded_history: Option<&History>,
@@ -111,7 +111,7 @@ fn conclude(
     RunVerdict::new(verdict, coverage, may_be_thin, is_complete)
 }
 
-/// Adds the judgements of the run itself to those of the checkers.
+/// Adds the run-level judgements to the checker judgements.
 fn judge_properties(
     run: &Replayed<'_>,
     loaded_history: Option<&History>,
@@ -175,7 +175,7 @@ fn judge_properties(
     verdict
 }
 
-/// Returns the metrics of the traffic, and those of the checkers if the history is in memory.
+/// Returns the traffic metrics, plus the checker metrics if the history is in memory.
 fn metrics(info: &RunInfo, loaded_history: Option<&History>, checkers: &[Box<dyn Checker>]) -> Vec<Metric> {
     let RunInfo { nodes, messages, traffic, phases, .. } = info;
     let Some(load) = phases.iter().find(|phase| phase.name == "load") else { return Vec::new() };
@@ -269,7 +269,7 @@ mod tests {
             verdict.checkers["linearizable"].reasons()[0].clone()
         };
         assert_eq!(judged(Vec::new()), "n2 read an old value");
-        let expected = "outside of what the target assumes (clock), so to be expected: n2 read an old value";
+        let expected = "expected, because the faults (clock) are outside the target's assumptions: n2 read an old value";
         assert_eq!(judged(vec!["clock".to_owned()]), expected);
     }
 }

@@ -2,47 +2,52 @@
 
 pub use ordalia_store::record::ASSERTIONS;
 
-/// The judgements of every run in addition to the checkers of its workload: the name in verdicts, and a description.
+/// The judgements applied to every run in addition to the workload's checkers, each with its name in verdicts
+/// and a description.
 pub const JUDGEMENTS: [(&str, &str); 9] = [
-    (ANSWERS, "no answer of an external system is malformed, if others of its kind have fitted"),
+    (ANSWERS, "an external system returns no malformed responses for an operation type whose other responses \
+         are well-formed"),
     (
         CLIENTS,
-        "no assertion of a client program fails, and a fault explains each of its unexpected exceptions",
+        "no assertion in a client program fails, and every unexpected exception is explained by a fault",
     ),
     (
         ASSERTIONS,
-        "what the code of the nodes asserts always holds, and what it calls unreachable is not reached",
+        "assertions in node code always hold, and code marked unreachable is never reached",
     ),
     (
         crate::COVERAGE,
         "the run has evidence for each requirement: every requested fault, a failover, each operation type and the claim",
     ),
-    (super::faults::FAULTS, "no injector has failed to carry out a fault"),
-    ("run", "the run came to its end, no node ended by itself, and the network was healed"),
+    (super::faults::FAULTS, "no fault injector failed"),
+    ("run", "the run finished, no node exited unexpectedly, and the network was healed"),
     (
         LIVENESS,
-        "once all faults are healed, the cluster agrees on a leader, and each node serves each kind of operation again within a time limit",
+        "once all faults are healed, the cluster agrees on a leader and every node serves every \
+         operation type within a time limit",
     ),
     (
         ordalia_store::record::PreloadCheck::PROPERTY,
-        "the data that was written before the load is intact after the faults",
+        "data written before the load phase is still intact after the faults",
     ),
     (
         STATUS,
-        "a term has one leader, the term and the commit index of a node never fall, and nodes at the same index have the same state",
+        "each term has at most one leader, a node's term and commit index never decrease, and nodes at \
+         the same index have the same state",
     ),
 ];
 
-/// The name of the judgement of what nodes say of themselves; only in real runs whose nodes report terms or states.
+/// The name of the judgement on self-reported node status. It applies only to real processes that report
+/// terms or states.
 pub const STATUS: &str = "status";
 
-/// The name of the judgement of liveness.
+/// The name of the liveness judgement.
 pub const LIVENESS: &str = "liveness";
 
-/// The name of the judgement of malformed answers; only in runs that have some.
+/// The name of the malformed-response judgement, which appears only in runs with such responses.
 pub(super) const ANSWERS: &str = "answers";
-/// The name of the judgement on the assertions and exceptions of a client program.
+/// The name of the judgement on a client program's assertions and exceptions.
 pub const CLIENTS: &str = "clients";
 
-/// The property that a share of all requests is served; only in runs that violate it.
+/// The property that a minimum fraction of requests is served. It appears only in runs that violate it.
 pub const REQUIRED_AVAILABILITY: &str = "required-availability";

@@ -15,7 +15,7 @@ pub(super) fn judge_preload(info: &RunInfo) -> Option<Judgement> {
     }
     let mut judgement = Judgement::new(Verdict::Valid);
     if let Some(why) = &info.preload_error {
-        judgement.unknown("no-preload", format!("{why}; a system without large values needs --preload none"));
+        judgement.unknown("no-preload", format!("{why}; use --preload none if the system does not support large values"));
     }
     match &info.preload_check {
         Some(check) => judge_reads(check, &mut judgement),
@@ -26,7 +26,7 @@ pub(super) fn judge_preload(info: &RunInfo) -> Option<Judgement> {
     }
     if info.probe.as_ref().is_some_and(|probe| probe.failing_kinds().next().is_some()) {
         judgement.set(&Note {
-            note: "if the store refuses writes because it is full, use --preload none".to_owned(),
+            note: "if the store rejects writes because it is full, use --preload none".to_owned(),
         });
     }
     Some(judgement)
@@ -38,7 +38,7 @@ fn judge_reads(check: &PreloadCheck, judgement: &mut Judgement) {
         let describe = |keys: &PreloadKeys, what: &str| {
             let number = count(keys.count);
             message!(
-                "{number} of {all} of the preload {what} at {} after the faults; the first is {}",
+                "{number} of {all} from the preload {what} at {} after the faults; the first is {}",
                 node(&reads.node),
                 keys.first.as_str()
             )
@@ -54,7 +54,7 @@ fn judge_reads(check: &PreloadCheck, judgement: &mut Judgement) {
         if reads.unread > 0 {
             let number = count(reads.unread);
             let why = message!(
-                "{number} of {all} of the preload could not be read at {}{}",
+                "{number} of {all} from the preload could not be read at {}{}",
                 node(&reads.node),
                 advice(reads)
             );
@@ -65,7 +65,7 @@ fn judge_reads(check: &PreloadCheck, judgement: &mut Judgement) {
         let advice = check.nodes.first().map(advice).unwrap_or_default();
         judgement.unknown(
             "unread",
-            format!("{} of {all} of the preload could not be read at any node{advice}", count(check.unread)),
+            format!("{} of {all} from the preload could not be read at any node{advice}", count(check.unread)),
         );
     }
     if check.allows_loss && check.nodes.iter().any(|reads| reads.lost.is_some()) {

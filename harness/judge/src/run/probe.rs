@@ -21,10 +21,11 @@ pub(super) const ERROR_LENGTH: usize = 120;
 /// The kind of finding for an operation type that succeeded earlier, and fails at every node at the end.
 pub(super) const KIND_NOT_RECOVERED: &str = "kind-not-recovered";
 
-/// What still failed at the end of a run. The [`LIVENESS`](crate::LIVENESS) judgement has these details if anything did.
+/// The operations that were still failing at the end of a run. The [`LIVENESS`](crate::LIVENESS) judgement
+/// includes these details if there were any.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct FailingKinds {
-    /// The kinds of operation that succeeded at no node.
+    /// The operation types that did not succeed on any node.
     pub failing_kinds: Vec<String>,
 }
 
@@ -59,7 +60,8 @@ pub(super) fn judge_probe(
     // Some kinds are invoked only after another one has succeeded, so they are no finding of their own.
     if !untried.is_empty() && judgement.valid == Verdict::Valid {
         let why = message!(
-            "no {} operation succeeded at the end, but too few were tried to judge",
+            "no {} operation succeeded at the end of the run, but there were too few attempts to reach \
+             a verdict",
             listed(untried)
         );
         judgement.unknown("kind-not-tried", why);
@@ -78,7 +80,7 @@ fn judge_kind(kind: &str, probed: &Probed, history: &dyn OperationSource, judgem
         Some(last) => judgement.broken(
             KIND_NOT_RECOVERED,
             message!(
-                "no {kind} operation succeeds any more, with all nodes up and no fault in force: {}. {}",
+                "{kind} operations no longer succeed, even with all nodes up and no fault active: {}. {}",
                 tried,
                 last
             ),
@@ -147,7 +149,7 @@ impl<'a> Shortfall<'a> {
             if nodes.len() > 1 { message!("at {}, ", node(&first.name)) } else { Message::default() };
         let tried = failures(&attempts(first, self.kind), probed);
         let mut text = message!(
-            "{} served no {what} at the end, after all faults were healed: {}{}",
+            "{} served no {what} at the end of the run, after all faults were healed: {}{}",
             names,
             example,
             tried
@@ -159,8 +161,10 @@ impl<'a> Shortfall<'a> {
             return judgement.broken("node-not-recovered", text);
         }
         text.push(match self.may_be_follower {
-            true => ". If only a leader is meant to serve, the target must declare that: --followers refuse, followers_refuse = true in its file, or Group::followers_refuse in Node::groups",
-            false => ". If a node is not meant to serve, the target must declare that it takes no clients",
+            true => ". If only the leader serves requests, declare this with --followers refuse, \
+                 followers_refuse = true in the target file, or Group::followers_refuse in Node::groups",
+            false => ". If a node is not meant to serve requests, the target must declare that it accepts \
+                 no clients",
         });
         judgement.unknown("node-not-serving", text);
     }
@@ -178,7 +182,7 @@ fn sent_to(node: &ProbedNode, kind: Option<&str>) -> impl Fn(&Operation) -> bool
     }
 }
 
-/// Describes failed attempts: `31 attempts in 30.0 s failed (timeout: no answer within 1s)`
+/// Describes failed attempts: `31 attempts in 30.0 s failed (timeout: …)`
 fn failures(attempts: &Attempts, probed: &Probed) -> Message {
     let error =
         attempts.last_error.as_ref().map(|error| shorten(&one_line(&error.to_string()), ERROR_LENGTH));

@@ -5,18 +5,18 @@ use ordalia_nemesis::Schedule;
 
 use ordalia_store::record::{FaultRecord, RunInfo};
 
-/// The record that a run is judged by.
+/// The recorded data used to judge a run.
 #[derive(Debug)]
 pub struct Recorded<'a, H: ?Sized = History> {
-    /// The settings of the run, and how it went.
+    /// The run's settings and outcome.
     pub info: &'a RunInfo,
     /// The planned faults.
     pub schedule: &'a Schedule,
     /// What each fault did.
     pub faults: &'a [FaultRecord],
-    /// The operations of clients and the events of nodes.
+    /// The client operations and node events.
     pub history: &'a H,
-    /// Whether the last line of the history is cut off, because its writer was killed.
+    /// Whether the last line of the history is truncated because its writer was killed.
     pub is_torn: bool,
 }
 

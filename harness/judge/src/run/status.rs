@@ -1,15 +1,17 @@
-//! Invariants of a replicated log that follow from the status of its nodes alone.
+//! Replicated log invariants that can be checked from node status alone.
 //!
-//! They are those of Raft (Ongaro and Ousterhout 2014, Figures 2 and 3), and hold in the same way for the epochs of Zab and the
-//! views of Viewstamped Replication. They need no code of the system, and often fail long before a client notices.
+//! They come from Raft (Ongaro and Ousterhout 2014, Figures 2 and 3), and apply equally to Zab epochs and
+//! Viewstamped Replication views. They require no system-specific code, and often fail long before a client
+//! notices.
 //!
-//! A status shows the memory of a node, which can be ahead of its disk. So a restart may set the commit index back, and a term
-//! that the node had only just reached. During a fault that may change its data, both may be anything, and its
-//! disk is not trusted afterwards.
+//! A status reflects a node's memory, which can be ahead of its disk. A restart may therefore roll back the
+//! commit index, or a term that the node had only just reached. During a fault that may alter the node's
+//! data, both can take any value, and its disk is not trusted afterwards.
 //!
-//! Many programs read their role and their term without a lock, so an answer can be torn: a leader that is being deposed gives its
-//! old role with the new term. That needs a change of the term during the request. So an answer counts as a claim to lead unless
-//! the answers before and after it show such a change. Then it counts only if the next answer repeats it.
+//! Many programs read their role and term without a lock, so a response can be torn: a leader that is being
+//! deposed reports its old role with the new term. This requires a term change during the request. A response
+//! is therefore treated as a leadership claim unless the adjacent responses show such a change, in which case
+//! the next response must confirm it.
 
 #[cfg(test)]
 mod tests;
@@ -42,10 +44,10 @@ pub struct StatusGaps {
     /// Why no states were compared, although the target reports them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub states_not_compared: Option<String>,
-    /// Why one state was compared with no other, although some states were compared.
+    /// Why one node's state was excluded from the comparison, although other states were compared.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub state_left_out: Option<String>,
-    /// A second leader of a term that appears only in a response that may be torn.
+    /// A second leader in a term, seen only in a response that may reflect a torn read.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub doubtful_leader: Option<String>,
 }
@@ -75,26 +77,26 @@ struct Since {
     time: u64,
 }
 
-/// An answer in which a node says that it leads.
+/// A response in which a node claims to be the leader.
 #[derive(Clone, Copy)]
 struct Claim {
     term: u64,
     time: u64,
-    /// Whether the answer before it had a lower term.
+    /// Whether the previous response had a lower term.
     follows_lower_term: bool,
 }
 
 /// What is known of one node.
 #[derive(Default)]
 struct Seen {
-    /// The time of its last sample. A sample has the time at which a round of polls ended, so its answer is from between
-    /// the sample before it and itself.
+    /// The time of the node's last sample. Samples are timestamped at the end of a polling round, so the
+    /// response was produced between the previous sample and this one.
     sampled: u64,
-    /// The earliest time at which it can have given its last answer.
+    /// The earliest possible time of the node's last response.
     answered: u64,
     /// The number of faults that had begun at the last sample.
     faults: usize,
-    /// The process that gave its last answer.
+    /// The process that sent the last response.
     pid: Option<i32>,
     /// The latest end of the faults that may have ended its process.
     ends_until: Option<u64>,
@@ -109,9 +111,9 @@ struct Seen {
     has_led: bool,
     /// True if the node has ever reported a term.
     has_term: bool,
-    /// The term in its last answer that had one.
+    /// The most recently reported term.
     last_term: Option<u64>,
-    /// The claim in that answer, which is judged when the next one has come.
+    /// The claim in that response, which is judged when the next response arrives.
     claim: Option<Claim>,
     /// The highest numbers of the present process.
     term: Option<Since>,
@@ -145,7 +147,7 @@ impl<'a> StatusJudge<'a> {
         // Unless a pause explains its silence, somebody else may be restarting it.
         let is_absent = status.is_none() && seen.paused_until.is_none_or(|end| end < seen.sampled);
         if is_absent || self.may_have_restarted(node, &seen, pid, time) {
-            // A new process may report lower numbers, so forget those of the old one.
+            // A new process may report lower numbers, so forget what the old one reported.
             seen.term = None;
             seen.commit_index = None;
             let highest_term = self.highest_terms.get(self.info.replica_set_of(node)).copied().unwrap_or(0);
@@ -203,7 +205,7 @@ impl<'a> StatusJudge<'a> {
         let before = if now.value > 0 { seen.term.or(seen.durable_term) } else { seen.term };
         self.require_rise("term-fell", "term", node, before, now);
         let since = seen.term.filter(|term| term.value == now.value).unwrap_or(now);
-        // The node has given this answer after the previous sample.
+        // The node sent this response after the previous sample.
         if seen.sampled.saturating_sub(since.time) >= DURABLE_AFTER_NS {
             seen.durable_term = Some(since);
         }
@@ -218,7 +220,8 @@ impl<'a> StatusJudge<'a> {
         }
     }
 
-    /// Judges the claims that no answer has followed, and notes the first doubtful claim that contradicts another.
+    /// Judges claims with no subsequent response, and records the first doubtful claim that contradicts
+    /// another.
     fn finish_claims(&mut self) {
         let mut open = Vec::from_iter(self.nodes.iter().filter_map(|(id, seen)| Some((*id, seen.claim?))));
         open.sort_by_key(|(_, claim)| claim.time);
@@ -226,13 +229,14 @@ impl<'a> StatusJudge<'a> {
             self.add_claim(id, claim, claim.follows_lower_term);
         }
 
-        // The last answer of each leader before its successor's term is doubtful too, but it contradicts nothing.
+        // Each leader's last response before its successor's term is also doubtful, but contradicts nothing.
         let mut leaders = self.leaders.clone();
         for &(term, id) in &self.doubtful_claims {
             let (leader, _) = *leaders.entry((self.info.replica_set_of(id), term)).or_insert((id, 0));
             if leader != id {
                 let why = format!(
-                    "{id} said once that it leads in term {term}, like {leader}, but its term was changing then"
+                    "{id} once claimed to be the leader in term {term}, as did {leader}, but its term \
+                     was changing at the time"
                 );
                 self.judgement.set(&StatusGaps { doubtful_leader: Some(why), ..StatusGaps::default() });
                 return;
@@ -244,7 +248,7 @@ impl<'a> StatusJudge<'a> {
         let replica_set = self.info.replica_set_of(leader);
         let (first, then) = *self.leaders.entry((replica_set, term)).or_insert((leader, time));
         if first != leader {
-            // A claim is judged only at the next answer of its node, so the claims may have come in another order.
+            // A claim is judged only on the node's next response, so claims may be out of order.
             let mut claims = [(then, first), (time, leader)];
             claims.sort_unstable();
             let [(then, first), (time, leader)] = claims;
@@ -255,7 +259,7 @@ impl<'a> StatusJudge<'a> {
             self.broken(
                 "two-leaders",
                 message!(
-                    "term {term} has two leaders: {} said so at {}, and {} at {}",
+                    "term {term} has two leaders: {} claimed leadership at {}, and {} at {}",
                     first_leader,
                     at(then),
                     second_leader,
@@ -273,7 +277,7 @@ impl<'a> StatusJudge<'a> {
             self.broken(
                 kind,
                 message!(
-                    "the {what} of {} fell from {value} at {} to {lower} at {}",
+                    "the {what} of {} decreased from {value} at {} to {lower} at {}",
                     name,
                     at(time),
                     at(now.time)
@@ -289,7 +293,7 @@ impl<'a> StatusJudge<'a> {
         }
     }
 
-    /// Whether a node may have a new process since its last answer. An exit is noted before the node is started again.
+    /// Whether a node may have restarted since its last response. Exits are recorded before the restart.
     fn may_have_restarted(&self, node: NodeId, seen: &Seen, pid: Option<i32>, now_ns: u64) -> bool {
         let mut exits = self.info.deaths.iter().chain(&self.info.restarts);
         // A rolling restart lasts long, and leaves each of its nodes alone for most of that time.
@@ -309,7 +313,7 @@ impl<'a> StatusJudge<'a> {
                 seen.ends_until = seen.ends_until.max(end(FaultEffect::EndsProcess));
                 seen.paused_until = seen.paused_until.max(end(FaultEffect::Pauses));
                 let loses_data_until = MAY_LOSE_DATA.into_iter().find_map(end);
-                // The nodes of a change of the members may be set up anew as late as the end of the run.
+                // Nodes involved in a membership change may be reinitialized at any time until the run ends.
                 let changes_members = fault.has(FaultEffect::ChangesMembers).then_some(u64::MAX);
                 seen.changes_until = seen.changes_until.max(loses_data_until).max(changes_members);
                 seen.may_have_lost_data |= loses_data_until.is_some();
@@ -325,7 +329,7 @@ impl<'a> StatusJudge<'a> {
         ];
         for (part, what, count) in expected {
             if self.info.reported.contains(&part) && count == 0 {
-                let why = format!("no status of a node had its {what}, so that was not checked");
+                let why = format!("no node reported its {what}, so it was not checked");
                 self.judgement.unknown("not-reported", why);
             }
         }
@@ -333,7 +337,7 @@ impl<'a> StatusJudge<'a> {
         if let Some((node, _)) =
             self.nodes.iter().find(|(_, seen)| needs_term && seen.has_led && !seen.has_term)
         {
-            let why = format!("{node} has led, but its status never had a term, so that was not checked");
+            let why = format!("{node} was the leader but never reported a term, so its term was not checked");
             self.judgement.unknown("not-reported", why);
         }
         self.judgement.detail("terms_with_a_leader", self.leaders.len());
@@ -358,7 +362,7 @@ impl<'a> StatusJudge<'a> {
                 let [a, b] = [first, other].map(|state| node(&state.node.to_string()));
                 let index = &first.index;
                 let why = message!(
-                    "at index {index} the state of {} has the hash {}, but that of {} has {}",
+                    "at index {index}, {} has state hash {}, but {} has {}",
                     a,
                     &first.hash,
                     b,
@@ -372,10 +376,10 @@ impl<'a> StatusJudge<'a> {
         if compared > 0 {
             gaps.state_left_out = self.left_out();
         } else if first_states.is_empty() {
-            gaps.states_not_compared = Some("no node gave the hash of its state".to_owned());
+            gaps.states_not_compared = Some("no node reported a state hash".to_owned());
         } else {
             gaps.states_not_compared =
-                Some("no two nodes gave the hash of their state at the same index".to_owned());
+                Some("no two nodes reported a state hash at the same index".to_owned());
         }
         self.judgement.set(&gaps);
     }
@@ -392,7 +396,7 @@ impl<'a> StatusJudge<'a> {
         let is_compared = |node| states.iter().any(|state| state.node == node && has_partner(state));
         let alone = states.iter().rfind(|state| !is_compared(state.node));
         let alone = alone.map(|StateHash { node, index, .. }| {
-            format!("{node} was at index {index}, and no other node was")
+            format!("{node} was the only node at index {index}")
         });
         alone.or_else(|| self.info.state_error.clone())
     }

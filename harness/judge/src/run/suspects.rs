@@ -14,12 +14,12 @@ use serde::Deserialize;
 /// A power loss is an unlikely cause if another one has discarded this many times as much of the data at risk.
 const NEGLIGIBLE_RATIO: u64 = 10;
 
-/// The faults of a run.
+/// A run's faults, as candidate causes for a finding.
 #[derive(Clone, Copy, Debug)]
 pub struct Suspects<'a> {
-    /// When each fault was active, in order of their starts.
+    /// When each fault was active, ordered by start time.
     pub windows: &'a [FaultWindow],
-    /// What each fault did. Empty for a history without a run.
+    /// What each fault did. Empty for a standalone history.
     pub records: &'a [FaultRecord],
     /// The size of the cluster.
     pub nodes: u16,
@@ -40,7 +40,8 @@ struct Discarded {
 }
 
 impl<'a> Suspects<'a> {
-    /// The faults that can have caused a finding, the most likely first. `cited` are the finding's operations.
+    /// Returns the faults that could have caused a finding, most likely first. `cited` contains the finding's
+    /// operations.
     pub fn rank(&self, finding: &Finding, cited: &[&Operation]) -> Vec<&'a FaultWindow> {
         let mut faults = Vec::from_iter(self.windows.iter().filter(|fault| finding.can_be_caused_by(fault)));
         faults.retain(|fault| !self.has_missed(fault));
@@ -93,7 +94,7 @@ impl<'a> Suspects<'a> {
         started.map_or(fault.start_ns, |record| record.time)
     }
 
-    /// Whether the fault is a crash whose nodes never reached a crash point.
+    /// Returns whether the fault is a crash whose nodes never reached a crash point.
     pub fn has_missed(&self, fault: &FaultWindow) -> bool {
         fault.has(FaultEffect::InterruptsStep)
             && self.records_of(fault).any(|record| ReachedPoint::has_missed(&record.evidence))

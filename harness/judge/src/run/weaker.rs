@@ -13,8 +13,9 @@ const MEMORY_DIVISOR: u64 = 256;
 /// Each weaker claim gets the time of the checkers divided by this number.
 const TIME_DIVISOR: u32 = 6;
 
-/// The claim of a run with this verdict. If it is violated, the weaker claims are judged too. `history` is `None` if it is
-/// too long to be in memory; the claims that need it are then undecided.
+/// Returns the claim result for a run with the given verdict. If the claim is violated, the weaker claims are
+/// also checked. `history` is `None` if it does not fit in memory, in which case claims that require it are
+/// undecided.
 pub fn judge_claim(
     criteria: &Criteria,
     verdict: &TestVerdict,

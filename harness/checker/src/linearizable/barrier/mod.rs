@@ -40,7 +40,8 @@ use crate::{Budget, Checker, History, Judgement, View, clients};
 /// The entry of the model `barrier` in the list of models.
 pub(crate) const INFO: ModelInfo = ModelInfo {
     name: "barrier",
-    about: "nobody passes before all have arrived: arrive, pass, await; begins with the number of parties",
+    about: "a barrier that blocks until all parties have arrived: arrive, pass, await; initial value is \
+         the number of parties",
     make: |initial, algorithm| barrier_checker(parties(initial)?, algorithm),
     fits: |words| words.has(&["arrive", "pass", "await"], &[]),
 };
@@ -70,7 +71,7 @@ fn barrier_checker(
     }
 }
 
-/// The model `barrier`.
+/// The `barrier` model.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Barrier {
     parties: Option<u64>,
@@ -80,7 +81,7 @@ pub struct Barrier {
 const BYTES_PER_OPERATION: usize = 256;
 
 impl Barrier {
-    /// A barrier with that many parties; `None`: as many as arrive.
+    /// Creates a barrier for the given number of parties or, with `None`, for however many arrive.
     pub fn new(parties: Option<u64>) -> Self {
         Self { parties }
     }

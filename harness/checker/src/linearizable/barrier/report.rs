@@ -36,7 +36,7 @@ pub(super) fn unsupported(unsupported: &Unsupported) -> Examination {
 pub(super) fn exhausted(keys: &[KeyVisits], limit: Limit) -> Examination {
     let mut judgement = begun();
     let total: usize = keys.iter().map(|key| key.completed).sum();
-    let reason = format!("undecided, because {limit} after 0 of {total} operations were placed");
+    let reason = format!("undecided: {limit} after 0 of {total} operations were linearized");
     judgement.unknown("exhausted", reason);
     let count = keys.len() as u64;
     let crashed = keys.iter().map(|key| key.crashed as u64).sum();
@@ -78,7 +78,7 @@ impl Report<'_> {
         let passed = |key: &&KeyVisits| key.generations.iter().any(|(_, generation)| generation.is_passed());
         let observed = keys.iter().filter(passed).count();
         if observed == 0 {
-            judgement.unknown("nothing", "nothing was observed: nobody passed the barrier");
+            judgement.unknown("nothing", "nothing was observed: no party passed the barrier");
         }
         let keys: Vec<KeyExamination> = keys.iter().map(|key| self.key(key)).collect();
         self.conclude(&keys, &mut judgement);
@@ -159,13 +159,13 @@ impl Report<'_> {
             Why::Later { arrival, party } => {
                 let later = &self.operations[arrival];
                 let party = self.values.text(party);
-                message!("party {party} arrived only later: {}", describe(later))
+                message!("party {party} did not arrive until later: {}", describe(later))
             }
             Why::NotArrived { party } => {
                 message!("party {} had not arrived", self.values.text(party))
             }
             Why::TooFew { arrived, parties } => {
-                message!("only {arrived} of {parties} parties can have arrived by then")
+                message!("only {arrived} of {parties} parties could have arrived by then")
             }
         }
     }

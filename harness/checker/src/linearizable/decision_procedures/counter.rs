@@ -21,7 +21,7 @@ use std::collections::BinaryHeap;
 use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task};
 use crate::models::{Counter, CounterOp};
 
-/// The decision procedure `counter`, for histories of a counter.
+/// The `counter` decision procedure, for counters.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct CounterRules;
 
@@ -98,7 +98,7 @@ fn step_size(task: &Task<Counter>) -> Result<i128, Decision> {
     }
     let same_sign = |op: &CounterOp| delta(op).signum() * first.signum() >= 0;
     if !task.calls.iter().all(|call| same_sign(&call.op)) {
-        return Err(Decision::Abstain("the counter increases and decreases"));
+        return Err(Decision::Abstain("the counter both increases and decreases"));
     }
     if task.calls.iter().any(|call| matches!(call.op, CounterOp::Add(delta) if delta != 0)) {
         return Err(Decision::Abstain("some increments of different sizes have no result"));

@@ -12,7 +12,7 @@ use super::super::{
 use crate::linearizable::Model;
 use crate::models::{Fence, FencedLock, FencedLockOp, ValueToken};
 
-/// The decision procedure `holds`, for histories of a fenced lock.
+/// The `holds` decision procedure, for fenced locks.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Holds;
 
@@ -88,7 +88,7 @@ fn arrange(
 ) -> Result<Vec<usize>, Stop> {
     let calls = &task.calls;
     if task.init != Fence::default() {
-        return Err(Stop::Abstain("the lock was used before"));
+        return Err(Stop::Abstain("the lock is not in its initial state"));
     }
     if calls.len() >= NONE as usize {
         return Err(Stop::Abstain("there are too many operations"));
@@ -112,7 +112,7 @@ fn arrange(
     // Refused operations do not change the lock, so a history that is illegal without them is also illegal with them. But
     // a legal order would have to include them, and this procedure does not place them.
     if gathered.observations {
-        return Err(Stop::Abstain("there are refused operations"));
+        return Err(Stop::Abstain("the history contains rejected operations"));
     }
     Ok(order)
 }

@@ -11,7 +11,7 @@
 use crate::linearizable::{BudgetTracker, Call, Decision, DecisionProcedure, Limit, Task, ValueId};
 use crate::models::{Elements, Set, SetOp};
 
-/// The decision procedure `set`, for histories of a set.
+/// The `set` decision procedure, for sets.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SetRules;
 

@@ -70,7 +70,8 @@ use search::{Outcome, Search, Stop};
 
 use super::{Algorithm, Allowance, BudgetTracker, Effort, Finding, Limit, Model, Reached, Task};
 
-/// The algorithm `frontier`: it follows all reachable configurations, event by event (Lowe's just-in-time linearization).
+/// The `frontier` algorithm, which tracks all reachable configurations event by event (Lowe's just-in-time
+/// linearization).
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Frontier;
 

@@ -8,7 +8,7 @@ use super::{Guide, Guided, reserve};
 use crate::linearizable::{BudgetTracker, Call, Effort, Limit, MemoryReservation, Task};
 use crate::models::{Counter, CounterOp};
 
-/// The most floors that are kept. With fewer the bound is weaker, but still right.
+/// The maximum number of floors to keep. Keeping fewer weakens the bound, but it remains sound.
 const MAX_FLOORS: usize = 64;
 
 /// The guide for a counter. It has only conditions.
@@ -118,6 +118,6 @@ impl Guide for Bounds {
     }
 
     fn search(&self, _: &Effort<'_>) -> Result<Guided, Limit> {
-        Err(Limit::NotApplicable("the guide of a counter has no search"))
+        Err(Limit::NotApplicable("there is no guided search for counters"))
     }
 }

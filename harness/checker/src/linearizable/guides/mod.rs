@@ -20,28 +20,31 @@ pub(crate) use queue::queue_guide;
 
 use super::{BudgetTracker, Effort, Limit};
 
-/// Necessary conditions and a search, prepared for one history. See [`Model::guide`](super::Model::guide).
+/// Model-specific necessary conditions and a guided search, prepared for one history. See
+/// [`Model::guide`](super::Model::guide).
 pub trait Guide {
-    /// Checks conditions that every linearizable history meets, in about linear time. If one is broken, returns the index
-    /// of an event near the failure.
+    /// Checks necessary conditions for linearizability in roughly linear time. If a condition is violated,
+    /// returns the index of an event near the failure.
     ///
     /// # Errors
-    /// Fails if the budget of time or memory runs out.
+    /// Fails if the time or memory budget runs out.
     fn contradiction(&self, tracker: &BudgetTracker) -> Result<Option<u64>, Limit>;
 
     /// Searches for a legal order.
     ///
     /// # Errors
-    /// Fails if the steps or the budget run out, and with [`Limit::NotApplicable`] if the search gives up.
+    /// Fails if the step limit is reached or the budget runs out. Returns [`Limit::NotApplicable`] if the
+    /// search gives up.
     fn search(&self, effort: &Effort<'_>) -> Result<Guided, Limit>;
 }
 
-/// The result of the search of a [`Guide`].
+/// The result of a [`Guide`]'s search.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Guided {
     /// The history is linearizable.
     Legal {
-        /// The positions of the calls, in a legal order. It is replayed in the model before it counts.
+        /// The positions of the calls, in a legal order. The order is validated against the model before it
+        /// is accepted.
         order: Vec<usize>,
     },
     /// The history is not linearizable.

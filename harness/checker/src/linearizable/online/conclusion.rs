@@ -64,12 +64,12 @@ impl<'a> Online<'a> {
         sorted
     }
 
-    /// Adds what the ordinary checker could not know, and sets the verdict to that of the findings.
+    /// Adds information unavailable to the offline checker, and derives the verdict from the findings.
     fn complete(&self, judgement: &mut Judgement, is_unread: bool) {
         let worst = judgement.findings.iter().map(|finding| finding.valid).max();
         judgement.valid = worst.unwrap_or(Verdict::Valid);
         if is_unread {
-            judgement.unknown("unread", "some keys could not be read again, to be checked as a whole");
+            judgement.unknown("unread", "some keys could not be reloaded for a full check");
         }
         if let Some(violation) = &self.status.violation {
             judgement.reconcile(violation);

@@ -67,7 +67,7 @@ enum Stage<'a> {
 struct Key<'a> {
     name: Option<Value>,
     stage: Stage<'a>,
-    /// The operations that the model does not ignore, and those of them that crashed.
+    /// The number of operations that the model does not ignore, and how many of them crashed.
     operations: u64,
     crashed: u64,
     /// The completions since the last search.

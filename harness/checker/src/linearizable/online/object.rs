@@ -4,7 +4,7 @@ use ordalia_history::{Operation, Value};
 
 use crate::linearizable::{Algorithm, BudgetTracker, Call, Finding, Model, Parsed, Task, Values};
 
-/// The most values that a state may need. They are numbered again for each search.
+/// The maximum number of values that a state may require. They are renumbered for each search.
 const MAX_VALUES: usize = 1 << 16;
 
 /// What an operation is to the model.

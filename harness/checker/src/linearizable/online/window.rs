@@ -21,7 +21,7 @@ const RECENT_CRASHED: usize = 32;
 /// The number of anchors before a failure from which a proof is tried.
 const ANCHORS: usize = 4;
 
-/// The most characters of a result in a finding.
+/// The maximum length of a result in a finding, in characters.
 const SHOWN: usize = 80;
 
 /// What all windows share.

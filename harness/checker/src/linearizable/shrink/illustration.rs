@@ -13,7 +13,7 @@ use super::Trial;
 /// The number of starting points that are tried, each twice as far back as the previous one.
 const MAX_STARTS: usize = 20;
 
-/// The most operations that are removed one by one.
+/// The maximum number of operations to remove one at a time.
 const MAX_SHRUNK: usize = 400;
 
 /// A few pieces of a proof that fail alone; `None` if none are found.

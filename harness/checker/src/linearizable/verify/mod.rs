@@ -28,7 +28,7 @@ use crate::{History, clients};
 /// large.
 const MAX_BYTES: usize = 1 << 28;
 
-/// The most steps of the model in all. Beyond it the proof is too large.
+/// The maximum total number of model steps. A proof that requires more is too large.
 const MAX_STEPS: u64 = 1 << 25;
 
 fn refuted<T>(reason: String) -> Result<T, Refusal> {
@@ -63,7 +63,7 @@ fn verify_erased(
             |print: &Fingerprint| format!("{} operations, checksum {}", print.operations, print.crc32);
         let expected = describe(&certificate.history);
         let found = describe(&found);
-        return refuted(format!("it belongs to another history: expected {expected}, found {found}"));
+        return refuted(format!("it belongs to a different history: expected {expected}, found {found}"));
     }
     match &certificate.violation {
         None if certificate.valid => every_key(model, history, certificate),
@@ -104,7 +104,7 @@ fn every_key(
         operations += order.len();
     }
     if !observed {
-        return refuted("no operation shows the state of an object".into());
+        return refuted("no operation reveals the state of an object".into());
     }
     Ok(Proved::Valid { keys, operations })
 }
@@ -129,7 +129,7 @@ fn replayed(
         let refute =
             |why: &str| refuted(format!("{object}, entry {number} of the order (event {invoke}): {why}"));
         let Some(call) = left.remove(invoke) else {
-            return refute("expected an operation that took effect and is not placed yet");
+            return refute("expected an operation that took effect and is not already in the order");
         };
         if call.complete.is_some_and(|end| end < last_begun) {
             return refute(&format!(
@@ -146,7 +146,7 @@ fn replayed(
         state = after;
     }
     match left.values().filter(|call| call.complete.is_some()).map(|call| call.invoke).min() {
-        Some(missing) => refuted(format!("{object}: the operation of event {missing} is not placed")),
+        Some(missing) => refuted(format!("{object}: the operation at event {missing} is missing from the order")),
         None => Ok(observed),
     }
 }
@@ -177,7 +177,8 @@ fn violated(model: &dyn ErasedModel, history: &History, violation: &Violation) -
             if let Some(before) = ended.get(&operation.process) {
                 let event = call.invoke;
                 return refuted(format!(
-                    "the process of event {event} continues after event {before}, so the completion of event {before} cannot be ignored"
+                    "event {event} follows event {before} in the same process, so the completion of \
+                     event {before} cannot be ignored"
                 ));
             }
 
@@ -245,7 +246,7 @@ fn apart(stays: &[(u64, Dependency)], goes: &[(u64, Dependency)]) -> Result<(), 
     let mut gone: HashMap<ValueId, u64> = HashMap::new();
     for (event, dependency) in goes {
         let Dependency::Values(values) = dependency else {
-            return refuted(format!("the operation of event {event} cannot be left out"));
+            return refuted(format!("the operation at event {event} cannot be omitted"));
         };
         gone.extend(values.iter().map(|value| (*value, *event)));
     }
@@ -258,13 +259,13 @@ fn apart(stays: &[(u64, Dependency)], goes: &[(u64, Dependency)]) -> Result<(), 
             Dependency::Kept => continue,
             Dependency::All | Dependency::AllValues => {
                 return refuted(format!(
-                    "if event {event} is in the proof, only observations can be left out"
+                    "if event {event} is in the proof, only observations can be omitted"
                 ));
             }
         };
         if let Some(other) = values.iter().find_map(|value| gone.get(value)) {
             return refuted(format!(
-                "event {other} is left out and shares a value with event {event}, which is kept"
+                "event {other} is omitted but shares a value with event {event}, which is kept"
             ));
         }
     }
@@ -273,7 +274,7 @@ fn apart(stays: &[(u64, Dependency)], goes: &[(u64, Dependency)]) -> Result<(), 
 
 fn distinct(events: &[u64]) -> Result<HashSet<u64>, Refusal> {
     let set: HashSet<u64> = events.iter().copied().collect();
-    if set.len() < events.len() { refuted("an operation is named twice".into()) } else { Ok(set) }
+    if set.len() < events.len() { refuted("an operation is listed twice".into()) } else { Ok(set) }
 }
 
 /// Parses a recorded operation; `None` if the model ignores it.
@@ -338,7 +339,7 @@ fn orderable(model: &dyn ErasedModel, init: Opaque, uses: &[Used]) -> Result<boo
                 }
             }
             if steps > MAX_STEPS || bytes > MAX_BYTES {
-                let what = if steps > MAX_STEPS { "steps of the model" } else { "cases to remember" };
+                let what = if steps > MAX_STEPS { "model steps" } else { "cases to track" };
                 return Err(Refusal::TooLarge(what, event));
             }
         }

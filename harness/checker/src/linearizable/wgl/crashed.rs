@@ -111,7 +111,7 @@ impl Crashed {
         if self.used == 0 {
             return;
         }
-        // With a horizon, the number of a class is that of its only call.
+        // With a horizon, each class has the same number as its only call.
         let first = self.classes(frontier).start;
         let end = self.words.iter().rposition(|word| *word != 0).map_or(0, |last| last + 1);
         let length_before = words.len();

@@ -38,7 +38,7 @@ use timeline::{ENDS, Timeline};
 
 use super::{Algorithm, Allowance, BudgetTracker, Counterexample, Effort, Finding, Limit, Model, Task};
 
-/// The algorithm `wgl`: the depth-first search of Wing and Gong, with Lowe's cache of configurations.
+/// The `wgl` algorithm: Wing and Gong's depth-first search with Lowe's configuration cache.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Wgl;
 

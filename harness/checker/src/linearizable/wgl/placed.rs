@@ -54,7 +54,7 @@ impl Placed {
         self.count -= 1;
     }
 
-    /// The bits from `low` to `high` in words; the first bit is that of `low`. At least one word.
+    /// Returns the bits from `low` to `high` as one or more words. The first bit corresponds to `low`.
     pub(super) fn window(&self) -> impl Iterator<Item = u64> + '_ {
         let base = self.low / 64;
         let shift = self.low % 64;

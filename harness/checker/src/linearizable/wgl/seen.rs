@@ -16,7 +16,7 @@ use crate::linearizable::{BudgetTracker, Limit};
 pub(super) struct Configuration<S> {
     /// The lowest rank that is not placed.
     low: u32,
-    /// The number of words in `more` that belong to the window; the others are those of the crashed calls.
+    /// The number of words in `more` that belong to the window; the rest represent crashed calls.
     window_words: u32,
     /// The placed calls among the 64 ranks from `low` on, one bit for each.
     window: u64,

@@ -37,7 +37,7 @@ use crate::linearizable::{
 /// `kv` for the command line and for lists.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "kv",
-    about: "one value a key: get, put, append to a string, cas, delete",
+    about: "a key-value store: get, put, append (to a string), cas, delete",
     make: |initial, algorithm| checker(Kv::new(any(initial)), algorithm),
     fits: |words| words.has(&["get", "put", "append", "delete", "set"], &["cas", "read", "write", "swap"]),
 };
@@ -45,7 +45,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
 /// The entry of the model `kv-append` in the list of models.
 pub(super) const APPEND_INFO: ModelInfo = ModelInfo {
     name: "kv-append",
-    about: "kv whose keys read as the empty string until they are written",
+    about: "like kv, but unwritten keys read as the empty string",
     make: |initial, algorithm| checker(Kv::new(empty(initial)), algorithm),
     fits: |_| false,
 };
@@ -55,7 +55,7 @@ fn empty(initial: Option<&Value>) -> Value {
     initial.filter(|value| !value.is_null()).cloned().unwrap_or_else(|| Value::String(String::new()))
 }
 
-/// The model `kv`, also known as `kv-append` where keys begin with the empty string.
+/// The `kv` model, also called `kv-append` when keys initially hold the empty string.
 #[derive(Clone, Debug, Default)]
 pub struct Kv {
     initial: Value,
@@ -67,16 +67,16 @@ pub struct Kv {
 /// lead to n! states.
 const UNOBSERVED: ValueId = ValueId::new(u32::MAX);
 
-/// The most bytes of a string that are shown.
+/// The maximum displayed length of a string, in bytes.
 const SHOWN_BYTES: usize = 60;
 
 impl Kv {
-    /// Keys with this initial value: nil for missing keys.
+    /// Creates a model whose keys have the given initial value. Nil means that keys are initially absent.
     pub fn new(initial: Value) -> Self {
         Self { initial, observed: None }
     }
 
-    /// The linearizability checker for this model.
+    /// Returns this model's linearizability checker.
     pub fn checker(self) -> Box<dyn Checker> {
         Box::new(Linearizable::new(self))
     }
@@ -287,7 +287,7 @@ impl Model for Kv {
             KvOp::Put(value) => format!("put {}", text(value)),
             KvOp::Append(end) => format!("append {}", show_text(end)),
             KvOp::Cas(from, to) => format!("cas {} → {}", text(from), text(to)),
-            KvOp::Refused(from, to) => format!("refused cas {} → {}", text(from), text(to)),
+            KvOp::Refused(from, to) => format!("rejected cas {} → {}", text(from), text(to)),
             KvOp::Delete(_) => "delete".to_owned(),
             KvOp::Missing(_) => "no such key".to_owned(),
         }
@@ -299,8 +299,8 @@ impl Model for Kv {
             KvOp::Get(value) => format!("returned {}", text(value)),
             KvOp::Put(value) => format!("put {}", text(value)),
             KvOp::Append(end) => format!("appended {}", show_text(end)),
-            KvOp::Cas(from, to) => format!("replaced {} by {}", text(from), text(to)),
-            KvOp::Refused(from, _) => format!("was refused because the value was not {}", text(from)),
+            KvOp::Cas(from, to) => format!("replaced {} with {}", text(from), text(to)),
+            KvOp::Refused(from, _) => format!("was rejected because the value was not {}", text(from)),
             KvOp::Delete(_) => "deleted the key".to_owned(),
             KvOp::Missing(_) => "found no such key".to_owned(),
         }
@@ -312,9 +312,9 @@ impl Model for Kv {
             KvOp::Get(_) | KvOp::Missing(_) => format!("get {held}"),
             KvOp::Put(_) | KvOp::Delete(_) => self.show(op, values),
             KvOp::Append(_) if self.step(state, op).is_some() => self.show(op, values),
-            KvOp::Append(_) => format!("refused {}, because the value was {held}", self.show(op, values)),
+            KvOp::Append(_) => format!("rejected {}, because the value was {held}", self.show(op, values)),
             KvOp::Cas(from, _) if *state != from.held => {
-                format!("refused {}, because the value was {held}", self.show(op, values))
+                format!("rejected {}, because the value was {held}", self.show(op, values))
             }
             KvOp::Cas(from, to) | KvOp::Refused(from, to) => {
                 self.show(&KvOp::Cas(from.clone(), to.clone()), values)

@@ -12,7 +12,7 @@ pub enum Held {
     Other(ValueId),
 }
 
-/// A value from the history, and the state that it stands for.
+/// A history value and the state it represents.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Datum {
     pub(super) id: ValueId,
@@ -29,18 +29,18 @@ impl Datum {
 /// An operation on a key.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum KvOp {
-    /// The key held that value.
+    /// The key held the given value.
     Get(Datum),
-    /// The key holds that value afterwards.
+    /// The key was set to the given value.
     Put(Datum),
-    /// The key held a string or was missing, and has this string at its end afterwards.
+    /// The given string was appended to a key that held a string or was absent.
     Append(Text),
-    /// The key held the first value, and holds the second afterwards.
+    /// The key held the first value and was set to the second.
     Cas(Datum, Datum),
-    /// A cas from the first to the second was refused, so the key did not hold the first.
+    /// A cas from the first value to the second was rejected, so the key did not hold the first value.
     Refused(Datum, Datum),
-    /// The key is missing afterwards, and reads as this value.
+    /// The key was deleted and now reads as the given value.
     Delete(Datum),
-    /// An operation found the key missing, which reads as this value.
+    /// An operation found the key absent. An absent key reads as the given value.
     Missing(Datum),
 }

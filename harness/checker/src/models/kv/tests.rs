@@ -99,15 +99,15 @@ fn errors_name_the_event_and_the_expected_value() {
     };
     assert_eq!(
         error("append", json!(5)),
-        "event 7: the model kv-append expected append with a string, found append with 5"
+        "event 7: the kv-append model expected append with a string, found append with 5"
     );
     assert_eq!(
         error("cas", json!([1])),
-        "event 7: the model kv-append expected cas with a value of the form [from, to], found cas with [1]"
+        "event 7: the kv-append model expected cas with a value of the form [from, to], found cas with [1]"
     );
     assert_eq!(
         error("pop", json!(null)),
-        "event 7: the model kv-append expected get, put, append, cas or delete, found \"pop\""
+        "event 7: the kv-append model expected get, put, append, cas or delete, found \"pop\""
     );
 }
 

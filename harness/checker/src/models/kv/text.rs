@@ -4,11 +4,11 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-/// An immutable string that is cheap to clone, to hash, and to append to.
+/// An immutable string that is cheap to clone, hash and append to.
 ///
-/// It is a linked list of pieces, the last one first. Two strings are equal if their bytes are, however they
-/// were built. The comparison stops at the first shared piece, so it only takes time for the parts that
-/// differ.
+/// It is stored as a linked list of chunks in reverse order. Two strings are equal if their bytes are equal,
+/// however they were built. Comparison stops at the first shared chunk, so its cost depends only on the parts
+/// that differ.
 #[derive(Clone)]
 pub struct Text(Arc<Piece>);
 
@@ -22,10 +22,10 @@ struct Piece {
 }
 
 impl Text {
-    /// Memory for one more piece in bytes, without its text, which it shares with the operation.
+    /// The per-chunk memory overhead in bytes, excluding the text, which is shared with the operation.
     pub const PIECE_BYTES: usize = size_of::<Piece>() + 2 * size_of::<usize>();
 
-    /// A string of one piece.
+    /// Creates a string with a single chunk.
     pub fn new(own: &str) -> Self {
         Self(Arc::new(Piece { before: None, own: own.into(), length: own.len(), digest: Digest::new(own) }))
     }
@@ -38,7 +38,8 @@ impl Text {
         }
     }
 
-    /// This string followed by the other. The time is linear in the pieces of the other, which is mostly one.
+    /// Returns this string followed by `other`. Runs in time linear in the number of chunks in `other`, which
+    /// is usually one.
     #[must_use]
     pub fn append(&self, other: &Self) -> Self {
         let pieces: Vec<&Piece> = other.pieces().collect();
@@ -60,7 +61,7 @@ impl Text {
         std::iter::successors(Some(&*self.0), |piece| piece.before.as_ref().map(|before| &*before.0))
     }
 
-    /// At most that many bytes from the end, and whether this is the whole string.
+    /// Returns a suffix of at most `max_bytes` bytes, and whether that suffix is the whole string.
     pub fn end(&self, max_bytes: usize) -> (String, bool) {
         let mut pieces = Vec::new();
         let mut length = 0;
@@ -172,8 +173,8 @@ const PRIME: u64 = (1 << 61) - 1;
 /// An arbitrary number below the prime.
 const BASE: u64 = 0x0c3a_7d15_9b2f_4e61;
 
-/// The polynomial hash of Karp and Rabin (1987): the hash of a string follows from those of its parts. Equal
-/// strings have equal hashes. Strings with equal hashes are compared.
+/// The Karp–Rabin polynomial hash (1987): a string's hash can be computed from the hashes of its parts. Equal
+/// strings have equal hashes, and strings with equal hashes are compared in full.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Digest {
     value: u64,

@@ -1,7 +1,7 @@
-//! Converts a history whose operations have the keys of the map as their own keys.
+//! Converts a history whose operations are keyed by map key.
 //!
-//! Linearizability is local, so keys that no scan connects are independent objects. Ranges that overlap are merged, and each
-//! merged range becomes a map of its own. So does each key outside of all ranges.
+//! Linearizability is local, so keys that no scan connects are independent objects. Overlapping ranges are
+//! merged. Each merged range becomes a separate map, as does each key outside all ranges.
 
 use ordalia_history::{Operation, Outcome, Value};
 use serde_json::json;
@@ -12,10 +12,11 @@ use super::scan::arguments;
 use crate::key_range::{Bound, KeyRange, key_text};
 
 impl OrderedMap {
-    /// Rewrites a history in which each get, put and delete has a key of the map as its own key, and scans have no key. The keys
-    /// move into the values, and each operation gets the name of an independent group of keys instead.
+    /// Rewrites a history in which gets, puts and deletes use a map key as their operation key, and scans
+    /// have no key. The map keys are moved into the operation values, and each operation is instead keyed by
+    /// its independent group of map keys.
     ///
-    /// Returns whether the history had that form. Any other one is not changed.
+    /// Returns whether the history had this form. Other histories are left unchanged.
     pub fn regroup(operations: &mut [Operation]) -> bool {
         if !has_keys_of_map(operations) {
             return false;
@@ -43,7 +44,7 @@ impl OrderedMap {
     }
 }
 
-/// Whether the keys of the operations are those of the map, and not the names of several maps.
+/// Whether the operation keys are keys within one map, rather than the names of several maps.
 fn has_keys_of_map(operations: &[Operation]) -> bool {
     let mut has_scans = false;
     let mut has_keys = false;
@@ -129,7 +130,8 @@ impl Groups {
         self.last_from(range.start.as_ref()).map(name)
     }
 
-    /// The name of the group of a key: that of its range, or else its own text. `None` for a key that the model refuses.
+    /// Returns a key's group name: the name of its range, or else the key's text. Returns `None` if the model
+    /// rejects the key.
     fn of_key(&self, key: &Value) -> Option<Value> {
         let text = key_text(key)?;
         let place = Bound::of_key(&text, self.is_numeric);

@@ -41,12 +41,12 @@ use crate::linearizable::{
 /// The entry of the model `ordered-map` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: OrderedMap::NAME,
-    about: "keys in order: get, put, delete, and scans of ranges",
+    about: "a map sorted by key: get, put, delete and range scans",
     make: |initial, algorithm| checker(OrderedMap::new(entries(initial)?), algorithm),
     fits: |words| words.has(&[op::SCAN], &[&op::GETS[..], &op::PUTS[..], &[op::DELETE]].concat()),
 };
 
-/// The most entries that are shown of a state or a result.
+/// The maximum number of entries shown per state or result.
 const SHOWN: usize = 16;
 
 /// Reads an initial value: an object of keys and their values.
@@ -54,29 +54,29 @@ fn entries(initial: Option<&Value>) -> Result<Map<String, Value>, ModelError> {
     match initial {
         None | Some(Value::Null) => Ok(Map::new()),
         Some(Value::Object(entries)) => Ok(entries.clone()),
-        Some(other) => Err(ModelError::initial(OrderedMap::NAME, "an object of keys and values", other)),
+        Some(other) => Err(ModelError::initial(OrderedMap::NAME, "an object mapping keys to values", other)),
     }
 }
 
-/// The model `ordered-map`.
+/// The `ordered-map` model.
 #[derive(Clone, Debug, Default)]
 pub struct OrderedMap {
     initial: Map<String, Value>,
 }
 
-/// The keys that exist, with their values, sorted by their texts.
+/// The map's entries, sorted by each key's string form.
 pub type MapEntries = Arc<[MapEntry]>;
 
 impl OrderedMap {
     /// The name of the model on the command line.
     pub const NAME: &str = "ordered-map";
 
-    /// A map that has these entries at first.
+    /// Creates a map with the given initial entries.
     pub fn new(initial: Map<String, Value>) -> Self {
         Self { initial }
     }
 
-    /// The checker of this model, with the default algorithm.
+    /// Returns this model's checker, using the default algorithm.
     pub fn checker(self) -> Box<dyn Checker> {
         Box::new(Linearizable::new(self))
     }

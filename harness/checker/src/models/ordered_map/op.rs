@@ -15,17 +15,17 @@ pub(super) const PUTS: [&str; 3] = ["put", "write", "set"];
 pub(super) const DELETE: &str = "delete";
 pub(super) const SCAN: &str = "scan";
 
-/// The text of a key, and its value. The value nil means that the key is missing.
+/// A key's string form and its value. A nil value means that the key is absent.
 pub type MapEntry = (Arc<str>, ValueId);
 
 /// An operation on an ordered map, with its result.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum MapOp {
-    /// Gives a key a value. With nil it deletes the key.
+    /// Sets a key's value, or deletes the key if the value is nil.
     Put(MapEntry),
-    /// Found this value in a key.
+    /// A read that returned this entry.
     Get(MapEntry),
-    /// Found these rows in a range of keys.
+    /// A range scan that returned these rows.
     Scan(Arc<Scan>),
 }
 
@@ -119,6 +119,6 @@ fn read_value<'a>(context: &ParseContext<'a>, key: &str) -> Result<&'a Value, Un
     }
     match pair(&operation.output) {
         Some((same_key, value)) if key_text(same_key).as_deref() == Some(key) => Ok(value),
-        _ => Err(context.output("[key, value], with the key of its invocation")),
+        _ => Err(context.output("[key, value], with the same key as its invocation")),
     }
 }

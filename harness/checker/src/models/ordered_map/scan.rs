@@ -10,7 +10,7 @@ use crate::key_range::{Bound, KeyRange, key_text};
 use crate::linearizable::{Unsupported, ValueId, Values};
 use crate::models::words::ParseContext;
 
-/// A scan of a range of keys, with the rows that it returned.
+/// A range scan and the rows it returned.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Scan {
     /// The range that the scan asked for.
@@ -40,7 +40,7 @@ pub(super) enum Defect {
 impl fmt::Display for Defect {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Outside(key) => write!(f, "key {key} is outside of that range"),
+            Self::Outside(key) => write!(f, "key {key} is outside that range"),
             Self::Repeated(key) => write!(f, "it listed key {key} twice"),
             Self::Descending(first, second) => {
                 write!(f, "it listed key {first} before the lower key {second}")
@@ -70,8 +70,9 @@ impl Scan {
     /// Parses a scan that was ok.
     pub(super) fn parse(context: &ParseContext<'_>, values: &mut Values) -> Result<Self, Unsupported> {
         const ARGUMENT: &str =
-            "[start, end] or [start, end, limit], with two strings or two integers, and a limit from 1";
-        const RESULT: &str = "an object of keys and values, or a list of [key, value]";
+            "[start, end] or [start, end, limit], where the bounds are both strings or both integers \
+             and the limit is at least 1";
+        const RESULT: &str = "an object mapping keys to values, or a list of [key, value]";
         let output = &context.operation.output;
         let (asked, limit) = arguments(&context.operation.input).ok_or_else(|| context.input(ARGUMENT))?;
         let mut rows = rows(output, values).ok_or_else(|| context.output(RESULT))?;

@@ -120,7 +120,7 @@ impl<'a> Context<'a> {
                 show(&writer.op, self.values),
                 at_event(writer.invoke)
             ),
-            None if value == ValueId::NIL => message!("it missed key {key}, which nobody ever deleted"),
+            None if value == ValueId::NIL => message!("it missed key {key}, which was never deleted"),
             None => message!("no put that may have taken effect wrote {text} to key {key}"),
         }
     }
@@ -129,7 +129,7 @@ impl<'a> Context<'a> {
     fn outdated(&self, key: &str, value: ValueId, newer: &Call<MapOp>) -> Message {
         let completed = self.completed(newer, key);
         if value == ValueId::NIL {
-            message!("it missed key {key}: {} before it began, and no delete can have followed", completed)
+            message!("it missed key {key}: {} before it began, and no delete could have followed", completed)
         } else {
             let text = self.values.text(value);
             message!("key {key} no longer had the value {text}: {} before it began", completed)

@@ -1,5 +1,5 @@
 //! Persistent data structures for large states. A new version shares all but a few nodes with the old one.
-//! Its hash is known at once, and related versions are compared fast.
+//! Its hash is available in constant time, and related versions are cheap to compare.
 
 mod multiset;
 mod sequence;

@@ -128,17 +128,17 @@ impl Node {
 }
 
 impl Multiset {
-    /// The number of members, with duplicates.
+    /// Returns the number of members, counting duplicates.
     pub fn len(&self) -> u64 {
         self.root.as_ref().map_or(0, |root| root.len())
     }
 
-    /// Whether the multiset is empty.
+    /// Returns whether the multiset is empty.
     pub fn is_empty(&self) -> bool {
         self.root.is_none()
     }
 
-    /// How often the multiset contains a value.
+    /// Returns the number of occurrences of a value.
     pub fn count(&self, value: ValueId) -> u32 {
         let mut node = self.root.as_ref();
         while let Some(Node::Branch(branch)) = node.map(|node| &**node) {
@@ -160,7 +160,7 @@ impl Multiset {
         Self { root: Some(root) }
     }
 
-    /// Removes a value once; `None` if it is not a member.
+    /// Returns a copy with one occurrence of the value removed, or `None` if the value is not a member.
     #[must_use]
     pub fn without(&self, value: ValueId) -> Option<Self> {
         if self.count(value) == 0 {
@@ -169,7 +169,7 @@ impl Multiset {
         Some(Self { root: self.root.as_ref().and_then(|root| Node::remove(root, value)) })
     }
 
-    /// Memory in bytes that a version does not share with the previous one.
+    /// Returns the number of bytes that a version does not share with its predecessor.
     pub fn bytes_of_a_version(&self) -> usize {
         // A path from the root to a leaf; an allocation has two counters and is rounded up.
         let nodes = self.len().checked_ilog2().map_or(0, |depth| depth as usize + 2);
@@ -186,7 +186,7 @@ impl Multiset {
         values.iter().fold(0, |sum, value| sum.wrapping_add(term(*value)))
     }
 
-    /// The members with duplicates, sorted by their numbers.
+    /// Iterates over the members, including duplicates, in ID order.
     pub fn iter(&self) -> impl Iterator<Item = ValueId> + '_ {
         let mut pending: Vec<&Node> = self.root.iter().map(|root| &**root).collect();
         let leaves = std::iter::from_fn(move || {

@@ -21,11 +21,11 @@ const INVERSE: u64 = {
     inverse
 };
 
-/// A sequence of values: the last `len` links of a linked list of all values that were ever appended.
+/// A sequence of values, stored as the last `len` links in a linked list of every value ever appended.
 ///
-/// Appending and removing the last value take constant time. Removing the first value takes logarithmic time,
-/// because each link also points to one far behind it (Myers, *An applicative random-access stack*, 1983).
-/// Removed first values stay in the list, which all versions share.
+/// Appending a value and removing the last value take constant time. Removing the first value takes
+/// logarithmic time, because each link also has a jump pointer (Myers, *An applicative random-access stack*,
+/// 1983). Values removed from the front remain in the list, which all versions share.
 #[derive(Clone)]
 pub struct Sequence {
     last: Option<Arc<Link>>,
@@ -82,12 +82,12 @@ impl Default for Sequence {
 }
 
 impl Sequence {
-    /// The number of values.
+    /// Returns the number of values.
     pub fn len(&self) -> u64 {
         self.len
     }
 
-    /// Whether the sequence is empty.
+    /// Returns whether the sequence is empty.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
@@ -105,12 +105,12 @@ impl Sequence {
         }
     }
 
-    /// The last value; `None` if the sequence is empty.
+    /// Returns the last value, or `None` if the sequence is empty.
     pub fn last(&self) -> Option<ValueId> {
         self.links().next().map(|link| link.value)
     }
 
-    /// The first value; `None` if the sequence is empty.
+    /// Returns the first value, or `None` if the sequence is empty.
     pub fn first(&self) -> Option<ValueId> {
         if self.len == 0 {
             return None;
@@ -126,7 +126,7 @@ impl Sequence {
         Some(link.value)
     }
 
-    /// Removes the last value; `None` if it is empty.
+    /// Returns a copy without the last value, or `None` if the sequence is empty.
     #[must_use]
     pub fn without_last(&self) -> Option<Self> {
         if self.len == 0 {
@@ -144,7 +144,7 @@ impl Sequence {
         })
     }
 
-    /// Removes the first value; `None` if it is empty.
+    /// Returns a copy without the first value, or `None` if the sequence is empty.
     #[must_use]
     pub fn without_first(&self) -> Option<Self> {
         let first = self.first()?;
@@ -156,7 +156,7 @@ impl Sequence {
         Some(Self { last: self.last.clone(), len: self.len - 1, hash, power })
     }
 
-    /// Memory in bytes that a version does not share with the previous one.
+    /// Returns the number of bytes that a version does not share with its predecessor.
     pub fn bytes_of_a_version() -> usize {
         // One link; an allocation has two counters and is rounded up.
         size_of::<Link>() + 32
@@ -169,7 +169,7 @@ impl Sequence {
             .take(usize::try_from(self.len).unwrap_or(usize::MAX))
     }
 
-    /// The values from the last to the first.
+    /// Iterates over the values in reverse order.
     pub fn iter_back(&self) -> impl Iterator<Item = ValueId> + '_ {
         self.links().map(|link| link.value)
     }

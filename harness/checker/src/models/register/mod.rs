@@ -21,7 +21,7 @@ use crate::linearizable::{
 /// `register` for the command line and for lists.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "register",
-    about: "one value: read, write",
+    about: "a single value: read, write",
     make: |initial, algorithm| checker(Register::new(any(initial)), algorithm),
     fits: |words| words.has(&["read", "write", "swap"], &[]),
 };
@@ -29,12 +29,12 @@ pub(super) const INFO: ModelInfo = ModelInfo {
 /// The entry of the model `cas-register` in the list of models.
 pub(super) const CAS_INFO: ModelInfo = ModelInfo {
     name: "cas-register",
-    about: "one value: read, write, cas; a cas refused for the value is an observation",
+    about: "a single value: read, write, cas; a cas that fails its comparison counts as an observation",
     make: |initial, algorithm| checker(Register::with_cas(any(initial)), algorithm),
     fits: |words| words.has(&["cas"], &["read", "write", "swap"]),
 };
 
-/// The models `register` and `cas-register`.
+/// The `register` and `cas-register` models.
 #[derive(Clone, Debug, Default)]
 pub struct Register {
     initial: Value,
@@ -42,18 +42,18 @@ pub struct Register {
 }
 
 impl Register {
-    /// The model `register`: read and write.
+    /// Creates the `register` model, which supports read and write.
     pub fn new(initial: Value) -> Self {
         Self { initial, with_cas: false }
     }
 
-    /// The model `cas-register`: read, write and cas.
+    /// Creates the `cas-register` model, which supports read, write and cas.
     pub fn with_cas(initial: Value) -> Self {
         Self { initial, with_cas: true }
     }
 
-    /// The linearizability checker for this model. It is created here so that the searches are compiled only
-    /// once.
+    /// Returns this model's linearizability checker. Constructing it here ensures that the searches are
+    /// compiled only once.
     pub fn checker(self) -> Box<dyn Checker> {
         Box::new(Linearizable::new(self))
     }
@@ -221,7 +221,7 @@ impl Model for Register {
             RegisterOp::Write(value) => format!("write {}", values.text(value)),
             RegisterOp::Cas(from, to) => format!("cas {} → {}", values.text(from), values.text(to)),
             RegisterOp::Refused(from, to) => {
-                format!("refused cas {} → {}", values.text(from), values.text(to))
+                format!("rejected cas {} → {}", values.text(from), values.text(to))
             }
         }
     }
@@ -230,9 +230,9 @@ impl Model for Register {
         match *op {
             RegisterOp::Read(value) => format!("returned {}", values.text(value)),
             RegisterOp::Write(value) => format!("wrote {}", values.text(value)),
-            RegisterOp::Cas(from, to) => format!("replaced {} by {}", values.text(from), values.text(to)),
+            RegisterOp::Cas(from, to) => format!("replaced {} with {}", values.text(from), values.text(to)),
             RegisterOp::Refused(from, _) => {
-                format!("was refused because the value was not {}", values.text(from))
+                format!("was rejected because the value was not {}", values.text(from))
             }
         }
     }
@@ -243,7 +243,7 @@ impl Model for Register {
             RegisterOp::Write(_) => self.show(op, values),
             RegisterOp::Cas(from, to) if *state != from => {
                 format!(
-                    "refused {}, because the value was {}",
+                    "rejected {}, because the value was {}",
                     self.show(&RegisterOp::Cas(from, to), values),
                     values.text(*state)
                 )
@@ -318,9 +318,9 @@ mod tests {
         let mut values = Values::default();
         let cas = operation("cas", json!([1]), Value::Null, Outcome::Ok);
         let error = Register::with_cas(Value::Null).parse(&cas, &mut values).unwrap_err();
-        let text = "event 7: the model cas-register expected cas with a value of the form [from, to], found cas with [1]";
+        let text = "event 7: the cas-register model expected cas with a value of the form [from, to], found cas with [1]";
         assert_eq!(error.to_string(), text);
         let error = Register::new(Value::Null).parse(&cas, &mut values).unwrap_err();
-        assert_eq!(error.to_string(), "event 7: the model register expected read or write, found \"cas\"");
+        assert_eq!(error.to_string(), "event 7: the register model expected read or write, found \"cas\"");
     }
 }

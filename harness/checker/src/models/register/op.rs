@@ -5,12 +5,12 @@ use crate::linearizable::ValueId;
 /// An operation on a register.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum RegisterOp {
-    /// The register held that value.
+    /// The register held the given value.
     Read(ValueId),
-    /// The register holds that value afterwards.
+    /// The register was set to the given value.
     Write(ValueId),
-    /// The register held the first value, and holds the second afterwards.
+    /// The register held the first value and was set to the second.
     Cas(ValueId, ValueId),
-    /// A cas from the first to the second value was refused, so the register did not hold the first.
+    /// A cas from the first value to the second was rejected, so the register did not hold the first value.
     Refused(ValueId, ValueId),
 }

@@ -28,7 +28,8 @@ use crate::linearizable::{
 /// The entry of the model `versioned-register` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "versioned-register",
-    about: "one value and its version: read, write, cas by version; begins with a value as version 0, or nothing",
+    about: "a value with a version number: read, write, cas by version; starts empty, or with a value at \
+         version 0",
     make: |initial, algorithm| checker(VersionedRegister { initial: any(initial) }, algorithm),
     fits: |_| false,
 };
@@ -36,7 +37,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
 /// The entry of the model `versioned-kv` in the list of models.
 pub(super) const KV_INFO: ModelInfo = ModelInfo {
     name: "versioned-kv",
-    about: "versioned-register whose missing keys have version 0: get-with-version, put-if-version",
+    about: "like versioned-register, but missing keys have version 0: get-with-version, put-if-version",
     make: |initial, algorithm| {
         checker(nothing("versioned-kv", initial, VersionedRegister { initial: "".into() })?, algorithm)
     },
@@ -46,15 +47,15 @@ pub(super) const KV_INFO: ModelInfo = ModelInfo {
     },
 };
 
-/// The model `versioned-register`, also known as `versioned-kv` where it begins with the empty string.
+/// The `versioned-register` model, also called `versioned-kv` when its initial value is the empty string.
 #[derive(Clone, Debug, Default)]
 pub struct VersionedRegister {
-    /// The initial value, which has version 0; null if the register is empty at first.
+    /// The initial value, which has version 0, or null if the register is initially empty.
     pub initial: Value,
 }
 
 impl VersionedRegister {
-    /// The linearizability checker for this model.
+    /// Returns this model's linearizability checker.
     pub fn checker(self) -> Box<dyn Checker> {
         Box::new(Linearizable::new(self))
     }
@@ -94,7 +95,7 @@ impl VersionedRegister {
 fn returned(operation: &Operation) -> Result<Option<u64>, ()> {
     match (&operation.output, operation.outcome) {
         (_, Outcome::Info | Outcome::Fail) | (Value::Null, _) => Ok(None),
-        // Many tools repeat the argument if there is no result.
+        // Many tools echo the argument if there is no result.
         (output, _) if *output == operation.input && !output.is_number() => Ok(None),
         (output, _) => output.as_u64().or_else(|| output.get("version")?.as_u64()).map(Some).ok_or(()),
     }
@@ -265,7 +266,7 @@ impl Model for VersionedRegister {
             VersionedOp::Cas(at, value, returned) => {
                 format!("cas at version {at} to {}{}", values.text(value), made(returned))
             }
-            VersionedOp::Refused(at) => format!("refused cas at version {at}"),
+            VersionedOp::Refused(at) => format!("rejected cas at version {at}"),
             VersionedOp::Attempt(at, value) => {
                 format!("possible cas at version {at} to {}", values.text(value))
             }
@@ -280,11 +281,11 @@ impl Model for VersionedRegister {
             VersionedOp::Read(found) => format!("returned {}", self.show_state(&found, values)),
             VersionedOp::Write(value, returned) => format!("wrote {}{}", values.text(value), made(returned)),
             VersionedOp::Cas(at, value, returned) => {
-                format!("replaced version {at} by {}{}", values.text(value), made(returned))
+                format!("replaced version {at} with {}{}", values.text(value), made(returned))
             }
-            VersionedOp::Refused(at) => format!("was refused because the version was not {at}"),
+            VersionedOp::Refused(at) => format!("was rejected because the version was not {at}"),
             VersionedOp::Attempt(at, value) => {
-                format!("tried to replace version {at} by {}", values.text(value))
+                format!("tried to replace version {at} with {}", values.text(value))
             }
         }
     }
@@ -298,7 +299,7 @@ impl Model for VersionedRegister {
             VersionedOp::Cas(at, value, _) if state.is_some_and(|(_, version)| version == at) => {
                 self.show(&VersionedOp::Cas(at, value, next), values)
             }
-            VersionedOp::Cas(at, ..) => format!("refused cas at version {at}, because the value was {held}"),
+            VersionedOp::Cas(at, ..) => format!("rejected cas at version {at}, because the value was {held}"),
             VersionedOp::Refused(at) => format!("cas at version {at}"),
             VersionedOp::Attempt(..) => self.show(op, values),
         }

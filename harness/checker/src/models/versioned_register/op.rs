@@ -2,7 +2,7 @@
 
 use crate::linearizable::ValueId;
 
-/// The value of the register and its version, or nothing.
+/// The register's value and version, or `None` if it is empty.
 pub type Versioned = Option<(ValueId, u64)>;
 
 /// An operation on a versioned register.
@@ -10,12 +10,12 @@ pub type Versioned = Option<(ValueId, u64)>;
 pub enum VersionedOp {
     /// The register held this value and version.
     Read(Versioned),
-    /// The register holds that value afterwards, with that version if one was returned.
+    /// The register was set to the given value. Includes the new version if one was returned.
     Write(ValueId, Option<u64>),
-    /// The register had the first version, and holds the value afterwards, with that version if one was
-    /// returned.
+    /// The register had the expected version and was set to the given value. Includes the new version if one
+    /// was returned.
     Cas(u64, ValueId, Option<u64>),
-    /// A cas was refused, so the register had another version.
+    /// A cas was rejected, so the register had a different version.
     Refused(u64),
     /// A cas was executed, and wrote the value if the register had this version.
     Attempt(u64, ValueId),

@@ -48,9 +48,9 @@ fn explain(logs: &Logs<'_>, cycle: &[Edge]) -> Message {
         if edge.kind == Wr {
             message!("{} sent {} to key {key} and {} polled it", first, content, second)
         } else {
-            message!("{} sent to key {key} just before the message {} of {}", first, content, second)
+            message!("{} sent to key {key} immediately before message {} from {}", first, content, second)
         }
     };
-    let cycle_text = message!("these operations have no order: {}", listed(cycle.iter().map(step)));
+    let cycle_text = message!("these operations form a cycle: {}", listed(cycle.iter().map(step)));
     cycle_text.with(cycle.first().map(|edge| wrong(operation(edge.to))))
 }

@@ -24,7 +24,7 @@ struct Consumer {
     is_subscribed: bool,
     /// Until a consumer has polled a message, it may have begun at the end of its logs.
     has_position: bool,
-    /// A poll without an answer may have taken messages.
+    /// A poll that received no response may have consumed messages.
     has_lost_poll: bool,
 }
 

@@ -168,7 +168,7 @@ impl<'a> Logs<'a> {
                 };
                 let sender = |at: usize| history.list[at].operation;
                 match self.traces[record.message].senders[..] {
-                    [] => anomalies.add("garbage-read", || message!("{}, which nobody sent", returned())),
+                    [] => anomalies.add("garbage-read", || message!("{}, which was never sent", returned())),
                     [own] if own == at => anomalies.add("precommitted-read", || {
                         message!("{}, which it had sent itself and not yet committed", returned())
                     }),
@@ -274,7 +274,8 @@ impl<'a> Logs<'a> {
         if let Some(txn) = history.list.iter().find(lacks_result) {
             findings.unknown("no-result", || {
                 message!(
-                    "{} is ok, but its result is not recorded; in a directory of Maelstrom, history.txt has it",
+                    "{} succeeded, but its result was not recorded; for a Maelstrom run, use \
+                     history.txt, which includes the results",
                     describe(txn.operation)
                 )
             });
@@ -294,7 +295,8 @@ impl<'a> Logs<'a> {
             let [first, second, ..] = trace.senders[..] else { continue };
             findings.unknown("repeated-message", || {
                 message!(
-                    "{}message {} is in {} and in {}; only unique messages show whether one is lost or duplicated",
+                    "{}message {} appears in both {} and {}; messages must be unique to detect loss or \
+                     duplication",
                     history.key_prefix(history.messages[message].0),
                     history.show(message),
                     describe(history.list[first].operation),

@@ -48,10 +48,11 @@ const KINDS: &[&str] = &[
     "G1c",
 ];
 
-/// Checks the sends and polls of logs with offsets, with or without transactions.
+/// Checks sends and polls on Kafka-style logs, with or without transactions.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Kafka {
-    /// Whether the anomalies that Kafka allows are violations too: interleaved transactions, and subscribers that jump.
+    /// Whether to treat the anomalies that Kafka allows as violations: interleaved transactions, and
+    /// subscribers that skip or rewind.
     pub strict: bool,
 }
 

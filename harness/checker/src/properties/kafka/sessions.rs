@@ -78,7 +78,7 @@ impl<'a> Step<'a, '_> {
             let Some(offset) = logs.sent_offset(at, send) else { continue };
             let inner = own.insert(send.key, Some(Position { offset, by, may_have_moved: false })).flatten();
             let Some(last) = inner.or(session.sent.get(&send.key).copied().flatten()) else { continue };
-            let got = || message!("{}{} got offset {offset}", logs.history.key_prefix(send.key), wrong(by));
+            let got = || message!("{}{} was assigned offset {offset}", logs.history.key_prefix(send.key), wrong(by));
             if offset <= last.offset {
                 let kind = if inner.is_some() { "int-nonmonotonic-send" } else { "nonmonotonic-send" };
                 self.anomalies.add(kind, || message!("{}{}", got(), after(last, by)));
@@ -87,7 +87,7 @@ impl<'a> Step<'a, '_> {
             {
                 self.anomalies.add_unless(true, "int-send-skip", || {
                     message!(
-                        "{}{}, but {} shows offset {other} between them",
+                        "{}{}, but {} observed offset {other} between them",
                         got(),
                         after(last, by),
                         describe(entry.witness)
@@ -127,7 +127,7 @@ impl<'a> Step<'a, '_> {
         let is_allowed = self.txn.rebalanced.contains(&batch.key)
             || !is_internal && last.is_some_and(|last| last.may_have_moved);
         let returned = || {
-            let context = last.map_or_else(|| message!(" when asked for {due}"), |last| after(last, by));
+            let context = last.map_or_else(|| message!(" when polling from offset {due}"), |last| after(last, by));
             message!(
                 "{}{} returned offset {offset}{}",
                 logs.history.key_prefix(batch.key),
@@ -142,7 +142,7 @@ impl<'a> Step<'a, '_> {
             let kind = if is_internal { "int-poll-skip" } else { "poll-skip" };
             self.anomalies.add_unless(is_allowed, kind, || {
                 message!(
-                    "{}, and skipped offset {skipped}, which {} shows",
+                    "{}, skipping offset {skipped}, which {} observed",
                     returned(),
                     describe(entry.witness)
                 )
@@ -151,11 +151,11 @@ impl<'a> Step<'a, '_> {
     }
 }
 
-/// Cites the offset before that of an operation, with a leading space.
+/// Cites the offset that precedes an operation's offset, with a leading space.
 fn after(last: Position<'_>, operation: &Operation) -> Message {
     if std::ptr::eq(last.by, operation) {
         message!(" after offset {}", last.offset)
     } else {
-        message!(" after offset {} of {}", last.offset, describe(last.by))
+        message!(" after offset {} from {}", last.offset, describe(last.by))
     }
 }

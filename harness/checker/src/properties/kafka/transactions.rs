@@ -140,7 +140,7 @@ impl<'a> Transactions<'a> {
         for step in completed {
             match (step[0].as_str(), step.as_array().map_or(&[][..], Vec::as_slice)) {
                 (Some("send"), [_, key, result]) => {
-                    // A message may itself look like a pair, and a send without a result repeats it.
+                    // A message may itself look like a pair, and a send without a result echoes it.
                     let is_repeated = invoked_sends.next().is_some_and(|sent| sent[2] == *result);
                     let pair = if txn.is_ok() || !is_repeated { pair(result) } else { None };
                     let key = self.key(key);

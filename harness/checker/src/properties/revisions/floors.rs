@@ -16,7 +16,7 @@ impl Shown<'_> {
     /// The end of a sentence about an operation that began later.
     pub fn before_it(self) -> Message {
         let revision = self.revision;
-        message!("{} had shown revision {revision} before it began", describe(self.by))
+        message!("{} had observed revision {revision} before it began", describe(self.by))
     }
 }
 

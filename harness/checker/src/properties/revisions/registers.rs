@@ -19,7 +19,7 @@ use crate::models::{RevisionOp, RevisionRegister};
 use crate::wording::{key_prefix, wrong};
 use crate::{Budget, Checker, Findings, Judgement, View, message};
 
-/// Checks that the revisions of all keys together follow real time.
+/// Checks that revisions follow real-time order across all keys.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct GlobalRevision;
 
@@ -112,10 +112,10 @@ fn check(
     findings: &mut Findings,
 ) {
     let (verb, revision) = match access {
-        Access::Write(revision) => ("got", Some(revision)),
+        Access::Write(revision) => ("returned", Some(revision)),
         Access::Read(found) => {
             let after = found.map_or(Bound::Unbounded, Bound::Excluded);
-            ("missed the write of its key with", revisions.range((after, Bound::Unbounded)).next().copied())
+            ("missed the write to its key at", revisions.range((after, Bound::Unbounded)).next().copied())
         }
     };
     if let Some(revision) = revision.filter(|revision| *revision <= floor.revision) {

@@ -40,14 +40,14 @@ pub struct Sequential<M: Model> {
 }
 
 impl Sequential<Register> {
-    /// Creates the checker for registers with read, write and cas, with this initial value.
+    /// Creates a checker for read/write/cas registers with the given initial value.
     pub fn registers(initial: Value) -> Self {
         Self { model: Register::with_cas(initial.clone()), sessions_of: Some(initial) }
     }
 }
 
 impl<M: Model> Sequential<M> {
-    /// Creates the checker for objects of any model.
+    /// Creates a checker for an arbitrary model.
     pub fn new(model: M) -> Self {
         Self { model, sessions_of: None }
     }
@@ -87,7 +87,8 @@ impl<M: Model> Sequential<M> {
             message!("{}{} {claim} when the {} was {held}", of, describe(operation), self.model.object())
         });
         message!(
-            "no order of the operations keeps the order of each process; the longest order has {placed} of {total} operations, and then: {}",
+            "no total order of the operations is consistent with each process's order; the longest \
+             legal order covers {placed} of {total} operations and cannot be extended: {}",
             listed(stuck)
         )
     }
@@ -120,7 +121,8 @@ impl<M: Model> Checker for Sequential<M> {
         if program.observed == 0 {
             let completed = seen.operations.iter().filter(|operation| is_completed(operation)).count();
             let reason = format!(
-                "nothing was observed: none of the {completed} completed operations shows the state of an object"
+                "nothing was observed: none of the {completed} completed operations reveals the state \
+                 of an object"
             );
             judgement.unknown("nothing", reason);
             return judgement;
@@ -146,7 +148,7 @@ impl<M: Model> Checker for Sequential<M> {
                 let placed = search.deepest_placed();
                 let total = program.required;
                 let reason =
-                    format!("undecided, because {limit} after {placed} of {total} operations were placed");
+                    format!("undecided: {limit} after {placed} of {total} operations were ordered");
                 judgement.unknown("exhausted", reason);
             }
         }

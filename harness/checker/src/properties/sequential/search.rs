@@ -122,7 +122,7 @@ impl<'s, M: Model> Search<'s, M> {
         Self { model, program, tracker, reservation, now, required: 0, dead_ends, deepest, steps: 0 }
     }
 
-    /// The most operations that were placed, without those with unknown outcome.
+    /// Returns the largest number of operations placed, excluding indeterminate ones.
     pub(super) fn deepest_placed(&self) -> usize {
         self.deepest.0
     }

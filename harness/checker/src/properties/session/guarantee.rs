@@ -3,13 +3,13 @@
 /// One of the four session guarantees of Terry et al.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Guarantee {
-    /// A read sees the earlier writes of its session.
+    /// A read sees all earlier writes in its session.
     ReadYourWrites,
-    /// A read sees at least what earlier reads of its session saw.
+    /// A read sees at least what earlier reads in its session saw.
     MonotonicReads,
-    /// The writes of a session are seen in their order.
+    /// A session's writes become visible in the order they were issued.
     MonotonicWrites,
-    /// A write is seen after the writes that its session had read.
+    /// A write becomes visible only after the writes that its session had read.
     WritesFollowReads,
 }
 
@@ -22,7 +22,7 @@ impl Guarantee {
         Guarantee::WritesFollowReads,
     ];
 
-    /// The name of the guarantee's checker, such as `read-your-writes`.
+    /// Returns the name of the guarantee's checker, such as `read-your-writes`.
     pub fn name(self) -> &'static str {
         match self {
             Guarantee::ReadYourWrites => "read-your-writes",

@@ -47,7 +47,7 @@ use traces::Traces;
 use crate::linearizable::BudgetTracker;
 use crate::{Budget, Checker, Findings, Inputs, Judgement, View};
 
-/// The checker of one session guarantee.
+/// Checks a single session guarantee.
 #[derive(Clone, Debug)]
 pub struct SessionGuarantee {
     guarantee: Guarantee,
@@ -55,7 +55,7 @@ pub struct SessionGuarantee {
 }
 
 impl SessionGuarantee {
-    /// The checker of a guarantee, for registers that are nil at first.
+    /// Creates a checker for the given guarantee, for registers that are initially nil.
     pub fn new(guarantee: Guarantee) -> Self {
         Self { guarantee, initial: Value::Null }
     }
@@ -83,13 +83,13 @@ impl Checker for SessionGuarantee {
         let tracker = BudgetTracker::new(budget);
         match constraints(self.guarantee, &traces, &tracker) {
             Ok(constraints) => judge(&traces, &constraints, &mut findings),
-            Err(limit) => findings.unknown("exhausted", || format!("undecided, because {limit}")),
+            Err(limit) => findings.unknown("exhausted", || format!("undecided: {limit}")),
         }
         findings.detail("sessions", traces.sessions.len());
         findings.detail("reads", traces.reads());
         if traces.reads() == 0 {
             findings.unknown("nothing", || {
-                "no read was ok, so nothing is known about what sessions see".to_owned()
+                "no read succeeded, so nothing is known about what sessions observe".to_owned()
             });
         }
         findings.conclude()

@@ -116,7 +116,7 @@ impl Order<'_, '_> {
     fn before_the_first(&self, constraint: &Constraint<'_>) -> Message {
         let of = key_prefix(self.key.name);
         let why = self.why(constraint);
-        message!("{}{}: the register had its initial value again", of, why)
+        message!("{}{}: the register reverted to its initial value", of, why)
     }
 
     fn reversed(&self, constraint: &Constraint<'_>) -> Message {
@@ -125,7 +125,8 @@ impl Order<'_, '_> {
         let why = self.why(constraint);
         let from = self.value(Some(constraint.from));
         message!(
-            "{}{}, although the write of {} was acknowledged before that of {} began: this is a violation if the store orders writes by real time",
+            "{}{}, although the write of {} was acknowledged before the write of {} began: this is a \
+             violation if the store orders writes by real time",
             of,
             why,
             to,
@@ -139,7 +140,7 @@ impl Order<'_, '_> {
         reasons
             .extend(self.path_back(constraint, component).into_iter().map(|constraint| self.why(constraint)));
         let of = key_prefix(self.key.name);
-        message!("{}no order of the writes explains what was seen: {}", of, listed_by(reasons))
+        message!("{}no ordering of the writes explains these observations: {}", of, listed_by(reasons))
     }
 
     /// A shortest path of constraints from the later version of `constraint` back to its earlier one.

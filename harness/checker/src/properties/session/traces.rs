@@ -145,7 +145,8 @@ impl<'a> Traces<'a> {
                     let what = describe(step.operation);
                     let value = show(step.value);
                     message!(
-                        "{}{} returned {}, which nobody wrote; the guarantee says nothing of that",
+                        "{}{} returned {}, which was never written; the guarantee does not cover this \
+                         case",
                         of,
                         what,
                         value
@@ -177,11 +178,12 @@ impl<'a> Key<'a> {
                 let of = key_prefix(self.name);
                 let what = describe(step.operation);
                 let value = show(step.value);
-                let first = earlier.map_or("which is the initial value of the key".into(), |first| {
+                let first = earlier.map_or("which is the key's initial value".into(), |first| {
                     message!("as {} did", describe(first.operation))
                 });
                 message!(
-                    "{}{} writes {}, {}; expected unique values, so that each read shows which write it saw",
+                    "{}{} writes {}, {}; expected unique values, so that each read identifies the \
+                     write it saw",
                     of,
                     what,
                     value,

@@ -1,4 +1,4 @@
-//! The changes that are known to have happened: those of writes that returned a revision, and those that a watch reported.
+//! The changes known to have happened, because a write returned a revision or a watch reported them.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -110,7 +110,7 @@ impl<'a> Changes<'a> {
         if let Some(other) = other.filter(|other| !std::ptr::eq(other.write, operation)) {
             violations.add("unique", Some(key), || {
                 message!(
-                    "{} returned revision {revision}, which {} had returned too",
+                    "{} returned revision {revision}, which {} had also returned",
                     wrong(operation),
                     describe(other.write)
                 )
@@ -123,10 +123,10 @@ impl<'a> Changes<'a> {
         let is_in_time = |write: &Operation| Some(write.invoke_index) < stream.operation.complete_index;
         let why = match known.by_revision.get(&event.revision) {
             Some(change) if change.value != event.value => {
-                message!("that is the revision of {} by {}", what(change.value), describe(change.write))
+                message!("that revision belongs to {} from {}", what(change.value), describe(change.write))
             }
             Some(change) if !is_in_time(change.write) => {
-                message!("{} began only later", describe(change.write))
+                message!("{} did not begin until later", describe(change.write))
             }
             Some(_) => return,
             None => match known.take(event, is_in_time) {
@@ -134,7 +134,7 @@ impl<'a> Changes<'a> {
                     known.by_revision.insert(event.revision, Change { value: event.value, write });
                     return;
                 }
-                None => message!("no write can have made that change"),
+                None => message!("no write could have made that change"),
             },
         };
         violations
@@ -156,8 +156,9 @@ impl<'a> Changes<'a> {
             } else if write.revision.is_none() && input.streams.iter().any(|stream| stream.watches(write.key))
             {
                 violations.0.unknown("no-revision", || {
-                    let expected = r#"let it complete with {"revision": NUMBER}"#;
-                    message!("no watch reported {}, and without its revision it is unknown whether one had to; {expected}", describe(write.operation))
+                    let expected = r#"make the write complete with {"revision": NUMBER}"#;
+                    message!("no watch reported {}, and without its revision the checker cannot tell \
+                         whether a watch should have; {expected}", describe(write.operation))
                 });
             }
         }

@@ -208,7 +208,7 @@ impl<'a> Input<'a> {
             let revision = optional(&output["revision"], Value::as_u64).ok_or(("a revision", output))?;
             if prefix.is_some() || from.is_some() {
                 return Err((
-                    "events that have revisions, because it has a prefix or a first revision",
+                    "events that have revisions, because it specifies a prefix or a start revision",
                     output,
                 ));
             }

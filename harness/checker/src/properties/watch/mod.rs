@@ -1,26 +1,26 @@
-//! `watch`: a watch reports every change of its keys once, and in order.
+//! `watch`: a watch reports every change to its keys exactly once and in order.
 //!
-//! Source: the guarantees of etcd's watches, as its robustness tests check them (`tests/robustness/validate/watch.go`), and
-//! the workload `watch` of Jepsen's etcd test.
+//! Source: etcd's watch guarantees, as checked by its robustness tests
+//! (`tests/robustness/validate/watch.go`), and the `watch` workload in Jepsen's etcd test.
 //!
-//! Assumes: the operations that `input` reads; no key exists at first; the history has all writes.
+//! Assumes: the operations that `input` parses; no keys exist initially; the history contains all writes.
 //!
-//! | guarantee | what it demands | module |
+//! | guarantee | requirement | module |
 //! |---|---|---|
-//! | `filter` | events are about the keys that were asked for | `stream` |
-//! | `ordered` | the revisions of events never fall | `stream`, `values` |
-//! | `unique` | no event comes twice | `stream`, `values` |
-//! | `atomic` | the events of one revision are in one response | `stream` |
-//! | `bookmarkable` | after progress to a revision no event is at or below it, and progress never falls | `stream` |
-//! | `resumable` | a watch from a revision begins with the first change from there on | `replay` |
+//! | `filter` | events concern only the requested keys | `stream` |
+//! | `ordered` | event revisions never decrease | `stream`, `values` |
+//! | `unique` | no event is delivered twice | `stream`, `values` |
+//! | `atomic` | a revision's events arrive in a single response | `stream` |
+//! | `bookmarkable` | after progress to a revision, no event is at or below it, and progress never decreases | `stream` |
+//! | `resumable` | a watch from a revision starts with the first change at or after it | `replay` |
 //! | `reliable` | no change is missing up to the last revision that the watch has reported | `replay`, `values` |
-//! | `prev-kv` | the previous value in an event is that of the change before it | `replay` |
-//! | `is-create` | an event says that it created its key if and only if the key did not exist | `replay` |
+//! | `prev-kv` | an event's previous value matches the preceding change | `replay` |
+//! | `is-create` | an event reports creating its key if and only if the key did not exist | `replay` |
 //!
-//! etcd's tests take the true changes from the logs of the servers. Here they are those that a write or any watch shows
+//! etcd's tests read the true changes from the server logs. This checker infers them from writes and watches
 //! (`changes`), and an event that no write explains is `unexpected`.
 //!
-//! Not checked: that a watch goes on. One that is silent from some time on breaks none of the guarantees.
+//! Not checked: that a watch makes progress. A watch that falls silent violates none of the guarantees.
 
 mod changes;
 mod input;
@@ -50,7 +50,7 @@ const KINDS: &[&str] = &[
     "unexpected",
 ];
 
-/// Checks what watches have reported against the writes.
+/// Checks the events that watches reported against the writes in the history.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Watch;
 

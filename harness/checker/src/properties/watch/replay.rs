@@ -16,7 +16,7 @@ pub(super) fn check(stream: &Stream<'_>, changes: &Changes<'_>, violations: &mut
     for event in stream.events() {
         if stream.from.is_some_and(|from| event.revision < from) {
             violations.add("resumable", Some(event.key), || {
-                message!("{}, but it was to begin at revision {first}", reported(stream, event))
+                message!("{}, but it should have started at revision {first}", reported(stream, event))
             });
         }
         if let Some(known) = changes.by_key.get(event.key) {
@@ -43,7 +43,7 @@ fn check_complete(
         let is_at_start = stream.from.is_some() && Some(revision) < first_event;
         violations.add(if is_at_start { "resumable" } else { "reliable" }, Some(key), || {
             message!(
-                "{} covers the revisions {first} to {last}, but lacks {} at revision {revision}, from {}",
+                "{} covers revisions {first} to {last}, but missed {} at revision {revision}, from {}",
                 wrong(stream.operation),
                 what(change.value),
                 describe(change.write)
@@ -82,11 +82,11 @@ fn check_previous(
         |value| has_gap && known.unplaced.get(&value).is_some_and(|writes| !writes.is_empty());
     let truth = || match before {
         Some((revision, change)) => message!(
-            "the change before it was {} at revision {revision}, from {}",
+            "the previous change was {} at revision {revision}, from {}",
             what(change.value),
             describe(change.write)
         ),
-        None => message!("no change came before it"),
+        None => message!("there was no previous change"),
     };
     if let Some(previous) =
         event.previous.filter(|previous| held != Some(previous) && !may_have_held(Some(previous)))

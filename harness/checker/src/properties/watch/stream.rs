@@ -38,10 +38,10 @@ pub(super) fn check(stream: &Stream<'_>, violations: &mut Violations) {
             } else if let Some(last) = last.filter(|last| event.revision < *last) {
                 add("ordered", &|| format!(" after revision {last}"));
             } else if at == 0 && last == Some(event.revision) && matches!(response, Response::Batch(_)) {
-                add("atomic", &|| " in another response than the other changes of that revision".to_owned());
+                add("atomic", &|| " in a separate response from the other changes at that revision".to_owned());
             }
             if let Some(progress) = progress.filter(|progress| event.revision <= *progress) {
-                add("bookmarkable", &|| format!(" after progress to revision {progress}"));
+                add("bookmarkable", &|| format!(" after reporting progress to revision {progress}"));
             }
             last = Some(event.revision);
         }

@@ -79,7 +79,7 @@ impl<'a, 'v> Order<'a, 'v> {
             if by_value.insert(value, items.len()).is_some() {
                 violations.0.unknown("repeated-value", || {
                     message!(
-                        "{} wrote {} again; logs without revisions need unique values",
+                        "{} wrote {} again; logs without revisions require unique values",
                         describe(write),
                         show(value)
                     )
@@ -131,7 +131,7 @@ impl<'a, 'v> Order<'a, 'v> {
             let reported = || message!("{} reported {}", wrong(watch), found(value));
             let Some(at) = self.by_value.get(value).copied().filter(|at| self.items[*at].invoked < end)
             else {
-                self.add("unexpected", message!("{}, which no write can have written by then", reported()));
+                self.add("unexpected", message!("{}, which could not have been written by then", reported()));
                 continue;
             };
             if !watcher.seen.insert(at) {
@@ -155,7 +155,7 @@ impl<'a, 'v> Order<'a, 'v> {
             self.items[second].previous.get_or_insert((first, watch));
             return;
         };
-        // After the first contradiction of a key, most others repeat it.
+        // After a key's first contradiction, most others are redundant.
         if !self.is_broken {
             let span = |from: usize, to: usize| self.items[to].invoked.abs_diff(self.items[from].invoked);
             let mut pairs = [(first, second, watch), other];
@@ -180,7 +180,7 @@ impl<'a, 'v> Order<'a, 'v> {
             reached.windows(2).find(|pair| pair[1].1 < pair[0].1)
         {
             let missing = self.value(self.items[last].next.map_or(START, |(next, _)| next));
-            let had = message!("{} had by revision {earlier}", describe(witness));
+            let had = message!("{} had reported by revision {earlier}", describe(witness));
             self.add(
                 "reliable",
                 message!("{} reached revision {revision} without {}, which {}", wrong(watch), missing, had),
@@ -225,7 +225,7 @@ impl<'a, 'v> Order<'a, 'v> {
                 let late = self.written(zone.last_invoked);
                 self.add(
                     "ordered",
-                    message!("{} has {} after {}, which was written later", wrong(watch), early, late),
+                    message!("{} reported {} after {}, which was written later", wrong(watch), early, late),
                 );
                 return None;
             }
@@ -239,7 +239,7 @@ impl<'a, 'v> Order<'a, 'v> {
         let bounds = |zone: &Zone| {
             (self.items[zone.first_done].done.unwrap_or(u64::MAX), self.items[zone.last_invoked].invoked)
         };
-        // If the zones have any legal order, then that of their midpoints is one.
+        // If the zones have any legal order, then ordering them by midpoint is legal.
         zones.sort_by_key(|zone| bounds(zone).0.saturating_add(bounds(zone).1));
         let mut latest: Option<Zone> = None;
         for zone in zones {
@@ -263,12 +263,12 @@ impl<'a, 'v> Order<'a, 'v> {
         }
         let step = self.items[at].previous.map(|(previous, watch)| (previous, at, watch));
         let step = step.or(self.items[at].next.map(|(next, watch)| (at, next, watch)));
-        let reported = step.map_or("a watch has gone on".into(), |(from, to, watch)| {
+        let reported = step.map_or("a watch advanced".into(), |(from, to, watch)| {
             message!("{} reported {}", wrong(watch), self.pair(from, to))
         });
         self.add(
             "reliable",
-            message!("{}, but there is no other place for {}", reported, self.written(skipped)),
+            message!("{}, skipping {}, which fits nowhere else in the order", reported, self.written(skipped)),
         );
     }
 
@@ -278,7 +278,7 @@ impl<'a, 'v> Order<'a, 'v> {
 
     fn written(&self, at: usize) -> Message {
         self.items[at].write.map_or("the start".into(), |(value, write)| {
-            message!("{} of {}", expected(value), describe(write))
+            message!("{} from {}", expected(value), describe(write))
         })
     }
 

@@ -10,7 +10,8 @@ use crate::transactions::Id;
 use crate::transactions::groups::Groups;
 use crate::transactions::history::Timestamp;
 
-/// The most writers of a key with one timestamp. Each has an edge to each writer with the next timestamp.
+/// The maximum number of a key's writers that share a timestamp. Each has an edge to every writer with the
+/// next timestamp.
 const MAX_TIES: usize = 32;
 
 impl Facts<'_> {
@@ -65,7 +66,8 @@ impl Facts<'_> {
         let mut ties = self.neighbours().flat_map(|at| [at - 1, at]).map(|at| self.ties.get(at));
         let tie = ties.find(|tie| tie.len() > MAX_TIES)?;
         Some(format!(
-            "{} of key {} have the same commit timestamp, and at most {MAX_TIES} are supported; use a finer timestamp",
+            "{} of key {} have the same commit timestamp, but at most {MAX_TIES} are supported; use \
+             higher-resolution timestamps",
             many(tie.len(), "writer"),
             self.history.key_name(self.history.key_of(tie[0]))
         ))

@@ -92,12 +92,13 @@ impl Facts<'_> {
             if let [first, second] = *updaters {
                 let both = format!("{} and {}", h.name(first), h.name(second));
                 return format!(
-                    "{both} both read {value} in key {key}, and both wrote it; neither saw the other's update"
+                    "{both} both read {value} from key {key}, and both wrote to that key; neither saw \
+                     the other's update"
                 );
             }
             format!(
-                "{}, the last of them {}, read {value} in key {key} and then wrote it, but it held that value only {}; \
-                 so one of them did not see the update of another",
+                "{}, most recently {}, read {value} from key {key} and then wrote to it, but the key \
+                 held that value only {}, so one of them missed another's update",
                 many(updaters.len(), "transaction"),
                 h.name(last),
                 many(sources, "time")

@@ -106,7 +106,8 @@ impl<'h> Facts<'h> {
         (writers.len() >= MANY_WRITERS).then(|| {
             let committed = count(committed as u64);
             let total = many(writers.len(), "writing transaction");
-            format!("nothing was observed: {committed} of {total} committed, and no other transaction read their writes")
+            format!("nothing was observed: {committed} of {total} committed, and no other transaction read \
+                 their writes")
         })
     }
 
@@ -115,7 +116,7 @@ impl<'h> Facts<'h> {
         if self.history.has_predicates() { self.kinds.get(txn) } else { &[] }
     }
 
-    /// The reads of a transaction, without those of rows that a predicate has left out.
+    /// Returns a transaction's reads, excluding rows that a predicate filtered out.
     pub fn item_reads_of(&self, txn: Id) -> impl Iterator<Item = Item> + Clone {
         let is_item =
             move |(at, _): &(usize, &Item)| !matches!(self.kinds(txn).get(*at), Some(Access::Absent(_)));
@@ -215,7 +216,7 @@ impl<'h> Facts<'h> {
         if is_returned && history.matches(predicate, op.version) == Some(false) {
             let txns = [history.writer(op.version), reader];
             self.report("predicate-read-mismatch", Base::ReadUncommitted, subject, &txns, |h| {
-                format!("{}, although it asked for {predicate}", h.describe_read(reader, op))
+                format!("{}, although it queried {predicate}", h.describe_read(reader, op))
             });
         }
         if is_returned || history.is_initial(op.version) || history.writer(op.version) != NONE {
@@ -223,7 +224,7 @@ impl<'h> Facts<'h> {
         }
         self.report("predicate-read-miss", Base::ReadUncommitted, subject, &[reader], |h| {
             format!(
-                "{}, although that key exists from the start, and all its versions match",
+                "{}, although that key has existed from the start and all its versions match",
                 h.describe_read(reader, op)
             )
         });
@@ -238,7 +239,7 @@ impl<'h> Facts<'h> {
             let key = history.key_of(version);
             let read = || {
                 format!(
-                    "{} read {} in key {}",
+                    "{} read {} from key {}",
                     history.name(reader),
                     history.text(version),
                     history.key_name(key)
@@ -250,11 +251,11 @@ impl<'h> Facts<'h> {
                     let initial = history.key(key).initial;
                     match history.value(version) {
                         Value::Null => format!(
-                            "{}, which holds {} at first, and nobody wrote nil",
+                            "{}, but the key's initial value is {} and nil was never written",
                             read(),
                             history.text(initial)
                         ),
-                        _ => format!("{}, which nobody wrote", read()),
+                        _ => format!("{}, but that value was never written", read()),
                     }
                 }),
                 Some(Outcome::Fail) => {
@@ -275,7 +276,7 @@ impl<'h> Facts<'h> {
                         &[history.writer(dirty), writer, reader],
                         |h| {
                             format!(
-                                "{}, which {} committed on top of {} of the aborted {}",
+                                "{}, which {} committed on top of {} from the aborted {}",
                                 read(),
                                 h.name(writer),
                                 h.text(dirty),

@@ -106,7 +106,7 @@ impl Facts<'_> {
                 &[history.writer(first), history.writer(version), txn],
                 |h| {
                     format!(
-                        "{}, but in its earlier read the last write of the others was {}",
+                        "{}, but in its earlier read, the latest write by other transactions was {}",
                         read(),
                         h.text(first)
                     )
@@ -153,7 +153,8 @@ impl Facts<'_> {
         self.report("lost-update", Base::CursorStability, Subject { wrong: txn, ..Subject::key(op.key) }, &[self.history.writer(parent), rival, txn], |h| {
             let key = h.key_name(op.key);
             let value = h.text(parent);
-            format!("{} and {} both read key {key} when its last write was {value}, and both wrote it; neither saw the other's update", h.name(rival), h.name(txn))
+            format!("{} and {} both read key {key} when its last write was {value}, and both wrote to that \
+                 key; neither saw the other's update", h.name(rival), h.name(txn))
         });
     }
 }

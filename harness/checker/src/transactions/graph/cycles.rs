@@ -8,7 +8,7 @@ use crate::transactions::edge_kind::Kind;
 use crate::transactions::finding::{EXAMPLES, Edge, Proof, Shape};
 use crate::transactions::{Base, Id, Level, NONE, Order};
 
-/// The edges that may be looked at to find a shorter cycle than the first one, and the most cycles that are tried.
+/// Limits on the edges visited and the cycles tried when looking for a cycle shorter than the first.
 const WORK: u64 = 2_000_000;
 const TRIES: usize = 2_000;
 
@@ -62,8 +62,8 @@ impl<'g> Tangle<'g> {
         found
     }
 
-    /// Returns the edges whose target reaches their source in this view, or enough of them. One pass in topological order
-    /// answers that for 128 edges.
+    /// Returns the edges whose target reaches their source in this view, or enough of them. Each pass in
+    /// topological order decides 128 edges.
     fn closed(&self, edges: impl Iterator<Item = (Id, Id)>) -> Vec<(Id, Id)> {
         // A path never leads to a component with a higher number, so the other edges cannot be closed.
         let mut edges: Vec<_> =

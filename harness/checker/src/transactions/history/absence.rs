@@ -17,7 +17,8 @@ use crate::key_range::{KeyIndex, key_text};
 use crate::transactions::groups::Groups;
 use crate::transactions::{Id, NONE};
 
-/// The most reads that are inferred; they take about 500 MB with their edges. Testing a version costs a part of one.
+/// The maximum number of inferred reads, which use about 500 MB with their edges. Testing a version counts as
+/// a fraction of a read.
 pub(super) const MAX_INFERRED: usize = 1 << 23;
 const TESTS_PER_READ: usize = 32;
 

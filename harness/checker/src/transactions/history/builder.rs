@@ -51,32 +51,32 @@ fn with_value(mut event: Event, ops: Option<&MicroOps>) -> Event {
 }
 
 impl Builder {
-    /// A builder that reads the events with these assumptions.
+    /// Creates a builder that interprets events under the given assumptions.
     pub fn assuming(assumptions: Assumptions) -> Self {
         let mut builder = Self::default();
         builder.tables.history.assumptions = assumptions;
         builder
     }
 
-    /// Whether an event is one of a transaction: by its name, or because its value begins with a micro-operation. An `init`
-    /// with a map of rows is one too.
+    /// Returns whether an event belongs to a transaction, based on its name or on whether its value starts
+    /// with a micro-operation. An `init` with a map of rows also qualifies.
     pub fn takes(event: &Event) -> bool {
         let is_known = |op| micro_op(op).is_ok_and(|(verb, ..)| verb != Verb::Unknown);
         event.f == "txn" || event.value.get(0).is_some_and(is_known) || is_init(event)
     }
 
-    /// Builds the transactions of these events.
+    /// Builds a transaction history from the given events.
     ///
     /// # Errors
-    /// Fails with the index of the first event that [`push`](Self::push) refuses, and the reason.
+    /// Fails with the index of the first event that [`push`](Self::push) rejects, and the reason.
     pub fn from_events(events: &[Event]) -> Result<Transactions, (u64, EventError)> {
         Self::default().finish_with(events)
     }
 
-    /// Adds these events, and returns the finished history.
+    /// Adds the given events and returns the finished history.
     ///
     /// # Errors
-    /// Fails with the index of the first event that [`push`](Self::push) refuses, and the reason.
+    /// Fails with the index of the first event that [`push`](Self::push) rejects, and the reason.
     pub fn finish_with(mut self, events: &[Event]) -> Result<Transactions, (u64, EventError)> {
         for event in events {
             self.push(event.clone()).map_err(|why| (event.index, why))?;
@@ -84,7 +84,7 @@ impl Builder {
         Ok(self.finish())
     }
 
-    /// About the memory that the history and its graph will take.
+    /// Estimates the memory that the history and its graph will use, in bytes.
     pub fn bytes(&self) -> u64 {
         let Transactions { txns, ops, keys, versions, forks, nemesis, atoms, commits, .. } =
             &self.tables.history;
@@ -94,10 +94,10 @@ impl Builder {
         (tables + others + 1000 * (nemesis.len() + self.open.len())) as u64
     }
 
-    /// Takes the next event.
+    /// Adds the next event.
     ///
     /// # Errors
-    /// Fails if the event is malformed, or does not follow from the events before it.
+    /// Fails if the event is malformed or inconsistent with earlier events.
     pub fn push(&mut self, event: Event) -> Result<(), EventError> {
         let process = event.process;
         let history = &mut self.tables.history;
@@ -126,11 +126,11 @@ impl Builder {
         }
     }
 
-    /// Takes the next event, whose value is null and stands for these micro-operations. This is a faster way to
-    /// [`push`](Self::push) it.
+    /// Adds the next event, using the given micro-operations in place of its null value. This is a faster
+    /// alternative to [`push`](Self::push).
     ///
     /// # Errors
-    /// Fails if the event does not follow from the events before it.
+    /// Fails if the event is inconsistent with earlier events.
     pub fn push_micro_ops(&mut self, event: Event, ops: MicroOps) -> Result<(), EventError> {
         let is_plain = event.process.is_client() && event.key.is_none();
         let is_asked = |open: &Invocation| open.ops.as_ref().is_some_and(|asked| answers(asked, &ops));
@@ -151,7 +151,7 @@ impl Builder {
         Ok(())
     }
 
-    /// Takes the next transaction of a format without events.
+    /// Adds the next transaction from a format that has no events.
     ///
     /// # Errors
     /// Fails if there are too many transactions.
@@ -301,7 +301,7 @@ impl Builder {
         Ok(())
     }
 
-    /// The history. The outcome of transactions that are still open is unknown.
+    /// Returns the finished history. Transactions that are still open are indeterminate.
     pub fn finish(mut self) -> Transactions {
         let mut open: Vec<_> =
             std::mem::take(&mut self.open).into_values().map(Invocation::into_event).collect();

@@ -32,15 +32,17 @@ impl Transactions {
     pub(crate) fn unsupported(&self) -> Option<String> {
         if let Some(f) = &self.ignored_write {
             return Some(format!(
-                "nothing is judged, because a {f} outside a transaction may change any key; record it as a txn with one step"
+                "nothing was checked, because a {f} outside a transaction may change any key; record \
+                 it as a single-step txn"
             ));
         }
         let names: Vec<&str> = self.unknown_steps.names().collect();
         let subject = if names.len() == 1 { "step" } else { "steps" };
         (!names.is_empty()).then(|| {
             format!(
-                "nothing is judged, because the unsupported {subject} {} may change any key; the supported steps are r, w, \
-                 append, insert, delete and rp, and --rename OLD=NEW gives a step one of these names",
+                "nothing was checked, because the unsupported {subject} {} may change any key; the \
+                 supported steps are r, w, append, insert, delete and rp; use --rename OLD=NEW to map \
+                 a step to one of them",
                 names.join(", ")
             )
         })
@@ -50,35 +52,38 @@ impl Transactions {
     pub(crate) fn doubts(&self) -> Vec<String> {
         let mut doubts: Vec<String> = self.flaws().take(NAMED).collect();
         let further = self.keys.iter().filter(|key| key.flaw.is_some()).count().checked_sub(NAMED + 1);
-        doubts.extend(further.map(|more| format!("the same for {}", many(more + 1, "further key"))));
+        doubts.extend(further.map(|more| format!("the same applies to {}", many(more + 1, "other key"))));
         doubts.extend(self.queries.iter().find_map(|query| {
             let Predicate::Unknown(value) = &query.predicate else { return None };
             Some(format!(
-                "the predicate {} of {} is not supported, so the rows that it leaves out are not judged; the supported \
-                 predicates are true, [= value], [mod modulus remainder] and [range start end]",
+                "the predicate {} in {} is not supported, so the rows it excludes are not checked; the \
+                 supported predicates are true, [= value], [mod modulus remainder] and [range start \
+                 end]",
                 text::value(value),
                 self.name(query.txn)
             ))
         }));
         doubts.extend(self.unordered_key().map(|key| {
             format!(
-                "key {} is neither a string nor an integer, so it is not judged whether a range leaves it out",
+                "key {} is neither a string nor an integer, so its absence from range reads is not \
+                 checked",
                 self.key_name(key)
             )
         }));
         doubts.extend((self.has_predicates() && self.has_lists()).then(|| {
-            "predicate reads of lists are not supported, so the lists that they leave out are not judged"
+            "predicate reads of lists are not supported, so the lists they exclude are not checked"
                 .to_owned()
         }));
         doubts.extend(self.is_inference_cut.then(|| {
             format!(
-                "the predicate reads cover too many rows (about {} absent ones are judged); use fewer keys, or independent objects",
+                "the predicate reads cover too many rows (only about {} absent rows are checked); use \
+                 fewer keys or independent objects",
                 count(MAX_INFERRED as u64)
             )
         }));
         if let Some(f) = &self.ignored_read {
             doubts
-                .push(format!("a {f} outside a transaction is not judged; record it as a txn with one step"));
+                .push(format!("a {f} outside a transaction is not checked; record it as a single-step txn"));
         }
         doubts
     }
@@ -94,17 +99,17 @@ impl Transactions {
     /// Why some keys cannot be judged.
     pub fn flaws(&self) -> impl Iterator<Item = String> {
         let why = |flaw| match flaw {
-            Flaw::ListAndRegister => "it is used as a list and as a register".to_owned(),
+            Flaw::ListAndRegister => "it is used as both a list and a register".to_owned(),
             Flaw::InitialAgain => "its initial value is written again".to_owned(),
             Flaw::Twice { version, writers } => {
                 let [first, second] = writers.map(|txn| self.name(txn));
                 format!("{} is written twice, by {first} and {second}", text::value(&self.value(version)))
             }
-            Flaw::Twins => "a number is also there as a text; --coerce takes them for equal".to_owned(),
+            Flaw::Twins => "a number also appears as a string; use --coerce to treat them as equal".to_owned(),
             Flaw::UnknownStep => "an unsupported step may change it".to_owned(),
         };
         (0..).zip(&self.keys).filter_map(move |(id, key)| {
-            Some(format!("key {} is not judged: {}", self.key_name(id), why(key.flaw?)))
+            Some(format!("key {} is not checked: {}", self.key_name(id), why(key.flaw?)))
         })
     }
 }

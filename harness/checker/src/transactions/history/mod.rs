@@ -1,4 +1,4 @@
-//! A history of transactions as tables of numbers. A read of a list takes as little room as that of a register.
+//! A transaction history stored as numeric tables. A list read uses no more space than a register read.
 
 mod absence;
 mod atoms;
@@ -27,7 +27,7 @@ pub(crate) use timestamp::Timestamp;
 use crate::transactions::groups::Groups;
 use crate::transactions::{Id, NONE};
 
-/// A history of transactions, in the order of their completion. [`Builder`] makes it.
+/// A history of transactions in completion order, created by a [`Builder`].
 #[derive(Clone)]
 pub struct Transactions {
     pub(crate) txns: Vec<Txn>,
@@ -64,7 +64,7 @@ pub struct Transactions {
     atoms: Atoms,
     /// Whether the history has invocations. Without them, nothing is known about real time.
     pub has_invocations: bool,
-    /// Whether the processes are real sessions. If they are made up, nothing is known about sessions.
+    /// Whether the processes are real sessions. If they are synthetic, nothing is known about sessions.
     pub has_sessions: bool,
     /// The number of events that belong neither to a transaction nor to the nemesis.
     pub ignored: u64,
@@ -72,18 +72,18 @@ pub struct Transactions {
     ignored_read: Option<Name>,
     /// The name of the first ignored operation that may have written data.
     ignored_write: Option<Name>,
-    /// The numbers by which transactions are named.
+    /// The numbering used to name transactions.
     pub numbering: Numbering,
     pub(crate) assumptions: Assumptions,
 }
 
-/// What the events of a history do not say themselves.
+/// Assumptions about a history that cannot be inferred from its events.
 #[derive(Clone, Debug, Default)]
 pub struct Assumptions {
-    /// The value of registers before their first write. If it is not null, a read of null has found the key missing.
+    /// The initial value of each register. If it is not null, a read of null means that the key was absent.
     pub initial: Value,
-    /// Whether transactions of different processes are concurrent if one is invoked at the time at which the other completes.
-    /// Otherwise the order of the events decides.
+    /// Whether transactions from different processes are concurrent when one is invoked at exactly the time
+    /// the other completes. If false, event order breaks the tie.
     pub ties_are_concurrent: bool,
 }
 
@@ -195,22 +195,23 @@ impl Transactions {
         }
     }
 
-    /// The number of transactions.
+    /// Returns the number of transactions.
     pub fn count(&self) -> u32 {
         self.txns.len() as u32
     }
 
-    /// The name of the model: `list-append` if the history has a list, or else `rw-register`.
+    /// Returns the model name: `list-append` if the history contains a list, and `rw-register` otherwise.
     pub fn model(&self) -> &'static str {
         if self.has_lists() { "list-append" } else { "rw-register" }
     }
 
-    /// Whether some key is used as a register.
+    /// Returns whether any key is used as a register.
     pub fn has_registers(&self) -> bool {
         self.are_lists.contains(&Some(false))
     }
 
-    /// The number of transactions that were ok and wrote, but have no commit timestamp. `None` if no transaction has one.
+    /// Returns the number of successful write transactions without a commit timestamp, or `None` if no
+    /// transaction has a timestamp.
     pub fn writers_without_timestamp(&self) -> Option<usize> {
         let lacks_one = |txn: &Id| {
             self.txn(*txn).outcome == Outcome::Ok
@@ -349,7 +350,7 @@ impl Transactions {
         let key = self.key_name(op.key);
         match op.kind {
             Access::Absent(query) => format!("{name} read {} without key {key}", self.predicate(query)),
-            _ => format!("{name} read {} in key {key}", self.result(op)),
+            _ => format!("{name} read {} from key {key}", self.result(op)),
         }
     }
 

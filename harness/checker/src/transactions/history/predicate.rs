@@ -107,7 +107,7 @@ impl fmt::Display for Predicate {
 }
 
 impl Transactions {
-    /// Whether some committed transaction has a predicate read.
+    /// Returns whether any committed transaction contains a predicate read.
     pub fn has_predicates(&self) -> bool {
         !self.queries.is_empty()
     }

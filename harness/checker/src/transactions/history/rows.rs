@@ -184,7 +184,7 @@ fn make_initial(tables: &mut Tables, op: &Op) {
 
 /// The first events at which keys and objects were used by transactions that may have committed.
 struct FirstUses {
-    /// For each key, the two earliest invocations. One of them may be that of an `init` itself.
+    /// The two earliest invocations per key. One of them may be the `init` itself.
     keys: Vec<[u32; 2]>,
     /// For each object, the earliest invocation with a predicate read.
     objects: HashMap<Atom, u32>,

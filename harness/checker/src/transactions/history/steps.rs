@@ -119,7 +119,7 @@ pub(super) fn compare(invoked: &Value, completed: &Value) -> Result<(), EventErr
             [value, &Value::Null].into_iter().find_map(|value| open.get_mut(&(verb, key, value))?.pop());
         if asked.is_none() && !verb.is_read() {
             return Err(Malformed(format!(
-                "expected only the writes of its invocation, found {}",
+                "expected only the writes listed in the invocation, found {}",
                 text::value(done)
             )));
         }
@@ -127,7 +127,7 @@ pub(super) fn compare(invoked: &Value, completed: &Value) -> Result<(), EventErr
     let is_open = |asked: &&Value| micro_op(asked).is_ok_and(|asked| !open[&request(asked)].is_empty());
     invoked.iter().filter(is_compared).find(is_open).map_or(Ok(()), |asked| {
         Err(Malformed(format!(
-            "expected all micro-operations of its invocation, but {} is missing",
+            "expected all micro-operations listed in the invocation, but {} is missing",
             text::value(asked)
         )))
     })

@@ -20,7 +20,7 @@ impl Timestamp {
         parts.map(|(first, second)| Self(first, second)).ok_or_else(|| {
             let found = text::value(value);
             EventError::Malformed(format!(
-                "expected a commit timestamp: an integer or a pair of them, found {found}"
+                "expected a commit timestamp (an integer or a pair of integers), found {found}"
             ))
         })
     }

@@ -186,13 +186,13 @@ impl<'a> Search<'a> {
     fn check_limits(&self) -> Result<(), Stop> {
         match self.limits {
             Limits { bytes, .. } if self.bytes > bytes => {
-                Err(Stop::GaveUp("the search for an order of the versions needs more memory"))
+                Err(Stop::GaveUp("the search for a version order ran out of memory"))
             }
             _ if crate::shutdown::is_shutting_down() => Err(Stop::GaveUp("the search was interrupted")),
             Limits { work, deadline, .. }
                 if self.sorted.paths.work > work || deadline.is_some_and(|end| Instant::now() > end) =>
             {
-                Err(Stop::GaveUp("the search for an order of the versions needs more time"))
+                Err(Stop::GaveUp("the search for a version order ran out of time"))
             }
             _ => Ok(()),
         }

@@ -27,7 +27,7 @@ fn inserts(first: u64, second: u64) -> [Value; 2] {
 fn a_phantom_violates_serializability_and_names_its_range_and_key() {
     let reason = judge("serializable", &inserts(25, 15)).reasons().concat();
     assert!(reason.starts_with("G2: "), "{reason}");
-    assert!(reason.contains("T0 read the keys in [10, 20) without key 15, so before T1 wrote 2"), "{reason}");
+    assert!(reason.contains("T0 read the keys in [10, 20) without key 15, and therefore before T1 wrote 2"), "{reason}");
 }
 
 #[test]

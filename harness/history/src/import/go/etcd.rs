@@ -56,7 +56,7 @@ pub(super) fn flatten(record: &mut Map<String, Value>) {
     let name = record.get("input").map(|input| input["Type"].clone()).unwrap_or_default();
     let response = record.get("output").unwrap_or(&Value::Null);
     let error = |member: &str| response[member].as_str().filter(|text| !text.is_empty()).map(Value::from);
-    // After `Error` the client knows nothing, whereas `ClientError` is an answer of the server.
+    // After `Error` the client knows nothing, whereas `ClientError` is a response from the server.
     let (outcome, error) = match (error("Error"), error("ClientError")) {
         (Some(error), _) => ("info", error),
         (None, Some(error)) => ("fail", error),
@@ -84,7 +84,7 @@ pub(in crate::import) fn open_report(path: &Path) -> Result<Option<Box<dyn BufRe
     };
     if is_client(own) && (own.join(OPERATIONS).is_file() || own.join(WATCHES).is_file()) {
         let report = own.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        let found = format!("the operations of only one client; check the directory {}", report.display());
+        let found = format!("only one client's operations; check the directory {} instead", report.display());
         return Err(ParseError::Foreign(found));
     }
     if !path.is_dir() {

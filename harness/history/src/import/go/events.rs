@@ -39,7 +39,7 @@ impl EventPairs {
 
         if is_return {
             let Some((mut operation, first_line)) = self.open.remove(&id) else {
-                return Err(ParseError::form(line, format!("a call with the id {id}"), "only its return"));
+                return Err(ParseError::form(line, format!("a call with id {id}"), "only its return"));
             };
             operation.insert("output".to_owned(), value);
             operation.insert("return".to_owned(), self.position.into());
@@ -48,7 +48,7 @@ impl EventPairs {
         event.insert("input".to_owned(), value);
         event.insert("call".to_owned(), self.position.into());
         if self.open.insert(id, (event, line)).is_some() {
-            return Err(ParseError::form(line, format!("the return with the id {id}"), "another call"));
+            return Err(ParseError::form(line, format!("the return with id {id}"), "another call"));
         }
         Ok(None)
     }

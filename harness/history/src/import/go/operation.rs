@@ -1,5 +1,5 @@
-//! What the members of an operation mean in the usual models: those of Porcupine's own tests, and those of the labs of
-//! MIT 6.5840. All names are in lower case and without punctuation.
+//! The meaning of operation fields in the common models, which come from Porcupine's tests and the MIT 6.5840
+//! labs. All names are lower case, without punctuation.
 
 use serde_json::{Map, Value, json};
 
@@ -192,7 +192,7 @@ impl Operation<'_> {
         Some(kind)
     }
 
-    /// Takes the argument. That of a cas may be in two members.
+    /// Extracts the argument. A cas argument may span two fields.
     fn take_argument(&mut self, name: &str) -> Option<Value> {
         let value = self.input.take(VALUE, Field::Input);
         if name != "cas" {

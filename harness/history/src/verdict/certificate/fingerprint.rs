@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::Operation;
 
-/// The number of operations, and a checksum of their requests and answers in order. Times and error messages
-/// are not included, so that it does not depend on the file format.
+/// A history's operation count and a checksum of its requests and responses, in order. Timestamps and error
+/// messages are excluded, so the fingerprint is independent of the file format.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Fingerprint {
@@ -18,7 +18,7 @@ pub struct Fingerprint {
 }
 
 impl Fingerprint {
-    /// The fingerprint of a history.
+    /// Computes a history's fingerprint.
     pub fn new(operations: &[Operation]) -> Self {
         let mut checksum = Checksum(crc32fast::Hasher::new());
         for operation in operations {

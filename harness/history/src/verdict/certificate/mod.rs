@@ -1,17 +1,17 @@
-//! Certificates: proofs of verdicts that others can verify.
+//! Certificates: independently verifiable proofs of verdicts.
 //!
-//! A certificate names the model and the history, and proves the verdict. For a valid history it contains an
-//! order of the operations on each key, for an invalid one a few operations that have no legal order.
-//! [`LinearizabilityChecker::verify`](crate::verdict::LinearizabilityChecker::verify) verifies it with the history and
-//! the model alone, and uses none of the code that found it.
+//! A certificate identifies the model and the history, and proves the verdict. For a valid history, it
+//! contains a linearization for each key; for an invalid history, it contains a small set of operations with
+//! no legal order. [`LinearizabilityChecker::verify`](crate::verdict::LinearizabilityChecker::verify)
+//! verifies it using only the history and the model, without any of the code that produced it.
 //!
-//! As JSON, with operations named by the index of their invocation:
+//! In JSON, operations are identified by their invocation index:
 //! ```json
 //! {"ordalia_certificate": 1, "model": "register", "initial": null,
 //!  "history": {"operations": 3, "crc32": "5f0c1a2b"}, "valid": true,
 //!  "keys": [{"key": "k1", "linearization": [0, 4, 2]}]}
 //! ```
-//! or with `"valid": false` and, in place of the keys,
+//! A certificate for an invalid history has `"valid": false` and replaces the keys with
 //! `"violation": {"key": "k1", "until": 9, "operations": [0, 4], "open": [4]}`.
 
 mod fingerprint;
@@ -32,12 +32,12 @@ const VERSION: u32 = 1;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Certificate {
-    /// The version of this format, 1.
+    /// The format version, currently 1.
     #[serde(rename = "ordalia_certificate")]
     pub version: u32,
     /// The name of the model.
     pub model: String,
-    /// The initial value of each object; absent for the default of the model.
+    /// Each object's initial value; absent if the model's default is used.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
     pub initial: Option<Value>,
     /// The fingerprint of the history that the certificate belongs to.
@@ -59,11 +59,11 @@ pub struct KeyOrder {
     /// The key; absent if the test has a single object.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<Value>,
-    /// The operations that took effect, by the index of their invocation.
+    /// The invocation indices of the operations that took effect.
     pub linearization: Vec<u64>,
 }
 
-/// Operations of one key that have no legal order, and prove the violation.
+/// A set of operations on one key that has no legal order, and therefore proves the violation.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Violation {
@@ -73,21 +73,21 @@ pub struct Violation {
     /// The last event that is used; absent if all are used.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<u64>,
-    /// The operations, by the index of their invocation.
+    /// The invocation indices of the operations.
     pub operations: Vec<u64>,
-    /// The operations of the violation whose completion is ignored.
+    /// The operations whose completions the proof ignores.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub open: Vec<u64>,
 }
 
-/// The result of a verified certificate.
+/// The verdict established by a verified certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Proved {
     /// The history is linearizable.
     Valid {
         /// The number of objects.
         keys: usize,
-        /// The number of placed operations.
+        /// The number of linearized operations.
         operations: usize,
     },
     /// The history is not linearizable.
@@ -100,28 +100,28 @@ pub enum Proved {
 /// Why a certificate was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum Refusal {
-    /// The certificate is wrong. The text says where, and what was expected.
+    /// The certificate is incorrect. The message describes where it fails and what was expected.
     #[error("the certificate does not hold: {0}")]
     Refuted(String),
     /// The model does not support the history.
     #[error(transparent)]
     Unsupported(#[from] Unsupported),
-    /// The proof has too many operations to try all their orders.
-    #[error("the proof is too large to be checked: there are too many {0} by event {1}")]
+    /// The proof contains too many operations to try every ordering.
+    #[error("the proof is too large to verify: there are too many {0} by event {1}")]
     TooLarge(&'static str, u64),
-    /// The checker with this name has no certificates.
-    #[error("there are no certificates for {0}")]
+    /// The named checker does not support certificates.
+    #[error("certificates are not supported for {0}")]
     Uncertified(String),
 }
 
-/// Why there is no certificate.
+/// The error returned when a certificate cannot be produced.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum NoProof {
     /// The verdict is unknown.
-    #[error("the verdict is unknown, and there is no proof of that")]
+    #[error("the verdict is unknown, so there is nothing to certify")]
     Unknown,
     /// The history is invalid, but no operations were found that prove it.
-    #[error("no operations were found that prove the violation")]
+    #[error("cannot find a set of operations that proves the violation")]
     NoCore,
 }
 
@@ -132,24 +132,24 @@ pub enum CertificateError {
     #[error(transparent)]
     Io(#[from] io::Error),
     /// The file is not a certificate.
-    #[error("line {line}: expected a certificate, as `ordalia check --certificate` writes it: {source}")]
+    #[error("line {line}: expected a certificate written by `ordalia check --certificate`: {source}")]
     Shape {
-        /// The line number, counted from 1.
+        /// The 1-based line number.
         line: usize,
-        /// The error of the JSON parser.
+        /// The JSON parse error.
         source: serde_json::Error,
     },
-    /// The certificate has this version of the format, which is not supported.
-    #[error("expected a certificate of version {VERSION}, found version {0}")]
+    /// The certificate uses this unsupported format version.
+    #[error("expected certificate version {VERSION}, found version {0}")]
     Version(u32),
 }
 
 impl Certificate {
-    /// Creates the certificate for a result. `model` and `initial` are those of the check. An invalid verdict
-    /// needs a core that proves it.
+    /// Creates a certificate for a result. `model` and `initial` must match the values used for the check. An
+    /// invalid verdict requires a failing subhistory that proves it.
     ///
     /// # Errors
-    /// Fails if the verdict is unknown, or if it is invalid and no core proves it.
+    /// Fails if the verdict is unknown, or if it is invalid and no subhistory proves it.
     pub fn new(
         model: &str,
         initial: Option<&Value>,
@@ -191,7 +191,7 @@ impl Certificate {
     /// Reads a certificate.
     ///
     /// # Errors
-    /// Fails if the input cannot be read, is not a certificate, or has another version of the format.
+    /// Fails if the input cannot be read, is not a certificate, or uses a different format version.
     pub fn read(mut reader: impl Read) -> Result<Self, CertificateError> {
         let mut text = Vec::new();
         reader.read_to_end(&mut text)?;
@@ -279,7 +279,7 @@ mod tests {
         let refusal = |text: &str| Certificate::read(text.as_bytes()).unwrap_err().to_string();
         assert!(refusal("{\"valid\":\n3").starts_with("line 2: expected a certificate"), "{}", refusal("3"));
         let other = written(&certificate(vec![])).replace("certificate\":1", "certificate\":2");
-        assert_eq!(refusal(&other), "expected a certificate of version 1, found version 2");
+        assert_eq!(refusal(&other), "expected certificate version 1, found version 2");
         let odd = written(&certificate(vec![])).replace("\"model\"", "\"modell\"");
         assert!(refusal(&odd).contains("modell"), "{}", refusal(&odd));
     }

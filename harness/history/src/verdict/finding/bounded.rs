@@ -5,7 +5,8 @@ use crate::Value;
 /// The deepest nesting of a value. JSON parsers refuse a file that is nested much deeper (`serde_json` at 128).
 const MAX_DEPTH: usize = 32;
 
-/// The most elements of all lists and objects in a value, and the most characters of a text in it.
+/// Limits on a value: the total number of list and object elements, and the length of each string in
+/// characters.
 const MAX_ELEMENTS: usize = 100;
 const MAX_CHARACTERS: usize = 200;
 

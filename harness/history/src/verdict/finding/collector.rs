@@ -6,10 +6,10 @@ use serde_json::{Map, Value};
 use crate::verdict::details::{Details, Locations};
 use crate::verdict::{Finding, Judgement, Message, Verdict};
 
-/// The most findings of one kind that are described.
+/// The maximum number of findings described per kind.
 const MAX_DESCRIBED: usize = 5;
 
-/// The most locations that are listed. With more of them, the picture would mark everything.
+/// The maximum number of locations listed. With more, the diagram would highlight everything.
 const LOCATIONS: usize = 100;
 
 /// Findings of one kind.
@@ -21,7 +21,8 @@ struct Kind {
     count: usize,
 }
 
-/// The findings of one check. Kinds are in kebab case, and details in snake case: `made-up` is counted in `made_up_count`.
+/// Collects the findings from one check. Kinds use kebab case and details use snake case, so `made-up` is
+/// counted in `made_up_count`.
 #[derive(Debug)]
 pub struct Findings {
     kinds: Vec<Kind>,
@@ -31,7 +32,7 @@ pub struct Findings {
 }
 
 impl Findings {
-    /// Starts without findings. `kinds` are the violations that are always counted.
+    /// Creates an empty collection. `kinds` lists the violation kinds whose counts are always reported.
     pub fn new(kinds: &[&'static str]) -> Self {
         let kind =
             |name: &&'static str| Kind { name, verdict: Verdict::Invalid, described: Vec::new(), count: 0 };
@@ -44,8 +45,8 @@ impl Findings {
         self.add(Verdict::Invalid, kind, Box::new(|| message().into()));
     }
 
-    /// Adds a violation and its locations: JSON objects of the checker's own form, which a section of the report can mark. An
-    /// empty object is ignored.
+    /// Adds a violation and its locations, which are JSON objects in a checker-defined format that a report
+    /// section can highlight. Empty objects are ignored.
     pub fn broken_at<M: Into<Message>>(
         &mut self,
         kind: &'static str,
@@ -82,7 +83,7 @@ impl Findings {
         }
     }
 
-    /// Adds a detail that is only displayed.
+    /// Adds a display-only detail.
     pub fn detail(&mut self, name: &str, value: impl Serialize) {
         self.judgement.detail(name, value);
     }
@@ -92,12 +93,12 @@ impl Findings {
         self.judgement.set(details);
     }
 
-    /// The number of findings of a kind.
+    /// Returns the number of findings of the given kind.
     pub fn count(&self, name: &str) -> usize {
         self.kinds.iter().find(|kind| kind.name == name).map_or(0, |kind| kind.count)
     }
 
-    /// The judgement: violations first, then reasons for an unknown verdict.
+    /// Returns the judgement, listing violations before any reasons for an unknown verdict.
     pub fn conclude(mut self) -> Judgement {
         if !self.locations.is_empty() {
             self.judgement.set(&Locations { locations: self.locations });

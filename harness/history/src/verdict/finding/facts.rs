@@ -4,39 +4,39 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Operation, Value};
 
-/// A span of time, in nanoseconds since the start of the load. Both ends belong to it.
+/// An inclusive time interval, in nanoseconds since the start of the load phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Interval {
-    /// The time of the earliest event that the finding rests on.
+    /// The time of the earliest event that the finding depends on.
     pub start_ns: u64,
-    /// The time at which the finding is evident.
+    /// The time at which the finding becomes evident.
     pub end_ns: u64,
 }
 
-/// The operations, nodes, key, times and values that show a finding.
+/// The operations, nodes, key, times and values that support a finding.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Facts {
-    /// The operations that show the finding, by the indices of their invocations in the history, the most important first.
+    /// The invocation indices of the operations that support the finding, most important first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub operations: Vec<u64>,
-    /// The cited operation whose result is wrong. Absent if no single operation is wrong.
+    /// The cited operation whose result is incorrect. Absent if no single operation is at fault.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wrong: Option<u64>,
-    /// The names of the nodes that it is about, or that served its operations.
+    /// The names of the nodes that the finding concerns, or that served its operations.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<String>,
-    /// The key of the object. Absent if the test has a single object, or the finding is about several.
+    /// The object's key. Absent if the test has a single object or the finding involves several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<Value>,
-    /// The time span of the finding. Absent if it has no time.
+    /// The interval that the finding covers. Absent if it has no associated time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub interval: Option<Interval>,
-    /// The values that would have been right. Long and deep values are cut.
+    /// The expected values. Long or deeply nested values are truncated.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub expected: Vec<Value>,
-    /// The wrong values that were observed. Long and deep values are cut.
+    /// The incorrect values that were observed. Long or deeply nested values are truncated.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub found: Vec<Value>,
 }
@@ -54,18 +54,19 @@ impl Facts {
         }
     }
 
-    /// Adds a node by its name, unless it is there already.
+    /// Adds a node by name, unless it is already present.
     pub fn add_node(&mut self, name: &str) {
         add_once(&mut self.nodes, name.to_owned());
     }
 
-    /// Widens the interval so that it contains a time, in nanoseconds since the start of the load.
+    /// Extends the interval to include the given time, in nanoseconds since the start of the load phase.
     pub fn add_time(&mut self, ns: u64) {
         let known = self.interval.unwrap_or(Interval { start_ns: ns, end_ns: ns });
         self.interval = Some(Interval { start_ns: known.start_ns.min(ns), end_ns: known.end_ns.max(ns) });
     }
 
-    /// Adds other facts. Where only one is possible, as for the wrong operation, the first is kept.
+    /// Merges in other evidence. For single-valued fields, such as the incorrect operation, the existing
+    /// value is kept.
     pub fn merge(&mut self, other: Self) {
         for index in other.operations {
             add_once(&mut self.operations, index);

@@ -9,26 +9,27 @@ use super::Facts;
 use crate::verdict::text;
 use crate::{Process, Value};
 
-/// A part of a sentence.
+/// A fragment of a message.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Part {
-    /// Words, which are shown as they are.
+    /// Literal text.
     Text(String),
-    /// The performer of an operation: `client 2 at n1` in a run, and otherwise `process 2`.
+    /// The process that performed an operation, rendered as `client 2 at n1` for a run and as `process 2`
+    /// otherwise.
     Actor {
-        /// The number of a client's process, or a name such as `"node:3"`.
+        /// A client process number, or a name such as `"node:3"`.
         #[cfg_attr(test, schemars(with = "Value"))]
         process: Process,
         /// The node that served the operation, if it is known.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         node: Option<String>,
-        /// The name of the process in a checked file, if it has no number there.
+        /// The process's name in an imported file, if the file does not number it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         name: Option<String>,
     },
-    /// Where an operation is in the history: ` (events 6–7)`. It is left out in a run.
+    /// An operation's position in the history, rendered as ` (events 6–7)`. Omitted for runs.
     Events {
         /// The index of the invocation.
         invoke: u64,
@@ -36,23 +37,23 @@ pub enum Part {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         complete: Option<u64>,
     },
-    /// When something happened, by the index of an event: ` (event 7)`. It is left out in a run.
+    /// The index of the event at which something happened, rendered as ` (event 7)`. Omitted for runs.
     AtEvent(u64),
-    /// An event by its index: `event 7`.
+    /// An event index, rendered as `event 7`.
     Event(u64),
-    /// The key that the rest of the sentence is about: `key k7: `.
+    /// The key that the rest of the sentence refers to, rendered as `key k7: `.
     Key(Value),
-    /// A value of the history.
+    /// A value from the history.
     Value(Value),
-    /// A node by its name.
+    /// A node name.
     Node(String),
-    /// A point in time, in nanoseconds since the start of the load: `1.900 s`.
+    /// A time in nanoseconds since the start of the load phase, rendered as `1.900 s`.
     Time(u64),
-    /// A duration in nanoseconds: `12.3 ms`.
+    /// A duration in nanoseconds, rendered as `12.3 ms`.
     Duration(u64),
 }
 
-/// The text of a sentence. `concurrency` is the number of clients if the history is that of a run.
+/// Renders a sentence. `concurrency` is the number of clients if the history comes from a run.
 pub(super) fn render(parts: &[Part], concurrency: Option<u64>) -> String {
     let render = |part: &Part| match (part, concurrency) {
         (Part::Text(text) | Part::Node(text), _) => text.clone(),
@@ -74,20 +75,20 @@ pub(super) fn render(parts: &[Part], concurrency: Option<u64>) -> String {
     parts.iter().map(render).collect()
 }
 
-/// A sentence or a part of one, with the facts that it mentions. [`message!`](crate::verdict::message) builds one from the
-/// functions in [`wording`](crate::verdict::wording).
+/// A sentence or fragment, together with the evidence it cites. Build one with
+/// [`message!`](crate::verdict::message) and the functions in [`wording`](crate::verdict::wording).
 ///
-/// It does not implement `Display`, so that `format!` cannot lose its facts.
+/// This type deliberately does not implement `Display`, so that `format!` cannot discard its evidence.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Message {
     /// The parts of the sentence, in order.
     pub parts: Vec<Part>,
-    /// The facts that the parts mention, and those that were added to them.
+    /// The evidence cited by the parts, plus any that was attached separately.
     pub facts: Box<Facts>,
 }
 
 impl Message {
-    /// A message of one part, without facts.
+    /// Creates a single-part message with no evidence.
     pub fn new(part: Part) -> Self {
         Self { parts: vec![part], facts: Box::default() }
     }
@@ -105,8 +106,8 @@ impl Message {
         self.facts.merge(*other.facts);
     }
 
-    /// Adds the facts of other messages without their words: `.with([describe(write)])` cites an operation that the sentence
-    /// does not name.
+    /// Attaches the evidence from other messages without their text. For example, `.with([describe(write)])`
+    /// cites an operation that the sentence does not mention.
     #[must_use]
     pub fn with(mut self, others: impl IntoIterator<Item = Self>) -> Self {
         for other in others {
@@ -115,7 +116,7 @@ impl Message {
         self
     }
 
-    /// The text, with operations named by their processes and events.
+    /// Renders the message, identifying operations by process and event index.
     pub fn text(&self) -> String {
         render(&self.parts, None)
     }
@@ -148,8 +149,8 @@ macro_rules! message {
 
 /// The implementation of [`message!`](crate::verdict::message).
 ///
-/// The formatting machinery writes words and formats arguments in the order of the sentence. An argument writes no text, and
-/// appends its parts to the same message instead. So no text can pose as a part.
+/// The formatting machinery writes literal text and formats arguments in sentence order. Instead of writing
+/// text, each argument appends its parts to the message, so text can never masquerade as a typed part.
 #[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct MessageWriter(RefCell<Message>);

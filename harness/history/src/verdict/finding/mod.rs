@@ -1,7 +1,8 @@
-//! What a checker has found, as data.
+//! Checker findings as structured data.
 //!
-//! A [`Finding`] has the [`Facts`] that reports draw, and a [`Message`] of typed parts. [`Finding::sentence`] is the only
-//! place where it becomes text. Nothing is ever read back from that text, so a value such as `"process 7"` is only a value.
+//! A [`Finding`] contains the [`Facts`] that reports render, and a [`Message`] made of typed parts. Only
+//! [`Finding::sentence`] converts it to text. That text is never parsed, so a value such as `"process 7"`
+//! cannot be misinterpreted.
 
 mod bounded;
 mod collector;
@@ -23,34 +24,38 @@ use crate::{FaultWindow, Numbering};
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Finding {
-    /// The name of the property, which is that of its checker: `linearizable`.
+    /// The property name, which matches its checker's name, such as `linearizable`.
     #[serde(default)]
     pub property: String,
-    /// Invalid for a violation, and unknown for a lack of evidence.
+    /// Invalid for a violation, or unknown for insufficient evidence.
     pub valid: Verdict,
-    /// The kind of anomaly, always the same word for the same kind: `lost`, `G1a`.
+    /// A stable identifier for the kind of anomaly, such as `lost` or `G1a`.
     pub kind: String,
-    /// The operations, nodes, key, times and values that show the finding.
+    /// The operations, nodes, key, times and values that support the finding.
     #[serde(flatten)]
     pub facts: Facts,
-    /// What happened, as the parts of a sentence.
+    /// A description of what was observed, as a list of sentence fragments.
     pub message: Vec<Part>,
-    /// What should have held, if the message does not say it.
+    /// The expected behaviour, if the message does not state it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rule: Option<String>,
-    /// The numbers of the faults that can have caused it, as in the schedule of the run, the most likely first.
+    /// The faults that could have caused the finding, identified by their numbers in the fault schedule, most
+    /// likely first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub faults: Vec<u64>,
-    /// The kind of the fault that most likely caused it, such as `partition`. Only shrinking can confirm that.
+    /// The fault kind that most likely caused the finding, such as `partition`. Only shrinking can confirm
+    /// this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub suspect: Option<String>,
-    /// The kinds of fault in the run that the target does not claim to tolerate. If there are any, the finding is expected.
+    /// The fault kinds in the run that the target does not claim to tolerate. If there are any, the finding
+    /// is expected.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub beyond_assumptions: Vec<String>,
-    /// The number of clients in the run: process `p` is client `p` modulo this number. Absent for a history without a run.
+    /// The number of clients in the run: process `p` is client `p` modulo this number. Absent for a
+    /// standalone history.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub concurrency: Option<u64>,
-    /// The number of further findings of this kind that were counted and not described.
+    /// The number of additional findings of this kind that were counted but not described.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub omitted: usize,
 }
@@ -60,36 +65,38 @@ fn is_zero(number: &usize) -> bool {
 }
 
 impl Finding {
-    /// A finding with the facts that its message mentions.
+    /// Creates a finding with the evidence cited in its message.
     pub fn new(valid: Verdict, kind: &str, message: impl Into<Message>) -> Self {
         let Message { parts, facts } = message.into();
         Self { valid, kind: kind.to_owned(), facts: *facts, message: parts, ..Self::default() }
     }
 
-    /// A violation that was found during a run, and not by a checker of its history.
+    /// Creates a violation that was detected during a run rather than by a history checker.
     pub fn violation(property: &str, kind: &str, message: impl Into<Message>) -> Self {
         Self { property: property.to_owned(), ..Self::new(Verdict::Invalid, kind, message) }
     }
 
-    /// When the finding is evident, in nanoseconds since the start of the load. `None` if it has no time.
+    /// Returns when the finding became evident, in nanoseconds since the start of the load phase, or `None`
+    /// if it has no associated time.
     pub fn time_ns(&self) -> Option<u64> {
         self.facts.interval.map(|interval| interval.end_ns)
     }
 
-    /// The message and the facts, to make them a part of another finding.
+    /// Returns the message and its evidence, for embedding in another finding.
     pub fn to_message(&self) -> Message {
         Message { parts: self.message.clone(), facts: Box::new(self.facts.clone()) }
     }
 
-    /// What happened, in one sentence without a capital and a full stop.
+    /// Describes the finding in one sentence, with no initial capital or final full stop.
     ///
-    /// In a run, operations are named by their client and node. In a history without a run, they are named by their process
-    /// and events, by which the reader finds them in the file.
+    /// For a run, operations are identified by client and node. For a standalone history, they are identified
+    /// by process and event number, so that the reader can locate them in the file.
     pub fn sentence(&self) -> String {
         message::render(&self.message, self.concurrency)
     }
 
-    /// Names events and processes as the checked file does. Checkers know events only by their position after sorting.
+    /// Renumbers events and renames processes to match the imported file. Checkers identify events only by
+    /// their position after sorting.
     pub fn renumber(&mut self, numbering: &Numbering) {
         let renumber = |index: &mut u64| *index = numbering.number(*index);
         self.facts.operations.iter_mut().chain(&mut self.facts.wrong).for_each(renumber);
@@ -112,10 +119,11 @@ impl Finding {
         }
     }
 
-    /// Whether a fault can have caused this finding.
+    /// Returns whether the fault could have caused this finding.
     ///
-    /// Operations that contradict each other, such as a write and a read that misses it, were hit by a fault that was active
-    /// at some time between them. A single wrong operation or a wrong state can be the late result of any earlier fault.
+    /// For contradictory operations, such as a write and a read that misses it, the fault must have been
+    /// active at some point between them. A single incorrect operation or state can be a delayed effect of
+    /// any earlier fault.
     pub fn can_be_caused_by(&self, fault: &FaultWindow) -> bool {
         let was_skipped = fault.end_ns == Some(fault.start_ns);
         let Some(interval) = self.facts.interval else { return !was_skipped };
@@ -130,7 +138,7 @@ impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if !self.beyond_assumptions.is_empty() {
             let faults = self.beyond_assumptions.join(", ");
-            write!(f, "outside of what the target assumes ({faults}), so to be expected: ")?;
+            write!(f, "expected, because the faults ({faults}) are outside the target's assumptions: ")?;
         }
         f.write_str(&self.sentence())?;
         self.rule.iter().try_for_each(|rule| write!(f, "; expected that {rule}"))

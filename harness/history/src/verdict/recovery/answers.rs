@@ -1,16 +1,17 @@
-//! The first answer after each start and each heal of a fault.
+//! The first response after each fault starts and after it is healed.
 
 use crate::{FaultWindow, Operation};
 
-/// The first answers to operations that were invoked after the starts and heals of some faults.
+/// The first responses to operations invoked after each fault started and after it was healed.
 #[derive(Clone, Debug)]
 pub struct Answers {
-    /// Each start and heal in order of time, with the first answer to an operation that was invoked from then until the next.
+    /// Each fault start and heal in chronological order, with the first response to an operation invoked
+    /// between it and the next.
     marks: Vec<(u64, Option<u64>)>,
 }
 
 impl Answers {
-    /// Starts without operations.
+    /// Creates an empty collector for the given faults.
     pub fn after(faults: &[FaultWindow]) -> Self {
         let times = faults.iter().flat_map(|fault| [Some(fault.start_ns), fault.end_ns]).flatten();
         let mut marks = Vec::from_iter(times.map(|time| (time, None)));
@@ -18,7 +19,7 @@ impl Answers {
         Self { marks }
     }
 
-    /// Adds an operation of a client.
+    /// Adds a client operation.
     pub fn add(&mut self, operation: &Operation) {
         let passed = self.marks.partition_point(|(time, _)| *time <= operation.invoked_ns);
         if operation.is_answered()
@@ -28,8 +29,9 @@ impl Answers {
         }
     }
 
-    /// The first answer to an operation that was invoked at that time or later; `None` if there was none. The time must be a
-    /// start or a heal of one of the faults, in nanoseconds since the start of the load.
+    /// Returns the time of the first response to an operation invoked at or after `time`, or `None` if there
+    /// was none. `time` must be a fault's start or heal time, in nanoseconds since the start of the load
+    /// phase.
     pub fn first_from(&self, time: u64) -> Option<u64> {
         let later = &self.marks[self.marks.partition_point(|(mark, _)| *mark < time)..];
         later.iter().filter_map(|(_, first)| *first).min()

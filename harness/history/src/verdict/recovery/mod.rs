@@ -1,4 +1,4 @@
-//! `recovery`: how soon after a fault was healed did the system answer again?
+//! `recovery`: measures how soon the system responded after a fault was healed.
 
 mod answers;
 mod quiet;
@@ -14,15 +14,15 @@ use crate::verdict::text::duration;
 use crate::verdict::{Budget, Checker, Judgement, OperationSource, Verdict, View};
 use crate::{FaultWindow, Operation, nanos};
 
-/// Measures the time from each heal to the next answer to an operation that was *invoked after the heal*. If
-/// faults overlap, the time starts when no fault is active any more. If one kind of operation keeps failing while
-/// others are answered, the system has recovered only when that kind succeeds.
+/// Measures the time from each heal to the first response to an operation *invoked after the heal*. If faults
+/// overlap, timing starts once no fault is active. If one operation type keeps failing while others receive
+/// responses, the system is not considered recovered until that type succeeds.
 ///
-/// The verdict is invalid if the system never answers after the last heal, although clients tried for long
-/// enough. If they did not, the verdict is unknown.
+/// The verdict is invalid if the system never responds after the last heal, provided that clients kept trying
+/// for long enough. If they did not, the verdict is unknown.
 #[derive(Clone, Copy, Debug)]
 pub struct Recovery {
-    /// How long clients must have tried without an answer.
+    /// How long clients must go without a response before the verdict is invalid.
     pub bound: Duration,
 }
 
@@ -38,22 +38,26 @@ impl Default for Recovery {
 pub struct FaultRecovery {
     /// The fault's number in its schedule.
     pub fault: u64,
-    /// The kind: `kill`, `partition`, …
+    /// The fault kind, such as `kill` or `partition`.
     pub kind: String,
-    /// The name of the fault for reports.
+    /// The fault's label in reports.
     pub label: String,
-    /// When the fault was healed, in nanoseconds since the start of the load (like all times here).
+    /// When the fault was healed. All times in this struct are in nanoseconds since the start of the load
+    /// phase.
     pub healed_ns: Option<u64>,
-    /// When no fault was active any more.
+    /// When the last active fault was healed.
     pub clear_ns: Option<u64>,
-    /// The first answer after that, or the first success of a kind of operation that kept failing.
+    /// The time of the first response after `clear_ns`, or of the first success for an operation type that
+    /// kept failing.
     pub first_ok_ns: Option<u64>,
-    /// The time between the two, without a long pause of all clients.
+    /// The time from `clear_ns` to `first_ok_ns`, excluding any long pause during which all clients were
+    /// idle.
     pub recovery_ns: Option<u64>,
-    /// The number of the next fault, if it began before there was an answer. Then nothing was measured.
+    /// The number of the next fault, if it started before any response arrived. In that case, recovery was
+    /// not measured.
     pub interrupted_by: Option<u64>,
-    /// The kinds of operation that never succeed in the history after the fault, but were hardly tried. Whether they work
-    /// again is known only from the probe at the end of the run.
+    /// The operation types that never succeeded after the fault, but were rarely attempted. Only the
+    /// end-of-run probe can confirm whether they recovered.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unconfirmed: Vec<String>,
 }
@@ -119,13 +123,15 @@ impl Recovery {
         let tried = duration(tried_ns);
         if u128::from(tried_ns) >= self.bound.as_nanos() {
             let reason = format!(
-                "the system did not recover: no operation was answered in the {tried} after {fault} was healed"
+                "the system did not recover: no operation received a response in the {tried} after \
+                 {fault} was healed"
             );
             judgement.broken("not-recovered", reason);
         } else {
             let bound = duration(nanos(self.bound));
             let reason = format!(
-                "no operation was answered after {fault} was healed, but clients tried for only {tried}; expected {bound}"
+                "no operation received a response after {fault} was healed, but clients tried for only \
+                 {tried}; expected {bound}"
             );
             judgement.unknown("not-tried", reason);
         }
@@ -149,7 +155,7 @@ impl FaultRecovery {
         }
     }
 
-    /// Moves the recovery from the first answer to the time at which no kind of operation keeps failing.
+    /// Moves the recovery time from the first response to the point at which no operation type keeps failing.
     fn wait_for_each_kind(&mut self, quiet: &QuietTimes, faults: &[FaultWindow]) {
         let Some((clear_ns, answered_ns)) = self.clear_ns.zip(self.first_ok_ns) else { return };
         let next = next_fault(faults, clear_ns);
@@ -203,7 +209,8 @@ impl Tried {
     }
 }
 
-/// The recovery from each fault up to the first answer of any kind, in the order in which the faults started.
+/// Measures the recovery from each fault, up to the first response of any type. The results are ordered by
+/// fault start time.
 pub fn recoveries(faults: &[FaultWindow], answers: &Answers) -> Vec<FaultRecovery> {
     faults.iter().map(|fault| measure(fault, faults, answers)).collect()
 }

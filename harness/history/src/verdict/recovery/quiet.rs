@@ -6,7 +6,8 @@ use super::{clear_from, next_fault};
 use crate::verdict::operation_kind;
 use crate::{FaultWindow, Operation, Outcome};
 
-/// The number of failures in a row from which on a kind of operation counts as failing while others are answered.
+/// The number of consecutive failures at which an operation type is considered failing, even though others
+/// receive responses.
 const FAILING_ROW: usize = 5;
 
 /// A time without faults, in nanoseconds since the start of the load.

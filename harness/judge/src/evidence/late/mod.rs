@@ -198,9 +198,11 @@ impl<'a> Observations<'a> {
     }
 }
 
-/// Makes the verdict unknown if, from some time on, no read showed the writes that the cluster or one node acknowledged.
+/// Makes the verdict unknown if, after some point, no read observed the writes acknowledged by the cluster or
+/// by one node.
 ///
-/// `operations` are those of clients. They may leave out what [`LateEvidence`] has shown not to matter.
+/// `operations` contains client operations, and may omit any that [`LateEvidence`] has shown to be
+/// irrelevant.
 fn judge_late_writes(operations: &[Operation], judgement: &mut Judgement) {
     let accesses = Accesses::new(operations);
     let observations = Observations::new(&accesses, |_| true);
@@ -218,26 +220,27 @@ fn judge_late_writes(operations: &[Operation], judgement: &mut Judgement) {
     let has_other_reads = !accesses.reads.iter().all(|read| is_read_only(read.operation));
     let read_only = has_other_reads.then(|| Observations::new(&accesses, is_read_only));
     let mut cases =
-        vec![(message!("no read showed any write that committed"), &observations, all_writes.clone())];
+        vec![(message!("no read observed any write that committed"), &observations, all_writes.clone())];
     cases.extend(by_node.into_iter().map(|(name, writes)| {
-        (message!("no read showed any write that committed at {}", node(name)), &observations, writes)
+        (message!("no read observed any write that committed at {}", node(name)), &observations, writes)
     }));
     cases.push((
-        message!("no read showed any write to a key that had a value already"),
+        message!("no read observed any write to a key that already had a value"),
         &observations,
         accesses.overwrites(),
     ));
     cases.extend(
         read_only
             .as_ref()
-            .map(|seen| (message!("no read-only transaction showed any write"), seen, all_writes)),
+            .map(|seen| (message!("no read-only transaction observed any write"), seen, all_writes)),
     );
     let tail = cases
         .into_iter()
         .find_map(|(what, observations, writes)| Some((what, observations.missed_tail(&writes)?)));
     if let Some((what, (first, count))) = tail {
         let why = message!(
-            "from {} on, {}, although {count} of them were read back; the first is {}",
+            "from {} onwards, {}, although {count} of these writes were followed by a read; the first \
+             is {}",
             at(first.invoked_ns),
             what,
             describe(first)

@@ -1,4 +1,4 @@
-//! The causes of missing answers that lie outside of the system, and the evidence for each.
+//! External causes of missing responses, and the evidence for each.
 
 use std::cell::OnceCell;
 use std::collections::BTreeSet;
@@ -23,7 +23,7 @@ const LONG_STALL_NS: u64 = 1_000 * MS;
 pub(super) enum Cause {
     /// The controller was stopped or overloaded.
     Stall,
-    /// The client program ended before it answered.
+    /// The client program exited before responding.
     ClientEnded,
     /// The clients did not wait long enough, or nothing shows that they did.
     ShortTimeout,
@@ -40,7 +40,7 @@ pub(super) enum Cause {
 /// The causes that a single operation can have. Of equally common ones, the last counts.
 const OF_OPERATIONS: [Cause; 3] = [Cause::ClientEnded, Cause::ShortTimeout, Cause::Stall];
 
-/// Some operations of clients that got no answer.
+/// A set of client operations that received no response.
 #[derive(Default)]
 pub(super) struct Unanswered {
     pub count: usize,
@@ -70,8 +70,8 @@ impl<'a> Evidence<'a> {
         Self { info, schedule, history, answered_kinds: OnceCell::new() }
     }
 
-    /// The unanswered operations from some time on that a finding is about: those at its nodes and of the kinds that it cites,
-    /// if it names any.
+    /// Returns the operations since `from_ns` that received no response, restricted to the finding's nodes
+    /// and operation types if it specifies any.
     pub fn unanswered(&self, facts: &Facts, from_ns: u64) -> Unanswered {
         let kinds = self.kinds(|op| !op.is_answered() && facts.operations.contains(&op.invoke_index));
         let is_at_node = |op: &Operation| facts.nodes.iter().any(|node| op.node.as_deref() == Some(node));
@@ -167,7 +167,8 @@ impl<'a> Evidence<'a> {
         self.lasting_fault()
     }
 
-    /// A cause of any missing answer after the heal. The node that it concerns may be a leader, or be needed for a quorum.
+    /// Returns a cause that explains any missing response after healing. The affected node may be the leader
+    /// or be required for a quorum.
     pub fn lasting_fault(&self) -> Option<Cause> {
         // A proxy is also silent if the system sends nothing.
         let is_tested = self.info.placed.is_some() && !self.info.proxied;
@@ -188,7 +189,7 @@ impl<'a> Evidence<'a> {
         self.schedule.faults.iter().any(jumps_far_ahead).then_some(Cause::Clock)
     }
 
-    /// Returns the cause outside of the system for which an operation got no answer, if there is one.
+    /// Returns the external cause, if any, of an operation's missing response.
     fn explain(&self, op: &Operation) -> Option<Cause> {
         if has_client_ended(op) {
             return Some(Cause::ClientEnded);
@@ -204,14 +205,15 @@ impl<'a> Evidence<'a> {
         let retry = at_node().find(|retry| op.f == retry.f)?;
         let is_slow =
             self.is_late_answer(retry) || at_node().any(|retry| retry.early && self.is_late_answer(retry));
-        // Requests that time out pile up in a slow server, so its retry may time out too. Only an earlier answer shows that
-        // the timeout was ever long enough, either to this kind of request or to another one that now times out as well.
+        // Timed-out requests pile up in a slow server, so the retry may also time out. The only evidence that
+        // the timeout was ever long enough is an earlier response, either to this request type or to another
+        // that now times out as well.
         let has_stopped =
             self.was_answered(&op.f) || at_node().any(|retry| !retry.answered && self.was_answered(&retry.f));
         (is_slow || !has_stopped).then_some(Cause::ShortTimeout)
     }
 
-    /// Whether each of these nodes, of which there is at least one, answered a retry late.
+    /// Whether `nodes` is non-empty and every node responded late to a retry.
     pub fn are_slow(&self, nodes: &[String]) -> bool {
         let is_slow = |node: &String| {
             self.info.retries.iter().any(|retry| retry.node == *node && self.is_late_answer(retry))
@@ -244,11 +246,12 @@ impl<'a> Evidence<'a> {
                 let end_ns = self.probe().map_or(self.end_ns(), |probe| probe.end_ns);
                 let stalled = span(self.stalled_ns(Interval { start_ns: 0, end_ns }));
                 let total = span(end_ns);
-                let advice = "so the timing of the system cannot be judged; use an idle machine, fewer nodes or a lower rate";
+                let advice = "so the system's timing cannot be judged; use an idle machine, fewer nodes or a \
+                     lower rate";
                 (
                     "controller-stalled",
                     message!(
-                        "the controller was stopped or overloaded for {} of {}, {advice}",
+                        "the controller was suspended or overloaded for {} out of {}, {advice}",
                         stalled,
                         total
                     ),
@@ -260,35 +263,36 @@ impl<'a> Evidence<'a> {
                 let requests = many(ended, "request");
                 (
                     CLIENT_ENDED,
-                    message!("the client program ended during {requests}; see nodes/*/clients.log"),
+                    message!("the client program exited during {requests}; see nodes/*/clients.log"),
                 )
             }
             Cause::ShortTimeout => ("client-timeout", self.describe_timeout()),
             Cause::Clock => (
                 "clock-ahead",
                 message!(
-                    "not all requests were served, but a wait that began while a clock was far ahead can still last"
+                    "not all requests were served, but a timer set while a clock was far ahead may \
+                     still be pending"
                 ),
             ),
             Cause::Unhealed => {
                 let problems = listed(self.info.heal.iter().flat_map(|heal| &heal.network_problems));
                 (
                     super::NETWORK_NOT_HEALED,
-                    message!("the heal has failed, so the system need not recover: {}", problems),
+                    message!("healing failed, so the system is not required to recover: {}", problems),
                 )
             }
             Cause::Damage => {
                 let nodes = listed(self.info.damaged.iter().map(|name| node(name)));
                 (
                     "damaged-data",
-                    message!("not all requests were served, which is right on the damaged data of {}", nodes),
+                    message!("not all requests were served, which is acceptable given the damaged data on {}", nodes),
                 )
             }
             Cause::Survivor => {
                 let nodes = listed(self.info.survivors.iter().map(|name| node(name)));
                 (
                     "kill-survived",
-                    message!("{} outlived a kill, so the restart of its command proves nothing", nodes),
+                    message!("{} survived a kill, so restarting its command proves nothing", nodes),
                 )
             }
         };
@@ -300,7 +304,7 @@ impl<'a> Evidence<'a> {
         let retries = self.info.retries.iter();
         match retries.clone().filter(|retry| self.is_late_answer(retry)).max_by_key(|retry| retry.waited_ms) {
             Some(Retry { node: name, f, waited_ms, .. }) => message!(
-                "{} needed {} to answer a {f}, but clients give up after {}; raise --client-timeout",
+                "{} took {} to respond to a {f}, but clients time out after {}; raise --client-timeout",
                 node(name),
                 span(waited_ms.saturating_mul(MS)),
                 timeout
@@ -309,7 +313,8 @@ impl<'a> Evidence<'a> {
                 let kinds = retries.map(|retry| retry.f.as_str()).filter(|f| !self.was_answered(f));
                 let kinds = listed(kinds.collect::<BTreeSet<_>>());
                 message!(
-                    "no {} was ever answered within {}; if the system is slow, raise --client-timeout",
+                    "no {} ever received a response within {}; if the system is slow, raise \
+                     --client-timeout",
                     kinds,
                     timeout
                 )

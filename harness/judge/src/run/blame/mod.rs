@@ -1,8 +1,9 @@
-//! Withdraws findings about time that are not the system's fault.
+//! Withdraws timing findings that are not the system's fault.
 //!
-//! A missing answer looks the same whether the node hangs, the client gave up too early, the client crashed, or the controller
-//! did not run. The judgements of time cannot tell these apart, but the record of the run can. If it explains a finding, that
-//! finding is replaced by an unknown one that names the cause. Findings about safety are never touched.
+//! A missing response looks the same whether the node hung, the client gave up too early, the client crashed,
+//! or the controller stalled. Timing checks cannot distinguish these cases, but the run record can. A finding
+//! that the record explains is replaced by an unknown one that reports the cause. Safety findings are never
+//! affected.
 
 mod cause;
 #[cfg(test)]
@@ -24,7 +25,7 @@ use crate::Stats;
 enum Basis {
     /// The probes of the controller after the faults were healed.
     Heal,
-    /// Missing answers from this time on, in nanoseconds since the start of the load.
+    /// Responses missing from this time onwards, in nanoseconds since the load started.
     Answers { from_ns: u64 },
     /// Something that the nodes did not do in time.
     Deadline,
@@ -32,7 +33,8 @@ enum Basis {
     Recovery,
 }
 
-/// Replaces each finding about time that the record explains. A simulated run has no stalls, and only that of an async service has retries.
+/// Replaces each timing finding that the record explains. Simulated runs have no stalls, and have retries
+/// only for async services.
 pub(super) fn withdraw_explained(
     run: &Replayed<'_>,
     checkers: &[Box<dyn Checker>],
@@ -93,7 +95,7 @@ fn review(
             causes.push(cause);
         }
         if clients_gave_up && !has_hint {
-            let hint = message!("; clients gave up after {} (--client-timeout)", span(evidence.timeout_ns()));
+            let hint = message!("; clients timed out after {} (--client-timeout)", span(evidence.timeout_ns()));
             finding.message.extend(hint.parts);
             has_hint = true;
         }
@@ -110,8 +112,8 @@ fn review(
     }
 }
 
-/// Returns the cause of a finding, if it lies outside of the system. The flag is true if there is no such cause, and most of
-/// the unanswered operations timed out.
+/// Returns a finding's external cause, if any. The flag is true if there is none and most operations without
+/// a response timed out.
 fn explain(finding: &Finding, basis: Basis, evidence: &Evidence<'_>) -> (Option<Cause>, bool) {
     match basis {
         Basis::Heal => (evidence.explain_heal(finding.kind == SETTLED_LATE), false),

@@ -211,9 +211,9 @@ fn a_late_answer_excuses_the_slow_node_and_not_the_one_that_hangs() {
     assert_eq!((slow.valid, hung.valid), (Verdict::Unknown, Verdict::Invalid));
     assert_eq!(
         slow.sentence(),
-        "n1 needed 1.30 s to answer a read, but clients give up after 1.00 s; raise --client-timeout"
+        "n1 took 1.30 s to respond to a read, but clients time out after 1.00 s; raise --client-timeout"
     );
-    assert_eq!(hung.sentence(), "n2; clients gave up after 1.00 s (--client-timeout)");
+    assert_eq!(hung.sentence(), "n2; clients timed out after 1.00 s (--client-timeout)");
     let refused = reviewed(&info, &history("connect-failed", 1), SILENT, node("n1"));
     assert_eq!((refused.valid, refused.sentence().as_str()), (Verdict::Invalid, "n1"));
 }

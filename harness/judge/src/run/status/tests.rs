@@ -57,7 +57,7 @@ fn a_term_has_one_leader_even_at_different_times() {
     let leads = |second, node, term| (second, node, Some(("leader", term, 0)));
     assert_eq!(kinds(&[], &[leads(1, 1, 2), leads(2, 2, 3), leads(3, 1, 2)]), "", "a deposed leader");
     let judgement = judged(&reporting(&[]), &[], &[leads(1, 1, 2), leads(5, 2, 2), leads(6, 2, 2)]);
-    assert_eq!(judgement.reasons(), ["term 2 has two leaders: n1 said so at 1.000 s, and n2 at 5.000 s"]);
+    assert_eq!(judgement.reasons(), ["term 2 has two leaders: n1 claimed leadership at 1.000 s, and n2 at 5.000 s"]);
 }
 
 /// The judgement if n2 leads in term 3, and n1 gives these roles and terms.

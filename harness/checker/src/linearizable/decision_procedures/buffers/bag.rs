@@ -12,7 +12,7 @@ use super::pairs::{BYTES_PER_CALL, BufferHistory, NEVER, NO_CALL, Pair, Pairs};
 use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task, ValueId};
 use crate::models::{BufferOp, UnorderedQueue};
 
-/// The decision procedure `bag`, for histories of an unordered queue.
+/// The `bag` decision procedure, for unordered queues.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct BagRules;
 

@@ -16,7 +16,7 @@ use super::pairs::{BufferHistory, NEVER, Pair, Pairs};
 use super::stack::arrange;
 use crate::linearizable::{BudgetTracker, Decision, Limit, ValueId};
 
-/// The most arrangements that are tried.
+/// The maximum number of arrangements to try.
 const MAX_ATTEMPTS: usize = 256;
 
 /// The deadline of each loose value; [`NEVER`] if none is known.

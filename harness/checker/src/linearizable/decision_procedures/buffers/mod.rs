@@ -1,16 +1,16 @@
 //! Queues and stacks with unique values: each value is put once.
 //!
-//! With unique values each take has a unique put. A history is a set of values, each with the interval of its
-//! put and the interval of its take. Common to all algorithms:
-//! - A put took effect before the end of its take, and a take after the start of its put. The intervals are
+//! With unique values, each take matches exactly one put. A history is then a set of values, each with a put
+//! interval and a take interval. All the algorithms share these rules:
+//! - A put took effect before its take completed, and a take after its put was invoked. The intervals are
 //!   narrowed accordingly.
-//! - A crashed put whose value was never taken is left out, because it never helps. If the value was taken,
-//!   the put took effect before the end of the take.
-//! - Between the end of its put and the start of its take, a value was certainly in the buffer. A take that
-//!   found nothing needs a time at which no value was.
-//! - Crashed takes get the values that must be gone and that no completed take has removed: those of a queue in
-//!   `crashed`, and those of a stack in `crashed_pops`. If the history is illegal because of values that completed takes
-//!   removed, crashed takes do not matter. All other cases are left to a search.
+//! - A crashed put whose value was never taken is omitted, because it never helps. If the value was taken,
+//!   the put took effect before the take completed.
+//! - A value was definitely in the buffer between its put's completion and its take's invocation. An empty
+//!   take requires an instant at which the buffer held no value.
+//! - Crashed takes are assigned the values that must be gone but that no completed take removed (see
+//!   `crashed` for queues and `crashed_pops` for stacks). If the history is illegal because of values removed
+//!   by completed takes, crashed takes are irrelevant. All other cases fall back to a search.
 
 mod bag;
 mod cover;

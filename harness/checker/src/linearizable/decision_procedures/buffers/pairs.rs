@@ -155,7 +155,7 @@ impl BufferHistory<'_> {
         }
         let silent = |call: &Call<BufferOp>| call.op == BufferOp::TakeUnknown && call.complete.is_some();
         if self.calls.iter().any(silent) {
-            return Err(Decision::Abstain("a completed operation does not say which value it removed"));
+            return Err(Decision::Abstain("a completed operation does not record which value it removed"));
         }
         Ok(())
     }

@@ -21,7 +21,7 @@ use super::pairs::{BYTES_PER_CALL, BufferHistory, NO_CALL, Pair, Pairs};
 use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task};
 use crate::models::FifoQueue;
 
-/// The decision procedure `queue`, for FIFO queues in which each value is put once.
+/// The `queue` decision procedure, for FIFO queues in which each value is enqueued once.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct QueueRules;
 
@@ -165,7 +165,7 @@ fn order(pairs: &Pairs, moments: &[u64], arrangement: &[u32]) -> Vec<usize> {
 /// The verdict if there is no arrangement.
 fn refuse(history: &BufferHistory<'_>, pairs: &Pairs) -> Decision {
     let Some((first, second)) = inversion(&pairs.pairs) else {
-        return Decision::Abstain("no two values prove the violation");
+        return Decision::Abstain("no pair of values proves the violation");
     };
     let first = &pairs.pairs[first];
     let second = &pairs.pairs[second];

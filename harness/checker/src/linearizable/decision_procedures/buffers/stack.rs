@@ -21,7 +21,7 @@ use super::trees::{Coverage, Greatest};
 use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task};
 use crate::models::Stack;
 
-/// The decision procedure `stack`, for stacks on which each value is pushed once.
+/// The `stack` decision procedure, for stacks on which each value is pushed once.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct StackRules;
 

@@ -91,9 +91,9 @@ struct Pass<'a, M: Model> {
     schedule: Schedule,
     /// The number of calls that real time has allowed so far.
     invoked: usize,
-    /// Those of them that are completed, no updates, and not placed.
+    /// The subset that completed, are not updates, and have not been placed.
     waiting: Vec<usize>,
-    /// Those of them that crashed and are not placed.
+    /// The subset that crashed and have not been placed.
     crashed: Vec<usize>,
 }
 

@@ -7,7 +7,7 @@ use super::{follow, illegal};
 use crate::linearizable::{BudgetTracker, Call, Decision, DecisionProcedure, Limit, Task, ValueId};
 use crate::models::{RevisionOp, RevisionRegister};
 
-/// The decision procedure `revisions`, for histories of a register whose revisions rise.
+/// The `revisions` decision procedure, for registers with increasing revisions.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RevisionOrder;
 

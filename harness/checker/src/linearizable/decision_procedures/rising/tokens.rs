@@ -9,7 +9,7 @@ use super::{follow, illegal};
 use crate::linearizable::{BudgetTracker, Call, Decision, DecisionProcedure, Limit, Task};
 use crate::models::{Lease, LeaseName, LeaseOp, LeaseState};
 
-/// The decision procedure `tokens`, for histories of a lease.
+/// The `tokens` decision procedure, for leases.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct TokenOrder;
 
@@ -22,7 +22,7 @@ impl DecisionProcedure<Lease> for TokenOrder {
         let calls = &task.calls;
         let updates = match updates(calls) {
             Some(updates) if task.init == LeaseState::default() => updates,
-            _ => return Ok(Decision::Abstain("a lease is used whose acquire did not complete")),
+            _ => return Ok(Decision::Abstain("an operation uses a lease whose acquire did not complete")),
         };
         if let Some(order) = follow(model, task, &updates, |_| true, tracker)? {
             tracker.advance(task.completed() as u64);
@@ -36,7 +36,7 @@ impl DecisionProcedure<Lease> for TokenOrder {
             return Ok(Decision::Abstain("an acquire without a completion has a token"));
         }
         if has_early_refusal(calls) {
-            return Ok(Decision::Abstain("a token was refused before its acquire had completed"));
+            return Ok(Decision::Abstain("a token was rejected before its acquire had completed"));
         }
         Ok(illegal(calls.len()))
     }

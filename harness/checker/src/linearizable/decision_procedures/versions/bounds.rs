@@ -14,7 +14,8 @@ pub(super) struct Bounds {
 struct Limit {
     time: u64,
     by: Option<usize>,
-    /// Whether that call was refused at the level below. Then the limit depends on that of the level below.
+    /// Whether that call was rejected at the level below, in which case the limit depends on that level's
+    /// limit.
     refused: bool,
 }
 

@@ -99,7 +99,7 @@ impl Levels {
             return Err(Stop::Abstain("a write returned no version"));
         }
         if calls.iter().any(|call| matches!(call.op, VersionedOp::Attempt(..))) {
-            return Err(Stop::Abstain("a cas did not say whether it took effect"));
+            return Err(Stop::Abstain("a cas did not report whether it took effect"));
         }
         let mut levels = Self::empty(init, calls, base)?;
         for (at, call) in calls.iter().enumerate() {

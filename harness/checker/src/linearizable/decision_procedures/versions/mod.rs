@@ -30,7 +30,7 @@ use levels::{Levels, Stop};
 use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task};
 use crate::models::{VersionedOp, VersionedRegister};
 
-/// The decision procedure `versions`, for histories of a versioned register.
+/// The `versions` decision procedure, for versioned registers.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct VersionRules;
 

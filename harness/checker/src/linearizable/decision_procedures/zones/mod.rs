@@ -38,7 +38,7 @@ use sweep::{Conflict, Zone, sweep};
 use super::super::{BudgetTracker, Decision, DecisionProcedure, Limit, MemoryReservation, Task};
 use crate::models::Register;
 
-/// The decision procedure `zones`, for histories of a register.
+/// The `zones` decision procedure, for registers.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Zones;
 
@@ -76,7 +76,7 @@ impl DecisionProcedure<Register> for Zones {
             match refused::insert(&task.calls, clock, &clusters, &order, &mut reservation)? {
                 Some(full_order) => order = full_order,
                 None => {
-                    return Ok(Decision::Abstain("no order that was tried has room for a refused cas"));
+                    return Ok(Decision::Abstain("a rejected cas does not fit into any of the orders tried"));
                 }
             }
         }

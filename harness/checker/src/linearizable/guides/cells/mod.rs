@@ -57,7 +57,7 @@ impl Access {
     }
 }
 
-/// A history of cells. Its calls have the same positions as those of the task.
+/// A history of cells. Calls have the same indices as in the task.
 pub(super) struct Cells {
     calls: Vec<Call<Access>>,
     /// The first value of each cell.
@@ -133,7 +133,7 @@ pub(crate) fn register_guide(
 }
 
 impl Cells {
-    /// Cells with `width` values each: those of the first cell have the numbers from 0, and so on.
+    /// Creates cells with `width` values each, numbered consecutively from 0, cell by cell.
     pub(super) fn new(calls: Vec<Call<Access>>, initial: Vec<u32>, width: u32) -> Self {
         let mut cells = Self::with_sources(calls, initial, width);
         cells.narrow();

@@ -111,7 +111,7 @@ impl<'a> Order<'a> {
         self.is_placed[call] = true;
     }
 
-    /// Goes on to the first completion of a pending call.
+    /// Advances to the first completion of a pending call.
     fn invoke(&mut self) {
         while let Some(call) = self.cells.calls.get(self.invoked)
             && self.pending.first().is_none_or(|first| call.invoke <= self.cells.deadline(*first))

@@ -11,13 +11,13 @@ use super::order::Order;
 use super::{Access, Appends, Cells};
 use crate::linearizable::{Effort, Limit};
 
-/// The most sources that are tried for one value.
+/// The maximum number of sources to try per value.
 const MAX_SOURCES: usize = 4;
 
-/// The most calls that may wait for each other. This limits the depth of the recursion.
+/// The maximum number of calls that may wait on each other. This bounds the recursion depth.
 const MAX_WAITING: usize = 200;
 
-/// The most calls that are tried for the sake of one.
+/// The maximum number of calls to try in order to place a single call.
 const MAX_TRIES: usize = 400;
 
 /// The number of repairs without progress after which the search goes back at random.
@@ -32,7 +32,7 @@ pub(super) struct Search<'a> {
     pub(super) order: Order<'a>,
     /// The length of the order before each call that the search has worked for.
     marks: Vec<usize>,
-    /// For each value, its crashed sources in order of invocation. The last entry has those of all values.
+    /// Each value's crashed sources, in invocation order. The last entry covers all values.
     crashed: Lists,
     /// The calls that wait for other calls to be placed.
     pub(super) waiting: Vec<usize>,

@@ -40,7 +40,8 @@ pub(crate) fn set_guide(
     Ok(Box::new(Cells::new(calls, initial, 2)))
 }
 
-/// The times at which an element may be present. Outside of them a read need not ask for its absence, which keeps reads short.
+/// The period during which an element may be present. Reads at other times need not assert its absence, which
+/// keeps them short.
 #[derive(Clone, Copy)]
 struct Lifetime {
     /// The invocation of its first add; `None` if there is none.

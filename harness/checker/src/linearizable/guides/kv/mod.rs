@@ -1,8 +1,8 @@
-//! One key of a store with appends.
+//! A single key in a store that supports appends.
 //!
-//! A read shows the appends that led to its string. If it is certain for each append to which string it was applied, or that
-//! nobody saw its result, the history is that of a register: the former is a cas, and the latter a write. This is so whenever
-//! the appended strings are unique and delimited. Otherwise the guide is [`Pieces`].
+//! A read reveals the appends that produced its string. If every append either has a known input string or an
+//! unobserved result, the history reduces to a register history: the former is a cas, and the latter a write.
+//! This holds whenever the appended strings are unique and delimited. Otherwise the guide is [`Pieces`].
 
 mod pieces;
 mod strings;
@@ -22,7 +22,7 @@ pub(crate) fn kv_guide(
     reservation: &mut MemoryReservation<'_>,
 ) -> Result<Box<dyn Guide>, Limit> {
     reserve(task.calls.len(), reservation)?;
-    let strings = Strings::new(task).ok_or(Limit::NotApplicable("the appends cannot be told apart"))?;
+    let strings = Strings::new(task).ok_or(Limit::NotApplicable("the appends are indistinguishable"))?;
     reserve(strings.states.len(), reservation)?;
     let Some(appends) = appends_as_accesses(&strings) else { return Ok(Box::new(Pieces::new(strings))) };
     let access = |call: &Call<Step>| match &call.op {

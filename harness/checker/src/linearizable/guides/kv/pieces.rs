@@ -107,7 +107,7 @@ impl Guide for Pieces {
     /// That search can only prove that the history is legal. If it finds no order, it fails with a `Limit`.
     fn search(&self, effort: &Effort<'_>) -> Result<Guided, Limit> {
         let Strings { calls, initial, states, pieces, .. } = &self.strings;
-        // The numbers of the pieces follow those of the states.
+        // Pieces are numbered after states.
         let number = |piece: u32| states.len() as u32 + piece;
         let access = |call: &Call<Step>| match &call.op {
             Step::Whole(access) => call.with(access.clone()),

@@ -11,7 +11,7 @@ use crate::linearizable::partition::sorted_by;
 use crate::linearizable::{Call, Task, ValueId};
 use crate::models::{Held, Kv, KvOp, Text};
 
-/// The most states for each call. Only short pieces that are ends of each other give more.
+/// The maximum number of states per call. Only short pieces that are suffixes of one another produce more.
 const MAX_STATES_PER_CALL: usize = 16;
 
 /// A call with numbers for its states.

@@ -92,7 +92,7 @@ impl Queue {
             (BufferOp::Take(_) | BufferOp::Empty, _) => self.takes.push(span),
             (BufferOp::TakeUnknown, _) => {
                 return Err(Limit::NotApplicable(
-                    "a completed operation does not say which value it removed",
+                    "a completed operation does not record which value it removed",
                 ));
             }
         }

@@ -70,7 +70,7 @@ pub(super) struct Range {
     pub start: String,
     /// The first key after the range. It is empty for a single key.
     pub end: String,
-    /// The most keys that are returned; 0 for all.
+    /// The maximum number of keys to return; 0 means unlimited.
     pub limit: usize,
     pub keys_only: bool,
     /// The revision at which the store is read; 0 for the current one.
@@ -135,7 +135,7 @@ impl fmt::Display for Content {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.hash {
             0 => write!(f, "{:?}", self.text),
-            hash => write!(f, "the value with the hash {hash}"),
+            hash => write!(f, "the value with hash {hash}"),
         }
     }
 }

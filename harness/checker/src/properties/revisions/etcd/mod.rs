@@ -30,7 +30,7 @@ use crate::properties::watch;
 use crate::wording::wrong;
 use crate::{Budget, Checker, Findings, Inputs, Judgement, View, message};
 
-/// Checks the requests in a report of etcd's robustness tests.
+/// Checks the requests in an etcd robustness test report.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct EtcdRequests;
 
@@ -59,7 +59,7 @@ impl Checker for EtcdRequests {
             }
         };
         if !requests.answered.iter().any(|answered| answered.revision > 1) {
-            findings.unknown("nothing", || "no response shows a change of the store");
+            findings.unknown("nothing", || "no response shows a change to the store");
         }
         let shown = requests
             .answered

@@ -35,7 +35,7 @@ impl From<Limit> for Stop {
     fn from(limit: Limit) -> Self {
         Self::Unknown(
             "limit",
-            message!("too many requests with an unknown outcome may have changed the store: {limit}"),
+            message!("too many indeterminate requests may have changed the store: {limit}"),
         )
     }
 }
@@ -136,12 +136,12 @@ impl<'a> Replay<'a> {
                 continue;
             }
             let revision = self.revision;
-            let shows = message!("{} shows revision {}", wrong(shown.0), shown.1);
+            let shows = message!("{} observed revision {}", wrong(shown.0), shown.1);
             let why = message!("{}, but no request explains revision {revision}", shows);
             if is_start {
                 return Err(Stop::Unknown(
                     "not-empty",
-                    message!("{}; the store must be new when the test begins", why),
+                    message!("{}; the test must start with a fresh store", why),
                 ));
             }
             let (kind, why) = contradiction.unwrap_or(("unexplained-revision", why));
@@ -231,7 +231,8 @@ impl<'a> Replay<'a> {
             .find(|watch| watch.operation.complete_index < Some(answered.operation.invoke_index))
         {
             let why = message!(
-                "unexpected: {} reached revision {revision} before {} began, which made that revision",
+                "unexpected: {} reached revision {revision} before the start of {}, which created that \
+                 revision",
                 wrong(&watch.operation),
                 describe(answered.operation)
             );
@@ -269,7 +270,7 @@ impl<'a> Replay<'a> {
         };
         match self.requests.answered.iter().find(is_rival) {
             Some(rival) => message!("changed the store, but so did {}", describe(rival.operation)),
-            None => message!("changed the store, but that is the revision of a new store"),
+            None => message!("changed the store, but that is the initial revision of an empty store"),
         }
     }
 }

@@ -26,7 +26,7 @@ pub(super) struct Answered<'a> {
     pub revision: u64,
     /// The revision that the response is about. It is an earlier one for a range that asks for that.
     pub seen_revision: u64,
-    /// Whether the response says that the store was changed. That of a revocation does not.
+    /// Whether the response reports a change to the store. A revocation response does not.
     pub is_change: bool,
 }
 
@@ -53,7 +53,7 @@ impl<'a> Requests<'a> {
         let mut watches = Vec::new();
         for operation in operations {
             let unsupported = |why: String| {
-                message!("{}: this {} is not understood: {why}", event(operation.invoke_index), &operation.f)
+                message!("{}: cannot interpret this {}: {why}", event(operation.invoke_index), &operation.f)
             };
             if operation.f == "watch" {
                 watches.push(Watch::read(operation).map_err(unsupported)?);
@@ -122,7 +122,7 @@ impl<'a> Answered<'a> {
         for (at, step) in steps(&request, &response).iter().enumerate() {
             match (step.kind, response.results.get(at)) {
                 (StepKind::Put, _) => is_change = true,
-                (_, None) => return Err(format!("its step {} has no result", at + 1)),
+                (_, None) => return Err(format!("step {} has no result", at + 1)),
                 (StepKind::Delete, Some(result)) => is_change |= result.deleted > 0,
                 (StepKind::Range, _) if step.range.revision == 0 => {}
                 (StepKind::Range, _) if operation.f == "range" => seen_revision = step.range.revision,

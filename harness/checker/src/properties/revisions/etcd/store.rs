@@ -58,7 +58,7 @@ impl<'a> Store<'a> {
     ) -> Result<(), String> {
         let txn = match request {
             Request::Txn(txn) => txn,
-            Request::Revoke(lease) if self.revoke(*lease) => return Err("left keys of its lease".to_owned()),
+            Request::Revoke(lease) if self.revoke(*lease) => return Err("did not delete all keys attached to its lease".to_owned()),
             Request::Revoke(_) => return Ok(()),
         };
         match (response.failure, self.fails(txn)) {
@@ -183,11 +183,11 @@ impl<'a> Store<'a> {
         {
             let expected = entry.create_revision;
             return format!(
-                "says that the key {key:?} was created at revision {created}, expected {expected}"
+                "reported that key {key:?} was created at revision {created}, expected {expected}"
             );
         }
         let version = version.map(|version| format!(", version {version}")).unwrap_or_default();
-        let mut text = format!("returned {value} (revision {mod_revision}{version}) for the key {key:?}");
+        let mut text = format!("returned {value} (revision {mod_revision}{version}) for key {key:?}");
         if let Some(entry) = self.entries.get(key.as_str()) {
             let value = entry.value.map_or_else(|| "another value".to_owned(), Content::to_string);
             text +=

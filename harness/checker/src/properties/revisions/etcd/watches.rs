@@ -91,7 +91,7 @@ impl Watch {
             Some(event) if event.revision < self.request.revision => Err(self.wrong_event(
                 "resumable",
                 event,
-                &format!("it was to start at revision {}", self.first),
+                &format!("it should have started at revision {}", self.first),
             )),
             Some(event) if event.revision <= 1 => {
                 Err(self.wrong_event("unexpected", event, "the first change has revision 2"))
@@ -113,7 +113,8 @@ impl Watch {
                 let guarantee = if is_at_start { "resumable" } else { "reliable" };
                 let Self { first, last, .. } = self;
                 let missed = format!(
-                    "covers revisions {first} to {last}, but missed the change of {key:?} at revision {revision}"
+                    "covers revisions {first} to {last}, but missed the change to {key:?} at revision \
+                     {revision}"
                 );
                 return Err((guarantee, message!("{guarantee}: {} {missed}", wrong(&self.operation))));
             }
@@ -138,7 +139,7 @@ impl Watch {
             && !before.was_put(key, &previous.value, previous.mod_revision)
         {
             let why = format!(
-                "the key did not have {} from revision {} before it",
+                "the key's previous value was not {} from revision {}",
                 previous.value, previous.mod_revision
             );
             return Err(self.wrong_event("prev-kv", event, &why));
@@ -158,7 +159,7 @@ impl Watch {
         let change =
             if event.kind == StepKind::Put { event.value.to_string() } else { "a delete".to_owned() };
         let reported =
-            format!("reported {change} for the key {:?} at revision {}", event.key, event.revision);
+            format!("reported {change} for key {:?} at revision {}", event.key, event.revision);
         (guarantee, message!("{guarantee}: {} {reported}, but {why}", wrong(&self.operation)))
     }
 }
