@@ -8,108 +8,114 @@ use ordalia_nemesis::Link;
 use ordalia_node::NodeId;
 use ordalia_store::record::{HealInfo, RunInfo};
 
-/// What every node served before the first fault. No node may refuse that at the end, even if its group allows refusals.
+/// The operations that every node served before the first fault. No node may reject them at the end, even if
+/// its group allows rejections.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct FollowerService {
     /// Whether every node served reads.
     pub reads: bool,
-    /// Whether every node served all operations of the load.
+    /// Whether every node served every kind of operation in the load.
     pub whole_load: bool,
 }
 
-/// A started cluster with its clients, its fault injectors and its clock. `'a` is the lifetime of the workload.
+/// A running cluster with its clients, fault injectors and clock. `'a` is the lifetime of the workload.
 ///
-/// An error of any method ends the test without a verdict. A failure of the system under test is never an error.
+/// An error from any method ends the test without a verdict. A failure of the system under test is never an
+/// error.
 #[expect(async_fn_in_trait, reason = "a test stays on one thread, so its futures need not be Send")]
 pub trait Engine<'a> {
     /// Why the test cannot be completed.
     type Error;
 
-    /// The record of the run. The driver reads the plan from it, and adds the outcome of each phase.
+    /// Returns the run record, from which the driver reads the plan and to which it adds each phase's
+    /// outcome.
     fn info(&mut self) -> &mut RunInfo;
 
-    /// The interpreter that hands operations to the clients.
+    /// Returns the interpreter that dispatches operations to clients.
     fn interpreter(&mut self) -> &mut Interpreter<'a>;
 
-    /// The choice of the node to which a client sends its next operation.
+    /// Returns the routing state, which selects the node for each client's next operation.
     fn routing(&mut self) -> &mut Routing;
 
-    /// The time since the start of the load, in nanoseconds.
+    /// Returns the time since the start of the load phase, in nanoseconds.
     fn now_ns(&self) -> u64;
 
-    /// The number of the workload's operations that were invoked so far, without aimed reads.
+    /// Returns the number of workload operations invoked so far, excluding targeted reads.
     fn invoked(&self) -> u64;
 
-    /// The leader according to the statuses that have already arrived.
+    /// Returns the leader according to the statuses received so far.
     fn last_known_leader(&self) -> Option<NodeId>;
 
-    /// Asks the nodes who leads now.
+    /// Queries the nodes for the current leader.
     async fn leader(&mut self) -> Option<NodeId> {
         self.last_known_leader()
     }
 
-    /// False for a node that rightly stays down, for example because a fault has damaged its disk.
+    /// Returns false if a node is expected to stay down, for example because a fault damaged its disk.
     fn can_run(&self, _node: NodeId) -> bool {
         true
     }
 
-    /// What the followers were observed to serve. By default, only the declarations of the groups count.
+    /// Returns the operations that followers were observed to serve. By default, only the group declarations
+    /// apply.
     fn follower_service(&self) -> FollowerService {
         FollowerService::default()
     }
 
-    /// True if a violation has ended the run. No later phase could change its verdict.
+    /// Returns true if a violation has ended the run, so that no later phase could change the verdict.
     fn has_found_violation(&self) -> bool {
         false
     }
 
-    /// True if the run must end soon. The driver then skips all optional steps.
+    /// Returns true if the run must end soon, in which case the driver skips all optional steps.
     fn is_stopping(&self) -> bool {
         false
     }
 
-    /// Runs the operations that the interpreter has begun, and injects the faults of the schedule, until the time limit of the
-    /// plan. Returns when no operation is open.
+    /// Runs the interpreter's current phase and injects the scheduled faults until the plan's time limit.
+    /// Returns once no operations are in flight.
     async fn run_load(&mut self) -> Result<(), Self::Error>;
 
-    /// Runs the operations that the interpreter has begun, and invokes none after `limit`. Returns when no operation is open.
+    /// Runs the interpreter's current phase, invoking no operations after `limit`. Returns once no operations
+    /// are in flight.
     async fn run_operations(&mut self, limit: Duration) -> Result<(), Self::Error>;
 
-    /// Runs the final reads that the interpreter has begun, like [`run_operations`](Self::run_operations). They may be stopped
-    /// early, because their results record that.
+    /// Runs the final reads, like [`run_operations`](Self::run_operations). It is safe to stop them early,
+    /// because the results record the interruption.
     async fn run_final_reads(&mut self, limit: Duration) -> Result<(), Self::Error> {
         self.run_operations(limit).await
     }
 
-    /// Runs the probe that the interpreter has begun to its end. The probe has its own time limits.
+    /// Runs the probe to completion. The probe enforces its own time limits.
     async fn run_probe(&mut self) -> Result<(), Self::Error>;
 
-    /// Ends all faults, starts the nodes that are down, and waits for at most `limit` until the cluster has recovered.
+    /// Heals all faults, restarts any nodes that are down, and waits up to `limit` for the cluster to
+    /// recover.
     async fn heal(&mut self, limit: Duration) -> Result<HealInfo, Self::Error>;
 
-    /// Lets a short time pass: about as much as between two polls of the statuses.
+    /// Waits for about one status polling interval.
     async fn tick(&mut self) -> Result<(), Self::Error>;
 
-    /// Cuts links outside of the schedule. `fault` is a number that no fault of the schedule has.
+    /// Cuts links outside the schedule. `fault` must differ from every id in the schedule.
     async fn cut(&mut self, fault: u64, links: &[Link]);
 
-    /// Ends a [cut](Self::cut).
+    /// Heals a [cut](Self::cut).
     async fn restore(&mut self, fault: u64, links: &[Link]);
 
     /// Adds an event to the history. The engine sets its index and its time.
     fn record(&mut self, event: Event) -> Result<(), Self::Error>;
 
-    /// Ends the history and all measurements. What happens afterwards is not part of them.
+    /// Closes the history and stops all measurements. Later activity is not recorded.
     async fn close_history(&mut self) -> Result<(), Self::Error>;
 
-    /// Sends requests that have timed out again with more time, to tell slow nodes from nodes that hang.
+    /// Retries timed-out requests with a longer timeout, to distinguish slow nodes from hung ones.
     async fn retry_timeouts(&mut self) -> Result<(), Self::Error> {
         Ok(())
     }
 
-    /// Tells the user what the test is doing now.
+    /// Reports the test's current activity to the user.
     fn show_activity(&self, _activity: &str) {}
 
-    /// Tells the user something that the verdict does not say.
+    /// Shows the user a note that is not part of the verdict.
     fn show_note(&self, _note: &str) {}
 }

@@ -1,18 +1,20 @@
-//! The phases of one test, for real processes and for all simulators.
+//! The phases of a test, shared by real processes and all simulators.
 //!
-//! A test has these phases, as in Jepsen:
+//! As in Jepsen, a test has these phases:
 //!
-//! 1. **Load.** The clients invoke the operations of the workload, while the nemesis injects faults.
-//! 2. **Heal.** All faults end, and the cluster gets a limited time to recover.
-//! 3. **Final phase.** Each serving node is read until it has the acknowledged data. Optionally each node leads in turn, and the reads are repeated.
-//! 4. **Probe.** Each node is asked for each kind of operation. This is no longer part of the history.
+//! 1. **Load.** Clients invoke the workload's operations while the nemesis injects faults.
+//! 2. **Heal.** All faults are healed, and the cluster has a limited time to recover.
+//! 3. **Final phase.** Each serving node is read until it returns all acknowledged data. Optionally,
+//!    leadership rotates through the nodes, and the reads are run again under each leader.
+//! 4. **Probe.** Every kind of operation is sent to every node. This phase is not recorded in the history.
 //!
-//! The [`Driver`] decides what comes next and for how long, and records the outcome of each phase. An [`Engine`] does the work.
+//! The [`Driver`] sequences the phases, sets their time limits and records their outcomes. An [`Engine`] does
+//! the work.
 //!
-//! # The driver does no I/O
-//! The driver is an `async fn`, which the compiler turns into a state machine. It has no clock, socket or runtime, and waits only
-//! for its engine. The engine of real processes suspends it in tokio. A simulator advances its virtual time inside of each call and
-//! never suspends it, so it needs no runtime: see [`Driver::run_simulated`].
+//! # The driver performs no I/O
+//! The driver is an `async fn`, which the compiler turns into a state machine. It has no clock, socket or
+//! runtime, and awaits only its engine. With real processes, it is suspended in tokio. A simulator advances
+//! virtual time inside each call and never suspends, so it needs no runtime: see [`Driver::run_simulated`].
 
 mod engine;
 mod phases;

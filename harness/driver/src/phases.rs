@@ -41,8 +41,8 @@ pub struct Driver<'a, 'e, E> {
 }
 
 impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
-    /// Prepares a test of a cluster that has started. `groups` are the groups of its nodes, and `election_timeout` is the one
-    /// that its target declares.
+    /// Prepares a test of a running cluster, given its node `groups` and the `election_timeout` that its
+    /// target declares.
     pub fn new(
         engine: &'e mut E,
         workload: &'a dyn Workload,
@@ -140,10 +140,10 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
         Ok(heal)
     }
 
-    /// Runs the final operations, and repeats them under each leader if the plan asks for that.
+    /// Runs the final operations, and reruns them under each leader if the plan requests it.
     async fn run_final_phase(&mut self) -> Result<(), E::Error> {
         self.engine.show_activity("final phase");
-        // The time that a workload program needs must not count as time in which the cluster has failed to answer.
+        // Time spent in a workload program must not count as time during which the cluster was unresponsive.
         while !self.workload.poll_final_phase() {
             self.engine.tick().await?;
         }
@@ -267,7 +267,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
             return Ok(());
         };
 
-        self.engine.show_activity("asking each node");
+        self.engine.show_activity("probing each node");
         let now_ns = self.engine.now_ns();
         self.engine.interpreter().begin_probe(probe, now_ns);
         self.engine.run_probe().await?;
@@ -275,7 +275,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
         Ok(())
     }
 
-    /// The time within which a healed cluster must answer.
+    /// Returns the time within which a healed cluster must respond.
     fn liveness(&mut self) -> Duration {
         self.engine.info().plan.liveness()
     }

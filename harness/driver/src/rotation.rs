@@ -1,6 +1,7 @@
-//! In the final phase, each node leads in turn and answers the final reads.
+//! Leader rotation: during the final phase, each node becomes the leader in turn and serves the final reads.
 //!
-//! Usually only the leader answers from its state. So a follower can have a wrong state for the whole test, and no client sees it.
+//! Usually only the leader serves reads from its own state, so a follower's state could be incorrect for the
+//! whole test without any client noticing.
 
 use std::time::Duration;
 
@@ -19,12 +20,13 @@ const MAX_ATTEMPTS: usize = 5;
 const DEFAULT_ELECTION_LIMIT: Duration = Duration::from_secs(15);
 
 impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
-    /// Lets each other node lead, and then the present leader again, and repeats the final reads under each. The last round shows
-    /// a write that only the leader before it has. `reads` are those of the first round.
+    /// Transfers leadership to each other node and then back to the current leader, rerunning the final reads
+    /// under each. The last round reveals any write that only the preceding leader has. `reads` holds the
+    /// first round's reads.
     pub(crate) async fn rotate_leaders(&mut self, reads: &FinalReads) -> Result<(), E::Error> {
         if !reads.can_be_repeated() {
             self.engine
-                .show_note("the nodes do not lead in turn: that needs a workload that ends with reads alone");
+                .show_note("skipping leader rotation, which requires a workload whose final phase only reads");
             return Ok(());
         }
 
@@ -61,7 +63,7 @@ impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
         }
 
         if let [only] = self.engine.info().final_leaders[..] {
-            self.end_early(format!("{only} stayed the leader, so no other node has shown its state"));
+            self.end_early(format!("{only} remained the leader, so no other node's state was read"));
         }
         Ok(())
     }
@@ -148,12 +150,12 @@ impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
         }
     }
 
-    /// Repeats the final reads at the present leader. Returns false if the rotation must end.
+    /// Reruns the final reads on the current leader. Returns false if the rotation must stop.
     async fn read_under_leader(&mut self) -> Result<bool, E::Error> {
         let Some(leader) = self.engine.leader().await else {
             return Ok(true);
         };
-        // A follower may answer by itself, so only reads that go to the leader show its state.
+        // A follower may serve reads locally, so only reads sent to the leader reveal its state.
         self.engine.routing().prefer(Some(leader));
         // Where followers refuse, the reads must find the successor of a leader that steps down.
         let serves_alone =
@@ -171,12 +173,12 @@ impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
         Ok(true)
     }
 
-    /// Returns whether each key was read while `leader` led. Otherwise the rotation must end, because the next leader would answer
-    /// the reads, and hide that this one does not.
+    /// Returns whether every key was read while `leader` was the leader. If not, the rotation must stop,
+    /// because the next leader would serve the reads and mask this leader's failure to do so.
     fn require_all_read(&mut self, leader: NodeId, reads: &FinalReads) -> bool {
         let unread = reads.unread();
         if unread > 0 {
-            self.end_early(format!("while {leader} led, no final read of {} succeeded", many(unread, "key")));
+            self.end_early(format!("while {leader} was the leader, every final read of {} failed", many(unread, "key")));
         }
         unread == 0
     }
@@ -230,7 +232,7 @@ mod tests {
     #[test]
     fn a_leader_that_is_never_replaced_makes_the_run_unknown() {
         let engine = FakeEngine { holds_elections: false, ..rotating() }.run();
-        assert!(engine.info.ended_early.unwrap().starts_with("n1 stayed the leader"));
+        assert!(engine.info.ended_early.unwrap().starts_with("n1 remained the leader"));
         assert_eq!(engine.recorded.len(), 2 * MAX_ATTEMPTS);
     }
 
@@ -249,7 +251,7 @@ mod tests {
     #[test]
     fn a_leader_that_answers_no_read_ends_the_rotation() {
         let engine = FakeEngine { mute_leader: Some(NodeId::new(2)), ..rotating() }.run();
-        assert!(engine.info.ended_early.unwrap().starts_with("while n2 led"));
+        assert!(engine.info.ended_early.unwrap().starts_with("while n2 was the leader"));
         assert_eq!(engine.leader, NodeId::new(2));
     }
 

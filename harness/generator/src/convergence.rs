@@ -1,14 +1,15 @@
-//! Sends the final reads of a workload to each serving node, and repeats them until the nodes have converged.
+//! Sends a workload's final reads to each serving node, and retries them until the nodes converge.
 //!
-//! Data that is late is not lost. So a read that fails, or whose result lacks acknowledged data, is repeated at the same node.
-//! The wait ends when nothing is missing, or when nothing has arrived at any node for the time of `patience_ns`. Each node then
-//! gets one last pass, so that whatever is still missing has had all of that time. The checkers decide what that means.
+//! Late data is not lost data, so a read that fails or is missing acknowledged data is retried on the same
+//! node. The wait ends when nothing is missing, or when no node has made progress for `patience_ns`. Each
+//! node then gets one last pass, so that any missing data has had the full time to arrive. The checkers
+//! interpret the results.
 //!
-//! Each node is read in *passes* over its outstanding reads, independently of the others, so a node that hangs delays nobody.
-//! A healthy node needs a single pass.
+//! Each node's outstanding reads are sent in *passes*, independently of the other nodes, so a hung node does
+//! not delay the rest. A healthy node needs a single pass.
 //!
-//! A read that has caught up is repeated a few more times. Otherwise a node that shows its data only some of the time would pass
-//! as soon as each read had been lucky once.
+//! A read that has caught up is confirmed a few more times. Otherwise, a node that returns its data only
+//! intermittently would pass as soon as each read had been lucky once.
 
 mod node;
 #[cfg(test)]
@@ -35,20 +36,20 @@ const MIN_DRAIN_NS: u64 = 20_000_000_000;
 /// A result that returns to an earlier value is flapping, unless it has had more values than this, as a counter does.
 const MAX_FLAPPING_STATES: usize = 8;
 
-/// What the result of a final read leaves to be done.
+/// The work that remains after a final read returns.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Backlog {
-    /// How much acknowledged data the result lacks, in any unit. Unless it is 0, the read is repeated later. A new minimum
-    /// counts as progress.
+    /// The amount of acknowledged data missing from the result, in any unit. If nonzero, the read is retried
+    /// later. A new minimum counts as progress.
     pub missing: u64,
-    /// The read that continues this one at the same node, such as the next poll of a log. It is sent without a pause.
+    /// A follow-up read to send immediately to the same node, such as the next poll of a log.
     pub next: Option<Op>,
-    /// What replicas must [agree](Agreement) on; `None` for the result itself.
+    /// The state that replicas must [agree](Agreement) on, or `None` to compare the result itself.
     pub state: Option<Value>,
 }
 
 impl Backlog {
-    /// Creates the backlog of a result that lacks this much acknowledged data.
+    /// Creates a backlog for a result that is missing the given amount of acknowledged data.
     pub fn missing(missing: u64) -> Self {
         Self { missing, ..Self::default() }
     }
@@ -59,9 +60,10 @@ impl Backlog {
 pub enum Agreement {
     /// Results are not compared, because they may differ, or because the checkers reject any stale result.
     Ignored,
-    /// A read is repeated while its results differ, but only the checkers decide whether that is a violation.
+    /// A read is retried while its results differ, but the checkers decide whether a difference is a
+    /// violation.
     Awaited,
-    /// A read is repeated while its results differ, and a lasting difference is a violation of liveness.
+    /// A read is retried while its results differ, and a persistent difference is a liveness violation.
     Required,
 }
 
@@ -105,8 +107,8 @@ impl Status {
     }
 }
 
-/// The final reads of a workload at each serving node. [`Interpreter::begin_final_reads`](crate::Interpreter::begin_final_reads)
-/// runs them.
+/// A workload's final reads on each serving node. Run them with
+/// [`Interpreter::begin_final_reads`](crate::Interpreter::begin_final_reads).
 pub struct Convergence<'w> {
     workload: &'w dyn Workload,
     agreement: Agreement,
@@ -127,8 +129,9 @@ pub struct Convergence<'w> {
 }
 
 impl<'w> Convergence<'w> {
-    /// Prepares `reads` for the nodes that take clients and are selected by `is_read`. `threads` is the number of client
-    /// threads. `patience_ns` is the longest wait without progress. Returns `None` if there is no read, or no node.
+    /// Prepares `reads` for the client-facing nodes selected by `is_read`. `threads` is the number of client
+    /// threads, and `patience_ns` is the maximum time to wait without progress. Returns `None` if there are
+    /// no reads or no nodes.
     pub fn new(
         workload: &'w dyn Workload,
         reads: Vec<Op>,

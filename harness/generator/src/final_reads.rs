@@ -1,4 +1,4 @@
-//! Whether one round of final operations has read all that it asked for.
+//! Tracks whether a round of final operations successfully read every key.
 
 use std::collections::HashMap;
 
@@ -22,12 +22,13 @@ impl FinalReads {
             outcome == EventType::Ok;
     }
 
-    /// Whether there were reads, and nothing else. Other operations, such as those that drain a queue, cannot be repeated.
+    /// Returns true if the round contained reads and nothing else. Other operations, such as draining a
+    /// queue, cannot be run again.
     pub fn can_be_repeated(&self) -> bool {
         !self.has_others && !self.is_read.is_empty()
     }
 
-    /// The number of keys of which no read has succeeded.
+    /// Returns the number of keys that were never read successfully.
     pub fn unread(&self) -> usize {
         self.is_read.values().filter(|is_read| !**is_read).count()
     }

@@ -1,19 +1,19 @@
-//! The interface of generators, which produce the operations of the clients.
+//! The interface for generators, which produce client operations.
 
 use ordalia_history::{Event, Value};
 
-/// An operation of a generator.
+/// An operation produced by a generator.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Op {
     /// The operation's name: `read`, `write`, `cas`, …
     pub f: &'static str,
     /// The key; `None` in a test with a single object.
     pub key: Option<Value>,
-    /// The arguments, in the format of the value of an `invoke` event.
+    /// The arguments, in the same format as an `invoke` event's value.
     pub value: Value,
 }
 
-/// The number of a client thread, from 0. After an operation that ends in `info`, the thread gets a new process number.
+/// A zero-based client thread index. After an `info` completion, the thread is assigned a new process number.
 pub type Thread = usize;
 
 /// The context in which a generator chooses its next operation.
@@ -23,7 +23,7 @@ pub struct Context<'a> {
     pub time: u64,
     /// The free threads, in ascending order; never empty.
     pub free: &'a [Thread],
-    /// The number of all threads.
+    /// The total number of threads.
     pub threads: usize,
 }
 
@@ -36,11 +36,11 @@ pub enum Next {
         op: Op,
         /// The thread for the operation, which must be free.
         thread: Thread,
-        /// The intended time, in nanoseconds since the start of the phase. It is earlier than the time of the context
-        /// if the clients cannot keep up with the rate.
+        /// The intended start time, in nanoseconds since the start of the phase. It lags behind the context's
+        /// time if the clients cannot keep up with the rate.
         intended: u64,
     },
-    /// There is no operation now. Call again at the given time, or earlier if a thread becomes free.
+    /// No operation is ready yet. Call again at the given time, or earlier if a thread becomes free.
     Pending {
         /// Nanoseconds since the start of the phase; `None` to wait for a thread only.
         until: Option<u64>,
@@ -49,17 +49,18 @@ pub enum Next {
     Done,
 }
 
-/// A source of operations. Its results depend only on its seed, on the contexts and on the events that it gets. It uses
-/// no clock and no threads.
+/// A source of operations. Its output depends only on its seed and on the contexts and events it receives; it
+/// does not use clocks or threads.
 ///
-/// To make tests repeatable, the sequence of operations (`f`, key, value) of all generators in this project depends on
-/// the seed only. Only the time and the thread of an operation depend on timing.
+/// To keep tests reproducible, every built-in generator derives its sequence of operations (`f`, key, value)
+/// from the seed alone. Timing affects only when an operation runs, and on which thread.
 pub trait Generator: Send {
-    /// The next operation.
+    /// Returns the next operation.
     fn next(&mut self, context: &Context<'_>) -> Next;
 
-    /// An operation was invoked or completed. A generator gets only its own invocations, right after it returned the
-    /// operation. It may also get completions of other generators, and recognizes its own by their process.
+    /// Notifies the generator that an operation was invoked or completed. A generator receives only its own
+    /// invocations, immediately after returning the operation. It may also receive other generators'
+    /// completions, and can identify its own by their process.
     fn update(&mut self, context: &Context<'_>, event: &Event) {
         let _ = (context, event);
     }

@@ -1,7 +1,8 @@
-//! The interpreter of generators, like in Jepsen: takes operations from a generator, assigns them to threads and
+//! A Jepsen-style generator interpreter. It pulls operations from a generator, assigns them to threads and
 //! processes, and converts replies to events.
 //!
-//! It does no I/O. The runner uses it with the wall clock, and the simulator with virtual time.
+//! The interpreter performs no I/O. The runner drives it with wall-clock time, and the simulator with virtual
+//! time.
 
 use std::collections::BTreeMap;
 
@@ -13,17 +14,17 @@ use crate::{
     Completion, Context, Convergence, FinalReads, Generator, Next, Op, Probe, TargetedReads, Thread,
 };
 
-/// What the driver must do now.
+/// The driver's next action.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Poll {
-    /// Record this invocation and carry it out.
+    /// Record and execute this invocation.
     Invoke(Box<Invocation>),
     /// Wait until an operation completes, or until the given time on the driver's clock, whichever is first.
     Wait {
-        /// The end of the wait on the driver's clock, in nanoseconds; `None` to wait only for a completion.
+        /// The deadline on the driver's clock, in nanoseconds, or `None` to wait only for a completion.
         until: Option<u64>,
     },
-    /// The phase is over, and there are no open operations.
+    /// The phase is over, and no operations are in flight.
     Finished,
 }
 
@@ -32,13 +33,14 @@ pub enum Poll {
 pub struct Invocation {
     /// The thread that performs the operation.
     pub thread: Thread,
-    /// The current process of the thread.
+    /// The thread's current process.
     pub process: u64,
     /// The operation to invoke.
     pub op: Op,
     /// The event to record. The recorder sets its index and time.
     pub event: Event,
-    /// The node of a final read, an aimed read or an operation of the probe. Otherwise `None`, and the [routing](crate::Routing) chooses.
+    /// The destination node for a final read, targeted read or probe operation. If `None`,
+    /// [routing](crate::Routing) selects the node.
     pub node: Option<NodeId>,
 }
 
@@ -51,7 +53,7 @@ pub(crate) struct InvokedKind {
     pub thread: Thread,
 }
 
-/// A load that has ended, and that a [`Probe`] can continue.
+/// A finished load phase that a [`Probe`] can resume.
 pub struct SuspendedLoad<'g> {
     pub(crate) generator: Box<dyn Generator + 'g>,
     /// The time on the generator's clock, in nanoseconds.
@@ -87,7 +89,7 @@ struct ThreadState {
     guest_of: Option<NodeId>,
 }
 
-/// The threads of a test and the generator of the current phase.
+/// Runs the current phase's generator on a test's client threads.
 pub struct Interpreter<'g> {
     threads: Vec<ThreadState>,
     /// The threads without an open operation, in ascending order.
@@ -102,14 +104,14 @@ pub struct Interpreter<'g> {
     is_over: bool,
     /// The kinds of operation that the phase has invoked.
     kinds: BTreeMap<&'static str, InvokedKind>,
-    /// True if any operation of the phase was answered.
+    /// Whether any operation in this phase received a response.
     was_answered: bool,
     /// The start of the phase on the driver's clock. The times of the generator count from here.
     phase_start: u64,
 }
 
 impl<'g> Interpreter<'g> {
-    /// Creates free threads, without a generator. Thread `t` starts as process `t`.
+    /// Creates an interpreter with idle threads and no generator. Thread `t` starts as process `t`.
     pub fn new(threads: usize) -> Self {
         let state = |thread| ThreadState { process: thread as u64, open: None, guest_of: None };
         Self {
@@ -125,28 +127,30 @@ impl<'g> Interpreter<'g> {
         }
     }
 
-    /// Begins a phase. Times of the generator count from `now_ns`.
+    /// Starts a phase. The generator's times are relative to `now_ns`.
     pub fn begin(&mut self, generator: Box<dyn Generator + 'g>, now_ns: u64) {
         self.begin_with(Source::Workload(generator), now_ns);
     }
 
-    /// Begins the final reads as a phase. The driver sends each read to the node of its invocation.
+    /// Starts the final reads. The driver sends each read to the node specified in its invocation.
     pub fn begin_final_reads(&mut self, reads: Convergence<'g>, now_ns: u64) {
         self.begin_with(Source::FinalReads(Box::new(reads)), now_ns);
     }
 
-    /// Takes the results of the final reads after they have ended. `None` if the last phase was another one.
+    /// Takes the results of the completed final reads. Returns `None` if the last phase was not the final
+    /// reads.
     pub fn end_final_reads(&mut self) -> Option<FinalReadResults> {
         let Source::FinalReads(reads) = self.source.take()? else { return None };
         Some(reads.into_results())
     }
 
-    /// The number of client threads.
+    /// Returns the number of client threads.
     pub fn threads(&self) -> usize {
         self.threads.len()
     }
 
-    /// Begins the probe as a phase. The driver sends each operation to the node of its invocation, and records none.
+    /// Starts the probe phase. The driver sends each operation to the node specified in its invocation, but
+    /// does not record it.
     pub fn begin_probe(&mut self, probe: Probe<'g>, now_ns: u64) {
         self.begin_with(Source::Probe(Box::new(probe)), now_ns);
     }
@@ -160,46 +164,48 @@ impl<'g> Interpreter<'g> {
         self.kinds.clear();
     }
 
-    /// Adds aimed reads to the phase that has begun.
+    /// Adds targeted reads to the current phase.
     pub fn aim(&mut self, reads: TargetedReads) {
         self.aim = Some(reads);
     }
 
-    /// The aimed reads of this phase, if it has any. The driver tells them of each request and each acknowledged write.
+    /// Returns the current phase's targeted reads, if any. The driver notifies them of every request and
+    /// acknowledged write.
     pub fn targeted_reads(&mut self) -> Option<&mut TargetedReads> {
         self.aim.as_mut()
     }
 
-    /// Notes from now on which keys are read, also in later phases.
+    /// Starts tracking which keys are read. Tracking continues across phases.
     pub fn track_reads(&mut self) {
         self.reads = Some(FinalReads::default());
     }
 
-    /// Takes what was read since [`Interpreter::track_reads`].
+    /// Takes the reads recorded since [`Interpreter::track_reads`].
     pub fn take_reads(&mut self) -> FinalReads {
         self.reads.take().unwrap_or_default()
     }
 
-    /// Takes the load after it has finished. `None` if the last phase was the probe, or if there was none.
+    /// Takes the finished load so that it can be resumed. Returns `None` if the last phase was the probe, or
+    /// if no phase has run.
     pub fn suspend(&mut self, now_ns: u64) -> Option<SuspendedLoad<'g>> {
         let Source::Workload(generator) = self.source.take()? else { return None };
         let time_ns = now_ns.saturating_sub(self.phase_start);
         Some(SuspendedLoad { generator, time_ns, kinds: std::mem::take(&mut self.kinds) })
     }
 
-    /// Takes the results of the probe after it has finished. `None` if the last phase was another one, or if there
-    /// was nothing to ask.
+    /// Takes the results of the completed probe. Returns `None` if the last phase was not the probe, or if
+    /// there was nothing to probe.
     pub fn end_probe(&mut self) -> Option<Probed> {
         let Source::Probe(probe) = self.source.take()? else { return None };
         probe.into_results()
     }
 
-    /// Returns true if the last phase invoked operations, and none of them was answered.
+    /// Returns true if the last phase invoked operations but received no responses.
     pub fn got_no_answer(&self) -> bool {
         !self.kinds.is_empty() && !self.was_answered
     }
 
-    /// Ends the phase: there are no new invocations, and open operations are awaited.
+    /// Ends the phase: stops invoking operations and lets in-flight ones complete.
     pub fn finish(&mut self) {
         self.is_over = true;
     }
@@ -217,8 +223,8 @@ impl<'g> Interpreter<'g> {
         // Nothing can be invoked until a thread is free.
         let Some(&last_free) = self.free.last() else { return Poll::Wait { until: None } };
 
-        // Aimed reads come before the operations of the generator. They use the last free thread, because many generators
-        // prefer the first.
+        // Targeted reads take priority over generated operations. They use the last free thread, because many
+        // generators prefer the first.
         if let Some(aim) = &mut self.aim
             && let Some((read, node)) = aim.take(last_free)
         {
@@ -240,8 +246,8 @@ impl<'g> Interpreter<'g> {
         }
     }
 
-    /// Completes the open operation of a thread. Returns the event to record, or `None` if the thread had no open
-    /// operation. After an `info` the thread continues as a new process.
+    /// Completes a thread's in-flight operation. Returns the event to record, or `None` if the thread was
+    /// idle. After an `info`, the thread continues as a new process.
     pub fn complete(&mut self, now_ns: u64, thread: Thread, completion: Completion) -> Option<Event> {
         let threads = self.threads.len() as u64;
         let state = self.threads.get_mut(thread)?;

@@ -1,12 +1,13 @@
-//! Workloads: the [`Workload`] trait, and the [`Generator`]s that are known from Jepsen.
+//! The [`Workload`] trait and Jepsen-style [`Generator`]s.
 //!
-//! This crate uses no clock, no global random numbers and no network. So the runner with real processes and the
-//! simulator in virtual time use the same workloads. It does not depend on any target.
+//! This crate does not use clocks, global randomness or the network, so the same workloads run against real
+//! processes and in the simulator. It does not depend on any target.
 //!
 //! # Operations do not depend on replies
-//! The kind, key and value of the n-th operation of a load depend only on the seed and n. So the same seed gives the same
-//! operations, whatever the cluster replies. Only the client and the time of an operation can differ. The exception is a
-//! generator for each client, such as [`generators::per_client`], whose operations follow from the results of earlier ones.
+//! The kind, key and value of a load's nth operation depend only on the seed and n. The same seed therefore
+//! produces the same operations however the cluster responds; only an operation's client and timing can
+//! differ. The exception is per-client generators, such as [`generators::per_client`], whose operations
+//! depend on earlier results.
 
 mod convergence;
 mod final_reads;

@@ -1,11 +1,11 @@
-//! The probe, the last step of a run: does each node serve each kind of operation again?
+//! The probe is the last step of a run. It checks that every node serves every kind of operation again.
 //!
-//! The final phase cannot show that. It mostly reads, and some workloads have nothing to read. So after it
-//! the load continues for a few operations, and each is sent to a node that has not served all kinds yet. A working cluster
-//! needs a few operations for each node, however low the rate of the load was.
+//! The final phase cannot show this, because it mostly reads, and some workloads have nothing to read. The
+//! probe therefore resumes the load briefly, sending each operation to a node that has not yet served every
+//! kind. A healthy cluster needs only a few operations per node, regardless of the load's rate.
 //!
-//! These operations are counted, but they are not in the history: checkers rely on the final reads being the last
-//! operations, and a new write could hide a lost one.
+//! These operations are counted but not recorded in the history: checkers rely on the final reads being the
+//! last operations, and a new write could hide a lost one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,16 +18,17 @@ use crate::{Context, Generator, Next, Op, SuspendedLoad, Thread, Workload};
 /// The number of threads that take part. With many of them, operations would fail because they compete.
 const THREADS: usize = 3;
 
-/// The most nodes that are asked. Only simulated clusters have more.
+/// The maximum number of nodes to probe. Only simulated clusters have more.
 pub(crate) const MAX_NODES: usize = 100;
 
-/// The most operations in a row that a thread sends to one node. Some threads never invoke all kinds.
+/// The maximum number of consecutive operations that a thread sends to one node. Some threads never invoke
+/// every type.
 const LONGEST_VISIT: u64 = 30;
 
 /// The shortest time limit, so that a very short limit for liveness leaves time for some operations.
 const MIN_LIMIT_NS: u64 = 1_000_000_000;
 
-/// If too few operations have failed to be sure, the probe goes on for this multiple of its time limit.
+/// If there are too few failures to be conclusive, the probe continues for this multiple of its time limit.
 const OVERTIME: u64 = 3;
 
 /// The pause between operations is this fraction of the time without progress, up to the longest pause.
@@ -53,12 +54,12 @@ struct Visit {
     open: Option<&'static str>,
 }
 
-/// Continues a load until each node has served each kind of operation, or until nothing new has succeeded for a time limit.
-/// [`Interpreter::begin_probe`](crate::Interpreter::begin_probe) runs it.
+/// Resumes the load until every node has served every kind of operation, or until progress stalls for the
+/// time limit. Run it with [`Interpreter::begin_probe`](crate::Interpreter::begin_probe).
 pub struct Probe<'w> {
     workload: &'w dyn Workload,
     load: Box<dyn Generator + 'w>,
-    /// How far the clock of the load is ahead of that of the probe. It is put forward to skip the pauses of the load.
+    /// How far the load's clock is ahead of the probe's. It is advanced to skip pauses in the load.
     ahead_ns: u64,
     /// The threads that are offered to the load, in ascending order.
     threads: Vec<Thread>,
@@ -72,9 +73,9 @@ pub struct Probe<'w> {
 }
 
 impl<'w> Probe<'w> {
-    /// A probe of the nodes that take clients, except those that cannot run. It requires the kinds of operation that the
-    /// load has invoked and a checker [requires](ordalia_history::verdict::Checker::requires). `None` if the load has invoked
-    /// nothing, or if the workload has no checkers.
+    /// Creates a probe for the client-facing nodes that are able to run. It covers each kind of operation
+    /// that the load invoked and that a checker [requires](ordalia_history::verdict::Checker::requires).
+    /// Returns `None` if the load invoked nothing, or if the workload has no checkers.
     pub fn new(
         workload: &'w dyn Workload,
         load: SuspendedLoad<'w>,

@@ -1,7 +1,8 @@
-//! Chooses the node for the requests of a client thread.
+//! Routes each client thread's requests to a node.
 //!
-//! Each thread has a preferred node. After a failure it moves on to the next node, and after a while it returns to its
-//! preferred node. So clients avoid a faulty node, but every node, including a partitioned one, still gets requests.
+//! Each thread has a preferred node. After a failure it moves on to the next node, and eventually returns to
+//! its preferred one. Clients thus avoid faulty nodes, but every node still receives requests, even while
+//! partitioned.
 
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ use crate::Thread;
 /// How long a thread avoids its preferred node after a failure.
 const AVOID: Duration = Duration::from_millis(500);
 
-/// The nodes that the threads send requests to.
+/// The assignment of client threads to nodes.
 #[derive(Debug)]
 pub struct Routing {
     nodes: Vec<NodeId>,
@@ -37,7 +38,8 @@ impl Routing {
         Self { nodes, threads: vec![Route::default(); threads], common: None }
     }
 
-    /// Lets all threads prefer one node from now on. With `None`, or a node that takes no clients, each prefers its own again.
+    /// Makes all threads prefer `node`. Passing `None`, or a node that does not accept clients, restores each
+    /// thread's own preference.
     pub fn prefer(&mut self, node: Option<NodeId>) {
         self.common = self.nodes.iter().position(|other| Some(*other) == node);
         for route in &mut self.threads {
@@ -45,7 +47,7 @@ impl Routing {
         }
     }
 
-    /// The node for the next request of a thread.
+    /// Returns the node for a thread's next request.
     pub fn node(&mut self, thread: Thread, now_ns: u64) -> NodeId {
         let route = &mut self.threads[thread];
         if u128::from(now_ns.saturating_sub(route.left_ns)) >= AVOID.as_nanos() {
@@ -54,7 +56,8 @@ impl Routing {
         *route.last.insert(self.nodes[(self.common.unwrap_or(thread) + route.offset) % self.nodes.len()])
     }
 
-    /// The node for the next request of a thread. With `keeps_node`, this is the node of its last request, if it has made one.
+    /// Returns the node for a thread's next request. If `keeps_node` is true, reuses the node from its
+    /// previous request, if any.
     pub fn node_for(&mut self, thread: Thread, now_ns: u64, keeps_node: bool) -> NodeId {
         if keeps_node && let Some(node) = self.threads[thread].last {
             return node;
@@ -62,7 +65,7 @@ impl Routing {
         self.node(thread, now_ns)
     }
 
-    /// Records that a request of the thread failed.
+    /// Records that the thread's request failed.
     pub fn failed(&mut self, thread: Thread, now_ns: u64) {
         let route = &mut self.threads[thread];
         if route.offset == 0 {

@@ -1,26 +1,26 @@
-//! The shape of a load: on how many objects it works, how large their values are, and how it comes and goes.
+//! The shape of a load: its key count, value sizes and burstiness.
 
 use ordalia_history::Value;
 use ordalia_history::verdict::text::PADDING;
 use serde::{Deserialize, Serialize};
 
-/// The most objects in use at a time.
+/// The maximum number of objects in use at a time.
 pub const MAX_KEYS: u64 = 10_000;
 
 /// The largest padded value, in bytes.
 const MAX_BYTES: u64 = 1 << 20;
 
-/// The most reads and writes in one transaction.
+/// The maximum number of reads and writes per transaction.
 pub const MAX_TXN_LENGTH: u64 = 1_000;
 
-/// The highest limit for the writes of one key.
+/// The largest allowed limit on writes per key.
 pub const MAX_WRITES_PER_KEY: u64 = 1_000_000_000;
 
 /// The longest time from one burst to the next: an hour.
 const LONGEST_LULL_MS: u64 = 3_600_000;
 
-/// The shape of a load. What is absent is as the workload has it. Workloads that need a certain number of objects, or
-/// certain values, ignore it.
+/// The shape of a load. Unset fields use the workload's defaults. Workloads that require a specific number of
+/// objects or specific values ignore it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct LoadShape {
@@ -30,13 +30,14 @@ pub struct LoadShape {
     /// The length of written values, in characters.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub value_bytes: Option<u64>,
-    /// With this length, values have lengths from it up to `value_bytes`, and short ones are more common.
+    /// The minimum value length. If set, lengths range from this to `value_bytes`, biased towards short
+    /// values.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub min_value_bytes: Option<u64>,
-    /// The most reads and writes in one transaction.
+    /// The maximum number of reads and writes per transaction.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_txn_length: Option<u64>,
-    /// The most writes of one key, after which a new key takes its place.
+    /// The maximum number of writes to a key before it is replaced with a fresh one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub max_writes_per_key: Option<u64>,
     /// The percentage of operations that write a new key, which is never written again.
@@ -47,7 +48,7 @@ pub struct LoadShape {
     pub bursts: Option<Bursts>,
 }
 
-/// Bursts and the lulls between them. The mean rate is that of a steady load.
+/// Bursts of operations separated by lulls. The mean rate is the same as for a steady load.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Bursts {
     /// The time from one burst to the next, in milliseconds.
@@ -57,10 +58,10 @@ pub struct Bursts {
 }
 
 impl LoadShape {
-    /// Checks a shape from the command line or from a file.
+    /// Validates a shape read from the command line or a file.
     ///
     /// # Errors
-    /// Fails at the first value that is not possible. The error says what was expected.
+    /// Fails on the first invalid value. The error describes what was expected.
     pub fn check(&self) -> Result<(), String> {
         let within = |name: &str, value: Option<u64>, max: u64| match value {
             Some(found) if !(1..=max).contains(&found) => {
@@ -73,19 +74,20 @@ impl LoadShape {
         within("max-txn-length", self.max_txn_length, MAX_TXN_LENGTH)?;
         within("max-writes-per-key", self.max_writes_per_key, MAX_WRITES_PER_KEY)?;
         let Some(Bursts { every_ms, for_ms }) = self.bursts else { return Ok(()) };
-        within("every_ms of bursts", Some(every_ms), LONGEST_LULL_MS)?;
-        within("for_ms of bursts", Some(for_ms), every_ms)
+        within("bursts.every_ms", Some(every_ms), LONGEST_LULL_MS)?;
+        within("bursts.for_ms", Some(for_ms), every_ms)
     }
 
-    /// The number of objects in use at a time, at least one. `default_keys` applies if the shape has no number.
+    /// Returns the number of objects in use at a time, or `default_keys` if unset. The result is at least 1.
     pub fn keys_or(&self, default_keys: u64) -> u64 {
         self.keys.unwrap_or(default_keys).clamp(1, MAX_KEYS)
     }
 
-    /// The value as it is written: padded to its length, if one is given. Different values stay different, and equal ones stay
-    /// equal.
+    /// Pads a value to the configured length, if any. Distinct values remain distinct, and equal values
+    /// remain equal.
     ///
-    /// The padding is a row of dashes, and then random letters and digits, so that a system cannot compress it away.
+    /// The padding is a run of dashes followed by random letters and digits, so that the system cannot
+    /// compress it away.
     pub fn padded(&self, value: Value) -> Value {
         let Some(max_bytes) = self.value_bytes else { return value };
         let mut text = value.as_str().map_or_else(|| value.to_string(), ToOwned::to_owned);

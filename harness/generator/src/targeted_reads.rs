@@ -1,10 +1,13 @@
-//! Reads the key of an acknowledged write at once from the nodes that may have missed it.
+//! Immediately reads back an acknowledged write from the nodes that may have missed it.
 //!
-//! A deposed leader gives a stale answer only until it learns of its successor, and only for a key that the successor has
-//! written. Its own clients hardly ever ask in that time, because they wait for their writes. Two signs point to such a node:
+//! A deposed leader serves stale reads only until it learns of its successor, and only for keys that the
+//! successor has written. Its own clients rarely read in that window, because they are blocked on their
+//! writes. Two signals identify such a node:
 //!
-//! - The leader has changed. The first writes under the new one are read from every node, the old leader first.
-//! - A write has overtaken an earlier request to that node. Clients see this without a status, and without its delay.
+//! - The leader has changed. The new leader's first writes are read from every node, starting with the old
+//!   leader.
+//! - A write has overtaken an earlier request to that node. Clients can detect this without waiting for a
+//!   status poll.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -15,7 +18,8 @@ use crate::{Op, Thread};
 /// How many writes are read back after each change of the leader.
 const WRITES: u32 = 3;
 
-/// Chooses these reads. It knows only the requests and replies of the clients, and which node says that it leads.
+/// Schedules reads on nodes that may be stale, based only on client requests and replies and on which node
+/// claims to be the leader.
 #[derive(Clone, Debug)]
 pub struct TargetedReads {
     nodes: Vec<NodeId>,
@@ -39,20 +43,20 @@ struct Request {
 }
 
 impl TargetedReads {
-    /// For clients of these nodes, of which `leader` leads at first.
+    /// Creates targeted reads for the given nodes and initial leader.
     pub fn new(nodes: Vec<NodeId>, leader: Option<NodeId>) -> Self {
         let (due, open) = Default::default();
         Self { nodes, leader, old_leader: None, writes_left: 0, due, open, requests: 0 }
     }
 
-    /// Notes the node to which a thread sends its operation.
+    /// Records the node to which a thread sends its operation.
     pub fn note_request(&mut self, thread: Thread, node: NodeId) {
         self.requests += 1;
         self.open.entry(thread).or_insert(Request { node, number: self.requests, is_aimed: false });
     }
 
-    /// Notes that the write of a thread is acknowledged, before the interpreter completes it. `read` would show it, and
-    /// `leader` leads now.
+    /// Records that a thread's write was acknowledged. Call this before the interpreter completes the write.
+    /// `read` is an operation that would observe it, and `leader` is the current leader.
     pub fn note_write(&mut self, thread: Thread, read: &Op, leader: Option<NodeId>) {
         if leader.is_some() && leader != self.leader {
             self.old_leader = self.leader;
@@ -70,8 +74,8 @@ impl TargetedReads {
         self.due.extend(nodes.into_iter().map(|node| (read.clone(), node)));
     }
 
-    /// The other nodes that have not answered an earlier request than that of this thread. Those that have an aimed read
-    /// already are left out, so that a silent node does not hold up all threads.
+    /// Returns the other nodes that have not responded to a request older than this thread's. Nodes that
+    /// already have a targeted read are omitted, so that an unresponsive node cannot block every thread.
     fn overtaken_by(&self, thread: Thread) -> Vec<NodeId> {
         let Some(write) = self.open.get(&thread) else { return Vec::new() };
         let earlier = self.open.values().filter(|other| other.number < write.number);

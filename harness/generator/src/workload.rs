@@ -1,4 +1,4 @@
-//! The interface of workloads.
+//! The workload interface.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,13 +16,13 @@ pub const DEFAULT_CLAIM: &str = "default";
 /// The settings of a workload.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct WorkloadSettings {
-    /// The seed of all random numbers in the workload.
+    /// The seed for all of the workload's randomness.
     pub seed: u64,
     /// The number of client threads.
     pub threads: usize,
-    /// The number of nodes of the cluster.
+    /// The number of nodes in the cluster.
     pub nodes: u16,
-    /// Operations per second of all threads; `None` for no limit.
+    /// Operations per second across all threads, or `None` for no limit.
     pub rate: Option<f64>,
     /// The shape of the load.
     pub shape: LoadShape,
@@ -32,12 +32,12 @@ pub struct WorkloadSettings {
 const PACE_SEED: u64 = 0x7061_6365;
 
 impl WorkloadSettings {
-    /// Whether the rate is 0, so that clients are silent until the final phase.
+    /// Returns true if the rate is 0, in which case clients are idle until the final phase.
     pub fn is_idle(&self) -> bool {
         self.rate == Some(0.0)
     }
 
-    /// The load with the requested rate, steady or in bursts.
+    /// Paces `load` at the requested rate, either steadily or in bursts.
     pub fn paced(&self, load: impl Generator + 'static) -> Box<dyn Generator> {
         if self.is_idle() {
             return Box::new(generators::idle());
@@ -51,7 +51,7 @@ impl WorkloadSettings {
     }
 }
 
-/// A workload for the command line and for lists.
+/// Describes a workload for the command line and for listings.
 #[derive(Clone, Copy, Debug)]
 pub struct WorkloadInfo {
     /// The name of the workload on the command line.
@@ -60,14 +60,14 @@ pub struct WorkloadInfo {
     pub about: &'static str,
     /// Creates the workload.
     pub make: fn(&WorkloadSettings) -> Box<dyn Workload>,
-    /// The types of request that a target must support.
+    /// The request types that a target must support.
     pub requires: &'static [&'static str],
-    /// The checkers that the workload adds to the general ones. `ordalia check` finds them by their names. A checker that
-    /// several workloads share is listed by only one of them.
+    /// The workload-specific checkers, which `ordalia check` looks up by name. A checker shared by several
+    /// workloads is listed by only one of them.
     pub checkers: &'static [CheckerInfo],
 }
 
-/// A type of request that a workload requires and a target does not support, if there is one.
+/// Returns a request type that the workload requires but the target does not support, if any.
 pub fn unsupported<'a>(requires: &'a [impl AsRef<str>], supports: &[impl AsRef<str>]) -> Option<&'a str> {
     requires.iter().map(AsRef::as_ref).find(|request| !NodeInfo::includes(supports, request))
 }
@@ -77,16 +77,16 @@ pub fn unsupported<'a>(requires: &'a [impl AsRef<str>], supports: &[impl AsRef<s
 pub enum Reply {
     /// The system replied.
     Answer(Body),
-    /// The system refused.
+    /// The system returned an error.
     Refused(Refusal),
-    /// Nothing was sent, so the operation certainly had no effect.
+    /// Nothing was sent, so the operation definitely had no effect.
     NotSent(OpError),
-    /// There was no reply, so the outcome is unknown.
+    /// No reply arrived, so the outcome is indeterminate.
     Lost(OpError),
 }
 
 impl Reply {
-    /// The reply as a typed value, if it has this type.
+    /// Parses the response as a `T`, if possible.
     pub fn answer<T: DeserializeOwned>(&self) -> Option<T> {
         match self {
             Reply::Answer(body) => body.read().ok(),
@@ -94,7 +94,7 @@ impl Reply {
         }
     }
 
-    /// Why the system refused, if it did.
+    /// Returns the error code, if the system returned an error.
     pub fn refusal(&self) -> Option<ErrorCode> {
         match self {
             Reply::Refused(refusal) => Some(refusal.code),
@@ -102,8 +102,8 @@ impl Reply {
         }
     }
 
-    /// Whether the system handled the request: it replied, or refused because of the request or the data, not because
-    /// of the state of the node.
+    /// Returns true if the system handled the request: it either replied, or returned an error caused by the
+    /// request or the data rather than by the node's state.
     pub fn is_answered(&self) -> bool {
         match self {
             Reply::Answer(_) => true,
@@ -113,44 +113,46 @@ impl Reply {
     }
 }
 
-/// How an operation ends in the history.
+/// An operation's completion, as recorded in the history.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Completion {
     /// The outcome of the operation: `Ok`, `Fail` or `Info`.
     pub kind: EventType,
-    /// The result, in the format of the value of a completion.
+    /// The result, in the same format as a completion event's value.
     pub value: Value,
-    /// The reason of a `Fail` or `Info`.
+    /// The reason for a `Fail` or `Info`.
     pub error: Option<OpError>,
 }
 
 impl Completion {
-    /// The kind of error of an operation whose answer the workload cannot read. Its text is the answer.
+    /// The error kind for a response that the workload cannot parse. The error text contains the response.
     pub const UNEXPECTED_ANSWER: &str = "unexpected-answer";
 
-    /// The completion of an operation that took effect.
+    /// Creates a completion for an operation that took effect.
     pub fn ok(value: Value) -> Self {
         Self { kind: EventType::Ok, value, error: None }
     }
 
-    /// The operation certainly did not take effect.
+    /// Creates a completion for an operation that definitely did not take effect.
     pub fn fail(value: Value, error: OpError) -> Self {
         Self { kind: EventType::Fail, value, error: Some(error) }
     }
 
-    /// The completion of an operation whose outcome is unknown.
+    /// Creates a completion for an operation whose outcome is indeterminate.
     pub fn info(value: Value, error: OpError) -> Self {
         Self { kind: EventType::Info, value, error: Some(error) }
     }
 
-    /// The completion of an operation without a reply: `Fail` if the error is definite, `Info` otherwise.
+    /// Creates a completion for an operation with no usable response: `Fail` if the error is definite, and
+    /// `Info` otherwise.
     pub fn unanswered(op: &Op, reply: Reply) -> Self {
         let (definite, error) = reason(reply);
         let kind = if definite { EventType::Fail } else { EventType::Info };
         Self { kind, value: op.value.clone(), error: Some(error) }
     }
 
-    /// The completion of a read without a reply: always `Fail`, because a read changes nothing.
+    /// Creates a completion for a read with no usable response. This is always `Fail`, because reads have no
+    /// side effects.
     pub fn unread(op: &Op, reply: Reply) -> Self {
         Self::fail(op.value.clone(), reason(reply).1)
     }
@@ -173,130 +175,141 @@ fn refusal_error(code: ErrorCode, text: String) -> OpError {
     OpError { kind: code.name().to_owned(), text: (!text.is_empty()).then_some(text) }
 }
 
-/// A workload: the operations of the clients, their requests, the meaning of the replies, and the checkers of the
-/// history. A built-in one does no I/O, so the runner and the simulator use the same workloads. Its name and the
-/// requests that it needs are in its [`WorkloadInfo`].
+/// Defines the client operations, how they map to requests and replies, and the checkers for the resulting
+/// history. Built-in workloads perform no I/O, so the runner and the simulator share them. A workload's name
+/// and required requests are declared in its [`WorkloadInfo`].
 pub trait Workload: Send + Sync {
-    /// The shortest time-out that may be drawn for the clients. An operation of several steps would never be answered in
-    /// less time on a slow network.
+    /// Returns the lower bound for randomized client timeouts. With a shorter timeout, a multi-step operation
+    /// would never complete on a slow network.
     fn least_timeout(&self) -> Duration {
         Duration::ZERO
     }
 
-    /// The highest rate, in operations per second, of a test whose rate is not given as a number. A workload has one if
-    /// its answers grow with the history, so that a long test would otherwise need too much memory.
+    /// Returns the maximum rate, in operations per second, for tests that do not specify a numeric rate.
+    /// Override this if responses grow with the history, so that long tests do not run out of memory.
     fn default_rate(&self) -> Option<f64> {
         None
     }
 
-    /// Whether each final operation is repeated if it fails. Otherwise only reads are.
+    /// Returns true if every failed final operation is retried. Otherwise only reads are retried.
     fn repeats_final_operations(&self) -> bool {
         false
     }
 
-    /// Prepares a workload that depends on other programs. Real runs call it before they start the nodes.
+    /// Prepares a workload that depends on external programs. Real runs call this before starting the nodes.
     ///
     /// # Errors
-    /// Fails if one of the programs does. The text is for the user.
+    /// Fails if one of the programs fails. The message is shown to the user.
     fn prepare(&self) -> Result<(), String> {
         Ok(())
     }
 
-    /// Why the workload cannot go on, if its program has failed. A real run then ends without a verdict.
+    /// Returns the reason the workload cannot continue, if its program has failed. In that case, a real run
+    /// ends without a verdict.
     fn failure(&self) -> Option<String> {
         None
     }
 
-    /// The state of the system in a few words, from what its nodes say of themselves. The live view leads with it.
+    /// Summarizes the system's state in a few words, based on the node statuses. The live view shows this
+    /// summary first.
     fn headline(&self, _statuses: &[&Status]) -> Option<String> {
         None
     }
 
-    /// The load, with the requested rate. It may be endless, because the time limit of the test ends it.
+    /// Returns the generator for the load phase, paced at the requested rate. It may be infinite, because the
+    /// test's time limit ends the phase.
     fn load(&self) -> Box<dyn Generator>;
 
-    /// Whether [`Workload::final_phase`] can be called. If the final operations come from a program, the first call asks for
-    /// them, and the result is false until the program has answered or failed. It never waits.
+    /// Returns true once [`Workload::final_phase`] can be called. If the final operations come from an
+    /// external program, the first call requests them, and the result is false until the program responds or
+    /// fails. Never blocks.
     fn poll_final_phase(&self) -> bool {
         true
     }
 
-    /// The operations that follow the heal and precede the [final reads](Self::final_reads). Clients choose their nodes as in
-    /// the load. `invoked` is the number of operations of the load.
+    /// Returns the operations to run after healing and before the [final reads](Self::final_reads). Requests
+    /// are routed as in the load phase. `invoked` is the number of operations invoked in the load phase.
     fn final_phase(&self, _invoked: u64) -> Box<dyn Generator> {
         Box::new(generators::ops([]))
     }
 
-    /// The reads that show the acknowledged data. Each is sent to every serving node, and may be repeated any number of times;
-    /// see [`Convergence`](crate::Convergence). `invoked` is the number of operations of the load.
+    /// Returns the reads that observe all acknowledged data. Each is sent to every serving node, and may be
+    /// retried any number of times; see [`Convergence`](crate::Convergence). `invoked` is the number of
+    /// operations invoked in the load phase.
     fn final_reads(&self, _invoked: u64) -> Vec<Op> {
         Vec::new()
     }
 
-    /// What the result of a final read still lacks. The result is null if the node refused the read because of its data, for
-    /// example because a queue is empty. A workload whose checkers reject any stale result has no backlog.
+    /// Returns what is still missing from a final read's result. The result is null if the node rejected the
+    /// read because of its data, such as an empty queue. A workload whose checkers reject all stale results
+    /// has no backlog.
     fn backlog(&self, _read: &Op, _result: &Value) -> Backlog {
         Backlog::default()
     }
 
-    /// Whether the final reads must have the same results at all nodes. `claim` is the name of the chosen claim, if it is not
-    /// the default.
+    /// Returns whether all nodes must agree on the results of the final reads. `claim` is the selected claim,
+    /// or `None` for the default.
     fn agreement(&self, _claim: Option<&str>) -> Agreement {
         Agreement::Ignored
     }
 
-    /// Further operations after the final reads, such as writes that tell a stale read from a lost commit. This is called again
-    /// after they have completed, until it returns `None` or the liveness limit has passed.
+    /// Returns operations to run after the final reads, such as writes that distinguish a stale read from a
+    /// lost commit. This is called again each time they complete, until it returns `None` or the liveness
+    /// limit expires.
     fn follow_up(&self) -> Option<Box<dyn Generator>> {
         None
     }
 
-    /// Whether an operation must go to the same node as the one before it, such as the release of a lock.
+    /// Returns true if an operation, such as a lock release, must go to the same node as the previous one.
     fn keeps_node(&self, op: &Op) -> bool {
         let _ = op;
         false
     }
 
-    /// The read that shows the effect of this operation, if it is a write and the checkers allow more reads at any time.
-    /// Only such a workload has [`TargetedReads`](crate::TargetedReads).
+    /// Returns a read that observes this operation's effect, if it is a write and the checkers allow extra
+    /// reads at any time. [`TargetedReads`](crate::TargetedReads) require this method.
     fn read_back(&self, op: &Op) -> Option<Op> {
         let _ = op;
         None
     }
 
-    /// The request of an operation of a process. Processes are never reused, so the process can be used as the name of an
-    /// owner, for example of a lock.
+    /// Builds the request for an operation. Process numbers are never reused, so `process` can identify an
+    /// owner, such as a lock holder.
     fn request(&self, op: &Op, process: u64) -> Body;
 
-    /// The completion of an operation for this reply.
+    /// Converts a reply to the operation's completion.
     fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion;
 
-    /// The checkers that judge the history, with those of the default claim if the workload has [claims](Self::claims).
+    /// Returns the checkers for the history, including the default claim's checkers if the workload has
+    /// [claims](Self::claims).
     fn checkers(&self) -> Vec<Box<dyn Checker>>;
 
-    /// The claims from which a user can choose, each before those that it implies. Empty if there is no choice.
+    /// Returns the claims that a user can select, each listed before any that it implies. Empty if there is
+    /// no choice.
     fn claims(&self) -> Vec<ClaimInfo> {
         Vec::new()
     }
 
-    /// Whether the checkers test a claim that is not among the workload's [claims](Self::claims), or a consequence of it.
+    /// Returns true if the checkers test `claim`, or a consequence of it, even though it is not one of the
+    /// workload's [claims](Self::claims).
     fn tests_claim(&self, claim: &str) -> bool {
         self.checkers().iter().any(|checker| checker.name() == claim)
     }
 
-    /// The name of the claim that a target makes with these options, such as the isolation level that it runs at.
+    /// Returns the claim implied by a target's options, such as its configured isolation level.
     fn claim_of_options(&self, _options: &BTreeMap<String, String>) -> Option<String> {
         None
     }
 }
 
 impl dyn Workload + '_ {
-    /// What a test is judged by. `claim` is that of its plan, and `options` are those of its target.
+    /// Returns the criteria for judging a test, given the plan's `claim` and the target's `options`.
     pub fn criteria(&self, claim: Option<&str>, options: &BTreeMap<String, String>) -> Criteria {
         Criteria::new(self.checkers(), self.claims(), self.chosen_claim(claim, options).as_deref())
     }
 
-    /// Whether the final reads of a test must agree. It takes the same arguments as [`criteria`](Self::criteria).
+    /// Returns whether a test's final reads must agree. Accepts the same arguments as
+    /// [`criteria`](Self::criteria).
     pub fn agreement_under(&self, claim: Option<&str>, options: &BTreeMap<String, String>) -> Agreement {
         let Some(chosen) = self.chosen_claim(claim, options) else { return self.agreement(None) };
         let claim = self.claims().into_iter().find(|claim| claim.has_name(&chosen) && !claim.is_default);

@@ -1,11 +1,11 @@
-//! Which nodes should be outside of the cluster, under all current membership faults.
+//! Tracks which nodes the active membership faults remove from the cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_node::NodeId;
 
-/// The current [`Injection::Leave`](crate::Injection::Leave)s. An injector changes the members until they are those that
-/// are not [absent](Self::absent).
+/// The active [`Injection::Leave`](crate::Injection::Leave)s. An injector reconfigures the cluster until its
+/// members are exactly the nodes that are not [absent](Self::absent).
 #[derive(Clone, Debug, Default)]
 pub struct Absences {
     /// For each fault, the nodes whose part has not ended, and whether only the first of them is absent.
@@ -20,13 +20,13 @@ impl Absences {
         }
     }
 
-    /// Ends the part of a fault for some of its nodes.
+    /// Heals a fault for some of its nodes.
     pub fn end(&mut self, fault: u64, nodes: &[NodeId]) {
         self.faults.entry(fault).and_modify(|(left, _)| left.retain(|node| !nodes.contains(node)));
         self.faults.retain(|_, (left, _)| !left.is_empty());
     }
 
-    /// The nodes that should not be members, but at most so many. Earlier faults come first.
+    /// Returns up to `max_absent` nodes that should not be members. Earlier faults take priority.
     pub fn absent(&self, max_absent: usize) -> BTreeSet<NodeId> {
         let of_faults = self.faults.values();
         let mut absent = BTreeSet::new();

@@ -1,7 +1,7 @@
-//! Faults that are aimed at a group of nodes: `kill:cache`, or `pause:metadata:leader`.
+//! Faults that target a node group, such as `kill:cache` or `pause:metadata:leader`.
 //!
-//! Such a fault is drawn like any other of its kind, and then gets nodes of its group in place of its own. A fault of links gets
-//! all links between these nodes and the rest of the cluster.
+//! The fault is generated like any other of its kind, and its nodes are then replaced with nodes from the
+//! group. A link fault affects all links between those nodes and the rest of the cluster.
 
 use std::fmt;
 
@@ -20,14 +20,14 @@ const NOT_AIMABLE: [FaultKind; 5] = [
     FaultKind::Custom,
 ];
 
-/// The request for faults of one kind at one group.
+/// A request to inject one fault kind into one node group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Aim {
     /// The kind of the faults.
     pub kind: FaultKind,
     /// The name of the group.
     pub group: String,
-    /// Which of its nodes are hit. With `None`, each fault draws one of the possible selections.
+    /// Which of the group's nodes are affected. If `None`, each fault samples one of the possible selections.
     pub selection: Option<Selection>,
 }
 
@@ -65,25 +65,27 @@ impl Aim {
         let refuse = |why| Err(ScopeError::Aim { aim: self.to_string(), why });
         let has_own_leader = groups.iter().any(|group| group.name == self.group && group.has_own_leader());
         if NOT_AIMABLE.contains(&self.kind) {
-            return refuse("this kind of fault cannot be aimed at a group");
+            return refuse("this fault kind cannot target a group");
         }
         match self.selection {
             Some(Selection::Leader) if !has_own_leader => refuse(
-                "this group has no leader of its own; in a target file, its role needs the probe `leader`",
+                "this group has no leader of its own; in a target file, its role requires a `leader` \
+                 probe",
             ),
             Some(Selection::Leader) if !self.can_follow_leader() => {
-                refuse("of the faults of links, only a partition can follow a leader")
+                refuse("a partition is the only network fault that can target a leader")
             }
             _ => Ok(()),
         }
     }
 
-    /// The links of a fault are fixed when it is drawn. Only a partition can wait to see who leads.
+    /// A fault's links are fixed when it is generated. Only a partition can wait until the leader is known.
     fn can_follow_leader(&self) -> bool {
         !self.kind.is_of_links() || self.kind == FaultKind::Partition
     }
 
-    /// The selections that are drawn, for the group in a cluster of `cluster_size` nodes. Empty if none is possible.
+    /// Returns the selections to sample from for this group in a cluster of `cluster_size` nodes. Empty if
+    /// none is possible.
     pub(crate) fn selections(&self, group: &Group, cluster_size: usize) -> Vec<Selection> {
         let size = group.nodes.len();
         let is_possible = |selection: &Selection| match selection {
@@ -110,7 +112,7 @@ impl fmt::Display for Aim {
     }
 }
 
-/// Replaces the nodes or the links of a drawn fault with those that a selection picks from a group.
+/// Replaces a generated fault's nodes or links with a selection from a group.
 pub(crate) fn retarget(fault: &mut Fault, group: &Group, selection: Selection, draw: &mut Draw) {
     let targets = match selection {
         Selection::Leader => Targets::Role(Role::Leader),

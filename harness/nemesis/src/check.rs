@@ -16,7 +16,7 @@ pub enum ValidationError {
     /// There are no nodes.
     #[error("expected at least 1 node, found 0")]
     NoNodes,
-    /// The node that the faults take for the leader does not exist.
+    /// The assumed leader does not exist.
     #[error("leader: expected one of the {nodes} nodes, found {found}")]
     Leader {
         /// The number of nodes.
@@ -25,7 +25,7 @@ pub enum ValidationError {
         found: NodeId,
     },
     /// The faults are not numbered from 0.
-    #[error("fault {found}: expected the id {expected}, because faults are numbered from 0 in order of time")]
+    #[error("fault {found}: expected id {expected}, because faults are numbered chronologically from 0")]
     Id {
         /// The id that the fault must have at its position.
         expected: u64,
@@ -34,7 +34,8 @@ pub enum ValidationError {
     },
     /// A fault begins before the previous one.
     #[error(
-        "fault {id}: begins at {at_ms} ms, before the previous fault ({previous_ms} ms); expected faults in order of time"
+        "fault {id}: starts at {at_ms} ms, before the previous fault ({previous_ms} ms); expected \
+         faults in chronological order"
     )]
     Order {
         /// The id of the fault in the schedule.
@@ -54,7 +55,8 @@ pub enum ValidationError {
     },
     /// A fault has a trigger delay but no trigger, or the delay is not shorter than its duration.
     #[error(
-        "fault {id}: expected trigger_delay_ms only with a trigger, and less than for_ms ({for_ms}), found {delay_ms} ms"
+        "fault {id}: trigger_delay_ms requires a trigger and must be less than for_ms ({for_ms}), \
+         found {delay_ms} ms"
     )]
     Delay {
         /// The id of the fault in the schedule.
@@ -65,7 +67,7 @@ pub enum ValidationError {
         for_ms: u64,
     },
     /// A fault names a node that the cluster does not have.
-    #[error("fault {id}: names the node {node}, but the cluster has only n1 to n{nodes}")]
+    #[error("fault {id}: refers to node {node}, but the cluster has only n1 to n{nodes}")]
     NoSuchNode {
         /// The id of the fault in the schedule.
         id: u64,
@@ -75,7 +77,7 @@ pub enum ValidationError {
         nodes: u16,
     },
     /// A fault names a node or link twice.
-    #[error("fault {id}: names {what} twice")]
+    #[error("fault {id}: lists {what} twice")]
     Twice {
         /// The id of the fault in the schedule.
         id: u64,
@@ -106,16 +108,16 @@ pub enum ValidationError {
         /// What was expected.
         why: String,
     },
-    /// Too many disks are damaged: no majority is sure to remain.
+    /// So many disks are corrupted that an intact majority is not guaranteed.
     #[error("fault {id}: {why}")]
     Damage {
         /// The id of the first fault that exceeds the limit.
         id: u64,
-        /// The numbers of nodes.
+        /// The node counts.
         why: TooMuchDamage,
     },
     /// A fault targets the node that fired its trigger, but has no trigger.
-    #[error("fault {id}: expected a trigger, because its target has the role trigger")]
+    #[error("fault {id}: expected a trigger, because the fault targets the `trigger` role")]
     Trigger {
         /// The id of the fault in the schedule.
         id: u64,
@@ -125,8 +127,8 @@ pub enum ValidationError {
 /// More nodes have damaged data than the target tolerates.
 #[derive(Clone, Debug, Error, PartialEq)]
 #[error(
-    "with it, data is damaged on up to {damaged} of {nodes} nodes; expected at most {most}, which is a minority unless \
-     `damaged_nodes` in a target file says otherwise"
+    "this would leave corrupt data on up to {damaged} of {nodes} nodes; expected at most {most} (a \
+     minority, unless the target file sets `damaged_nodes`)"
 )]
 pub struct TooMuchDamage {
     damaged: usize,
@@ -134,12 +136,13 @@ pub struct TooMuchDamage {
     most: u16,
 }
 
-/// The schedule was made for a cluster of another size.
+/// The schedule was created for a different cluster size.
 #[derive(Clone, Debug, Error, PartialEq)]
 pub enum SizeMismatch {
     /// A fault names a node that does not exist.
     #[error(
-        "the schedule was made for {made_for} nodes: its fault {fault} names {node}, but the cluster has only n1 to n{nodes}"
+        "the schedule was created for {made_for} nodes: fault {fault} refers to {node}, but the \
+         cluster has only n1 to n{nodes}"
     )]
     NoSuchNode {
         /// The number of nodes for which the schedule was made.
@@ -151,10 +154,11 @@ pub enum SizeMismatch {
         /// The size of the cluster.
         nodes: u16,
     },
-    /// All named nodes exist, but the faults are meant for another size: halves of one cluster are not halves of
-    /// another.
+    /// All referenced nodes exist, but the faults assume a different cluster size, so a partition into
+    /// halves, for example, would be uneven.
     #[error(
-        "the schedule was made for {made_for} nodes, but the cluster has {nodes}; run it with {made_for} nodes, or generate another"
+        "the schedule was created for {made_for} nodes, but the cluster has {nodes}; run it with \
+         {made_for} nodes, or generate a new one"
     )]
     Size {
         /// The number of nodes for which the schedule was made.
@@ -187,10 +191,11 @@ impl Schedule {
         check_damage(self, None).map_err(|(timed, why)| ValidationError::Damage { id: timed.id, why })
     }
 
-    /// Checks that the schedule was made for a cluster of this size.
+    /// Checks that the schedule was created for a cluster of this size.
     ///
     /// # Errors
-    /// Fails if it was made for another size. The error names the first fault with a node that does not exist, if any.
+    /// Fails if the sizes differ. The error identifies the first fault that refers to a nonexistent node, if
+    /// any.
     pub fn check_fits(&self, nodes: u16) -> Result<(), SizeMismatch> {
         if self.nodes == nodes {
             return Ok(());
@@ -229,16 +234,16 @@ impl TimedFault {
         }
         if self.until.as_ref().is_some_and(|until| until.trigger == Self::MESSAGE) {
             let why =
-                "until: expected another trigger than message, at which a fault can only begin".to_owned();
+                "until: the `message` trigger can start a fault, but cannot end one".to_owned();
             return Err(ValidationError::Settings { id, why });
         }
         if self.until.is_some() && self.fault.definition().ends_in_turn() {
             let why =
-                format!("expected no until, because {} ends for one node after the other", self.fault.name());
+                format!("`until` is not supported, because {} is healed one node at a time", self.fault.name());
             return Err(ValidationError::Settings { id, why });
         }
         if self.trigger_node.is_some() && self.trigger.is_none() {
-            let why = "expected trigger_node only with a trigger".to_owned();
+            let why = "trigger_node requires a trigger".to_owned();
             return Err(ValidationError::Settings { id, why });
         }
         let ends_at = self.until.as_ref().and_then(|until| until.node);
@@ -258,7 +263,7 @@ impl TimedFault {
 }
 
 impl Fault {
-    /// Whether all named nodes exist in a cluster of this size.
+    /// Returns true if all referenced nodes exist in a cluster of this size.
     pub fn fits(&self, nodes: u16) -> bool {
         self.nodes().iter().all(|node| node.number() <= nodes)
     }

@@ -1,4 +1,4 @@
-//! A fault in plain words, as a part of a sentence.
+//! Describes a fault as a clause in a sentence.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use ordalia_node::{Group, NodeId};
 use crate::label::{isolated, links_label, percent, sides};
 use crate::{Injection, Link, LinkChange, Version};
 
-/// The most roles that one clause names. More would bury what happened.
+/// The maximum number of roles listed in one clause. More would obscure what happened.
 const MAX_ROLES: usize = 3;
 
 /// `n2`, `n1 and n3`, `n1–n5`
@@ -84,7 +84,7 @@ impl Surroundings<'_> {
     /// The clause for nodes of which no two reach each other. If one other node is left, it is the hub of a star.
     fn star(&self, isolated: &[NodeId]) -> String {
         match self.nodes.iter().filter(|node| !isolated.contains(node)).collect::<Vec<_>>()[..] {
-            [hub] => format!("all links were cut except those of {hub}"),
+            [hub] => format!("all links were cut except those to and from {hub}"),
             _ => self.were(isolated, "cut off from each other"),
         }
     }
@@ -113,7 +113,7 @@ fn describe_links(links: &[Link], change: LinkChange, around: &Surroundings<'_>)
         (LinkChange::Reorder(_), _) => "messages were reordered".to_owned(),
         (LinkChange::Bandwidth(_) | LinkChange::Jam { .. }, _) => "links were slow".to_owned(),
         (LinkChange::Hold(_), _) => "messages of one type were held back".to_owned(),
-        (LinkChange::Replay(_), _) => "old messages were delivered again".to_owned(),
+        (LinkChange::Replay(_), _) => "old messages were redelivered".to_owned(),
     };
     format!("{what} ({})", links_label(links))
 }
@@ -134,13 +134,13 @@ impl Injection {
                     format!("{strategy:?}").to_lowercase()
                 )
             }
-            Injection::Clock { nodes, .. } => format!("{} had a wrong clock", around.with_roles(nodes)),
+            Injection::Clock { nodes, .. } => format!("{} had clock skew", around.with_roles(nodes)),
             Injection::Disk { nodes, .. } => format!("{} had a faulty disk", around.with_roles(nodes)),
-            Injection::Leave { nodes, .. } => around.were(nodes, "removed from the cluster for a while"),
+            Injection::Leave { nodes, .. } => around.were(nodes, "temporarily removed from the cluster"),
             Injection::Restart { nodes, to: Some(Version::New) } => around.were(nodes, "upgraded"),
             Injection::Restart { nodes, to: Some(Version::Old) } => around.were(nodes, "downgraded"),
-            Injection::Restart { nodes, to: None } => around.were(nodes, "stopped and started again"),
-            Injection::Custom { name, nodes } => around.were(nodes, &format!("hit by the fault {name}")),
+            Injection::Restart { nodes, to: None } => around.were(nodes, "stopped and restarted"),
+            Injection::Custom { name, nodes } => around.were(nodes, &format!("hit by the {name} fault")),
             Injection::Links { links, change } => describe_links(links, *change, around),
         }
     }
@@ -161,7 +161,7 @@ mod tests {
         assert_eq!(cut.clause(&around), "n3 was cut off from n1, n2, n4 and n5");
         assert_eq!(Injection::Pause(vec![all[0]]).clause(&around), "the leader n1 was paused");
         let star = Injection::Links { links: all_links(&all[..4]), change: LinkChange::Cut(CutMode::Drop) };
-        assert_eq!(star.clause(&around), "all links were cut except those of n5");
+        assert_eq!(star.clause(&around), "all links were cut except those to and from n5");
     }
 
     #[test]

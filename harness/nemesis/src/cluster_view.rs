@@ -6,7 +6,7 @@ use ordalia_node::{NodeId, Status, Trigger};
 
 use crate::Roles;
 
-/// A node that claims to lead, with its term where the algorithm has one.
+/// A node that claims to be the leader, and its term if the algorithm has terms.
 pub type Leader = (NodeId, Option<u64>);
 
 /// The latest status of each node.
@@ -21,13 +21,14 @@ impl ClusterView {
         self.last.insert(node, status);
     }
 
-    /// The node that claims to be leader in the highest term, with that term.
+    /// Returns the node that claims leadership in the highest term, along with that term.
     pub fn leader(&self) -> Option<Leader> {
         self.claimants().max_by_key(|(_, term)| *term)
     }
 
-    /// The leader that was elected after `before`. Without terms, a deposed leader may still claim to lead beside it. The
-    /// [`co_leaders`](Self::co_leaders) of an earlier view are no successors.
+    /// Returns the leader elected after `before`. Without terms, a deposed leader may still claim leadership
+    /// at the same time. The [`co_leaders`](Self::co_leaders) from an earlier view are not considered
+    /// successors.
     pub fn successor(&self, before: Option<Leader>, co_leaders: &[Leader]) -> Option<Leader> {
         let elected =
             self.claimants().filter(|leader| is_new_leader(before, *leader) && !co_leaders.contains(leader));
@@ -57,8 +58,8 @@ impl ClusterView {
         statuses.filter(|(_, status)| status.is_leader()).map(|(node, status)| (node, status.term))
     }
 
-    /// Whether all nodes respond and agree on one leader, which is one of them. Also true if the nodes have neither
-    /// leaders nor terms. Nodes that were never polled do not count.
+    /// Returns true if all nodes respond and agree that one of them is the leader, or if the nodes have
+    /// neither leaders nor terms. Nodes that were never polled are ignored.
     pub fn settled(&self) -> bool {
         let Some(statuses) = self.last.values().map(Option::as_ref).collect::<Option<Vec<_>>>() else {
             return false;
@@ -69,12 +70,12 @@ impl ClusterView {
         leaderless || first.is_some() && statuses.iter().all(|status| status.leader == first)
     }
 
-    /// Whether all nodes respond, and none says who its leader is.
+    /// Returns true if all nodes respond but none reports a leader.
     pub fn names_no_leader(&self) -> bool {
         self.last.values().all(|status| status.as_ref().is_some_and(|status| status.leader.is_none()))
     }
 
-    /// The nodes whose status shows this trigger, for triggers that are visible in the status.
+    /// Iterates over the nodes whose status matches this trigger, if it is visible in the status.
     pub fn at(&self, trigger: &Trigger) -> impl Iterator<Item = NodeId> {
         let is_there = |status: &Status| trigger.in_status.is_some_and(|is_there| is_there(status));
         self.last
@@ -83,7 +84,7 @@ impl ClusterView {
             .map(|(node, _)| *node)
     }
 
-    /// The nodes that currently have a role, such as the leader.
+    /// Returns the current role assignments, such as the leader.
     pub fn roles(&self) -> Roles {
         Roles { leader: self.leader().map(|(node, _)| node), trigger: None }
     }

@@ -24,7 +24,7 @@ pub(crate) struct KindInfo {
     pub variants: &'static [Variant],
     /// The weight and the duration of each variant.
     pub table: &'static [Weighted],
-    /// Draws a fault of this variant.
+    /// Generates a fault of this variant.
     pub draw: fn(&str, &mut Draw) -> Fault,
 }
 
@@ -61,14 +61,14 @@ impl Variant {
     }
 }
 
-/// A row of the table from which faults are drawn.
+/// A row in the table from which faults are sampled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Weighted {
     /// The variant. Empty if there is only one.
     pub variant: &'static str,
-    /// How often the variant is drawn per round. With 0 it is drawn only if it is requested by name.
+    /// How often the variant is sampled per round. A weight of 0 makes it opt-in.
     pub weight: usize,
-    /// How often the variant is drawn per round in sweeps.
+    /// How often the variant is sampled per round in sweeps.
     pub swept_weight: usize,
     /// The minimum duration, in milliseconds.
     pub min_ms: u64,
@@ -103,7 +103,8 @@ impl Weighted {
     }
 }
 
-/// A row for sweeps. In other schedules it is drawn only if it is requested by name, so that they stay the same.
+/// Creates a row for sweeps. Other schedules sample it only if it is requested by name, which keeps them
+/// stable.
 pub(crate) const fn swept(variant: &'static str, weight: usize, min_ms: u64, max_ms: u64) -> Weighted {
     Weighted { weight: 0, ..weighted(variant, weight, min_ms, max_ms) }
 }

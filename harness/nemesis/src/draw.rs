@@ -1,4 +1,4 @@
-//! Draws the targets and the parameters of faults.
+//! Samples fault targets and parameters.
 
 use std::collections::VecDeque;
 
@@ -26,13 +26,13 @@ pub(crate) struct Draw {
     pub(crate) has_leader: bool,
     /// Whether partitions may divide the first of several groups alone.
     within_first: bool,
-    /// The number of Byzantine nodes, and which they are once that is drawn.
+    /// The number of Byzantine nodes, and their IDs once they have been chosen.
     byzantine_nodes: (usize, Option<Vec<NodeId>>),
     /// The nodes whose data may be damaged, if their number is given.
     damaged_nodes: Option<Vec<NodeId>>,
-    /// The nodes that have the new version after the faults that were drawn so far.
+    /// The nodes running the new version after the faults generated so far.
     pub(crate) upgraded: Vec<NodeId>,
-    /// The custom faults, the next one first. Without any, their kind is not drawn.
+    /// The custom faults, next one first. If there are none, this fault kind is never sampled.
     pub(crate) custom: VecDeque<CustomKind>,
 }
 
@@ -59,7 +59,7 @@ impl Draw {
         self.damaged_nodes = Some(self.some_of_first_group(nodes.into()));
     }
 
-    /// Draws so many nodes of the first group, in a random order.
+    /// Samples `count` nodes from the first group, in random order.
     pub(crate) fn some_of_first_group(&mut self, count: usize) -> Vec<NodeId> {
         let mut chosen = self.rng.shuffled(self.groups.first().map_or(&[][..], Vec::as_slice));
         chosen.truncate(count);
@@ -115,14 +115,14 @@ impl Draw {
         drawn.get_or_insert_with(draw).clone()
     }
 
-    /// Draws nodes from any group.
+    /// Samples nodes from any group.
     pub(crate) fn targets(&mut self, selection: Selection) -> Targets {
         // With only one group, no random number is used.
         let group = if self.groups.len() > 1 { self.rng.index(self.groups.len()) } else { 0 };
         self.targets_in(group, selection)
     }
 
-    /// Draws nodes from this group. Without a leader in the cluster, any node is drawn instead.
+    /// Samples nodes from this group. In a leaderless cluster, a random node stands in for the leader.
     pub(crate) fn targets_in(&mut self, group: usize, selection: Selection) -> Targets {
         if selection == Selection::Leader && self.has_leader {
             return Targets::Role(Role::Leader);
@@ -132,9 +132,11 @@ impl Draw {
         Targets::Nodes(self.select(&members, selection, if is_large { FEW } else { usize::MAX }))
     }
 
-    /// Draws at most `limit` of these nodes, in ascending order. Any single node stands in for the leader.
+    /// Samples at most `limit` of these nodes and returns them in ascending order. Any single node stands in
+    /// for the leader.
     ///
-    /// A minority has a random size below half of `members`, but at least one node, even if there are only one or two.
+    /// A minority has a random size less than half of `members`, but always includes at least one node, even
+    /// if there are only one or two.
     pub(crate) fn select(&mut self, members: &[NodeId], selection: Selection, limit: usize) -> Vec<NodeId> {
         let count = match selection {
             Selection::One | Selection::Leader => 1,
@@ -157,7 +159,7 @@ impl Draw {
         }
     }
 
-    /// All links, or in one of three cases those of one node.
+    /// Returns all links or, one time in three, a single node's links.
     pub(crate) fn links(&mut self) -> Vec<Link> {
         if !self.rng.one_in(3) {
             return all_links(&self.nodes);

@@ -6,7 +6,7 @@ use ordalia_node::NodeId;
 use crate::{Fault, Injection, Role, Roles, Targets, Upgrade};
 
 impl Fault {
-    /// The name of its kind, or the name that the target gives to a custom fault.
+    /// Returns the name of the fault kind, or the target-defined name of a custom fault.
     pub fn name(&self) -> &str {
         match self {
             Self::Custom(custom) => &custom.name,
@@ -14,8 +14,8 @@ impl Fault {
         }
     }
 
-    /// The name that it shares with the faults whose effect says something about it. A restart says nothing about a change of
-    /// the version.
+    /// Returns the name under which this fault shares evidence with similar faults. For example, a plain
+    /// restart is not evidence for an upgrade.
     pub fn evidence_name(&self) -> &str {
         match self {
             Self::Upgrade(Upgrade { to: None, .. }) => "upgrade:restart",
@@ -23,8 +23,8 @@ impl Fault {
         }
     }
 
-    /// Its effects, as the history records them. They follow from its kind, except that a rolling restart keeps the version,
-    /// and that a crash may lose data.
+    /// Returns the fault's effects, as recorded in the history. They are determined by its kind, except that
+    /// a rolling restart keeps the version and a crash may lose data.
     pub fn effects(&self) -> &'static [FaultEffect] {
         match self {
             Self::Upgrade(Upgrade { to: None, .. }) => &[FaultEffect::EndsProcess],
@@ -35,19 +35,19 @@ impl Fault {
         }
     }
 
-    /// The operation to inject, in a cluster of these nodes with these roles. `None` if no node is known to have the
-    /// role of the fault. Then call it again when the roles are known.
+    /// Resolves the fault to an injection, given the cluster's nodes and roles. Returns `None` if no node is
+    /// known to have the targeted role; retry once the roles are known.
     pub fn resolve(&self, roles: &Roles, nodes: &[NodeId]) -> Option<Injection> {
         self.definition().resolve(roles, nodes)
     }
 
-    /// The effect in a few words: `kill n2 n3`, `kill leader (n2)`. If the role is resolved, the label names the
-    /// node.
+    /// Returns a short label, such as `kill n2 n3` or `kill leader (n2)`. The label includes the node once
+    /// the role is resolved.
     pub fn label(&self, resolved: Option<&Injection>) -> String {
         self.definition().label(resolved)
     }
 
-    /// The role that must be resolved before the fault can begin.
+    /// Returns the role that must be resolved before the fault can start.
     pub fn role(&self) -> Option<Role> {
         match self.targets() {
             Some(Targets::Role(role)) => Some(*role),
@@ -55,7 +55,7 @@ impl Fault {
         }
     }
 
-    /// One fault with the effects of both. `None` if there is none.
+    /// Merges two faults into one with the effects of both, if possible.
     pub fn joined(&self, other: &Self) -> Option<Self> {
         self.definition().joined(other)
     }
@@ -69,7 +69,7 @@ impl Fault {
         injection.nodes().map_or(1, |nodes| u32::try_from(nodes.len()).unwrap_or(u32::MAX).max(1))
     }
 
-    /// Whether it damages its nodes, which may then stay down permanently.
+    /// Returns true if the fault damages its nodes, so that they may stay down permanently.
     pub fn is_lasting(&self) -> bool {
         self.definition().is_lasting()
     }

@@ -9,7 +9,7 @@ use thiserror::Error;
 
 use crate::{Schedule, TimedFault, ValidationError};
 
-/// Why a text is not a schedule.
+/// The error returned when a schedule cannot be parsed.
 #[derive(Debug, Error)]
 pub enum ScheduleError {
     /// The text is not a schedule.
@@ -17,7 +17,7 @@ pub enum ScheduleError {
     Json {
         /// The name of the file, as it appears in messages.
         name: String,
-        /// The line, from 1.
+        /// The one-based line number.
         line: usize,
         /// What was expected.
         expected: &'static str,
@@ -29,7 +29,7 @@ pub enum ScheduleError {
     Invalid {
         /// The name of the file, as it appears in messages.
         name: String,
-        /// The line, from 1.
+        /// The one-based line number.
         line: usize,
         /// What is wrong.
         error: ValidationError,
@@ -79,7 +79,8 @@ impl Schedule {
         Ok(Schedule { faults, ..head })
     }
 
-    /// The schedule as JSON, with one fault per line and a newline at the end. Equal schedules give equal bytes.
+    /// Serializes the schedule as JSON, with one fault per line and a trailing newline. Equal schedules
+    /// produce identical bytes.
     pub fn to_json(&self) -> String {
         let mut text = format!("{{\n  \"version\": {},\n  \"nodes\": {},\n", self.version, self.nodes);
         if let Some(seed) = self.seed {
@@ -189,10 +190,10 @@ mod tests {
         let cases = [
             (
                 "\"kind\":\"kill\",\"targets\":{\"nodes\":[\"n2\",\"n7\"]}",
-                "names the node n7, but the cluster has only n1 to n3",
+                "refers to node n7, but the cluster has only n1 to n3",
             ),
             ("\"kind\":\"kill\",\"targets\":{\"nodes\":[]}", "expected at least one node"),
-            ("\"kind\":\"pause\",\"targets\":{\"nodes\":[\"n1\",\"n1\"]}", "names n1 twice"),
+            ("\"kind\":\"pause\",\"targets\":{\"nodes\":[\"n1\",\"n1\"]}", "lists n1 twice"),
             (loss, "expected a probability from 0 to 1, found 1.5"),
             (
                 "\"kind\":\"partition\",\"shape\":\"one\",\"links\":[[\"n2\",\"n2\"]]",
@@ -204,7 +205,7 @@ mod tests {
                 "drift_ppm from -900000 to 1000000, and not both 0; found jump_ms 0 and drift_ppm -1000000",
             ),
             ("\"kind\":\"clock\",\"targets\":{\"nodes\":[\"n2\"]}", "and not both 0; found jump_ms 0"),
-            ("\"kind\":\"clock\",\"targets\":{\"nodes\":[\"n4\"]},\"jump_ms\":1", "names the node n4"),
+            ("\"kind\":\"clock\",\"targets\":{\"nodes\":[\"n4\"]},\"jump_ms\":1", "refers to node n4"),
             (
                 "\"kind\":\"disk\",\"targets\":{\"nodes\":[\"n2\"]},\"fault\":{\"slow\":{\"delay_ms\":0}}",
                 "expected delay_ms from 1 to 3600000, found 0",
@@ -212,7 +213,7 @@ mod tests {
             ("\"kind\":\"disk\",\"targets\":{\"nodes\":[]},\"fault\":\"full\"", "expected at least one node"),
             (
                 "\"kind\":\"kill\",\"targets\":{\"role\":\"trigger\"}",
-                "expected a trigger, because its target has the role trigger",
+                "expected a trigger, because the fault targets the `trigger` role",
             ),
             ("\"kind\":\"bandwidth\",\"links\":[[\"n1\",\"n2\"]],\"bytes_per_s\":0", "at least 1 byte"),
             (
@@ -242,15 +243,15 @@ mod tests {
         let pair =
             |first: &str, second: &str| with_faults(&format!("{{{first},{kill}}},\n{{{second},{kill}}}"));
         let id = pair("\"id\":0,\"at_ms\":5,\"for_ms\":9", "\"id\":2,\"at_ms\":6,\"for_ms\":9");
-        assert!(id.starts_with("s.json:6: fault 2: expected the id 1"), "{id}");
+        assert!(id.starts_with("s.json:6: fault 2: expected id 1"), "{id}");
         let order = pair("\"id\":0,\"at_ms\":5,\"for_ms\":9", "\"id\":1,\"at_ms\":4,\"for_ms\":9");
-        assert!(order.contains("begins at 4 ms, before"), "{order}");
+        assert!(order.contains("starts at 4 ms, before"), "{order}");
         let duration = pair("\"id\":0,\"at_ms\":5,\"for_ms\":0", "\"id\":1,\"at_ms\":4,\"for_ms\":9");
         assert!(duration.starts_with("s.json:5: fault 0: expected to last"), "{duration}");
         for held in ["\"trigger_delay_ms\":3", "\"trigger\":\"new-leader\",\"trigger_delay_ms\":9"] {
             let delay = with_fault(&format!("{held},{kill}"));
             assert!(
-                delay.starts_with("s.json:5: fault 0: expected trigger_delay_ms only with a trigger"),
+                delay.starts_with("s.json:5: fault 0: trigger_delay_ms requires a trigger"),
                 "{delay}"
             );
         }
@@ -271,7 +272,7 @@ mod tests {
             Schedule::from_json(&text, "s.json").unwrap().check().map_err(|error| error.to_string())
         };
         assert!(
-            checked(leader).unwrap_err().starts_with("fault 1: with it, data is damaged on up to 2 of 3")
+            checked(leader).unwrap_err().starts_with("fault 1: this would leave corrupt data on up to 2 of 3")
         );
         assert_eq!(checked(second), Ok(()));
     }

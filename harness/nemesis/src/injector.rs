@@ -1,28 +1,29 @@
-//! The mechanisms that carry out faults, and the kinds of fault that each of them supports.
+//! Fault injection mechanisms, and the fault kinds that each supports.
 
 use ordalia_history::FaultEffect::{self, *};
 
 use crate::FaultKind;
 
-/// A mechanism that begins and ends faults for the [`Nemesis`](crate::Nemesis).
+/// A mechanism that injects and heals faults for the [`Nemesis`](crate::Nemesis).
 ///
-/// An injector declares the effects that it can produce. It supports a kind of fault if it can produce all effects of
-/// that kind, so a new kind needs no entry in any list of supported faults.
+/// An injector declares the effects that it can produce, and supports any fault kind whose effects it covers.
+/// A new kind therefore does not have to be added to a list of supported faults.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Injector {
-    /// Sends signals to the processes of nodes, and starts them again.
+    /// Signals and restarts node processes.
     Processes,
-    /// Tells the host of a built-in node to change its clock or its messages, or to end in the middle of a step.
+    /// Instructs a built-in node's host to skew its clock, tamper with its messages, or exit in the middle of
+    /// a step.
     Host,
     /// Watches the writes and syncs of any program, and changes its files.
     Supervisor,
-    /// Answers for the wall clock of any program.
+    /// Intercepts any program's wall-clock reads.
     WallClock,
     /// Asks the cluster to remove and to add nodes.
     Administrator,
-    /// Runs the commands of the faults that a target defines.
+    /// Runs the commands for a target's custom faults.
     Commands,
-    /// Drops the requests and answers of clients in the controller.
+    /// Drops client requests and responses in the controller.
     Clients,
     /// A proxy on each link, which sees where each message begins and ends.
     MessageProxy,
@@ -30,7 +31,7 @@ pub enum Injector {
     StreamProxy,
     /// Rules in the router between the network namespaces of the nodes.
     PacketFilter,
-    /// Holds packets in that router, and sends copies of them.
+    /// Holds and duplicates packets in the router between the nodes' network namespaces.
     PacketQueue,
     /// Changes the processes, links, clocks and disks of a simulated cluster.
     Simulator,
@@ -41,14 +42,14 @@ impl Injector {
     pub const BUILT_IN: &[Self] =
         &[Self::Processes, Self::Host, Self::Supervisor, Self::Clients, Self::MessageProxy];
 
-    /// Whether this injector can produce all effects of a kind of fault.
+    /// Returns true if this injector can produce all of a fault kind's effects.
     pub fn supports(self, kind: FaultKind) -> bool {
         // Packets have no types.
         let is_of_messages = self == Self::PacketQueue && kind == FaultKind::Hold;
         !is_of_messages && kind.effects().iter().all(|effect| self.produces(*effect))
     }
 
-    /// The kinds of fault that at least one of these injectors supports, in the order of [`FaultKind::ALL`].
+    /// Returns the fault kinds that at least one of these injectors supports, in [`FaultKind::ALL`] order.
     pub fn kinds(injectors: &[Self]) -> Vec<FaultKind> {
         let is_supported = |kind: &FaultKind| injectors.iter().any(|injector| injector.supports(*kind));
         FaultKind::ALL.iter().copied().filter(is_supported).collect()

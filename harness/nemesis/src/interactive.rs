@@ -1,4 +1,4 @@
-//! Creates the faults of an interactive cluster, for nodes that the user names.
+//! Creates faults for user-specified nodes in an interactive cluster.
 
 use ordalia_node::NodeId;
 

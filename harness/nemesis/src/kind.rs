@@ -9,66 +9,66 @@ use crate::FaultKind;
 use crate::definition::Trait;
 
 impl FaultKind {
-    /// The name on the command line, in schedules and in histories.
+    /// Returns the name used on the command line, in schedules and in histories.
     pub fn name(self) -> &'static str {
         self.info().name
     }
 
-    /// What faults of this kind do, in one line.
+    /// Returns a one-line description of this fault kind.
     pub fn about(self) -> &'static str {
         self.info().about
     }
 
-    /// The effects of faults of this kind, as the history records them.
+    /// Returns this fault kind's effects, as recorded in the history.
     pub fn effects(self) -> &'static [FaultEffect] {
         self.info().effects
     }
 
-    /// The evidence that such a fault was effective, in a few words.
+    /// Returns a short noun phrase that describes the evidence that the fault took effect.
     pub fn evidence(self) -> &'static str {
         self.info().evidence
     }
 
-    /// The names of the variants of this kind, each of which can be requested alone.
+    /// Iterates over the names of this kind's variants, each of which can be requested individually.
     pub fn variants(self) -> impl Iterator<Item = &'static str> {
         self.info().variants.iter().map(|variant| variant.name)
     }
 
-    /// The names of the variants that are drawn without being named.
+    /// Returns the names of the variants that are sampled by default.
     pub(crate) fn default_variants(self) -> impl Iterator<Item = &'static str> {
         self.info().table.iter().filter(|row| row.weight > 0).map(|row| row.variant)
     }
 
-    /// The names of the variants of this kind, each with a description.
+    /// Iterates over the names and descriptions of this kind's variants.
     pub fn described_variants(self) -> impl Iterator<Item = (&'static str, &'static str)> {
         self.info().variants.iter().map(|variant| (variant.name, variant.about))
     }
 
-    /// Whether this kind affects links. Then it needs at least two nodes that exchange messages.
+    /// Returns true if this kind affects links, and so requires at least two nodes that exchange messages.
     pub fn is_of_links(self) -> bool {
         self.effects().iter().any(|effect| FaultEffect::OF_LINKS.contains(effect))
     }
 
-    /// Whether it concerns the data of nodes. Then they must store some.
+    /// Returns true if this kind affects stored data, and so requires nodes with persistent state.
     pub fn is_of_disks(self) -> bool {
         self.effects()
             .iter()
             .any(|effect| matches!(effect, FaultEffect::DisturbsDisk | FaultEffect::LosesUnsyncedData))
     }
 
-    /// Whether it may end or pause processes. Two such faults are not drawn together, because one would hide the other.
-    /// A change of the members is worth testing together with such a fault.
+    /// Whether this kind may terminate or pause processes. Two such faults are never generated together,
+    /// because one would mask the other. Membership changes are worth testing in combination with them.
     pub(crate) fn stops_nodes(self) -> bool {
         let has = |effect| self.effects().contains(&effect);
         (has(FaultEffect::EndsProcess) || has(FaultEffect::Pauses)) && !has(FaultEffect::ChangesMembers)
     }
 
-    /// Whether sweeps use this kind by default.
+    /// Returns true if sweeps use this kind by default.
     pub fn is_swept(self) -> bool {
         !self.has(Trait::OnRequest)
     }
 
-    /// Whether an algorithm with these assumptions keeps its guarantees under this fault.
+    /// Returns true if an algorithm with these assumptions tolerates this fault kind.
     pub fn is_within(self, assumptions: &Assumptions) -> bool {
         self.info().hazards.iter().all(|hazard: &Hazard| assumptions.allow(*hazard))
     }

@@ -1,11 +1,12 @@
-//! Adapts a schedule to the node that leads.
+//! Adapts a schedule to the actual leader.
 //!
-//! Most faults name nodes, but matter because of the roles that these had. Another real run elects another leader, so the same
-//! names would be another test.
+//! Most faults refer to specific nodes, but matter because of those nodes' roles. Another real run may elect
+//! a different leader, so the same node ids would amount to a different test.
 //!
-//! # A shrunk schedule names its leader
-//! A fault matters because of the roles of its nodes, and without the earlier faults another node leads. So the runner lets
-//! that node and the real leader change places (`Schedule::led_by`). One exchange for all faults keeps them related.
+//! # A shrunk schedule records its leader
+//! Removing earlier faults changes which node is the leader, so the runner swaps the recorded leader with the
+//! actual one (`Schedule::led_by`). Applying the same swap to every fault preserves the relationships between
+//! them.
 
 use ordalia_node::NodeId;
 use serde_json::Value;
@@ -13,8 +14,8 @@ use serde_json::Value;
 use crate::{Fault, Schedule, TimedFault};
 
 impl Schedule {
-    /// The schedule in which `leader` has changed places with the node that the faults [take for the leader](Self::leader).
-    /// If either is absent, nothing changes.
+    /// Returns the schedule with `leader` and the [assumed leader](Self::leader) swapped. If either is
+    /// `None`, the schedule is unchanged.
     #[must_use]
     pub fn led_by(&self, leader: Option<NodeId>) -> Self {
         let mut schedule = self.clone();

@@ -1,16 +1,17 @@
 //! Faults, fault schedules, and the nemesis that executes them.
 //!
-//! A [`Schedule`] is a list of timed [`Fault`]s for a cluster of a given size. It is [generated](generate) from a
-//! seed and a [`Profile`] and saved with the run. It can be read back, so that two targets can be tested with the
-//! same faults. A fault may name a role instead of nodes. The role is resolved when the fault begins
-//! ([`Fault::resolve`]). A fault may also wait for a trigger, such as a new leader. [`compose`] combines the changes
-//! of several faults on one link.
+//! A [`Schedule`] is a list of timed [`Fault`]s for a cluster of a given size. It is [generated](generate)
+//! from a seed and a [`Profile`] and saved with the run, so that two targets can be tested with the same
+//! faults. A fault may target a role instead of specific nodes, in which case the role is resolved when the
+//! fault starts ([`Fault::resolve`]). A fault may also wait for a trigger, such as a new leader. [`compose`]
+//! combines the effects of several faults on one link.
 //!
-//! Each kind of fault has one file in `kinds/`: its name and variants, its effects, the assumptions that it
-//! violates, and how it is drawn, checked and printed. The [`Scope`] of a target says which kinds it supports.
+//! Each fault kind has a file in `kinds/` that defines its name, variants and effects, the assumptions it
+//! violates, and how it is generated, validated and printed. A target's [`Scope`] lists the kinds that it
+//! supports.
 //!
-//! The [`Nemesis`] decides when each fault begins and ends, and makes its records. It does no I/O: the runner and the
-//! simulator give it the time, and carry out its decisions with their [`Injector`]s.
+//! The [`Nemesis`] decides when each fault starts and ends, and produces the fault records. It performs no
+//! I/O: the runner and the simulator supply the time and execute its decisions with their [`Injector`]s.
 
 mod absences;
 mod aim;

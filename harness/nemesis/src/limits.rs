@@ -25,7 +25,7 @@ impl Schedule {
         self.first_over(assumes.crash_limit()?)
     }
 
-    /// The same schedule without the faults that take a node down for good.
+    /// Removes the faults that take a node down permanently.
     #[must_use]
     pub fn without_lasting(mut self) -> Self {
         self.faults.retain(|timed| !timed.fault.is_lasting());

@@ -11,7 +11,7 @@ pub struct LinkState {
     pub cut: Option<CutMode>,
     /// Milliseconds added to every message.
     pub delay_ms: u64,
-    /// The largest random addition to the delay, in milliseconds.
+    /// The maximum random extra delay, in milliseconds.
     pub jitter_ms: u64,
     /// The probability that a message is lost, 0 to 1.
     pub loss: f64,
@@ -23,14 +23,14 @@ pub struct LinkState {
     pub bandwidth: Option<u64>,
     /// Milliseconds from the first message until a link of limited bandwidth carries messages.
     pub jam_ms: u64,
-    /// The types of messages that are held. Bit n stands for the type that appears as the n-th, from 0.
+    /// A bitmask of the held message types, indexed from 0 in order of first appearance.
     pub held_types: u16,
-    /// The probability that a message is delivered again at the end, 0 to 1.
+    /// The probability that a message is redelivered on healing, from 0 to 1.
     pub replay: f64,
 }
 
 impl LinkState {
-    /// Whether the link has no fault.
+    /// Returns true if no fault affects the link.
     pub fn is_clear(&self) -> bool {
         *self == Self::default()
     }

@@ -1,9 +1,9 @@
-//! What an injector reports when it has begun or ended a fault.
+//! What an injector reports after injecting or healing a fault.
 
 use ordalia_node::NodeId;
 use serde_json::{Value, json};
 
-/// The result of beginning or ending a fault. The default says nothing about its effect.
+/// The result of injecting or healing a fault. By default, the effect is unknown.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Outcome {
     /// Whether the fault took effect, if that is known.
@@ -15,18 +15,19 @@ pub struct Outcome {
 }
 
 impl Outcome {
-    /// The outcome of an injector that could not do its work.
+    /// Creates the outcome for an injector that failed.
     pub fn failed(error: &(impl ToString + ?Sized)) -> Self {
         Self { effective: Some(false), evidence: Value::Null, error: Some(error.to_string()) }
     }
 
-    /// The outcome of a fault that has hit these nodes; `what` names them in the evidence. If it has hit none, its
-    /// effect is unknown, because another fault may have killed them before.
+    /// Creates the outcome for a fault that affected the nodes in `hit`; `what` labels them in the evidence.
+    /// If `hit` is empty, the effect is unknown, because another fault may already have killed the nodes.
     pub fn on(hit: &[NodeId], what: &str) -> Self {
         Self { effective: (!hit.is_empty()).then_some(true), evidence: json!({ what: hit }), error: None }
     }
 
-    /// Combines the outcomes of several parts. The result has failed if one has, and else is effective if one is.
+    /// Combines several partial outcomes. The result is a failure if any part failed, and is otherwise
+    /// effective if any part was.
     pub fn gather(parts: Vec<Self>) -> Self {
         let effective = parts.iter().filter_map(|part| part.effective).min();
         let errors: Vec<&str> = parts.iter().filter_map(|part| part.error.as_deref()).collect();

@@ -1,4 +1,4 @@
-//! The times of a system, from which the lengths and the gaps of its faults follow.
+//! A system's timing, which determines fault durations and the gaps between faults.
 
 /// The minimum election timeout for which the tables of the kinds are written, in milliseconds.
 pub(crate) const ELECTION_MS: u64 = 300;
@@ -9,16 +9,18 @@ const BLINK_MS: u64 = 300;
 /// The longest fault of the tables.
 pub(crate) const TABLE_LONGEST_MS: u64 = 3_000;
 
-/// How long a system takes, in milliseconds. The default is that of the systems for which the tables are written.
+/// A system's timing characteristics, in milliseconds. The default matches the systems that the fault tables
+/// were designed for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Pace {
-    /// From the start of the load until the first write is acknowledged.
+    /// The time from the start of the load until the first write is acknowledged.
     pub first_write_ms: u64,
-    /// From the loss of the leader, or of any node, until the others serve without it. `None` if they never do.
+    /// The time from losing the leader, or any node, until the others serve without it. `None` if they never
+    /// do.
     pub failover_ms: Option<u64>,
-    /// From the end of a fault until all nodes work again.
+    /// The time from healing a fault until all nodes are healthy again.
     pub recovery_ms: u64,
-    /// The other timeouts of the system, such as those of sessions and leases.
+    /// The system's other timeouts, such as session and lease timeouts.
     pub timeouts_ms: Vec<u64>,
 }
 
@@ -84,12 +86,12 @@ impl Pace {
         )
     }
 
-    /// The shortest fault within which the system fails over and then acknowledges a write.
+    /// Returns the shortest fault duration that lets the system fail over and acknowledge a write.
     pub fn shortest_failover_ms(&self) -> u64 {
         (self.unit_ms().saturating_mul(120) / 100).saturating_add(500)
     }
 
-    /// The length of a fault that outlasts a failover with certainty.
+    /// Returns a fault duration that is certain to outlast a failover.
     pub fn long_fault_ms(&self) -> u64 {
         Length::Above(self.unit_ms()).range_ms().1
     }
@@ -99,7 +101,8 @@ impl Pace {
         700 + self.unit_ms() / 20
     }
 
-    /// The time that is planned for a recovery. The measured one is only a sample, although the slowest one.
+    /// Returns the time allowed for recovery. The measured time is the slowest observed, but is still only a
+    /// sample.
     pub fn planned_recovery_ms(&self) -> u64 {
         self.recovery_ms.saturating_add((self.recovery_ms / 2).min(2_000))
     }
@@ -109,7 +112,7 @@ impl Pace {
         crate::Wait::Recovery { limit_ms: self.wait_limit_ms() }
     }
 
-    /// The longest wait for a recovery, or for the first write.
+    /// Returns the maximum time to wait for recovery or for the first write.
     pub fn wait_limit_ms(&self) -> u64 {
         let slowest_ms =
             self.recovery_ms.max(self.first_write_ms).saturating_add(self.failover_ms.unwrap_or(0));

@@ -19,13 +19,14 @@ pub struct Link {
 }
 
 impl Link {
-    /// The link between the same nodes in the other direction.
+    /// Returns the link in the opposite direction.
     #[must_use]
     pub fn reversed(self) -> Link {
         Link { from: self.to, to: self.from }
     }
 
-    /// The links to cut so that `leader` reaches no node and only `hub` reaches all others. Then `hub` is the likely successor.
+    /// Returns the links to cut so that `leader` is isolated and only `hub` can reach the others, which makes
+    /// `hub` the likely successor.
     pub fn for_succession(nodes: &[NodeId], leader: NodeId, hub: NodeId) -> Vec<Link> {
         let links = nodes.iter().flat_map(|from| nodes.iter().map(|to| Link { from: *from, to: *to }));
         let stays_open =
@@ -97,17 +98,17 @@ pub struct Roles {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Injection {
-    /// Kill these nodes. The end restarts them.
+    /// Kill these nodes. Healing restarts them.
     Kill(Vec<NodeId>),
-    /// Pause these nodes. The end continues them.
+    /// Pause these nodes. Healing resumes them.
     Pause(Vec<NodeId>),
     /// Cuts all clients off from these nodes.
     CutClients(Vec<NodeId>),
-    /// Kill each of these nodes in the middle of a step. The end restarts them.
+    /// Kill each of these nodes in the middle of a step. Healing restarts them.
     Crash {
         /// The nodes to kill.
         nodes: Vec<NodeId>,
-        /// The number of effects that each node still carries out before it is killed.
+        /// The number of further effects that each node executes before it is killed.
         after: u64,
         /// See [`Crash::point`](crate::Crash::point).
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -116,9 +117,9 @@ pub enum Injection {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         loses: Option<Unsynced>,
     },
-    /// Kill these nodes, and drop data that they have not synced. The end restarts them.
+    /// Kill these nodes and discard their unsynced data. Healing restarts them.
     PowerLoss {
-        /// The nodes that lose their power.
+        /// The nodes that lose power.
         nodes: Vec<NodeId>,
         /// Which of the unsynced data is lost.
         loses: Unsynced,
@@ -126,21 +127,21 @@ pub enum Injection {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         directories: Option<bool>,
     },
-    /// Make these nodes Byzantine. After the end they are honest.
+    /// Make these nodes Byzantine until the fault is healed.
     Byzantine {
         /// The nodes that become Byzantine.
         nodes: Vec<NodeId>,
         /// What the nodes do to their messages.
         strategy: Strategy,
     },
-    /// Change these links. The end takes the change back. Changes of several faults add up.
+    /// Modify these links until the fault is healed. Changes from overlapping faults are cumulative.
     Links {
         /// The directed links to change.
         links: Vec<Link>,
         /// What happens to the messages on each of the links.
         change: LinkChange,
     },
-    /// Change the clocks of these nodes. The end takes the drift back. Drifts of several faults add up.
+    /// Skew these nodes' clocks. Healing removes the drift. Drift from overlapping faults is cumulative.
     Clock {
         /// The nodes whose clocks are changed.
         nodes: Vec<NodeId>,
@@ -148,33 +149,34 @@ pub enum Injection {
         jump_ms: i64,
         /// The drift in parts per million.
         drift_ppm: i64,
-        /// Unless this is 0, wall clocks jump to and fro after so many milliseconds each.
+        /// If nonzero, wall clocks jump back and forth at this interval, in milliseconds.
         #[serde(default, skip_serializing_if = "crate::parts::is_zero")]
         strobe_ms: u64,
     },
-    /// Inject a fault into the disks of these nodes. The end repairs the disks and starts the nodes that the fault
-    /// has ended.
+    /// Inject a disk fault on these nodes. Healing repairs the disks and restarts any nodes that the fault
+    /// terminated.
     Disk {
         /// The nodes whose disks are affected.
         nodes: Vec<NodeId>,
         /// What happens to the disks.
         fault: DiskFault,
     },
-    /// Remove these nodes from the cluster. The end adds them again. [`Absences`](crate::Absences) combines several faults.
+    /// Remove these nodes from the cluster. Healing adds them back. [`Absences`](crate::Absences) combines
+    /// overlapping faults.
     Leave {
         /// The nodes that leave.
         nodes: Vec<NodeId>,
-        /// Whether each node leaves only when the part of the one before it ends.
+        /// Whether each node is removed only when the previous one rejoins.
         one_by_one: bool,
     },
-    /// Do nothing at first. The end stops these nodes and starts them again, one after the other.
+    /// Do nothing initially. Healing restarts these nodes one at a time.
     Restart {
         /// The nodes, in the order in which they are restarted.
         nodes: Vec<NodeId>,
-        /// The version that they run from then on, if it is to be changed.
+        /// The version to run after the restart, if it changes.
         to: Option<Version>,
     },
-    /// Start a fault that the target defines. The end stops it.
+    /// Start a target-defined fault. Healing stops it.
     Custom {
         /// The name that the target gives to the fault.
         name: String,
@@ -183,7 +185,7 @@ pub enum Injection {
     },
 }
 
-/// A change of a link.
+/// A change to a link's behaviour.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LinkChange {
@@ -193,7 +195,7 @@ pub enum LinkChange {
     Delay {
         /// The delay of every message, in milliseconds.
         delay_ms: u64,
-        /// The largest random addition to the delay, in milliseconds.
+        /// The maximum random extra delay, in milliseconds.
         jitter_ms: u64,
     },
     /// Messages are lost with this probability.
@@ -211,14 +213,15 @@ pub enum LinkChange {
         /// Milliseconds from the first message until the link carries messages.
         jam_ms: u64,
     },
-    /// Messages of one type are held until the end: of the type that appears on the link as the n-th, from 0.
+    /// Messages of one type are held until the fault is healed. Types are indexed from 0 in order of first
+    /// appearance on the link.
     Hold(u8),
-    /// Some messages are delivered again at the end, each chosen with this probability.
+    /// Messages are captured with this probability, and redelivered when the fault is healed.
     Replay(f64),
 }
 
 impl Injection {
-    /// The nodes that the injection affects. `None` if it affects links.
+    /// Returns the affected nodes, or `None` for a link injection.
     pub fn nodes(&self) -> Option<&[NodeId]> {
         match self {
             Injection::Kill(nodes)
@@ -236,8 +239,9 @@ impl Injection {
         }
     }
 
-    /// The nodes of a cluster that the injection affects. For one of links, these are the nodes of which all links are affected, in
-    /// at least one direction. Of two nodes, that would be both, so the second one is left out.
+    /// Returns the affected nodes in `cluster`. For a link injection, these are the nodes whose links are all
+    /// affected in at least one direction. In a two-node cluster both would qualify, so the second is
+    /// omitted.
     pub fn removed(&self, cluster: &[NodeId]) -> Vec<NodeId> {
         let Injection::Links { links, .. } = self else { return self.nodes().unwrap_or_default().to_vec() };
         let is_isolated = |node: &NodeId| {
@@ -284,7 +288,7 @@ impl Injection {
 }
 
 impl Roles {
-    /// The node that has the role, if known.
+    /// Returns the node that has the role, if known.
     pub fn who(&self, role: Role) -> Option<NodeId> {
         match role {
             Role::Leader => self.leader,
@@ -294,7 +298,7 @@ impl Roles {
 }
 
 impl Targets {
-    /// The targeted nodes. `None` if no node is known to have the role.
+    /// Returns the targeted nodes, or `None` if no node is known to have the role.
     pub fn resolve(&self, roles: &Roles) -> Option<Vec<NodeId>> {
         match self {
             Targets::Nodes(nodes) => Some(nodes.clone()),

@@ -12,13 +12,13 @@ ordalia_node::named! {
     /// A named mix of moves, which provokes rare interleavings.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
     pub enum Preset {
-        /// One leader after the other fails while only a minority has its last entries.
+        /// Successive leaders fail while their latest entries are replicated only to a minority.
         Figure8 = "figure-8",
-        /// The members are changed while the cluster is divided.
+        /// The membership changes during a partition.
         SplitChange = "split-change",
         /// Rounds of a few election timeouts, each with up to three random moves.
         Rounds = "rounds",
-        /// A deposed leader leads again, and gets the answers of its earlier term.
+        /// A deposed leader is re-elected, and receives responses from its earlier term.
         Comeback = "comeback",
         /// Partitions, one-way cuts and short pauses, back to back and under link latency.
         Churn = "churn",
@@ -28,7 +28,7 @@ ordalia_node::named! {
         Blackouts = "blackouts",
         /// Crashes at rare file operations: in snapshots, elections and recoveries.
         CrashPoints = "crash-points",
-        /// A second fault strikes while a node that has fallen behind or diverged is repaired.
+        /// A second fault is injected while a lagging or diverged node is catching up.
         CatchUp = "catch-up",
         /// Faults hit the node that fires one of the target's triggers.
         Triggers = "triggers",
@@ -36,38 +36,48 @@ ordalia_node::named! {
 }
 
 impl Preset {
-    /// What the preset does and which defects it finds, in one line.
+    /// Returns a one-line description of the preset and the bugs it finds.
     pub fn about(self) -> &'static str {
         match self {
             Preset::Figure8 => {
-                "one leader after the other fails while its entries are only partly replicated: finds commits of old terms (Raft, Figure 8)"
+                "makes successive leaders fail while their entries are only partly replicated; finds \
+                 unsafe commits of entries from earlier terms (Raft paper, Figure 8)"
             }
             Preset::SplitChange => {
-                "nodes are removed while the cluster is divided, so that both sides could take themselves for a majority: finds unsafe changes of the members"
+                "removes nodes during a partition, so that both sides might believe they have a \
+                 majority; finds unsafe membership changes"
             }
             Preset::Rounds => {
-                "random combinations of partitions, restarts and late messages, each for about one election: finds defects in leader changes"
+                "randomly combines partitions, restarts and message delays in rounds that last about \
+                 one election; finds bugs in leader changes"
             }
             Preset::Comeback => {
-                "a deposed leader leads again with a shorter log, and gets old answers once more: finds what it keeps of its earlier term"
+                "re-elects a deposed leader with a shorter log and redelivers old responses to it; \
+                 finds stale state left over from its earlier term"
             }
             Preset::Churn => {
-                "partitions, one-way cuts and short pauses, back to back and under link latency: finds stale reads, and lost or duplicated writes"
+                "injects partitions, one-way partitions and short pauses back to back, with added \
+                 network latency; finds stale reads and lost or duplicated writes"
             }
             Preset::Succession => {
-                "each new leader is cut off within its first round trips: finds entries that are committed too early"
+                "isolates each new leader within its first few round trips; finds entries that are \
+                 committed prematurely"
             }
             Preset::Blackouts => {
-                "frequent power losses, some of them staggered: finds acknowledgements before a sync, and broken recoveries"
+                "injects frequent power losses, some of them staggered; finds writes that are \
+                 acknowledged before they are synced, and recovery bugs"
             }
             Preset::CrashPoints => {
-                "nodes crash at rare file operations, in snapshots, elections and recoveries: finds updates that are not atomic"
+                "crashes nodes at infrequent file operations during snapshots, elections and recovery; \
+                 finds non-atomic updates"
             }
             Preset::CatchUp => {
-                "a second fault strikes while a lagging or diverged node is repaired: finds defects in log repair and snapshot transfer"
+                "injects a second fault while a lagging or diverged node is catching up; finds bugs in \
+                 log repair and snapshot transfer"
             }
             Preset::Triggers => {
-                "a node restarts, and the next node to fire one of the target's triggers ([triggers] in a target file) is killed"
+                "restarts a node, then kills the next node that fires one of the target's triggers \
+                 ([triggers] in a target file)"
             }
         }
     }

@@ -11,15 +11,15 @@ use crate::{Aim, CustomKind, FaultKind, Preset, Scope, Subject, Versions};
 /// Which faults happen, how often, and how long they last.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Profile {
-    /// The kinds of fault, without those of the presets. Each has the names of the requested variants, or none for
-    /// all variants.
+    /// The fault kinds, excluding any used by presets. Each maps to its requested variants, or to an empty
+    /// set for all variants.
     pub kinds: BTreeMap<FaultKind, BTreeSet<&'static str>>,
     /// The faults that are aimed at a group of nodes.
     pub aims: Vec<Aim>,
     /// The faults that [`FaultKind::Custom`] stands for.
     pub custom: Vec<CustomKind>,
-    /// Whether it was drawn for a sweep. Then there are more variants.
-    /// With kinds that are named, a seed keeps its schedule in later versions.
+    /// Whether the profile was sampled for a sweep, which enables more variants. With explicitly listed
+    /// kinds, a seed produces the same schedule in later versions.
     pub is_swept: bool,
     /// The presets, which run in addition to the other faults.
     pub presets: BTreeSet<Preset>,
@@ -29,7 +29,8 @@ pub struct Profile {
     pub interval_ms: u64,
     /// The duration of every fault that is not part of a preset, in milliseconds. With `None`, each has its own.
     pub fixed_ms: Option<u64>,
-    /// The times of the system. With them, durations follow its failover time, and most faults wait for its recovery.
+    /// The system's timing. If set, fault durations scale with its failover time, and most faults wait for it
+    /// to recover.
     pub pace: Option<crate::Pace>,
     /// The faults that the schedule must have.
     pub agenda: crate::Agenda,
@@ -47,7 +48,7 @@ pub struct Profile {
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 pub enum ProfileError {
     /// An unknown name.
-    #[error("unknown fault {name:?}; expected none, or some of: {}", known.join(", "))]
+    #[error("unknown fault {name:?}; expected none, or one or more of: {}", known.join(", "))]
     Unknown {
         /// The name that was given.
         name: String,
@@ -55,7 +56,7 @@ pub enum ProfileError {
         known: Vec<String>,
     },
     /// The list has `none` together with faults.
-    #[error("expected none alone or a list of faults, found {0:?}")]
+    #[error("expected either `none` or a list of faults, found {0:?}")]
     NoneAndOthers(String),
     /// A fault that the target does not support.
     #[error(transparent)]
@@ -73,7 +74,8 @@ impl Default for Profile {
 }
 
 impl Profile {
-    /// A profile with nothing but one preset, for the same target. It shows whether that preset is possible.
+    /// Returns a profile for the same target that contains only `preset`, to check whether that preset is
+    /// possible.
     pub fn only(&self, preset: Preset) -> Self {
         Self { presets: [preset].into(), mix_scope: self.mix_scope.clone(), ..Self::new([]) }
     }
@@ -87,9 +89,9 @@ impl Profile {
     /// The default mean time between faults, in milliseconds.
     pub const DEFAULT_INTERVAL_MS: u64 = 1500;
 
-    /// The default faults of a test, in the format of [`Profile::parse`]: those of [`Profile::default`] under which
-    /// the guarantees of the target hold. If there are none, pauses and delays. Byzantine faults are added if it tolerates them,
-    /// and so are the kinds that it [declares](crate::Support::declared).
+    /// Returns a test's default faults, in [`Profile::parse`] syntax: the faults in [`Profile::default`] that
+    /// the target tolerates, or pauses and delays if there are none. Byzantine faults are added if tolerated,
+    /// along with any kinds that the target [declares](crate::Support::declared).
     pub fn usual(scope: &Scope) -> String {
         let claimed =
             |kinds: [FaultKind; 2]| Self::new(kinds.into_iter().filter(|kind| scope.claimed.contains(kind)));
@@ -110,7 +112,7 @@ impl Profile {
         Self { is_swept: false, ..Self::new([]) }
     }
 
-    /// These kinds in every variant, for a sweep.
+    /// Creates a sweep profile with every variant of these kinds.
     pub fn new(kinds: impl IntoIterator<Item = FaultKind>) -> Self {
         Self {
             kinds: kinds.into_iter().map(|kind| (kind, BTreeSet::new())).collect(),
@@ -130,7 +132,7 @@ impl Profile {
         }
     }
 
-    /// Whether the profile is empty.
+    /// Returns true if the profile is empty.
     pub fn is_none(&self) -> bool {
         self.kinds.is_empty() && self.aims.is_empty() && self.presets.is_empty()
     }
@@ -211,7 +213,7 @@ impl Profile {
         }
     }
 
-    /// Every name that [`Profile::parse`] accepts in a list, except `none`.
+    /// Returns every name that [`Profile::parse`] accepts, except `none`.
     pub fn known() -> Vec<String> {
         let kinds = FaultKind::ALL.iter().map(|kind| kind.name().to_owned());
         let variants = FaultKind::ALL
@@ -260,14 +262,15 @@ impl Profile {
         true
     }
 
-    /// All kinds of fault in the profile, including those of the presets and the aimed ones.
+    /// Returns all fault kinds in the profile, including those used by presets and group faults.
     pub fn all_kinds(&self) -> BTreeSet<FaultKind> {
         let of_presets = self.presets.iter().flat_map(|preset| preset.kinds_within(self.mix_scope.as_ref()));
         let aimed = self.aims.iter().map(|aim| &aim.kind);
         self.kinds.keys().chain(aimed).copied().chain(of_presets).collect()
     }
 
-    /// Whether faults of this kind can be generated for a cluster. Some need a leader, or a minimum number of nodes.
+    /// Returns true if this fault kind can be generated for a cluster. Some kinds require a leader or a
+    /// minimum number of nodes.
     pub fn is_possible(&self, kind: FaultKind, subject: &Subject) -> bool {
         let table = FaultTable::new(self, subject.size(), subject.has_leader(), &subject.groups);
         !table.rows_of(kind).is_empty()
@@ -336,7 +339,7 @@ mod tests {
     fn unknown_names_list_the_known_ones() {
         for wrong in ["kil", "kill:halves", "partition:all", "loss:one", "kill:"] {
             let error = Profile::parse(&format!("pause,{wrong}")).unwrap_err().to_string();
-            assert!(error.starts_with(&format!("unknown fault {wrong:?}; expected none, or some of: kill,")));
+            assert!(error.starts_with(&format!("unknown fault {wrong:?}; expected none, or one or more of: kill,")));
             assert!(error.contains("partition:majorities-ring") && error.contains("figure-8"), "{error}");
         }
         assert_eq!(Profile::parse(" , "), Err(ProfileError::Empty));

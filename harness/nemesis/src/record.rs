@@ -19,14 +19,14 @@ pub struct FaultRecord {
     pub fault: u64,
     /// The name of the fault's kind, such as `kill` or `partition`.
     pub kind: String,
-    /// The phase that the fault has reached. A fault that was skipped has only the phase `healed`.
+    /// The phase that the fault has reached. A skipped fault has only a `healed` phase.
     pub phase: FaultPhase,
     /// A description with resolved roles: `kill leader (n2)`.
     pub label: String,
     /// What the fault does. Only the first record of a fault has its effects.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub effects: Vec<FaultEffect>,
-    /// The [`Injection`] as JSON in the phase `start`, and null in other phases.
+    /// The [`Injection`] as JSON in the `start` phase, and null otherwise.
     #[serde(default, skip_serializing_if = "Value::is_null")]
     pub resolved: Value,
     /// Whether the fault took effect, if this phase shows it.
@@ -41,7 +41,7 @@ pub struct FaultRecord {
 }
 
 impl FaultRecord {
-    /// The event of this record in the history, with the index 0.
+    /// Converts this record to a history event with index 0.
     pub fn event(&self) -> Event {
         let mut value = fault_event_value(self.fault, self.phase, &self.label);
         let is_resolved = !self.resolved.is_null() && self.resolved.get("links").is_none();
@@ -59,7 +59,7 @@ impl FaultRecord {
         Event::new(0, time, process, kind, f, value)
     }
 
-    /// The faults of these records with their nodes, effects and times, as a history shows them.
+    /// Converts records to fault windows, with the nodes, effects and times that a history shows.
     pub fn windows(records: &[Self]) -> Vec<FaultWindow> {
         let mut windows = FaultWindows::default();
         for record in records {

@@ -51,19 +51,19 @@ pub struct RequestedFault {
 }
 
 impl RequestedFault {
-    /// A request for any fault of a kind.
+    /// Creates a request for any fault of the given kind.
     pub fn new(kind: FaultKind) -> Self {
         Self { kind, custom: None, role: None, variant: None }
     }
 
-    /// The request that a scheduled fault would satisfy, for any role.
+    /// Returns the request that a scheduled fault would satisfy, ignoring its role.
     pub fn satisfied_by(timed: &TimedFault) -> Self {
         let kind = timed.fault.kind();
         let custom = (kind == FaultKind::Custom).then(|| timed.fault.name().to_owned());
         Self { custom, ..Self::new(kind) }
     }
 
-    /// Whether a scheduled fault satisfies this request.
+    /// Returns true if a scheduled fault satisfies this request.
     pub fn matches(&self, timed: &TimedFault) -> bool {
         timed.fault.kind() == self.kind
             && self.custom.as_deref().is_none_or(|name| name == timed.fault.name())
@@ -103,7 +103,7 @@ pub enum Suspect {
 }
 
 impl Suspect {
-    /// The nodes that must each be removed to be certain of a failover of `group`, or of the main leader.
+    /// Returns the nodes that must each be removed to guarantee a failover of `group`, or of the main leader.
     pub fn all(groups: &[Group], group: Option<&str>) -> Vec<Self> {
         let electing = Group::electing_for(groups, group);
         if !electing.is_empty() {
@@ -114,7 +114,7 @@ impl Suspect {
 }
 
 impl TimedFault {
-    /// How this fault removes its nodes. `None` if they stay reachable.
+    /// Returns how this fault removes its nodes, or `None` if they remain reachable.
     pub fn outage(&self) -> Option<Outage> {
         let effects = self.fault.kind().effects();
         if effects.contains(&FaultEffect::KeepsDown) {
@@ -124,7 +124,7 @@ impl TimedFault {
         is_silent.then_some(Outage::Silence)
     }
 
-    /// Whether this fault is planned to remove a suspect, and no other node, from a cluster with these groups.
+    /// Returns true if this fault is planned to remove only `suspect` from a cluster with these groups.
     pub fn removes(&self, suspect: &Suspect, groups: &[Group]) -> bool {
         if self.outage().is_none() || self.trigger.is_some() {
             return false;
@@ -149,7 +149,8 @@ impl TimedFault {
 }
 
 impl Schedule {
-    /// The faults that wait for one of the [requested triggers](FaultRequest::triggers), or `only` for this one.
+    /// Returns the faults that wait for a [requested trigger](FaultRequest::triggers), or for the `only`
+    /// trigger if specified.
     pub fn triggered_faults(&self, only: Option<&str>) -> Vec<&TimedFault> {
         let Some(request) = &self.request else { return Vec::new() };
         let is_requested =
@@ -157,7 +158,7 @@ impl Schedule {
         self.faults.iter().filter(|timed| timed.trigger.as_ref().is_some_and(is_requested)).collect()
     }
 
-    /// The requested faults that this schedule does not contain.
+    /// Returns the requested faults that this schedule does not contain.
     pub fn missing_faults(&self) -> Vec<&RequestedFault> {
         let requested = self.request.iter().flat_map(|request| &request.faults);
         requested.filter(|fault| !self.faults.iter().any(|timed| fault.matches(timed))).collect()

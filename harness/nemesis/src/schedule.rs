@@ -1,4 +1,4 @@
-//! A schedule, as in its file.
+//! The schedule file format.
 
 use ordalia_node::NodeId;
 use serde::{Deserialize, Serialize};
@@ -13,17 +13,18 @@ use crate::{Fault, FaultRequest, Injection, Role, Until};
 /// the trigger fires, so `leader` means the new leader.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TimedFault {
-    /// The id of the fault: its position in the schedule, from 0 in order of time.
+    /// The fault's zero-based position in the schedule, in chronological order.
     pub id: u64,
     /// When the fault begins, or begins to wait for its trigger, in milliseconds since the start of the load.
     pub at_ms: u64,
     /// The time from `at_ms` until the fault is healed, in milliseconds.
     pub for_ms: u64,
-    /// What this fault and all later ones wait for. Absent if it begins at its distance from the earlier faults.
+    /// The condition that this fault and all later ones wait for. Absent if the fault starts at a fixed
+    /// offset from the earlier ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wait: Option<crate::Wait>,
-    /// The node that the faults of this stage assume to be the leader. If another node leads when the wait for the recovery ends,
-    /// the two are swapped in all of those faults. It has no effect without such a [wait](Self::wait).
+    /// The leader that this stage's faults assume. If a different node is the leader when the wait for
+    /// recovery ends, the two are swapped in all of those faults. Ignored without such a [wait](Self::wait).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<NodeId>,
     /// The trigger for which it waits: [`TimedFault::NEW_LEADER`], or one that the target declares. Absent if it does
@@ -36,17 +37,19 @@ pub struct TimedFault {
     /// The delay after the trigger, in milliseconds. 0 without a trigger.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub trigger_delay_ms: u64,
-    /// The trigger at which it ends earlier. Absent if it ends at its time.
+    /// The trigger that heals the fault early. Absent if the fault lasts for its full duration.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Until>,
-    /// The group at which the fault is aimed. If that has a leader of its own, the role `leader` and the trigger `new-leader` mean
-    /// that one. Otherwise they mean the main leader.
+    /// The group that the fault targets. The `leader` role and the `new-leader` trigger refer to the group's
+    /// own leader if it has one, and to the main leader otherwise.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
-    /// The variant as which it was generated, such as `all`. Absent unless several variants of its kind were requested.
+    /// The variant that the fault was generated from, such as `all`. Absent unless several variants of its
+    /// kind were requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub variant: Option<String>,
-    /// Where a person has written the fault, such as `faults.toml:7`. All that such a fault waits for must happen.
+    /// The source location of a handwritten fault, such as `faults.toml:7`. Every event that such a fault
+    /// waits for is required to occur.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<String>,
     /// The kind of the fault, with its nodes or links and its settings.
@@ -54,7 +57,7 @@ pub struct TimedFault {
     pub fault: Fault,
 }
 
-/// The faults of one test, in order of time: `schedule.json`.
+/// A test's faults in chronological order, as stored in `schedule.json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Schedule {
     /// The version of this format, 1.
@@ -64,8 +67,8 @@ pub struct Schedule {
     /// The seed from which the schedule was generated. Absent in a handwritten schedule.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seed: Option<u64>,
-    /// The node that the faults take for the leader. If another node leads when the load begins, the two change places in all
-    /// faults: see [`Schedule::led_by`]. Absent if the faults hit the nodes that they name.
+    /// The leader that the faults assume. If a different node is the leader when the load starts, the two are
+    /// swapped in all faults; see [`Schedule::led_by`]. Absent if node ids are used literally.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<NodeId>,
     /// How long the load of real processes continues after the last fault, in milliseconds. With it, the time limit is only an
@@ -85,24 +88,24 @@ pub(crate) fn is_zero(number: &u64) -> bool {
 }
 
 impl TimedFault {
-    /// The trigger of every cluster with a leader: a node becomes leader in a later term than every leader at
-    /// `at_ms`.
+    /// A trigger available in any cluster with a leader: a node becomes the leader in a higher term than any
+    /// leader had at `at_ms`.
     pub const NEW_LEADER: &str = "new-leader";
 
-    /// A trigger that every target has with real processes: a node that no fault affects has answered many requests in a row, with
-    /// a write among them.
+    /// A trigger available for all targets with real processes: a node unaffected by faults has served many
+    /// consecutive requests, including a write.
     pub const SERVED: &str = "served";
-    /// A trigger that every target has in the simulator: a message is sent. For a link fault, it is one whose answer
-    /// would use one of the links; for other faults, one of their nodes sends it.
+    /// A trigger available for all simulated targets: a message is sent. For a link fault, the message's
+    /// response must use one of the affected links; for other faults, an affected node must be the sender.
     pub const MESSAGE: &str = "message";
 
-    /// A trigger that every target has in the simulator: a node has started again.
+    /// A trigger available for all simulated targets: a node has restarted.
     pub const RESTART: &str = "restart";
 
     /// The triggers that only the simulator sees, in every target.
     pub const SIMULATED_TRIGGERS: [&str; 2] = [Self::MESSAGE, Self::RESTART];
 
-    /// A fault without a trigger. [`Schedule::new`] sets its number.
+    /// Creates a fault without a trigger. [`Schedule::new`] assigns its id.
     pub fn new(at_ms: u64, for_ms: u64, fault: impl Into<Fault>) -> Self {
         Self {
             id: 0,
@@ -127,13 +130,13 @@ impl TimedFault {
         Self { trigger: Some(trigger.to_owned()), trigger_delay_ms: delay_ms, ..self }
     }
 
-    /// Makes the fault end at a trigger, if that fires before its time is over.
+    /// Heals the fault early if the given trigger fires.
     #[must_use]
     pub fn until(self, until: Until) -> Self {
         Self { until: Some(until), ..self }
     }
 
-    /// What messages call the fault: `fault 3`, or `the step at faults.toml:7`.
+    /// Returns the fault's name for use in messages: `fault 3`, or `the step at faults.toml:7`.
     pub fn name(&self) -> String {
         match &self.origin {
             Some(origin) => format!("the step at {origin}"),
@@ -141,12 +144,13 @@ impl TimedFault {
         }
     }
 
-    /// The triggers at which it begins and ends.
+    /// Iterates over the triggers that start and end the fault.
     pub fn triggers(&self) -> impl Iterator<Item = &str> {
         self.trigger.iter().chain(self.until.as_ref().map(|until| &until.trigger)).map(String::as_str)
     }
 
-    /// The trigger for which it waits, except for [`TimedFault::NEW_LEADER`]. It may never fire. Then the fault is skipped.
+    /// Returns the trigger that the fault waits for, unless it is [`TimedFault::NEW_LEADER`]. If the trigger
+    /// never fires, the fault is skipped.
     pub fn target_trigger(&self) -> Option<&str> {
         self.trigger.as_deref().filter(|trigger| *trigger != Self::NEW_LEADER)
     }
@@ -173,7 +177,8 @@ impl TimedFault {
         }
     }
 
-    /// Simpler faults that may cause the same failure: without a trigger, on fewer links, or earlier in a step.
+    /// Returns simpler faults that may cause the same failure: without a trigger, on fewer links, or earlier
+    /// in a step.
     pub fn simpler(&self) -> Vec<Self> {
         let can_begin = self.trigger.is_some() && self.fault.role() != Some(Role::Trigger);
         let at_once = can_begin.then(|| Self {
@@ -191,7 +196,7 @@ impl TimedFault {
             .collect()
     }
 
-    /// When the fault is healed at the latest, in milliseconds since the start of the load.
+    /// Returns the latest time at which the fault is healed, in milliseconds since the start of the load.
     pub fn end_ms(&self) -> u64 {
         self.at_ms.saturating_add(self.for_ms)
     }
@@ -210,12 +215,13 @@ impl Schedule {
         Self { version: Self::VERSION, nodes, seed, leader: None, tail_ms: None, request: None, faults }
     }
 
-    /// A schedule without any fault.
+    /// Creates a schedule with no faults.
     pub fn empty(nodes: u16) -> Self {
         Self::new(nodes, None, Vec::new())
     }
 
-    /// When the last fault is healed, in milliseconds since the start of the load; 0 without faults.
+    /// Returns when the last fault is healed, in milliseconds since the start of the load, or 0 if there are
+    /// no faults.
     pub fn end_ms(&self) -> u64 {
         self.faults.iter().map(TimedFault::end_ms).max().unwrap_or(0)
     }

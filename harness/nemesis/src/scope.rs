@@ -7,7 +7,7 @@ use crate::check::check_damage;
 use crate::definition::Trait;
 use crate::{Fault, FaultKind, Preset, Role, Schedule, Support, TimedFault, Upgrade, Version, Versions};
 
-/// The kinds of fault that a target supports, each list in the order of [`FaultKind::ALL`].
+/// The fault kinds that a target supports. Each list is in [`FaultKind::ALL`] order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Scope {
     /// All supported kinds.
@@ -39,7 +39,7 @@ pub enum ScopeError {
         hint: &'static str,
     },
     /// The fault targets or awaits a leader, but the target has none.
-    #[error("it needs a leader, but the nodes of this target do not elect one")]
+    #[error("this fault requires a leader, but the target does not elect one")]
     NoLeader,
     /// The fault cannot be aimed at its group in this way.
     #[error("{aim}: {why}")]
@@ -50,32 +50,33 @@ pub enum ScopeError {
         why: &'static str,
     },
     /// The crash has settings for unmodified programs.
-    #[error("`point` and `loses` need a target file; a built-in node crashes after a number of effects")]
+    #[error("`point` and `loses` require a target file; built-in nodes crash after a given number of effects")]
     NoCrashPoints,
     /// The fault changes files.
-    #[error("it changes files, but the disks of the simulator have none; use ordalia run")]
+    #[error("this fault modifies files, which simulated disks do not have; use ordalia run")]
     NoFiles,
-    /// The target supports the kind, but not this form of it. The text says what it cannot do.
-    #[error("the simulator of this target cannot {0}")]
+    /// The target supports the fault kind, but not this variant. The string describes the missing capability.
+    #[error("this target's simulator cannot {0}")]
     UnsupportedVariant(&'static str),
     /// The fault changes the version of nodes, but the target has only one.
     #[error(
-        "a change of the version needs a second version: [upgrade] in a target file, or --executable for a built-in target in a real run; \
-         upgrade:restart needs none"
+        "upgrades require a second version: add [upgrade] to the target file, or pass --executable \
+         when running a built-in target as real processes; upgrade:restart works with a single version"
     )]
     OneVersion,
     /// The fault downgrades nodes, which the target does not claim to allow.
-    #[error("a downgrade needs `downgrade = true` in [upgrade]")]
+    #[error("a downgrade requires `downgrade = true` in [upgrade]")]
     NoDowngrade,
     /// The target does not define a custom fault of this name.
-    #[error("this target has no table [faults.{0}]")]
+    #[error("this target has no [faults.{0}] table")]
     NoSuchCustom(String),
-    /// With the fault, too many nodes have damaged data. The text has the numbers.
+    /// The fault would corrupt data on too many nodes. The string includes the counts.
     #[error("{0}")]
     Damage(String),
     /// The fault hits more nodes than the target tolerates.
     #[error(
-        "it may hit more nodes than this target tolerates ({assumes}); --beyond-assumptions injects it anyway"
+        "this fault may affect more nodes than the target tolerates ({assumes}); --beyond-assumptions \
+         injects it anyway"
     )]
     TooMany {
         /// The assumptions of the target, as text.
@@ -94,7 +95,7 @@ pub enum ScopeError {
 }
 
 impl Scope {
-    /// The scope of a target that supports these kinds and has these assumptions.
+    /// Creates the scope for a target with these supported kinds and assumptions.
     pub fn new(kinds: &[FaultKind], assumes: Assumptions, has_links: bool) -> Self {
         let possible = FaultKind::ALL.iter().filter(|kind| kinds.contains(kind));
         let possible: Vec<FaultKind> = possible
@@ -114,7 +115,7 @@ impl Scope {
         }
     }
 
-    /// Every kind of fault.
+    /// Creates a scope that allows every fault kind.
     pub fn everything() -> Self {
         let support = Support { versions: Versions::UpAndDown, ..Support::default() };
         Self::new(FaultKind::ALL, Assumptions::ASYNCHRONOUS, true).beyond(true).supporting(support)
@@ -131,19 +132,19 @@ impl Scope {
         self
     }
 
-    /// Says which groups the nodes have, and which of them elect. By default they are one group with a leader.
+    /// Sets the node groups. The default is a single group with a leader.
     #[must_use]
     pub fn with_groups(self, groups: Vec<Group>) -> Self {
         Self { groups, ..self }
     }
 
-    /// Says how the target supports its kinds.
+    /// Sets the details of the target's fault support.
     #[must_use]
     pub fn supporting(self, support: Support) -> Self {
         Self { support, ..self }
     }
 
-    /// The kinds that all these targets support.
+    /// Returns the kinds that all of these targets support.
     pub fn common(scopes: &[&Self]) -> Self {
         let mut common = Self::everything();
         for scope in scopes {
@@ -160,12 +161,13 @@ impl Scope {
         common.supporting(supports.reduce(|left, right| left.common(&right)).unwrap_or_default())
     }
 
-    /// The usual number of Byzantine nodes in a cluster: as many as are tolerated, or one more beyond the assumptions.
+    /// Returns the default number of Byzantine nodes: as many as the target tolerates, or one more when
+    /// testing beyond its assumptions.
     pub fn byzantine_nodes(&self, nodes: u16) -> u16 {
         self.assumes.byzantine_nodes.count(nodes) + u16::from(self.is_beyond)
     }
 
-    /// Whether the target tolerates any Byzantine nodes.
+    /// Returns true if the target tolerates any Byzantine nodes.
     pub fn tolerates_byzantine(&self) -> bool {
         FaultKind::Byzantine.is_within(&self.assumes)
     }
@@ -178,13 +180,13 @@ impl Scope {
             && (kind != FaultKind::Byzantine || self.tolerates_byzantine())
     }
 
-    /// Whether sweeps use a kind by default.
+    /// Returns true if sweeps use this kind by default.
     pub fn sweeps(&self, kind: FaultKind) -> bool {
         kind.is_swept() || self.support.swept.contains(&kind)
     }
 
-    /// Reduces a drawn schedule, so that no more nodes are down at a time than the scope allows, and each fault has a
-    /// possible form.
+    /// Trims a generated schedule so that it stays within the limit on concurrent crashes and uses only
+    /// supported variants.
     pub fn fit(&self, mut schedule: Schedule) -> Schedule {
         for timed in &mut schedule.faults {
             self.support.variants.fit(&mut timed.fault);
@@ -243,7 +245,7 @@ impl Scope {
         ScopeError::TooMany { assumes: self.assumes.to_string() }
     }
 
-    /// Whether all kinds of a preset may be used.
+    /// Returns true if all of a preset's fault kinds are allowed.
     pub fn claims(&self, preset: Preset) -> bool {
         preset.kinds().iter().all(|kind| self.claimed.contains(kind))
     }
@@ -265,7 +267,7 @@ impl Scope {
         {
             return Err(ScopeError::Aim {
                 aim: name.clone(),
-                why: "the target has no such group with a leader of its own",
+                why: "the target has no group of that name with its own leader",
             });
         }
         self.check(timed.fault.kind())?;
@@ -312,11 +314,12 @@ impl Scope {
                 " over TCP proxies; try --network userns"
             }
             FaultKind::Crash => {
-                ", because crash points need processes that Ordalia starts on this machine, and `faults` must not exclude them; use kill"
+                ", because crash points only work with processes that Ordalia starts locally, and only \
+                 if `faults` does not exclude them; use kill instead"
             }
-            FaultKind::Membership if is_built_in => ", because its members are fixed",
-            FaultKind::Membership => ", unless its file has a table [membership]",
-            FaultKind::Custom => ", because only a target file can define them, with [faults.NAME]",
+            FaultKind::Membership if is_built_in => ", because its membership is fixed",
+            FaultKind::Membership => ", unless its target file has a [membership] table",
+            FaultKind::Custom => ", because they can only be defined in a target file, under [faults.NAME]",
             FaultKind::ClientCut if self.support.is_simulated => " in the simulator; use ordalia run",
             _ => "",
         };
@@ -325,7 +328,7 @@ impl Scope {
 }
 
 impl Schedule {
-    /// The kinds of fault in this schedule that violate these assumptions, each once.
+    /// Returns the distinct fault kinds in this schedule that violate these assumptions.
     pub fn beyond(&self, assumptions: &Assumptions) -> Vec<FaultKind> {
         let is_there = |kind: &&FaultKind| self.faults.iter().any(|timed| timed.fault.kind() == **kind);
         let over = self.exceeds(assumptions).map(|timed| timed.fault.kind());
@@ -464,7 +467,7 @@ mod tests {
         assert_eq!(scope.claimed, [FaultKind::Reorder, FaultKind::Clock, FaultKind::Custom]);
         let why = refused("partition", &scope);
         assert!(
-            why.contains("partition faults violate the assumptions of this target (crashes without return")
+            why.contains("partition faults violate the assumptions of this target (crashes without restarts")
         );
         assert!(why.contains("--beyond-assumptions"));
         let beyond = scope.beyond(true);

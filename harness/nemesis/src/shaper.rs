@@ -1,7 +1,8 @@
-//! Decides when each packet of a link goes on, and whether a copy follows. It does no I/O and reads no clock.
+//! Decides when to forward each packet on a link, and whether to duplicate it. Performs no I/O and does not
+//! read a clock.
 //!
-//! As with `tc netem`, each packet gets a delay of its own, so jitter also reorders packets. Times are given as the time since
-//! any fixed moment.
+//! As with `tc netem`, each packet is delayed independently, so jitter also reorders packets. Times are
+//! relative to an arbitrary fixed origin.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -16,38 +17,39 @@ use crate::LinkState;
 /// How long a packet that is to be reordered waits for the next one.
 const REORDER_TIMEOUT: Duration = Duration::from_millis(50);
 
-/// The most copies that a link keeps for a replay. So they are old ones.
+/// The maximum number of copies that a link keeps for replay. The limit ensures that they are old.
 const REPLAYED: usize = 16;
 
 /// The share of delayed stream segments that arrive in two parts, and the time between those parts.
 const SPLIT_PROBABILITY: f64 = 0.2;
 const SPLIT_GAP: Duration = Duration::from_millis(4);
 
-/// A packet, as far as a [`Shaper`] needs to know it.
+/// The packet interface that a [`Shaper`] requires.
 pub trait Shapeable: Clone {
-    /// Its length on the link, in bytes.
+    /// Returns the packet's size on the wire, in bytes.
     fn size(&self) -> usize;
 
-    /// Whether it is only a part of a packet. The receiver puts fragments together again, whatever their order and number.
+    /// Returns true if this is a fragment. The receiver reassembles fragments regardless of their order and
+    /// number.
     fn is_fragment(&self) -> bool {
         false
     }
 
-    /// The number of bytes of a TCP stream that it carries.
+    /// Returns the number of TCP payload bytes in the packet.
     fn stream_bytes(&self) -> usize {
         0
     }
 
-    /// The same segment with only the first `length` of its [stream bytes](Self::stream_bytes).
+    /// Returns the segment truncated to its first `length` [stream bytes](Self::stream_bytes).
     fn prefix(&self, _length: usize) -> Option<Self> {
         None
     }
 }
 
-/// What is done with a packet when its time has come.
+/// The action to take when a packet is due.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Release<P> {
-    /// The packet goes on.
+    /// The packet is forwarded.
     Pass(P),
     /// The packet is dropped, because its link has been cut since it arrived.
     Drop(P),
@@ -55,14 +57,14 @@ pub enum Release<P> {
     Copy(P),
 }
 
-/// The numbers of packets of a link that faults have affected.
+/// Counts of the packets on a link that faults have affected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Shaped {
-    /// Packets that had to wait.
+    /// The number of delayed packets.
     pub delayed: u64,
-    /// Packets that the next packet has overtaken.
+    /// The number of packets overtaken by the next packet.
     pub overtaken: u64,
-    /// Packets that a copy has followed at once.
+    /// The number of packets immediately followed by a duplicate.
     pub duplicated: u64,
     /// Packets that were sent again at the end of a fault.
     pub replayed: u64,
@@ -71,7 +73,7 @@ pub struct Shaped {
 /// The position of a packet among those that wait: its time, and its number.
 type Turn = (Duration, u64);
 
-/// The waiting packets of one directed link.
+/// The packet queue for one directed link.
 #[derive(Debug)]
 pub struct Shaper<P> {
     state: LinkState,
@@ -90,7 +92,8 @@ pub struct Shaper<P> {
 }
 
 impl<P: Shapeable> Shaper<P> {
-    /// A link without faults. Links with the same seed and different numbers make independent random choices.
+    /// Creates a fault-free link. Links with the same seed but different numbers make independent random
+    /// choices.
     pub fn new(seed: u64, link_number: u64) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         rng.set_stream(link_number);
@@ -107,7 +110,7 @@ impl<P: Shapeable> Shaper<P> {
         }
     }
 
-    /// Changes the faults of the link. If it has no limit of its bandwidth, no packet waits longer than the new delay.
+    /// Updates the link's faults. Unless bandwidth is limited, no packet waits longer than the new delay.
     pub fn set(&mut self, state: LinkState, now: Duration) {
         self.state = state;
         if state.bandwidth.is_none() {
@@ -127,12 +130,12 @@ impl<P: Shapeable> Shaper<P> {
         }
     }
 
-    /// The packets that faults have affected so far.
+    /// Returns the counts of affected packets so far.
     pub fn shaped(&self) -> Shaped {
         self.shaped
     }
 
-    /// Takes a packet that has arrived.
+    /// Enqueues an incoming packet.
     pub fn offer(&mut self, packet: P, now: Duration) {
         let jitter = Duration::from_millis(self.state.jitter_ms).mul_f64(self.rng.random());
         let due = self.carry(packet.size(), now) + Duration::from_millis(self.state.delay_ms) + jitter;
@@ -176,7 +179,7 @@ impl<P: Shapeable> Shaper<P> {
         self.split_gap.end
     }
 
-    /// When the next packet is due; `None` if no packet waits.
+    /// Returns when the next packet is due, or `None` if the queue is empty.
     pub fn next_time(&self) -> Option<Duration> {
         self.waiting.keys().next().map(|(due, _)| *due)
     }

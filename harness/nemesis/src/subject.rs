@@ -21,7 +21,7 @@ pub struct Subject {
 }
 
 impl Subject {
-    /// A cluster of one group with a leader, without triggers and election timeout.
+    /// Creates a single-group cluster with a leader, but no triggers or election timeout.
     pub fn new(nodes: u16) -> Self {
         let groups = Group::all_electing(nodes);
         Self { groups, within_first: true, triggers: Vec::new(), election_timeout: None, byzantine_nodes: 1 }

@@ -1,4 +1,4 @@
-//! How a target supports the kinds of fault that it supports.
+//! The details of a target's fault support.
 
 use std::collections::BTreeMap;
 
@@ -11,16 +11,16 @@ pub struct Support {
     pub on_request: Vec<FaultKind>,
     /// The kinds that the target expressly claims to tolerate. They are among its default faults, and in `all`.
     pub declared: Vec<FaultKind>,
-    /// Between which versions its nodes can change.
+    /// The version changes that the target supports.
     pub versions: Versions,
-    /// The faults that it defines itself.
+    /// The target's custom faults.
     pub custom: Vec<CustomKind>,
-    /// For some kinds, the variants that are drawn if the kind is named alone.
+    /// The variants to sample when a kind is listed without one, for kinds that override the default.
     pub default_variants: BTreeMap<FaultKind, Vec<&'static str>>,
-    /// How many nodes may have their data damaged, each any number of times. Without it, there are only so many such faults
-    /// that a majority is never hit.
+    /// How many nodes may have their data corrupted, any number of times each. If `None`, the number of
+    /// corruption faults is limited so that they never affect a majority.
     pub damaged_nodes: Option<u16>,
-    /// Whether the disks hold records, and no files.
+    /// Whether disks store records rather than files.
     pub is_simulated: bool,
     /// Whether the nodes are unmodified programs, which crash at [points](crate::CrashPoint) between their system calls.
     pub is_external: bool,
@@ -28,11 +28,11 @@ pub struct Support {
     pub variants: Variants,
     /// The kinds that sweeps use by default in addition to the usual ones.
     pub swept: Vec<FaultKind>,
-    /// The end of the error for a kind that is not possible, if the reason is the same for all kinds.
+    /// The suffix for the unsupported-kind error, if the reason is the same for all kinds.
     pub missing_kind_hint: Option<&'static str>,
 }
 
-/// Between which versions the nodes of a target can change. Each variant allows all that the earlier ones allow.
+/// The version changes that a target supports. Each variant includes the earlier ones.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Versions {
     /// There is only one version.
@@ -56,7 +56,8 @@ impl Versions {
 }
 
 impl Support {
-    /// The support of the simulator. Its kills lose the unsynced data anyway, so `all` needs no power loss.
+    /// Returns the simulator's capabilities. Simulated kills already discard unsynced data, so `all` omits
+    /// power loss.
     pub fn for_simulator() -> Self {
         Self { on_request: vec![FaultKind::PowerLoss], is_simulated: true, ..Self::default() }
     }

@@ -1,7 +1,7 @@
-//! The weighted table from which faults are drawn.
+//! The weighted table from which faults are sampled.
 //!
-//! Faults are drawn from a shuffled list without replacement. So even a schedule of a dozen faults has the rare
-//! variants. Weights and durations are chosen for the defects that they find. They are listed with each kind.
+//! Faults are sampled without replacement, so even a schedule of a dozen faults includes the rare variants.
+//! Weights and durations are tuned to the bugs they find, and are defined with each kind.
 
 use ordalia_node::Group;
 
@@ -10,7 +10,7 @@ use crate::definition::{Variant, Weighted};
 use crate::rng::Rng;
 use crate::{Aim, FaultKind, Profile};
 
-/// The faults of a profile. First the kind is drawn, then the fault.
+/// A profile's faults. The kind is sampled first, then the fault.
 #[derive(Clone, Debug)]
 pub(crate) struct FaultTable {
     kinds: Deck<FaultKind>,
@@ -98,7 +98,7 @@ impl FaultTable {
         sum / (self.rows.len() as u64).max(1)
     }
 
-    /// Draws the next fault of an acceptable kind.
+    /// Samples the next fault of an acceptable kind.
     pub(crate) fn sample(
         &mut self,
         rng: &mut Rng,

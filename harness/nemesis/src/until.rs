@@ -1,4 +1,4 @@
-//! An event that ends a fault before its time.
+//! An event that heals a fault early.
 
 use std::fmt;
 
@@ -7,10 +7,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::schedule::is_zero;
 
-/// The trigger at which a fault ends: `{"trigger":"new-leader","node":"n2","delay_ms":5}`. If it does not fire, the fault ends at
-/// its time.
+/// The trigger that heals a fault: `{"trigger":"new-leader","node":"n2","delay_ms":5}`. If it never fires,
+/// the fault lasts for its full duration.
 ///
-/// Fixed times rarely deliver an old message at the one moment at which it does harm, such as when its receiver leads again.
+/// Fixed timing rarely delivers an old message at exactly the harmful moment, such as when its receiver is
+/// re-elected.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Until {
@@ -28,7 +29,7 @@ impl Until {
     /// The field of the evidence in the record [`Heal`](ordalia_history::FaultPhase::Heal) that says whether the trigger fired.
     pub const FIRED: &str = "trigger_fired";
 
-    /// The end when this node fires this trigger, without a delay.
+    /// Heals the fault as soon as `node` fires `trigger`.
     pub fn at(node: NodeId, trigger: &str) -> Self {
         Self { trigger: trigger.to_owned(), node: Some(node), delay_ms: 0 }
     }
@@ -79,7 +80,7 @@ mod tests {
     fn an_end_is_stored_and_its_node_must_exist() {
         assert_eq!(label(&schedule(3)), "pause n1 until 7 ms after snapshot at n3");
         assert_eq!(Schedule::from_json(&schedule(3).to_json(), "s.json").unwrap(), schedule(3));
-        assert!(schedule(4).check().unwrap_err().to_string().contains("names the node n4"));
+        assert!(schedule(4).check().unwrap_err().to_string().contains("refers to node n4"));
     }
 
     #[test]

@@ -5,11 +5,11 @@ use crate::{CutMode, Fault, FaultKind, ScopeError, Unsynced};
 /// The forms of partitions and power losses that an engine can inject. The default has all.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Variants {
-    /// How a cut link can treat messages. The first mode replaces those that are missing.
+    /// The supported cut modes. The first is substituted for any unsupported mode.
     pub cuts: Vec<CutMode>,
-    /// Which parts of the unsynced data a power loss can take. The first one replaces those that are missing.
+    /// The supported kinds of data loss. The first is substituted for any unsupported kind.
     pub losses: Vec<Unsynced>,
-    /// Whether each power loss takes the unsynced names in directories too.
+    /// Whether every power loss also discards unsynced directory entries.
     pub always_loses_names: bool,
 }
 
@@ -31,7 +31,7 @@ impl Variants {
         self.always_loses_names |= other.always_loses_names;
     }
 
-    /// Changes a drawn fault into one that is supported.
+    /// Converts a generated fault into a supported one.
     pub(crate) fn fit(&self, fault: &mut Fault) {
         match fault {
             Fault::Partition(partition) => replace_unless_among(&mut partition.mode, &self.cuts),
@@ -68,8 +68,8 @@ impl Variants {
             return Ok(());
         }
         Err(ScopeError::UnsupportedVariant(match mode {
-            CutMode::Reject => "reset connections; its cuts hold all packets, which is the mode `drop`",
-            CutMode::Drop => "hold packets; its cuts reset connections, which is the mode `reject`",
+            CutMode::Reject => "reset connections; its partitions hold all packets (`drop` mode)",
+            CutMode::Drop => "hold packets; its partitions reset connections (`reject` mode)",
         }))
     }
 
@@ -78,8 +78,8 @@ impl Variants {
             return Ok(());
         }
         Err(ScopeError::UnsupportedVariant(match self.losses[..] {
-            [Unsynced::Everything] => "keep a part of the unsynced data; its power losses lose everything",
-            _ => "lose this part of the unsynced data",
+            [Unsynced::Everything] => "keep part of the unsynced data; a power loss always discards all of it",
+            _ => "discard this part of the unsynced data",
         }))
     }
 }
@@ -109,7 +109,7 @@ mod tests {
     #[test]
     fn a_schedule_is_refused_until_it_is_fitted() {
         for (faults, reason) in
-            [("partition", "reset connections"), ("power-loss", "a part of the unsynced data")]
+            [("partition", "reset connections"), ("power-loss", "keep part of the unsynced data")]
         {
             let drawn = generate(1, 3, 300_000, &Profile::parse_for(faults, &limited()).unwrap());
             let (_, why) = limited().check_schedule(&drawn).unwrap_err();
@@ -123,6 +123,6 @@ mod tests {
     #[test]
     fn torn_writes_are_refused_by_name() {
         let why = Profile::parse_for("power-loss:torn", &limited()).unwrap_err().to_string();
-        assert!(why.contains("its power losses lose everything"), "{why}");
+        assert!(why.contains("a power loss always discards all of it"), "{why}");
     }
 }

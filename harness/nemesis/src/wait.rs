@@ -2,28 +2,29 @@
 
 use serde::{Deserialize, Serialize};
 
-/// What a fault waits for, before the time between it and the earlier faults begins to pass.
+/// A condition that must be met before a fault's delay starts to elapse.
 ///
-/// Such a fault begins a *stage*, which has all faults up to the next one that waits. The times in a schedule are those of a run in
-/// which no wait takes any time. In a real run the whole stage moves, so its faults keep their distances.
+/// A waiting fault starts a *stage*, which contains all faults up to the next one that waits. The times in a
+/// schedule assume that waits are instantaneous. In a real run the whole stage is shifted, so its faults keep
+/// their relative timing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum Wait {
-    /// All earlier faults are over: `"earlier-faults"`. That is before their time if a trigger ends them.
+    /// All earlier faults have been healed, possibly early by a trigger: `"earlier-faults"`.
     EarlierFaults,
     /// All earlier faults are over, the cluster works, and it has acknowledged a write since: `{"recovery":{"limit_ms":30000}}`.
     /// So the first fault of a schedule waits for data.
     Recovery {
-        /// The longest wait, in milliseconds. After it the stage begins all the same.
+        /// The maximum wait in milliseconds, after which the stage starts regardless.
         limit_ms: u64,
     },
 }
 
-/// How a wait for the recovery has ended. It is the evidence in the first record of the fault that has waited.
+/// The outcome of a wait for recovery, stored as evidence in the waiting fault's first record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Waited {
     /// The end of the wait, in nanoseconds since the start of the load.
     pub waited_until_ns: u64,
-    /// False if the wait has reached its limit.
+    /// False if the wait timed out.
     pub has_recovered: bool,
 }

@@ -6,8 +6,8 @@ use serde_json::Value;
 use crate::{Fault, Schedule, TimedFault};
 
 impl Schedule {
-    /// The schedule without a node. The last node takes its name, so all other nodes keep their faults. A fault that has no node
-    /// or link left is removed.
+    /// Removes a node from the schedule. The last node takes over its id, so all other nodes keep their
+    /// faults. Faults left with no nodes or links are dropped.
     #[must_use]
     pub fn without_node(&self, node: NodeId) -> Self {
         let last = NodeId::new(self.nodes);

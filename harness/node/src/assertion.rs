@@ -1,7 +1,7 @@
-//! What the code of a node asserts, in the terms of Antithesis's SDK: coverage points and conditions.
+//! Assertions and coverage points in node code, modelled on the Antithesis SDK.
 //!
-//! Source: <https://antithesis.com/docs/properties_assertions/assertions/>. The SDK writes one JSON object a line to the
-//! file that [`LOCAL_OUTPUT`] names, and so do the drivers of this repository.
+//! See <https://antithesis.com/docs/properties_assertions/assertions/>. Both the SDK and Ordalia's drivers
+//! write one JSON object per line to the file specified by [`LOCAL_OUTPUT`].
 
 use std::collections::BTreeMap;
 
@@ -10,10 +10,11 @@ use serde_json::Value;
 
 use crate::NodeId;
 
-/// The environment variable with the file to which a process writes its assertions.
+/// The environment variable that specifies where a process writes its assertions.
 pub const LOCAL_OUTPUT: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
 
-/// The prefix of the names of assertion files, beside a node's log. Each process has its own, because the SDK overwrites it.
+/// The file name prefix for assertion files, which are stored alongside the node's log. Each process uses its
+/// own file, because the SDK overwrites it.
 pub const FILES: &str = "assertions-";
 
 /// The type of an assertion.
@@ -22,18 +23,18 @@ pub const FILES: &str = "assertions-";
 pub enum AssertType {
     /// The condition holds every time.
     Always,
-    /// The condition holds at least once, over all runs.
+    /// The condition holds at least once across all runs.
     Sometimes,
     /// A coverage point, which some run must reach, or code that no run may reach.
     Reachability,
 }
 
-/// An assertion, and with which outcomes it was reached.
+/// An assertion and its observed outcomes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Assertion {
     /// How the outcomes of the condition are judged.
     pub assert_type: AssertType,
-    /// Whether some run must reach the assertion.
+    /// Whether at least one run must reach the assertion.
     pub must_hit: bool,
     /// Whether the assertion was reached with a true condition.
     pub passed: bool,
@@ -46,7 +47,7 @@ impl Assertion {
     pub const ALWAYS: Self = Self::new(AssertType::Always, true);
     /// The condition holds at least once.
     pub const SOMETIMES: Self = Self::new(AssertType::Sometimes, true);
-    /// A coverage point: some run reaches it.
+    /// A coverage point, which at least one run must reach.
     pub const REACHABLE: Self = Self::new(AssertType::Reachability, true);
     /// Code that no run may reach.
     pub const UNREACHABLE: Self = Self::new(AssertType::Reachability, false);
@@ -55,18 +56,18 @@ impl Assertion {
         Self { assert_type, must_hit, passed: false, failed: false }
     }
 
-    /// The same assertion, reached with this condition.
+    /// Returns the assertion marked as reached with the given condition.
     #[must_use]
     pub const fn hit(self, condition: bool) -> Self {
         Self { passed: condition, failed: !condition, ..self }
     }
 
-    /// Whether any run reached the assertion, with either condition.
+    /// Returns true if any run reached the assertion, regardless of its condition.
     pub const fn is_hit(self) -> bool {
         self.passed || self.failed
     }
 
-    /// Whether the code did what it must not do.
+    /// Returns true if the assertion was violated.
     pub fn is_violated(self) -> bool {
         match self.assert_type {
             AssertType::Always => self.failed,
@@ -75,7 +76,8 @@ impl Assertion {
         }
     }
 
-    /// What no run has shown yet: `never reached` or `never true`. `None` if nothing is missing.
+    /// Returns `never reached` or `never true` if no run has satisfied the assertion yet, and `None`
+    /// otherwise.
     pub fn missing(self) -> Option<&'static str> {
         match self.assert_type {
             _ if self.must_hit && !self.is_hit() => Some("never reached"),
@@ -97,13 +99,13 @@ impl Assertion {
     }
 }
 
-/// The assertions of several nodes or runs, by their messages.
+/// Assertions from several nodes or runs, keyed by message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Assertions(BTreeMap<String, Assertion>);
 
 impl Assertions {
-    /// Declares these coverage points, none of which was reached yet.
+    /// Creates a set in which these coverage points are declared but not yet reached.
     pub fn declared(points: &[&str]) -> Self {
         Self(points.iter().map(|point| ((*point).to_owned(), Assertion::REACHABLE)).collect())
     }
@@ -116,7 +118,7 @@ impl Assertions {
         }
     }
 
-    /// Adds the assertions of another node or run.
+    /// Merges in the assertions from another node or run.
     pub fn merge(&mut self, others: &Self) {
         for (message, assertion) in others.iter() {
             self.add(message, assertion);
@@ -128,29 +130,30 @@ impl Assertions {
         self.0.iter().map(|(message, assertion)| (message.as_str(), *assertion))
     }
 
-    /// Whether no assertion was declared or reached.
+    /// Returns true if no assertion was declared or reached.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// The assertions that no run has satisfied, each with what is missing: `never reached` or `never true`.
+    /// Iterates over the assertions that no run has satisfied, each with the reason: `never reached` or
+    /// `never true`.
     pub fn missing(&self) -> impl Iterator<Item = (&str, &'static str)> {
         self.iter().filter_map(|(message, assertion)| Some((message, assertion.missing()?)))
     }
 }
 
-/// An assertion that was reached for the first time with this condition, as the SDK writes it. The SDK also writes each
-/// assertion when its program starts, with `hit` false. Members that are not needed here, such as the location in the
-/// code, are left out.
+/// The record that the SDK writes when an assertion is first reached with a given condition. The SDK also
+/// writes one record per assertion at startup, with `hit` set to false. Unused fields, such as the source
+/// location, are omitted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Asserted {
     /// `always`, `sometimes` or `reachability`.
     pub assert_type: AssertType,
-    /// The condition; without meaning if `hit` is false.
+    /// The value of the condition. Meaningless if `hit` is false.
     pub condition: bool,
     /// Whether the assertion was reached. False in a line that only declares it.
     pub hit: bool,
-    /// Whether some run must reach the assertion.
+    /// Whether at least one run must reach the assertion.
     pub must_hit: bool,
     /// The message that identifies the assertion.
     pub message: String,
@@ -159,12 +162,12 @@ pub struct Asserted {
     pub details: Value,
 }
 
-/// A line in the format of the SDK. It also writes lines of other kinds, which are no assertions.
+/// An assertion line in the SDK's output format. The SDK also writes other kinds of lines.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AssertionLine {
-    /// The assertion, under the member name that the SDK uses.
+    /// The assertion, under the field name that the SDK uses.
     pub antithesis_assert: Asserted,
-    /// When the assertion was violated. Only our own hosts write this; the SDK does not.
+    /// When the assertion was violated. Written by Ordalia's hosts, but not by the SDK.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time: Option<std::time::SystemTime>,
 }
@@ -187,14 +190,14 @@ impl Asserted {
         Self::new(point, Assertion::REACHABLE, Value::Null)
     }
 
-    /// The assertion with this outcome.
+    /// Returns the assertion with this record's outcome.
     pub fn assertion(&self) -> Assertion {
         let declared = Assertion::new(self.assert_type, self.must_hit);
         if self.hit { declared.hit(self.condition) } else { declared }
     }
 
-    /// The facts and the [rule](crate::InvariantInfo::rule) of an invariant that the node has
-    /// [violated](crate::Env::violated). The name of the invariant is the message.
+    /// Returns the facts and the [rule](crate::InvariantInfo::rule) for an invariant that the node reported
+    /// as [violated](crate::Env::violated). The message holds the invariant's name.
     pub fn violation(&self) -> Option<(&str, Option<&str>)> {
         let facts = self.details.get(VIOLATION)?.as_str()?;
         if !self.assertion().is_violated() {
@@ -207,8 +210,8 @@ impl Asserted {
     pub fn describe(&self, node: NodeId) -> String {
         let Self { message, details, .. } = self;
         let what = match self.assert_type {
-            AssertType::Reachability => "was reached, which must never happen",
-            _ => "did not hold, which it always must",
+            AssertType::Reachability => "was reached, but must be unreachable",
+            _ => "did not hold, but must always be true",
         };
         match details {
             Value::Null => format!("on {node} {message:?} {what}"),
@@ -330,7 +333,7 @@ mod tests {
         let asserted = line.antithesis_assert;
         assert_eq!(asserted.assertion(), Assertion::ALWAYS.hit(false));
         let sentence =
-            r#"on n2 "Never extra votes" did not hold, which it always must: {"voters":3,"votes":4}"#;
+            r#"on n2 "Never extra votes" did not hold, but must always be true: {"voters":3,"votes":4}"#;
         assert_eq!(asserted.describe(NodeId::new(2)), sentence);
         let own = AssertionLine { antithesis_assert: Asserted::declare("elected"), time: None };
         let text = serde_json::to_string(&own).unwrap();

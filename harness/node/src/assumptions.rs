@@ -1,21 +1,21 @@
-//! The assumptions of a target about crashes, links, time and Byzantine nodes.
+//! A target's assumptions about crashes, links, timing and Byzantine nodes.
 
 use std::fmt;
 
-/// What an algorithm assumes, in the terms of its paper. It guarantees nothing under other conditions. So drawn faults
-/// stay within the assumptions, and a violation outside of them is expected.
+/// The system model that an algorithm's paper assumes. The algorithm guarantees nothing under other
+/// conditions, so generated faults stay within these assumptions, and violations outside them are expected.
 ///
-/// Source of the terms: Cachin, Guerraoui, Rodrigues, *Introduction to Reliable and Secure Distributed Programming*
-/// (2011), chapter 2.
+/// The terminology follows Cachin, Guerraoui and Rodrigues, *Introduction to Reliable and Secure Distributed
+/// Programming* (2011), chapter 2.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Assumptions {
     /// Whether nodes may crash, and whether they restart.
     pub crashes: Crashes,
-    /// Whether links may lose, repeat or reorder messages.
+    /// Whether links may drop, duplicate or reorder messages.
     pub links: Links,
-    /// Whether the time of messages, steps and writes has a known bound.
+    /// Whether message, processing and write delays have a known bound.
     pub delays: Timing,
-    /// Whether the drift of clocks has a known bound.
+    /// Whether clock drift has a known bound.
     pub clocks: Timing,
     /// How many nodes may be Byzantine.
     pub byzantine_nodes: ByzantineNodes,
@@ -37,26 +37,27 @@ pub enum Crashes {
 /// How many nodes may crash at a time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct CrashLimit {
-    /// The most nodes that are down or not yet repaired.
+    /// The maximum number of nodes that may be down or still recovering.
     pub nodes: u16,
-    /// The time from the restart of a node until it is repaired, in milliseconds.
+    /// The time a node takes to recover after a restart, in milliseconds.
     pub repair_ms: u64,
 }
 
 /// What links may do to messages. Each variant also allows everything that the earlier variants allow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Links {
-    /// Every message arrives once, in the order of sending.
+    /// Every message is delivered exactly once, in the order sent.
     Fifo,
-    /// Every message arrives once, in any order.
+    /// Every message is delivered exactly once, in any order.
     Reliable,
-    /// Messages may be lost or duplicated, but a message that is sent again and again arrives in the end.
+    /// Messages may be lost or duplicated, but a message that is retransmitted indefinitely is eventually
+    /// delivered.
     FairLossy,
-    /// Whole groups of nodes may be cut off from each other for a while.
+    /// The network may be temporarily partitioned.
     Cuts,
 }
 
-/// What an algorithm assumes about delays, or about the drift of clocks.
+/// An algorithm's assumption about delays or clock drift.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timing {
     /// There is a bound, and the algorithm knows it.
@@ -65,19 +66,19 @@ pub enum Timing {
     Any,
 }
 
-/// How many nodes may be Byzantine, which means that they send false messages or none.
+/// How many nodes may be Byzantine, that is, send false messages or stay silent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ByzantineNodes {
     /// All nodes follow the protocol.
     None,
-    /// Fewer than one node in this number is Byzantine: `FewerThanOneIn(3)` allows 1 of 4 nodes.
+    /// Fewer than one in n nodes are Byzantine: `FewerThanOneIn(3)` allows 1 of 4 nodes.
     FewerThanOneIn(u16),
-    /// At most this number of nodes is Byzantine, whatever the size of the cluster.
+    /// At most this many nodes are Byzantine, regardless of cluster size.
     AtMost(u16),
 }
 
 impl ByzantineNodes {
-    /// The number of Byzantine nodes that are tolerated in a cluster of `nodes`.
+    /// Returns the number of Byzantine nodes tolerated in a cluster of the given size.
     pub fn count(self, nodes: u16) -> u16 {
         match self {
             ByzantineNodes::None => 0,
@@ -87,16 +88,16 @@ impl ByzantineNodes {
     }
 }
 
-/// Something that faults do, which an algorithm may assume not to happen.
+/// A failure mode that an algorithm's assumptions may rule out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Hazard {
-    /// A node crashes and comes back with its disk.
+    /// A node crashes and restarts with its disk intact.
     Restart,
     /// All nodes are down at the same time.
     Blackout,
     /// A message is lost or arrives twice.
     Loss,
-    /// Messages overtake each other.
+    /// Messages are reordered.
     Reorder,
     /// Nodes are cut off from each other.
     Cut,
@@ -119,11 +120,12 @@ impl Assumptions {
         byzantine_nodes: ByzantineNodes::None,
     };
 
-    /// The synchronous model with recovery: no message is lost or late, so a missing answer proves a crash.
+    /// The synchronous model with recovery: no message is lost or late, so a missing response implies a
+    /// crash.
     pub const SYNCHRONOUS: Self =
         Self { links: Links::Fifo, delays: Timing::Bounded, clocks: Timing::Bounded, ..Self::ASYNCHRONOUS };
 
-    /// How many nodes may crash at a time, if only some may.
+    /// Returns the limit on concurrent crashes, if any.
     pub fn crash_limit(&self) -> Option<CrashLimit> {
         match self.crashes {
             Crashes::Limited(limit) => Some(limit),
@@ -131,7 +133,7 @@ impl Assumptions {
         }
     }
 
-    /// Whether the algorithm keeps its guarantees under `hazard`.
+    /// Returns true if the algorithm's guarantees hold under `hazard`.
     pub fn allow(&self, hazard: Hazard) -> bool {
         match hazard {
             Hazard::Restart => {
@@ -153,17 +155,17 @@ impl fmt::Display for Assumptions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let crashes = match self.crashes {
             Crashes::None => "no crashes",
-            Crashes::Stop => "crashes without return",
+            Crashes::Stop => "crashes without restarts",
             Crashes::Limited(CrashLimit { nodes, repair_ms }) => {
                 &format!("at most {nodes} of the nodes down or restarted within {repair_ms} ms")
             }
             Crashes::Recovery => "crashes and restarts",
         };
         let links = match self.links {
-            Links::Fifo => "reliable links that keep the order",
+            Links::Fifo => "reliable FIFO links",
             Links::Reliable => "reliable links",
-            Links::FairLossy => "links that lose and repeat messages",
-            Links::Cuts => "links that lose and repeat messages and are cut for a while",
+            Links::FairLossy => "links that may drop or duplicate messages",
+            Links::Cuts => "links that may drop or duplicate messages, temporary partitions",
         };
         let bound = |timing| if timing == Timing::Bounded { "bounded" } else { "any" };
         write!(f, "{crashes}, {links}, {} delays, {} clock drift", bound(self.delays), bound(self.clocks))?;
@@ -200,7 +202,7 @@ mod tests {
             clocks: Timing::Any,
             byzantine_nodes: ByzantineNodes::FewerThanOneIn(3),
         };
-        let expected = "crashes without return, reliable links, bounded delays, any clock drift, fewer than 1 Byzantine node in 3";
+        let expected = "crashes without restarts, reliable links, bounded delays, any clock drift, fewer than 1 Byzantine node in 3";
         assert_eq!(synchronous.to_string(), expected);
         assert!(!synchronous.allow(Hazard::Restart) && !synchronous.allow(Hazard::Delay));
         assert!(synchronous.allow(Hazard::Clock));

@@ -1,7 +1,7 @@
-//! What a target claims: its guarantees, and the counts that theory predicts.
+//! A target's claims: its guarantees and its theoretically predicted metrics.
 
-/// A guarantee of a target. `ordalia bench claims` tests it twice: within the assumptions of the target it must
-/// hold, and beyond them it must be seen to fail. A test that passes in both cases has no power.
+/// A target's guarantee. `ordalia bench claims` tests it twice: it must hold under the target's assumptions,
+/// and must fail when they are violated. A test that passes in both cases proves nothing.
 ///
 /// ```
 /// use ordalia_node::Claim;
@@ -12,54 +12,54 @@
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Claim {
-    /// The name of the checker or invariant that judges the claim.
+    /// The name of the checker or invariant that verifies the claim.
     pub checker: &'static str,
     /// The guarantee, in one line.
     pub about: &'static str,
-    /// The workload that tests the claim. With `None`, the seeds take turns with all workloads of the target.
+    /// The workload that tests the claim. If `None`, seeds cycle through all of the target's workloads.
     pub workload: Option<&'static str>,
-    /// The options of the target under which the claim holds, as on the command line. Empty for the defaults.
+    /// The target options under which the claim holds, in command-line syntax. Empty for the defaults.
     pub options: &'static str,
     /// Conditions under which the claim fails. `None` if no fault makes it fail.
     pub beyond: Option<Beyond>,
 }
 
-/// Conditions beyond the assumptions of a claim, under which it fails.
+/// Conditions that violate a claim's assumptions, and under which it is expected to fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Beyond {
-    /// The faults, as on the command line.
+    /// The faults, in command-line syntax.
     pub faults: &'static str,
-    /// The options of the target, as on the command line.
+    /// The target options, in command-line syntax.
     pub options: &'static str,
     /// A description of the conditions in a few words, for tables.
     pub about: &'static str,
 }
 
 impl Claim {
-    /// A claim for all options and workloads.
+    /// Creates a claim that applies to all options and workloads.
     pub const fn new(checker: &'static str, about: &'static str) -> Self {
         Self { checker, about, workload: None, options: "", beyond: None }
     }
 
-    /// The same claim, tested by one workload.
+    /// Sets the workload that tests the claim.
     #[must_use]
     pub const fn tested_by(self, workload: &'static str) -> Self {
         Self { workload: Some(workload), ..self }
     }
 
-    /// The same claim, but only with these options.
+    /// Restricts the claim to the given options.
     #[must_use]
     pub const fn with(self, options: &'static str) -> Self {
         Self { options, ..self }
     }
 
-    /// The same claim, which fails under these faults.
+    /// Declares the faults under which the claim is expected to fail.
     #[must_use]
     pub const fn fails_under(self, faults: &'static str, about: &'static str) -> Self {
         self.fails_with(self.options, faults, about)
     }
 
-    /// The same claim, which fails with other options under these faults.
+    /// Declares the options and faults under which the claim is expected to fail.
     #[must_use]
     pub const fn fails_with(self, options: &'static str, faults: &'static str, about: &'static str) -> Self {
         Self { beyond: Some(Beyond { faults, options, about }), ..self }
@@ -73,7 +73,7 @@ impl crate::InvariantInfo {
     }
 }
 
-/// The value that theory predicts for a metric. `ordalia compare --by` draws it beside the measured one.
+/// A metric's theoretically predicted value. `ordalia compare --by` plots it alongside the measured value.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Theory {
     /// The name of the metric: `messages_per_op`.
@@ -84,7 +84,8 @@ pub struct Theory {
     pub value: f64,
 }
 
-/// Why a message is sent. Papers count messages without heartbeats, so the simulator counts each purpose alone.
+/// Why a message is sent. Papers exclude heartbeats from message counts, so the simulator counts each purpose
+/// separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Purpose {
     /// The message helps to execute a client's request.

@@ -1,8 +1,8 @@
-//! Reads the options and the bugs that a target declares.
+//! Reads the options and bugs that a target declares.
 //!
-//! Each option and each bug is declared once. The command line shows the declaration, and the node reads its value by
-//! it. A target that embeds a core puts the core's lists in front of its own with [`joined!`](crate::joined); the core
-//! then reads its part of the same [`NodeConfig`].
+//! Each option and bug is declared once, and the declaration is used both by the command line and by the node
+//! that reads the value. A target that embeds a core prepends the core's lists to its own with
+//! [`joined!`](crate::joined), and the core reads its part of the same [`NodeConfig`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -14,17 +14,18 @@ use serde::{Deserialize, Serialize};
 use crate::{BugInfo, Draw, NodeConfig, NodeInfo, OptionInfo, StartError};
 
 impl OptionInfo {
-    /// Declares an option that takes any number. The simulator keeps its default.
+    /// Declares a numeric option. The simulator does not randomize it.
     pub const fn new(name: &'static str, default: &'static str, about: &'static str) -> Self {
         Self { name, values: &[], default, draw: None, extremes: &[], about }
     }
 
-    /// Declares an option that takes one of `values`. The first is the default, and the simulator keeps it.
+    /// Declares an option that accepts one of `values`, the first of which is the default. The simulator does
+    /// not randomize it.
     pub const fn one_of(name: &'static str, values: &'static [&'static str], about: &'static str) -> Self {
         Self { name, values, default: values[0], draw: None, extremes: &[], about }
     }
 
-    /// Lets the simulator draw the option from `values`.
+    /// Lets the simulator sample the option from `values`.
     #[must_use]
     pub const fn drawn(self, values: &'static [&'static str]) -> Self {
         Self { draw: Some(Draw::OneOf(values)), ..self }
@@ -36,15 +37,16 @@ impl OptionInfo {
         Self { extremes, ..self }
     }
 
-    /// The value of this option in `options`, or its default if it is absent.
+    /// Returns this option's value in `options`, or its default if unset.
     pub fn text<'a>(&self, options: &'a BTreeMap<String, String>) -> &'a str {
         options.get(self.name).map_or(self.default, String::as_str)
     }
 
-    /// The value of an option that takes a number.
+    /// Parses the value of a numeric option.
     ///
     /// # Errors
-    /// Fails if the value is not a number, or out of bounds. The message names the option and what was expected.
+    /// Fails if the value is not a number or is out of bounds. The message identifies the option and the
+    /// expected values.
     pub fn read_number(
         &self,
         options: &BTreeMap<String, String>,
@@ -62,10 +64,10 @@ impl OptionInfo {
         })
     }
 
-    /// The value of an option that takes one of several names: the element of `choices` with that name.
+    /// Returns the element of `choices` whose name matches the option's value.
     ///
     /// # Errors
-    /// Fails if no element has that name. The message names the option and what was expected.
+    /// Fails if no element matches. The message identifies the option and the expected values.
     pub fn read_name<T: Copy>(
         &self,
         options: &BTreeMap<String, String>,
@@ -79,7 +81,7 @@ impl OptionInfo {
         })
     }
 
-    /// Creates the error for a wrong value of this option. `expected` describes the values that it takes.
+    /// Creates the error for an invalid value of this option. `expected` describes the accepted values.
     pub fn refuse(&self, options: &BTreeMap<String, String>, expected: &str) -> StartError {
         let found = self.text(options);
         StartError::Config(format!("option {}: expected {expected}, found {found:?}", self.name))
@@ -94,7 +96,7 @@ impl NodeInfo {
     /// Fails if the node is not in the cluster, or if an option or a bug is unknown. The message says what was expected.
     pub fn check(&self, config: &NodeConfig) -> Result<(), StartError> {
         if !config.nodes.contains(&config.id) {
-            return Err(StartError::Config(format!("{} is not among the nodes", config.id)));
+            return Err(StartError::Config(format!("{} is not a member of the cluster", config.id)));
         }
         let bugs: Vec<&str> = self.bugs.iter().map(|bug| bug.name).collect();
         check_names("bug", config.bugs.iter(), &bugs)?;
@@ -112,22 +114,22 @@ fn check_names<'a>(
 ) -> Result<(), StartError> {
     match names.find(|name| !known.contains(&name.as_str())) {
         Some(name) => {
-            Err(StartError::Config(format!("unknown {what} {name:?}; known are {}", known.join(", "))))
+            Err(StartError::Config(format!("unknown {what} {name:?}; known: {}", known.join(", "))))
         }
         None => Ok(()),
     }
 }
 
-/// A bug of a target, declared with [`bugs!`](crate::bugs).
+/// A bug that can be planted in a target, declared with [`bugs!`](crate::bugs).
 pub trait Bug: Copy + 'static {
-    /// The descriptions of all bugs of this type, in the order of their declaration.
+    /// Descriptions of all bugs of this type, in declaration order.
     const INFO: &'static [BugInfo];
 
-    /// The index of the bug in the list of all bugs of its type.
+    /// Returns the bug's index among all bugs of its type.
     fn index(self) -> usize;
 }
 
-/// The set of planted bugs of a target, or of a core that it embeds. The type `B` can have up to 32 bugs.
+/// The set of bugs planted in a target or an embedded core. `B` can define up to 32 bugs.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent, bound = "")]
 pub struct Bugs<B>(u32, PhantomData<B>);
@@ -145,15 +147,15 @@ impl<B> fmt::Debug for Bugs<B> {
 }
 
 impl<B> Bugs<B> {
-    /// Whether no bug is planted.
+    /// Returns true if no bug is planted.
     pub const fn is_empty(&self) -> bool {
         self.0 == 0
     }
 }
 
 impl<B: Bug> Bugs<B> {
-    /// The set of the bugs in `names`. Other names are ignored, because they may belong to an embedded core or to the node
-    /// that embeds this one. [`NodeInfo::check`] refuses names that belong to neither.
+    /// Creates a set from the bugs listed in `names`. Unknown names are ignored, because they may belong to
+    /// an embedded core or to the enclosing node. [`NodeInfo::check`] rejects names that belong to neither.
     pub fn among(names: &BTreeSet<String>) -> Self {
         let bits = B::INFO.iter().enumerate().filter(|(_, info)| names.contains(info.name));
         Self(bits.fold(0, |bits, (index, _)| bits | 1 << index), PhantomData)
@@ -164,7 +166,7 @@ impl<B: Bug> Bugs<B> {
         self.0 |= 1 << bug.index();
     }
 
-    /// Whether `bug` is planted.
+    /// Returns true if `bug` is planted.
     pub fn has(self, bug: B) -> bool {
         self.0 & (1 << bug.index()) != 0
     }
@@ -173,7 +175,7 @@ impl<B: Bug> Bugs<B> {
 /// Declares the bugs that can be planted in a target, or in a core that targets embed. Each has a name for the command
 /// line, a description, and the options that are needed to find it, if the defaults do not suffice.
 ///
-/// It makes the enum `Bug`, the type `Bugs` of a set of them, and the list `INFO` for
+/// The macro generates a `Bug` enum, a `Bugs` set type, and an `INFO` list for
 /// [`NodeInfo::bugs`](crate::NodeInfo::bugs).
 ///
 /// ```
@@ -198,7 +200,7 @@ macro_rules! bugs {
             $(#[doc = $about] $bug,)*
         }
 
-        /// The descriptions of all bugs, in the order of their declaration.
+        /// Descriptions of all bugs, in declaration order.
         pub const INFO: &[$crate::BugInfo] = &[$($crate::BugInfo {
             name: $name,
             about: $about,
@@ -209,7 +211,7 @@ macro_rules! bugs {
         pub type Bugs = $crate::Bugs<Bug>;
 
         impl Bug {
-            /// The name and the description of this bug.
+            /// Returns this bug's name and description.
             pub const fn info(self) -> $crate::BugInfo {
                 INFO[self as usize]
             }
@@ -225,7 +227,7 @@ macro_rules! bugs {
     };
 }
 
-/// Concatenates constant lists, such as the options of an embedded core and those of the target that embeds it.
+/// Concatenates constant lists, such as an embedded core's options and the enclosing target's options.
 ///
 /// ```
 /// const CORE: &[&str] = &["read", "write"];
@@ -317,10 +319,10 @@ mod tests {
         INFO.check(&config("pace", "drips")).unwrap();
         INFO.check(&config(NodeConfig::API_URL, "drips")).unwrap();
         let unknown = said(INFO.check(&config("paces", "drips")));
-        assert_eq!(unknown, r#"unknown option "paces"; known are pace, colour"#);
+        assert_eq!(unknown, r#"unknown option "paces"; known: pace, colour"#);
         let unknown = said(INFO.check(&config("pace", "drip")));
-        assert_eq!(unknown, r#"unknown bug "drip"; known are drips"#);
+        assert_eq!(unknown, r#"unknown bug "drip"; known: drips"#);
         let stranger = NodeConfig { id: NodeId::new(4), ..config("pace", "drips") };
-        assert_eq!(said(INFO.check(&stranger)), "n4 is not among the nodes");
+        assert_eq!(said(INFO.check(&stranger)), "n4 is not a member of the cluster");
     }
 }

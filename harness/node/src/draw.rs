@@ -1,28 +1,30 @@
-//! The values from which the simulator draws the options of a target.
+//! The distributions from which the simulator samples target options.
 
 use crate::{DeclaredOption, OptionInfo};
 
-/// The values from which the simulator draws an option. About half of the seeds keep the default, which need not be
-/// among them. No value may weaken the guarantees of the target.
+/// The distribution from which the simulator samples an option. About half of all seeds keep the default,
+/// which need not be in the distribution. No value may weaken the target's guarantees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Draw {
-    /// One of these values, all with the same probability.
+    /// One of these values, chosen uniformly.
     OneOf(&'static [&'static str]),
-    /// An integer from the first bound to the second, all with the same probability.
+    /// A uniformly distributed integer between the two bounds.
     Uniform(u64, u64),
-    /// An integer from the first bound to the second. Each power of two has the same probability.
+    /// A log-uniformly distributed integer between the two bounds: each power of two is equally likely.
     LogUniform(u64, u64),
 }
 
-/// The widest ranges, as the ratio of their ends. In a wider range, the values at one end would almost never be drawn.
+/// The maximum ratio between a range's bounds. In a wider range, values at one end would almost never be
+/// sampled.
 const WIDEST_UNIFORM: u64 = 1_000;
 const WIDEST_LOG: u64 = 1_000_000;
 
 impl OptionInfo {
-    /// Checks that the option takes all values from which it is drawn.
+    /// Checks that the option accepts every value that can be sampled.
     ///
     /// # Errors
-    /// Fails if the option refuses one of the values, or if there are none. The message says what was expected.
+    /// Fails if the option rejects one of the values, or if there are none. The message describes what was
+    /// expected.
     pub fn check_draw(&self) -> Result<(), String> {
         match self.draw.and_then(|draw| self.why_not(draw)) {
             Some(why) => Err(format!("option {}: {why}", self.name)),
@@ -33,22 +35,22 @@ impl OptionInfo {
     /// Returns the reason why `draw` is not valid for this option, or `None` if it is valid.
     fn why_not(&self, draw: Draw) -> Option<String> {
         let (min, max, widest) = match draw {
-            Draw::OneOf([]) => return Some("expected at least one value to draw, found none".to_owned()),
+            Draw::OneOf([]) => return Some("expected at least one value to sample, found none".to_owned()),
             Draw::OneOf(values) => {
                 let wrong = values.iter().find(|value| !self.takes(value))?;
-                return Some(format!("{wrong:?} is drawn, but is not a value of this option"));
+                return Some(format!("{wrong:?} can be sampled, but is not a valid value for this option"));
             }
             Draw::Uniform(min, max) => (min, max, WIDEST_UNIFORM),
             Draw::LogUniform(min, max) => (min, max, WIDEST_LOG),
         };
         let range = format!("the range from {min} to {max}");
         if !self.values.is_empty() {
-            return Some(format!("expected some of {} to draw, found {range}", self.values.join(", ")));
+            return Some(format!("expected to sample from {}, found {range}", self.values.join(", ")));
         }
         match draw {
             _ if min >= max => Some(format!("{range} is empty")),
-            Draw::LogUniform(0, _) => Some(format!("{range} cannot be logarithmic, because it begins at 0")),
-            _ if max / min.max(1) > widest => Some(format!("{range} is too wide to be drawn from")),
+            Draw::LogUniform(0, _) => Some(format!("{range} cannot be logarithmic, because it starts at 0")),
+            _ if max / min.max(1) > widest => Some(format!("{range} is too wide to sample from")),
             _ => None,
         }
     }
@@ -87,14 +89,14 @@ mod tests {
     fn what_cannot_be_drawn_is_refused_in_words() {
         for (values, draw, why) in [
             (NUMBER, Draw::OneOf(&[]), "expected at least one value"),
-            (NUMBER, Draw::OneOf(&["fast"]), "\"fast\" is drawn, but is not a value"),
-            (&["slow"], Draw::OneOf(&["fast"]), "\"fast\" is drawn, but is not a value"),
-            (&["slow"], Draw::Uniform(1, 9), "expected some of slow to draw, found the range from 1 to 9"),
+            (NUMBER, Draw::OneOf(&["fast"]), "\"fast\" can be sampled, but is not a valid value"),
+            (&["slow"], Draw::OneOf(&["fast"]), "\"fast\" can be sampled, but is not a valid value"),
+            (&["slow"], Draw::Uniform(1, 9), "expected to sample from slow, found the range from 1 to 9"),
             (NUMBER, Draw::Uniform(9, 9), "the range from 9 to 9 is empty"),
             (NUMBER, Draw::LogUniform(9, 1), "the range from 9 to 1 is empty"),
             (NUMBER, Draw::Uniform(1, 9_999), "too wide"),
             (NUMBER, Draw::LogUniform(1, u64::MAX), "too wide"),
-            (NUMBER, Draw::LogUniform(0, 9), "begins at 0"),
+            (NUMBER, Draw::LogUniform(0, 9), "starts at 0"),
         ] {
             let refused = refused(values, draw);
             assert!(refused.starts_with("option pace: ") && refused.contains(why), "{draw:?}: {refused}");

@@ -1,22 +1,25 @@
-//! The effects of a node: what the driver does for it.
+//! Effects: the actions that a driver performs on a node's behalf.
 //!
-//! # A record is durable without a call to fsync
-//! All effects after `Effects::persist` wait for its record. Nothing waits for the record of `Effects::write_behind`. So a
-//! node cannot forget an fsync by accident, and planting that bug changes a single word.
+//! # Records are durable without an explicit fsync
+//! Every effect after `Effects::persist` waits until the record is durable, whereas nothing waits for
+//! `Effects::write_behind`. A node therefore cannot forget an fsync by accident, and planting that bug is a
+//! one-word change.
 //!
-//! # A core writes the same effects as a node
-//! Any type that names its messages, records, timers and replies (`Emits`) can write `Effects`. So a consensus algorithm, and
-//! the service that embeds it, need no effects of their own. The embedding node takes them over with `Effects::embed`, which
-//! keeps their order and the rule about durable records. Options and bugs work in the same way: a core reads its part of the
-//! configuration, and the node adds the options and bugs of the core to its own.
+//! # A core emits the same effects as a node
+//! Any type that declares its message, record, timer and reply types (`Emits`) can write `Effects`, so a
+//! consensus algorithm and the service that embeds it do not need their own effect types. The enclosing node
+//! forwards the core's effects with `Effects::embed`, which preserves their order and the durability rule.
+//! Options and bugs work the same way: a core reads its part of the configuration, and the node adds the
+//! core's options and bugs to its own.
 
 use std::fmt::Debug;
 use std::time::Duration;
 
 use crate::{ErrorCode, Node, NodeEvent, NodeId, Refusal, Ticket, Value};
 
-/// The types in the effects of a node. Every [`Node`] has them. A core that nodes embed has its own, and
-/// writes [`Effects`] like a node. The node adds them to its own with [`Effects::embed`].
+/// The types that appear in a node's effects. Every [`Node`] implements this trait. An embedded core declares
+/// its own types and writes [`Effects`] like a node, and the enclosing node forwards them with
+/// [`Effects::embed`].
 pub trait Emits {
     /// A message to a peer.
     type Message: Debug;
@@ -35,27 +38,28 @@ impl<N: Node> Emits for N {
     type Reply = N::Reply;
 }
 
-/// An action that a node asks its driver to take. Drivers carry effects out in the order in which the node wrote them.
+/// An action that the driver performs on a node's behalf. Drivers execute effects in the order in which the
+/// node emitted them.
 #[derive(Clone, Debug)]
 pub enum Effect<E: Emits> {
-    /// Send a message to a peer. It may be lost, delayed, duplicated or overtaken. One to the node
-    /// itself, or to a node that the cluster does not have, is dropped.
+    /// Send a message to a peer. It may be lost, delayed, duplicated or reordered. Messages addressed to the
+    /// sender itself or to an unknown node are dropped.
     Send {
         /// The peer that receives the message.
         to: NodeId,
         /// The message, which is sent as JSON between real processes.
         message: E::Message,
     },
-    /// Answer a client's request. Each ticket is answered at most once; a further answer is dropped.
+    /// Reply to a client's request. Only the first reply for each ticket is delivered.
     Reply {
         /// The ticket with which the request arrived.
         ticket: Ticket,
-        /// The answer, or the refusal.
+        /// The response or error.
         result: Result<E::Reply, Refusal>,
     },
-    /// Set a timer. It fires as [`Input::Timer`](crate::Input::Timer) after this time on the node's own clock. A
-    /// timer of the same name is replaced. Expired timers come after the inputs that already wait, in the order of
-    /// their deadlines, and with the same deadline in the order in which they were set.
+    /// Set a timer, replacing any timer with the same name. It fires as [`Input::Timer`](crate::Input::Timer)
+    /// once the duration has elapsed on the node's local clock. Expired timers fire after any inputs that are
+    /// already queued, in deadline order; ties fire in the order in which they were set.
     SetTimer {
         /// The timer's name.
         timer: E::Timer,
@@ -64,48 +68,48 @@ pub enum Effect<E: Emits> {
     },
     /// Cancel a timer. Nothing happens if it is not set.
     CancelTimer(E::Timer),
-    /// Append a record to durable storage. Effects after this one wait until it, and all records
-    /// written ahead of it, are durable.
+    /// Append a record to durable storage. Subsequent effects wait until this record and all earlier ones are
+    /// durable.
     Persist(E::Record),
     /// Append a record without waiting. It becomes durable with the next `Persist` or `Snapshot`,
     /// and a crash before that loses it.
     WriteBehind(E::Record),
-    /// Replace all that is stored by a state and the records that follow it, atomically. Effects
-    /// after this one wait until it is durable.
+    /// Atomically replace all stored data with a snapshot and the records that follow it. Subsequent effects
+    /// wait until the snapshot is durable.
     Snapshot {
         /// The state, in the node's own encoding.
         state: Vec<u8>,
-        /// The records that remain after it, in order.
+        /// The records that follow the snapshot, in order.
         records: Vec<E::Record>,
     },
-    /// Add an event to the log and to the trace of the simulator, which the space-time diagram shows.
+    /// Add an event to the log and to the simulator's trace, which is shown in the space-time diagram.
     Trace {
-        /// A name from a small set. Faults can wait for `become-candidate`, `append`, `snapshot` and
-        /// `install-snapshot`; `become-leader` and `commit` are for those who read the trace.
+        /// The event name, from a small fixed set. `become-candidate`, `append`, `snapshot` and
+        /// `install-snapshot` can trigger faults; `become-leader` and `commit` are informational.
         event: &'static str,
         /// Free text that is shown with the event.
         detail: String,
     },
-    /// Add an event to the history of the run. It is recorded before any effect after it leaves.
+    /// Add an event to the run's history. It is recorded before any subsequent effect is executed.
     NodeEvent(Box<NodeEvent>),
-    /// Send a JSON body to an HTTP address outside the cluster, with POST. The outcome comes back as
-    /// [`Input::HttpReply`](crate::Input::HttpReply), unless the node is killed before.
+    /// POST a JSON body to a URL outside the cluster. The outcome is delivered as
+    /// [`Input::HttpReply`](crate::Input::HttpReply), unless the node is killed first.
     HttpCall {
-        /// The number of the call, which comes back with its outcome. Should be unique until the node restarts.
+        /// The call id, which is returned with the outcome. Should be unique until the node restarts.
         call: u64,
         /// The address to call, in the form `http://HOST:PORT/PATH`.
         url: String,
         /// The JSON body of the request.
         body: Value,
-        /// How long to wait for the reply. After that, the call ends with an error.
+        /// How long to wait for the reply before the call fails.
         timeout: Duration,
     },
 }
 
 /// The list that a node writes its effects to.
 ///
-/// The order matters: effects before a [`persist`](Effects::persist) are carried out at once, and those after it wait
-/// until the record is durable.
+/// Order matters: effects before a [`persist`](Effects::persist) are executed immediately, while those after
+/// it wait until the record is durable.
 #[derive(Debug)]
 pub struct Effects<E: Emits> {
     list: Vec<Effect<E>>,
@@ -138,17 +142,17 @@ impl<E: Emits> Effects<E> {
         }
     }
 
-    /// Refuses a request; see [`Effect::Reply`].
+    /// Replies to a request with an error; see [`Effect::Reply`].
     pub fn refuse(&mut self, ticket: Ticket, code: ErrorCode, text: impl Into<String>) {
         self.reply(ticket, Err(Refusal::new(code, text)));
     }
 
-    /// Answers a client's request; see [`Effect::Reply`].
+    /// Replies to a client's request; see [`Effect::Reply`].
     pub fn reply(&mut self, ticket: Ticket, result: Result<E::Reply, Refusal>) {
         self.list.push(Effect::Reply { ticket, result });
     }
 
-    /// Sets a timer, and replaces one of the same name; see [`Effect::SetTimer`].
+    /// Sets a timer, replacing any timer with the same name; see [`Effect::SetTimer`].
     pub fn set_timer(&mut self, timer: E::Timer, after: Duration) {
         self.list.push(Effect::SetTimer { timer, after });
     }
@@ -168,7 +172,7 @@ impl<E: Emits> Effects<E> {
         self.list.push(Effect::WriteBehind(record));
     }
 
-    /// Replaces the stored data by `state` and `records`, atomically; see [`Effect::Snapshot`].
+    /// Atomically replaces the stored data with `state` and `records`; see [`Effect::Snapshot`].
     pub fn snapshot(&mut self, state: Vec<u8>, records: Vec<E::Record>) {
         self.list.push(Effect::Snapshot { state, records });
     }
@@ -178,7 +182,7 @@ impl<E: Emits> Effects<E> {
         self.list.push(Effect::Trace { event, detail: detail.into() });
     }
 
-    /// Adds an event to the history of the run; see [`Effect::NodeEvent`].
+    /// Adds an event to the run's history; see [`Effect::NodeEvent`].
     pub fn node_event(&mut self, event: NodeEvent) {
         self.list.push(Effect::NodeEvent(Box::new(event)));
     }
@@ -190,8 +194,8 @@ impl<E: Emits> Effects<E> {
 
     /// Moves the effects of an embedded core into this list, in the same order.
     ///
-    /// Three functions convert the messages, records and timers of the core to those of the node. `reply` is called for
-    /// each reply of the core, after all earlier effects were moved. It may write any effects, or none.
+    /// Three functions convert the core's messages, records and timers to the node's types. `reply` is called for
+    /// each of the core's replies, once all earlier effects have been moved, and may emit any number of effects.
     ///
     /// ```
     /// use std::convert::identity;
@@ -287,12 +291,12 @@ impl<E: Emits> Effects<E> {
         self.list.drain(..)
     }
 
-    /// The effects so far, in order.
+    /// Returns the effects emitted so far, in order.
     pub fn as_slice(&self) -> &[Effect<E>] {
         &self.list
     }
 
-    /// Whether the list has no effects.
+    /// Returns true if the list contains no effects.
     pub fn is_empty(&self) -> bool {
         self.list.is_empty()
     }

@@ -10,10 +10,9 @@ use rand_chacha::ChaCha8Rng;
 use crate::assertion::{Asserted, Assertion, Recorder};
 use crate::{InvariantInfo, Violation};
 
-/// A reading of a node's own monotonic clock, in nanoseconds since an origin of its own.
+/// A reading of a node's local monotonic clock, in nanoseconds since an arbitrary origin.
 ///
-/// Faults may shift it and let it drift. Readings of two nodes, or from before and after a restart, are not
-/// comparable.
+/// Faults can make the clock jump or drift. Readings are not comparable across nodes or across restarts.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Time(u64);
 
@@ -21,17 +20,17 @@ impl Time {
     /// The clock's origin.
     pub const ZERO: Time = Time(0);
 
-    /// The reading at a number of nanoseconds after the origin.
+    /// Creates a reading from a number of nanoseconds since the origin.
     pub const fn from_nanos(nanos: u64) -> Self {
         Self(nanos)
     }
 
-    /// Nanoseconds since the origin.
+    /// Returns the number of nanoseconds since the origin.
     pub const fn as_nanos(self) -> u64 {
         self.0
     }
 
-    /// Time passed since an earlier reading; zero if that reading is later.
+    /// Returns the time elapsed since `earlier`, saturating at zero.
     pub const fn since(self, earlier: Time) -> Duration {
         Duration::from_nanos(self.0.saturating_sub(earlier.0))
     }
@@ -59,8 +58,8 @@ impl fmt::Debug for Time {
     }
 }
 
-/// The node's only source of time and randomness. It also collects the node's assertions, in the terms of Antithesis's
-/// SDK. They cost nothing unless the driver records them.
+/// A node's only source of time and randomness. It also collects the node's Antithesis-style assertions,
+/// which cost nothing unless the driver records them.
 pub struct Env {
     now: Time,
     rng: ChaCha8Rng,
@@ -73,17 +72,17 @@ impl Env {
         Self { now: Time::ZERO, rng: ChaCha8Rng::seed_from_u64(seed), asserted: None }
     }
 
-    /// The node's own clock. It does not move while the node handles one input.
+    /// Reads the node's local clock, which does not advance while the node handles an input.
     pub fn now(&self) -> Time {
         self.now
     }
 
-    /// The node's random number generator. In the simulator, the same seed gives the same numbers.
+    /// Returns the node's random number generator. In the simulator, the same seed produces the same numbers.
     pub fn rng(&mut self) -> &mut ChaCha8Rng {
         &mut self.rng
     }
 
-    /// Marks a coverage point as reached. A sweep of the simulator lists the points in
+    /// Marks a coverage point as reached. A simulator sweep reports the points in
     /// [`Node::POINTS`](crate::Node::POINTS) that no run reached.
     pub fn reachable(&mut self, point: &'static str) {
         self.assert(point, Assertion::REACHABLE, true, "");
@@ -112,14 +111,14 @@ impl Env {
         }
     }
 
-    /// Reports an invariant as [violated](Self::violated) unless it holds. `facts` makes the sentence.
+    /// Reports an invariant as [violated](Self::violated) unless it holds. `facts` builds the description.
     pub fn check(&mut self, invariant: InvariantInfo, holds: bool, facts: impl FnOnce() -> String) {
         if !holds {
             self.violated(&Violation { invariant, facts: facts() });
         }
     }
 
-    /// Whether the driver records what the node asserts. If not, the node can leave out checks that take time.
+    /// Returns true if the driver records assertions. If it does not, the node can skip expensive checks.
     pub fn records_assertions(&self) -> bool {
         self.asserted.is_some()
     }
@@ -135,18 +134,18 @@ impl Env {
         self.now = now;
     }
 
-    /// For drivers: records from now on what the node asserts.
+    /// For drivers: starts recording the node's assertions.
     pub fn record_assertions(&mut self) {
         self.asserted = Some(Box::default());
     }
 
-    /// For drivers: whether there is anything to [take](Self::take_asserted).
+    /// For drivers: returns true if there are assertions to [take](Self::take_asserted).
     #[inline]
     pub fn has_asserted(&self) -> bool {
         self.asserted.as_ref().is_some_and(|recorder| !recorder.new.is_empty())
     }
 
-    /// For drivers: takes what the node asserted for the first time since the last call.
+    /// For drivers: takes the assertion outcomes that were first observed since the last call.
     pub fn take_asserted(&mut self) -> Vec<Asserted> {
         self.asserted.as_mut().map_or_else(Vec::new, |recorder| recorder.take())
     }

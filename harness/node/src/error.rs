@@ -1,4 +1,4 @@
-//! The reasons for which a node refuses a request: Maelstrom's error codes, and our own from 1001 on.
+//! The errors that a node can return: Maelstrom's error codes, plus Ordalia's own, which start at 1001.
 
 use std::fmt;
 
@@ -8,15 +8,15 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(from = "u32", into = "u32")]
 pub enum ErrorCode {
-    /// 0: the request ran out of time inside the system; it may still take effect.
+    /// 0: the request timed out inside the system; it may still take effect.
     Timeout,
     /// 1: the requested node does not exist.
     NodeNotFound,
     /// 10: this node does not support requests of this type.
     NotSupported,
-    /// 11: the node cannot serve the request now, for example because it knows no leader.
+    /// 11: the node cannot currently serve the request, for example because it does not know the leader.
     TemporarilyUnavailable,
-    /// 12: the request is not well formed.
+    /// 12: the request is malformed.
     MalformedRequest,
     /// 13: the node failed unexpectedly; the request may still take effect.
     Crash,
@@ -24,15 +24,15 @@ pub enum ErrorCode {
     Abort,
     /// 20: the key does not exist.
     KeyDoesNotExist,
-    /// 21: the key exists already.
+    /// 21: the key already exists.
     KeyAlreadyExists,
     /// 22: a precondition, such as the `from` of a cas, did not hold.
     PreconditionFailed,
     /// 30: a transaction conflicted with another and was aborted.
     TxnConflict,
-    /// 1001, not Maelstrom's: the session of the request is unknown or has ended.
+    /// 1001 (specific to Ordalia): the request's session is unknown or has ended.
     SessionExpired,
-    /// Any other number. Its meaning is unknown, so it is indefinite.
+    /// Any other code. Its meaning is unknown, so the outcome is indeterminate.
     Other(u32),
 }
 
@@ -52,12 +52,12 @@ impl ErrorCode {
         (1001, ErrorCode::SessionExpired, "session-expired"),
     ];
 
-    /// Whether the request certainly did not, and will not, take effect.
+    /// Returns true if the request definitely did not, and never will, take effect.
     pub fn is_definite(self) -> bool {
         !matches!(self, ErrorCode::Timeout | ErrorCode::Crash | ErrorCode::Other(_))
     }
 
-    /// The number on the wire.
+    /// Returns the numeric code used on the wire.
     pub fn number(self) -> u32 {
         match self {
             ErrorCode::Other(number) => number,
@@ -65,7 +65,7 @@ impl ErrorCode {
         }
     }
 
-    /// Maelstrom's name, such as `precondition-failed`; `error` for an unknown number.
+    /// Returns Maelstrom's name for the code, such as `precondition-failed`, or `error` for an unknown code.
     pub fn name(self) -> &'static str {
         Self::KNOWN.iter().find(|(_, code, _)| *code == self).map_or("error", |(.., name)| name)
     }
@@ -84,18 +84,18 @@ impl From<ErrorCode> for u32 {
     }
 }
 
-/// A node's refusal of a request.
+/// A node's error response to a request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refusal {
-    /// The reason, and whether it is definite.
+    /// The error code, which also determines whether the error is definite.
     pub code: ErrorCode,
-    /// An explanation for the reader of the history.
+    /// A human-readable explanation, recorded in the history.
     #[serde(default)]
     pub text: String,
 }
 
 impl Refusal {
-    /// Creates a refusal with an error code and an explanation.
+    /// Creates an error response from a code and an explanation.
     pub fn new(code: ErrorCode, text: impl Into<String>) -> Self {
         Self { code, text: text.into() }
     }

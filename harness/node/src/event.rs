@@ -1,33 +1,35 @@
-//! What a node adds to the history of a run.
+//! Events that a node adds to a run's history.
 
 use serde::{Deserialize, Serialize};
 
 use crate::{Key, Value};
 
-/// An event of the run's history: an operation performed by the node itself, or something that happened to it.
+/// A history event emitted by a node: either an operation that it performed itself, or something that
+/// happened to it.
 ///
-/// All events of one slot of one incarnation have the same process in the history, until an operation ends in
-/// [`Info`](NodeEventKind::Info); then the slot gets a new process. Operations that are open when the process ends
-/// are completed as `info` with the error `crashed`. An `Ok` or `Info` without an invocation stands for both: the
-/// operation took no time.
+/// Within one incarnation, all events in a slot share a process in the history. After an
+/// [`Info`](NodeEventKind::Info) completion, the slot is assigned a new process. Operations still in flight
+/// when the node exits are completed as `info` with a `crashed` error. An `Ok` or `Info` with no preceding
+/// invocation represents an instantaneous operation.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NodeEvent {
-    /// A logical thread of the node. It has at most one open operation.
+    /// A logical thread within the node, with at most one operation in flight.
     pub slot: u16,
     /// Whether the event invokes the operation or completes it, and with which outcome.
     pub kind: NodeEventKind,
-    /// The operation, by the name that checkers know.
+    /// The operation name that checkers expect.
     pub f: &'static str,
     /// The key of the object, or `None` if there is only one object.
     pub key: Option<Key>,
     /// As in a history: the argument on an invocation, the result on a completion.
     pub value: Value,
-    /// On a failure or an unknown outcome: the kind of error, from a small set, and a text for people.
+    /// For a failed or indeterminate operation: the error kind, from a small fixed set, and a human-readable
+    /// message.
     pub error: Option<(String, String)>,
 }
 
 impl NodeEvent {
-    /// Creates an event without a key and without an error.
+    /// Creates an event with no key or error.
     pub fn new(slot: u16, kind: NodeEventKind, f: &'static str, value: impl Into<Value>) -> Self {
         Self { slot, kind, f, key: None, value: value.into(), error: None }
     }
@@ -38,7 +40,8 @@ impl NodeEvent {
         Self { key: Some(key), ..self }
     }
 
-    /// Sets the error of a failed or indefinite operation: its kind, from a small set, and an explanation.
+    /// Sets the error for a failed or indeterminate operation: its kind, from a small fixed set, and an
+    /// explanation.
     #[must_use]
     pub fn because(self, kind: impl Into<String>, text: impl Into<String>) -> Self {
         Self { error: Some((kind.into(), text.into())), ..self }
@@ -50,11 +53,11 @@ crate::named! {
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
     #[serde(rename_all = "lowercase")]
     pub enum NodeEventKind {
-        /// The operation begins.
+        /// The operation was invoked.
         Invoke = "invoke",
         /// The operation took effect.
         Ok = "ok",
-        /// The operation certainly did not take effect.
+        /// The operation definitely did not take effect.
         Fail = "fail",
         /// It is unknown whether the operation took effect.
         Info = "info",

@@ -4,20 +4,22 @@ use std::time::Duration;
 
 use crate::{Assumptions, Status};
 
-/// The fault model of a target: its assumptions, and its triggers for faults. See
+/// A target's fault model: its assumptions and its fault triggers. See
 /// [`Node::fault_model`](crate::Node::fault_model).
 #[derive(Clone, Copy, Debug)]
 pub struct FaultModel {
-    /// The assumptions under which the guarantees of the target hold.
+    /// The assumptions under which the target's guarantees hold.
     pub assumes: Assumptions,
     /// The points in the algorithm at which a fault can start.
     pub triggers: &'static [Trigger],
-    /// The shortest election time-out. Sequences of faults that target elections use it for their timing. Without it
-    /// they are not used.
+    /// The minimum election timeout. Fault sequences that target elections are timed relative to it, and are
+    /// disabled if it is `None`.
     pub election_timeout: Option<Duration>,
-    /// Whether the status has the term and the commit index of a replicated log. Real runs then check their invariants.
+    /// Whether the status includes a replicated log's term and commit index. If so, real runs check
+    /// invariants on them.
     pub has_terms: bool,
-    /// Whether every node must restart with its disk. If not, sweeps may stop a minority for good, in clusters with a leader.
+    /// Whether every node must restart with its disk intact. If not, sweeps may permanently stop a minority
+    /// of the nodes in a cluster that has a leader.
     pub needs_all_disks: bool,
 }
 
@@ -48,13 +50,13 @@ pub struct Trigger {
     pub name: &'static str,
     /// The names of the trace events that fire the trigger.
     pub events: &'static [&'static str],
-    /// Whether a node with this status is at this point. Real processes are observed like this. `None` if the status
-    /// does not show it; then only the simulator has this trigger.
+    /// Detects the trigger from a node's status, which is how real processes are observed. If `None`, the
+    /// trigger is available only in the simulator.
     pub in_status: Option<fn(&Status) -> bool>,
 }
 
 impl Trigger {
-    /// A node becomes a candidate. There is usually no leader then.
+    /// Fires when a node becomes a candidate, at which point there is usually no leader.
     pub const ELECTION: Self = Self {
         name: "election",
         events: &["become-candidate"],

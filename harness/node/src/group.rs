@@ -1,31 +1,33 @@
-//! The groups of nodes of a cluster.
+//! Node groups within a cluster.
 
 use serde::{Deserialize, Serialize};
 
 use crate::NodeId;
 
-/// The nodes of a cluster that have the same task, such as those of one role in a target file.
+/// A set of nodes that perform the same function, such as one role in a target file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Group {
-    /// The name by which faults select the group and reports show it, such as `ensemble`.
+    /// The name used in fault selections and reports, such as `ensemble`.
     pub name: String,
     /// The members of the group, in ascending order.
     pub nodes: Vec<NodeId>,
     /// Whether clients may send requests to the group.
     pub takes_clients: bool,
-    /// Whether a node may refuse requests that another one serves, as followers do that do not forward to their leader.
-    /// Otherwise a run is valid only if each node that takes clients serves each kind of operation at the end.
+    /// Whether a node may reject requests that another node serves, like a follower that does not forward to
+    /// its leader. If false, a run is valid only if every client-facing node serves every kind of operation
+    /// at the end.
     pub followers_refuse: bool,
-    /// Whether the members elect a leader. Only such groups are asked for their leader.
+    /// Whether the members elect a leader. Other groups are never queried for one.
     pub elects: bool,
-    /// Groups with the same replica set hold the same data, and have one leader together. A primary and its replicas are such
-    /// groups, because they change places in a failover. With `None`, the group is a replica set of its own.
+    /// The replica set that the group belongs to. Groups in the same set hold the same data and share one
+    /// leader, like a primary and its replicas, which swap roles on failover. If `None`, the group forms its
+    /// own replica set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replica_set: Option<String>,
 }
 
 impl Group {
-    /// Creates a group that takes no clients and has no leader.
+    /// Creates a leaderless group that does not accept clients.
     pub fn new(name: &str, nodes: Vec<NodeId>) -> Self {
         Self {
             name: name.to_owned(),
@@ -37,23 +39,24 @@ impl Group {
         }
     }
 
-    /// Creates a single group of all nodes, which take clients and elect a leader.
+    /// Creates a single group in which all nodes accept clients and elect a leader.
     pub fn all_electing(nodes: u16) -> Vec<Self> {
         vec![Self { takes_clients: true, elects: true, ..Self::new("nodes", NodeId::all(nodes)) }]
     }
 
-    /// Creates a single group of all nodes, which take clients and have no leader.
+    /// Creates a single leaderless group in which all nodes accept clients.
     pub fn all_leaderless(nodes: u16) -> Vec<Self> {
         vec![Self { takes_clients: true, ..Self::new("nodes", NodeId::all(nodes)) }]
     }
 
-    /// Creates two groups without clients and leaders: `first` has the first `size` nodes, and `second` has the others.
+    /// Creates two leaderless groups that do not accept clients: `first` contains the first `size` nodes, and
+    /// `second` the rest.
     pub fn split(nodes: u16, (first, size): (&str, u16), second: &str) -> (Self, Self) {
         let (head, tail) = NodeId::all(nodes).into_iter().partition(|node| node.number() <= size);
         (Self::new(first, head), Self::new(second, tail))
     }
 
-    /// Joins the groups of each replica set into one, which has the name of the set. Empty groups are left out.
+    /// Merges the groups in each replica set into one group named after the set. Empty groups are omitted.
     pub fn replica_sets(groups: &[Self]) -> Vec<Self> {
         let mut sets: Vec<Self> = Vec::new();
         for group in groups.iter().filter(|group| !group.nodes.is_empty()) {
@@ -72,40 +75,40 @@ impl Group {
         sets
     }
 
-    /// The nodes that clients send requests to: those of all groups that take clients, or else all nodes.
+    /// Returns the nodes in all groups that accept clients, or all nodes if no group does.
     pub fn for_clients(groups: &[Self]) -> Vec<NodeId> {
         let has_entry = groups.iter().any(|group| group.takes_clients && !group.nodes.is_empty());
         let entries = groups.iter().filter(|group| group.takes_clients || !has_entry);
         entries.flat_map(|group| group.nodes.iter().copied()).collect()
     }
 
-    /// The nodes that elect the main leader, which is the one that "the leader" means without the name of a group. They are
-    /// those of the first replica set that elects.
+    /// Returns the nodes that elect the main leader: the members of the first replica set that holds
+    /// elections. "The leader" means the main leader unless a group is specified.
     pub fn electing(groups: &[Self]) -> Vec<NodeId> {
         let main = Self::replica_sets(groups).into_iter().find(|set| set.elects);
         main.map(|set| set.nodes).unwrap_or_default()
     }
 
-    /// The nodes that elect the leader of the group with this name. Without a name, or if that group has no leader of its own,
-    /// they are those that elect the main leader.
+    /// Returns the nodes that elect the named group's leader. Falls back to the main leader's voters if
+    /// `name` is `None` or the group has no leader of its own.
     pub fn electing_for(groups: &[Self], name: Option<&str>) -> Vec<NodeId> {
         let named = groups.iter().find(|group| Some(group.name.as_str()) == name && group.has_own_leader());
         named.map_or_else(|| Self::electing(groups), |group| group.nodes.clone())
     }
 
-    /// The groups of several nodes that have a leader of their own, other than the main one.
+    /// Returns the multi-node groups that have their own leader, distinct from the main leader.
     pub fn with_other_leaders(groups: &[Self]) -> Vec<&Self> {
         let main = Self::electing(groups);
         let is_other = |group: &&Self| group.has_own_leader() && group.nodes.len() > 1 && group.nodes != main;
         groups.iter().filter(is_other).collect()
     }
 
-    /// Whether a majority of the main leader's electors remains when one of them is removed.
+    /// Returns true if the main leader's voters can still form a majority after losing one node.
     pub fn has_spare_elector(groups: &[Self]) -> bool {
         Self::electing(groups).len() > 2
     }
 
-    /// True if the group always has one of its own nodes as its leader.
+    /// Returns true if the group's leader is always one of its own members.
     pub fn has_own_leader(&self) -> bool {
         self.elects && self.replica_set.is_none()
     }

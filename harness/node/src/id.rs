@@ -1,4 +1,4 @@
-//! Names of nodes.
+//! Node identifiers.
 
 use std::fmt;
 use std::str::FromStr;
@@ -6,7 +6,7 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-/// A node of the cluster, counted from 1 and written `n1`, `n2`, …
+/// Identifies a node. Nodes are numbered from 1 and written `n1`, `n2`, …
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct NodeId(u16);
@@ -17,21 +17,21 @@ impl NodeId {
     /// # Panics
     /// Panics if the number is 0.
     pub const fn new(number: u16) -> Self {
-        assert!(number > 0, "nodes are counted from 1");
+        assert!(number > 0, "nodes are numbered from 1");
         Self(number)
     }
 
-    /// The number, from 1.
+    /// Returns the node's one-based number.
     pub const fn number(self) -> u16 {
         self.0
     }
 
-    /// The position in a list of all nodes, from 0.
+    /// Returns the node's zero-based index.
     pub const fn index(self) -> usize {
         self.0 as usize - 1
     }
 
-    /// The nodes `n1` to `n{count}`.
+    /// Returns the ids `n1` to `n{count}`.
     pub fn all(count: u16) -> Vec<NodeId> {
         (1..=count).map(NodeId).collect()
     }
@@ -55,7 +55,7 @@ impl From<NodeId> for String {
     }
 }
 
-/// The error for a text that is not the name of a node. It contains that text.
+/// The error for a string that is not a valid node name. Contains the string.
 #[derive(Debug, Error, PartialEq, Eq)]
 #[error("expected a node name such as n1, found {0:?}")]
 pub struct NodeIdError(pub String);

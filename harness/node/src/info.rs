@@ -4,21 +4,21 @@ use serde::de::DeserializeOwned;
 
 use crate::{Body, Draw, ErrorCode, Refusal};
 
-/// An option of a target on the command line, such as `--reads lease`.
+/// A target's command-line option, such as `--reads lease`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OptionInfo {
     /// The name, without dashes.
     pub name: &'static str,
-    /// The possible values; empty if it takes any number or any text, as its default shows.
+    /// The allowed values. If empty, the option accepts any number or any string, depending on its default.
     pub values: &'static [&'static str],
-    /// The value that the option has if it is not given, as on the command line.
+    /// The default value, in command-line syntax.
     pub default: &'static str,
-    /// The values from which the simulator draws. Without them it always uses the default.
+    /// The distribution that the simulator samples from. If `None`, it always uses the default.
     pub draw: Option<Draw>,
-    /// Values that reach rare code, such as one entry in a message, but are too slow for a high load. The simulator draws them
-    /// only for tests with few operations and fast links.
+    /// Values that exercise rare code paths but are too slow under heavy load, such as one entry per message.
+    /// The simulator samples them only for tests with few operations and fast links.
     pub extremes: &'static [&'static str],
-    /// A description in one line.
+    /// A one-line description.
     pub about: &'static str,
 }
 
@@ -27,9 +27,9 @@ pub struct OptionInfo {
 pub struct BugInfo {
     /// The name to pass to `--bug`.
     pub name: &'static str,
-    /// What is wrong, in one line.
+    /// A one-line description of the bug.
     pub about: &'static str,
-    /// The options, by name and value, that are needed to find it. Empty if the defaults suffice.
+    /// The option names and values required to expose the bug. Empty if the defaults suffice.
     pub with: &'static [(&'static str, &'static str)],
 }
 
@@ -38,9 +38,9 @@ pub struct BugInfo {
 pub struct NodeInfo {
     /// The target's name on the command line.
     pub name: &'static str,
-    /// A description in one line.
+    /// A one-line description.
     pub about: &'static str,
-    /// The types of request that the target supports, or [`ANY_REQUEST`](Self::ANY_REQUEST).
+    /// The request types that the target supports, or [`ANY_REQUEST`](Self::ANY_REQUEST).
     pub supports: &'static [&'static str],
     /// The options that the target adds to the command line.
     pub options: &'static [OptionInfo],
@@ -49,12 +49,12 @@ pub struct NodeInfo {
 }
 
 impl NodeInfo {
-    /// The entry of [`supports`](Self::supports) that stands for all types. With it, no workload is refused before the
-    /// test, and the node refuses the requests that it cannot parse.
+    /// A wildcard entry for [`supports`](Self::supports). No workload is rejected up front; instead, the node
+    /// rejects any request that it cannot parse.
     pub const ANY_REQUEST: &str = "*";
 
-    /// The description of a node that declares nothing: it has no options and no bugs, and gets every request that it
-    /// can parse.
+    /// The default description: the node has no options or bugs, and receives every request that it can
+    /// parse.
     pub const UNDECLARED: Self = Self {
         name: "node",
         about: "a node without a description",
@@ -63,14 +63,14 @@ impl NodeInfo {
         bugs: &[],
     };
 
-    /// Whether a list such as [`supports`](Self::supports) includes a type of request.
+    /// Returns true if a list such as [`supports`](Self::supports) includes the given request type.
     pub fn includes(supports: &[impl AsRef<str>], kind: &str) -> bool {
         supports.iter().any(|supported| [kind, Self::ANY_REQUEST].contains(&supported.as_ref()))
     }
-    /// Parses the request of a client.
+    /// Parses a client's request.
     ///
     /// # Errors
-    /// Fails with the refusal for the client if the target does not support this type of request, or if it is malformed.
+    /// Fails with the error to send to the client if the request is unsupported or malformed.
     pub fn read<R: DeserializeOwned>(&self, body: &Body) -> Result<R, Refusal> {
         self.read_with(body, Body::read)
     }
@@ -90,18 +90,19 @@ impl NodeInfo {
     }
 }
 
-/// The description of a target with owned names. Unlike a [`NodeInfo`], it can be made at run time, such as from a file.
+/// An owned description of a target. Unlike a [`NodeInfo`], it can be created at run time, for example from a
+/// file.
 #[derive(Clone, Debug, Default)]
 pub struct Declaration {
     /// The target's name on the command line.
     pub name: String,
-    /// A description of the target in one line.
+    /// A one-line description of the target.
     pub about: String,
-    /// The types of request that the target supports, or [`NodeInfo::ANY_REQUEST`].
+    /// The request types that the target supports, or [`NodeInfo::ANY_REQUEST`].
     pub supports: Vec<String>,
-    /// The target's own options.
+    /// The target-specific options.
     pub options: Vec<DeclaredOption>,
-    /// The bugs that can be planted. Only a target that is compiled into the program has any.
+    /// The bugs that can be planted. Empty unless the target is compiled into the binary.
     pub bugs: &'static [BugInfo],
 }
 
@@ -110,16 +111,17 @@ pub struct Declaration {
 pub struct DeclaredOption {
     /// The name of the option, without dashes.
     pub name: String,
-    /// The possible values; empty if the option takes any number or any text, as its default shows.
+    /// The allowed values. If empty, the option accepts any number or any string, depending on its default.
     pub values: Vec<String>,
     /// The value that is used if none is given.
     pub default: String,
-    /// A description of the option in one line.
+    /// A one-line description of the option.
     pub about: String,
 }
 
 impl DeclaredOption {
-    /// Whether the option takes a number. Otherwise it takes one of its values, or a text that the target checks.
+    /// Returns true if the option is numeric. Otherwise it accepts one of its listed values, or a string that
+    /// the target validates.
     pub fn takes_number(&self) -> bool {
         self.values.is_empty() && self.default.parse::<u64>().is_ok()
     }

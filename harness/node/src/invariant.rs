@@ -1,4 +1,4 @@
-//! Invariants over the states of all nodes of a cluster.
+//! Invariants over the state of all nodes in a cluster.
 
 use std::fmt;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use crate::NodeId;
 /// The description of an invariant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct InvariantInfo {
-    /// The name of the invariant in the literature, written like that of a checker: `election-safety`.
+    /// The invariant's name in the literature, formatted like a checker name: `election-safety`.
     pub name: &'static str,
     /// The paper and its section: `Raft §5.2`.
     pub source: &'static str,
@@ -23,7 +23,7 @@ pub struct InvariantInfo {
 pub struct Violation {
     /// The invariant that does not hold.
     pub invariant: InvariantInfo,
-    /// A sentence with the two facts that contradict each other.
+    /// A sentence that states the two contradictory facts.
     pub facts: String,
 }
 
@@ -49,26 +49,26 @@ impl InvariantInfo {
     }
 }
 
-/// The states of all nodes of a cluster at one moment.
+/// The state of all nodes in a cluster at one instant.
 ///
-/// Only durable state is visible. A running node is visible except while it writes to its disk, because then its memory
-/// is ahead of the disk. A crashed node has the state that it would recover from its disk.
+/// Only durable state is visible. A running node is hidden while it writes to disk, because its in-memory
+/// state is ahead of the disk. A crashed node appears with the state that it would recover.
 pub trait Cluster<N: ?Sized> {
-    /// The number of nodes, visible or not.
+    /// Returns the number of nodes, including hidden ones.
     fn size(&self) -> u16;
 
-    /// The state of a node. `None` during a write, before its first start, and if its disk is damaged.
+    /// Returns a node's state, or `None` if the node is writing, has never started, or has a damaged disk.
     fn node(&self, id: NodeId) -> Option<&N>;
 
-    /// Whether the process of a node exists. It may be paused.
+    /// Returns true if the node's process is running or paused.
     fn is_up(&self, id: NodeId) -> bool;
 
-    /// The true time since the start of the simulation, which no node knows.
+    /// Returns the global time since the start of the simulation, which nodes cannot observe.
     fn now(&self) -> Duration;
 }
 
 impl<N> dyn Cluster<N> + '_ {
-    /// The visible nodes, in order.
+    /// Iterates over the visible nodes in order.
     pub fn nodes(&self) -> impl Iterator<Item = (NodeId, &N)> {
         NodeId::all(self.size()).into_iter().filter_map(|id| Some((id, self.node(id)?)))
     }
@@ -138,14 +138,14 @@ enum Check<N: ?Sized> {
 /// # election_safety();
 /// ```
 pub struct Invariant<N: ?Sized> {
-    /// The descriptions of the properties that this invariant checks, one or several.
+    /// Descriptions of the properties that this invariant checks.
     pub infos: Vec<InvariantInfo>,
     check: Check<N>,
 }
 
 impl<N> Invariant<N> {
-    /// Creates an invariant that is checked after every step. `check` gets the node that changed, and should look only at
-    /// what can have changed. Its error is a sentence with the two facts that contradict each other.
+    /// Creates an invariant that is checked after every step. `check` receives the node that changed, and
+    /// should examine only what may have changed. Its error should state the two contradictory facts.
     pub fn new(
         info: InvariantInfo,
         mut check: impl FnMut(&dyn Cluster<N>, NodeId) -> Result<(), String> + 'static,
@@ -155,7 +155,7 @@ impl<N> Invariant<N> {
         })
     }
 
-    /// Creates several invariants with a shared check, which has to find out only once what has changed.
+    /// Creates several invariants that share one check, so that changes only need to be detected once.
     pub fn together(
         infos: &[InvariantInfo],
         check: impl FnMut(&dyn Cluster<N>, NodeId) -> Result<(), Violation> + 'static,
@@ -163,8 +163,9 @@ impl<N> Invariant<N> {
         Self { infos: infos.to_vec(), check: Check::Always(Box::new(check)) }
     }
 
-    /// A state that the cluster must reach once all faults are healed. After the final phase the check is repeated until
-    /// it passes, or until the time limit for liveness is over. It sees nodes during their writes too.
+    /// Creates a condition that the cluster must eventually satisfy once all faults are healed. After the
+    /// final phase, the check is retried until it passes or the liveness limit expires. Nodes are visible to
+    /// it even while they write.
     pub fn eventually(
         info: InvariantInfo,
         mut check: impl FnMut(&dyn Cluster<N>) -> Result<(), String> + 'static,
@@ -173,7 +174,8 @@ impl<N> Invariant<N> {
         Self { infos: vec![info], check: Check::Eventually(Box::new(check)) }
     }
 
-    /// Invariants that each node checks by itself, and reports with [`Env::violated`](crate::Env::violated).
+    /// Declares invariants that each node checks locally and reports with
+    /// [`Env::violated`](crate::Env::violated).
     pub fn asserted(infos: &[InvariantInfo]) -> Self {
         Self { infos: infos.to_vec(), check: Check::Asserted }
     }
@@ -213,7 +215,7 @@ impl<N: ?Sized> Invariant<N> {
         }
     }
 
-    /// Whether the invariant is checked only at the end of a run.
+    /// Returns true if the invariant is checked only at the end of a run.
     pub fn is_eventual(&self) -> bool {
         matches!(self.check, Check::Eventually(_))
     }

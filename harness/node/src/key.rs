@@ -1,10 +1,10 @@
-//! Keys of objects.
+//! Object keys.
 
 use std::fmt;
 
 use serde::{Deserialize, Deserializer, Serialize, de};
 
-/// The key of an object. On the wire it is a string, or an integer, which is read as its decimal digits.
+/// An object's key. On the wire it is a string or an integer; integers are converted to decimal strings.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(transparent)]
 pub struct Key(pub String);

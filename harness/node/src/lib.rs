@@ -1,19 +1,19 @@
-//! The interface of a program under test: a state machine that does no I/O.
+//! The interface for a program under test: a state machine that performs no I/O.
 //!
-//! A [`Node`] takes one [`Input`] at a time (a peer's message, a client's request, a timer) and
-//! writes [`Effects`] (send, reply, set a timer, persist). Time and randomness come only from [`Env`].
-//! A driver does the I/O: `ordalia-host` with sockets, files and fsync in a real process, or the simulator in
-//! virtual time. The same node runs in both, unchanged.
+//! A [`Node`] handles one [`Input`] at a time (a peer message, a client request or a timer) and emits
+//! [`Effects`] (send, reply, set a timer, persist). Time and randomness come only from [`Env`]. A driver
+//! performs the I/O: either `ordalia-host`, with sockets, files and fsync in a real process, or the
+//! simulator, in virtual time. The same node runs unchanged in both.
 //!
-//! Storage has one rule, which the driver enforces for all nodes: *an effect is carried out only when all records
-//! that were persisted before it are durable*. See [`Effects::persist`].
+//! The driver enforces one storage rule for all nodes: *an effect is executed only once all previously
+//! persisted records are durable*. See [`Effects::persist`].
 //!
-//! Requests and replies are sent as a [`Body`], Maelstrom's JSON object with a `type`. Each node defines its own serde
-//! types for them ([`Node::Request`], [`Node::Reply`]).
+//! Requests and replies are sent as a [`Body`], a Maelstrom-style JSON object with a `type` field. Each node
+//! defines its own serde types for them ([`Node::Request`], [`Node::Reply`]).
 //!
-//! Drivers do not know the type of the node. They run it as a [`process::Process`].
+//! Drivers run a node as a type-erased [`process::Process`].
 //!
-//! This crate uses no sockets, files, clocks or threads.
+//! This crate does not use sockets, files, clocks or threads.
 
 pub mod assertion;
 mod assumptions;

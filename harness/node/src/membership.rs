@@ -1,21 +1,23 @@
-//! The request with which the fault `membership` changes the members of a cluster.
+//! The request that the `membership` fault uses to reconfigure a cluster.
 
 use serde::{Deserialize, Serialize};
 
 use crate::NodeId;
 
-/// Asks a cluster to make exactly these nodes its members. A node that lists [`Reconfigure::TYPE`] in
-/// [`NodeInfo::supports`](crate::NodeInfo::supports) gets the fault `membership`, in the simulator and in real runs.
+/// A request to change the cluster's membership to exactly these nodes. Listing [`Reconfigure::TYPE`] in
+/// [`NodeInfo::supports`](crate::NodeInfo::supports) enables the `membership` fault, both in the simulator
+/// and in real runs.
 ///
-/// All nodes are members at first. A node that was removed keeps running with its data. The request is sent to the nodes
-/// again and again until one answers it. An answer means that the change is complete and durable; all else must be a refusal.
+/// Initially, all nodes are members. A removed node keeps running and retains its data. The request is
+/// retried until one of the nodes acknowledges it. A node must acknowledge it only once the change is
+/// complete and durable, and must otherwise return an error.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "reconfigure")]
 pub struct Reconfigure {
-    /// The number of the change, from 1. The next change may be requested before this one is complete, and a request may
-    /// arrive late. So a cluster must not begin a change after one with a higher number.
+    /// The change's sequence number, starting at 1. Changes may overlap and requests may arrive late, so a
+    /// cluster must not start a change after one with a higher number.
     pub number: u64,
-    /// The members that are wanted, in order. There is at least one.
+    /// The desired members, in order. Never empty.
     pub members: Vec<NodeId>,
 }
 

@@ -1,22 +1,23 @@
-//! The types of messages between nodes, read from their JSON text.
+//! Infers the types of peer messages from their JSON.
 //!
-//! Faults that concern one type of message need no list of a target's types: they are numbered as they appear.
+//! Types are numbered as they appear, so faults that affect one message type do not need a list of the
+//! target's types.
 
-/// The types of the messages on a link, in the order in which they appeared.
+/// The message types seen on a link, in order of first appearance.
 #[derive(Clone, Debug, Default)]
 pub struct MessageTypes {
     seen: Vec<Box<[u8]>>,
 }
 
 impl MessageTypes {
-    /// Whether the type of a message is selected: bit n of `selected` stands for the type that appeared as the n-th,
-    /// from 0. `text` is the message as JSON.
+    /// Returns true if the type of the JSON message `text` is selected. Bit n of `selected` represents the
+    /// type with index n.
     pub fn is_selected(&mut self, text: &[u8], selected: u16) -> bool {
         let number = u32::try_from(self.number(text));
         number.is_ok_and(|number| selected.checked_shr(number).unwrap_or(0) & 1 == 1)
     }
 
-    /// The n for which the type of a message appeared as the n-th, from 0. `text` is the message as JSON.
+    /// Returns the zero-based index of the type of the JSON message `text`, in order of first appearance.
     pub fn number(&mut self, text: &[u8]) -> usize {
         let name = message_type(text);
         self.seen.iter().position(|seen| **seen == *name).unwrap_or_else(|| {
@@ -25,7 +26,7 @@ impl MessageTypes {
         })
     }
 
-    /// The name of the type that appeared as the n-th, from 0.
+    /// Returns the name of the type with the given zero-based index.
     pub fn name(&self, number: u8) -> Option<&str> {
         std::str::from_utf8(self.seen.get(usize::from(number))?).ok()
     }
@@ -36,8 +37,8 @@ impl MessageTypes {
     }
 }
 
-/// The type of a message, from its JSON text. If it wraps another message, that of the inner one:
-/// `{"type":"wrapped","of":{"type":"vote","term":3}}` is a `vote`. Empty if it has no type.
+/// Extracts a message's type from its JSON text. For a wrapper, returns the inner type:
+/// `{"type":"wrapped","of":{"type":"vote","term":3}}` is a `vote`. Empty if there is no type.
 fn message_type(text: &[u8]) -> &[u8] {
     let mut name: &[u8] = &[];
     let mut rest: &[u8] = text;

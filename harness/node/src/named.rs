@@ -8,15 +8,15 @@ macro_rules! named {
         $vis enum $type { $($(#[$own])* $variant,)+ }
 
         impl $type {
-            /// All variants, in the order of their declaration.
+            /// All variants, in declaration order.
             pub const ALL: [Self; [$($name),+].len()] = [$(Self::$variant),+];
 
-            /// The name of the variant.
+            /// Returns the variant's name.
             pub const fn name(self) -> &'static str {
                 match self { $(Self::$variant => $name,)+ }
             }
 
-            /// The variant with this name, if there is one.
+            /// Returns the variant with this name, if any.
             pub fn named(name: &str) -> Option<Self> {
                 Self::ALL.into_iter().find(|variant| variant.name() == name)
             }

@@ -1,4 +1,4 @@
-//! The trait of nodes, and their inputs.
+//! The `Node` trait and its inputs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
@@ -13,13 +13,13 @@ use crate::{
     Invariant, NodeId, NodeInfo, Purpose, Status, Theory,
 };
 
-/// A program under test, as a state machine.
+/// A program under test, written as a state machine.
 ///
-/// The behaviour of a node depends on its arguments only, so collections that it iterates over must be ordered.
-/// Invalid input is rejected; it never causes a panic.
+/// A node's behaviour must depend only on its arguments, so any collection that it iterates over must be
+/// ordered. It must reject invalid input rather than panic.
 ///
-/// A node needs its five types, [`start`](Self::start) and [`step`](Self::step). Everything else has a default. Use `()`
-/// for messages, records or timers that it does not have.
+/// Only the five associated types, [`start`](Self::start) and [`step`](Self::step) are required; everything
+/// else has a default. Use `()` if the node has no messages, records or timers.
 pub trait Node: Sized + Debug + 'static {
     /// A message between nodes. Serialized as a JSON object with a `type`.
     type Message: Clone + Debug + Send + Serialize + DeserializeOwned + 'static;
@@ -27,43 +27,47 @@ pub trait Node: Sized + Debug + 'static {
     type Record: Clone + Debug + Send + Serialize + DeserializeOwned + 'static;
     /// The name of a timer, usually an enum. At most one timer of each name is set at a time.
     type Timer: Copy + Ord + Debug + Send + 'static;
-    /// A request of a client. Read from a [`Body`](crate::Body), so tagged by `type`. Drivers refuse requests that are
-    /// malformed or not supported according to [`INFO`](Self::INFO).
+    /// A client request. It is deserialized from a [`Body`](crate::Body), so it must be tagged by `type`.
+    /// Drivers reject requests that are malformed or that [`INFO`](Self::INFO) does not list as supported.
     type Request: Clone + Debug + Send + DeserializeOwned + 'static;
-    /// A reply to a request. Converted into a [`Body`](crate::Body), so tagged by `type` as well.
+    /// A reply to a request. It is serialized to a [`Body`](crate::Body), so it must be tagged by `type`.
     type Reply: Clone + Debug + Send + Serialize + 'static;
 
-    /// The name, requests, options and bugs of the target. A target on the command line needs a name of its own.
+    /// The target's name, requests, options and bugs. To be used from the command line, a target needs a
+    /// unique name.
     const INFO: NodeInfo = NodeInfo::UNDECLARED;
 
-    /// The names of the workloads that test the node. The first is the default; the seeds of a sweep take turns with all.
+    /// The names of the workloads that test the node. The first is the default, and a sweep cycles through
+    /// all of them.
     const WORKLOADS: &'static [&'static str] = &[];
 
-    /// The names of bugs that only certain workloads can find, each with the names of these workloads.
+    /// Bugs that only certain workloads can expose, each paired with the names of those workloads.
     const SHOWN_BY: &'static [(&'static str, &'static [&'static str])] = &[];
 
-    /// The workloads in [`SHOWN_BY`](Self::SHOWN_BY) that get no seeds of a sweep, unless one of their bugs is planted. Any other
-    /// new workload there takes its turn, and so changes the tests of existing seeds.
+    /// The workloads in [`SHOWN_BY`](Self::SHOWN_BY) that sweeps skip unless one of their bugs is planted.
+    /// Any other workload added there joins the rotation, which changes the tests that existing seeds
+    /// generate.
     const ON_REQUEST: &'static [&'static str] = &[];
 
-    /// The names of bugs that the faults of a plain sweep cannot find, each with the faults that do, as for `--faults`. A
-    /// simulated test with such a bug has these faults, unless others are given.
+    /// Bugs that a default sweep's faults cannot expose, each paired with faults that can, in `--faults`
+    /// syntax. Simulated tests default to these faults when the bug is planted.
     const SHOWN_UNDER: &'static [(&'static str, &'static str)] = &[];
 
-    /// The coverage points, which some run must reach: the messages of [`Env::reachable`], [`Env::sometimes`] and
-    /// [`Env::always`].
+    /// The coverage points that at least one run must reach: the messages passed to [`Env::reachable`],
+    /// [`Env::sometimes`] and [`Env::always`].
     const POINTS: &'static [&'static str] = &[];
 
-    /// The guarantees of the target, which `ordalia list claims` lists and tests.
+    /// The target's guarantees, which `ordalia list claims` lists and `ordalia bench claims` tests.
     const CLAIMS: &'static [Claim] = &[];
 
-    /// The default number of nodes of a real test.
+    /// The default cluster size for tests with real processes.
     const NODES: u16 = 5;
 
     /// Starts the node, or restarts it from its durable state.
     ///
     /// # Errors
-    /// Fails if the configuration is invalid, or if the durable state is damaged. Never treat damaged storage as empty.
+    /// Fails if the configuration is invalid or the durable state is corrupt. Never treat corrupt storage as
+    /// empty.
     fn start(
         config: &NodeConfig,
         disk: Recovered<Self::Record>,
@@ -74,63 +78,67 @@ pub trait Node: Sized + Debug + 'static {
     /// Handles one input, and writes the resulting effects to `out`. It must not block or do any I/O.
     fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Effects<Self>);
 
-    /// Parses a client's request. If the type of requests has `#[serde(try_from = "Body")]`, override this method to save
-    /// a copy of each body.
+    /// Parses a client's request. If the request type uses `#[serde(try_from = "Body")]`, override this
+    /// method to avoid copying each body.
     ///
     /// # Errors
-    /// Fails if the body does not have the form of a request.
+    /// Fails if the body is not a valid request.
     fn parse_request(body: &Body) -> Result<Self::Request, BodyError> {
         body.read()
     }
 
-    /// The role, term and leader that the node reports. Faults that aim at the leader need them. It is read several times
-    /// per second, so it should be small. By default the role is `node`, and there is no leader.
+    /// Returns the node's role, term and known leader, which faults need in order to target the leader. The
+    /// status is polled several times per second, so keep it small. The default has the `node` role and no
+    /// leader.
     fn status(&self) -> Status {
         Status::new("node")
     }
 
-    /// The role, term and leader of [`status`](Self::status). The simulator reads them hundreds of times per second, so
-    /// override this method if the other fields of the status are expensive.
+    /// Returns just the role, term and leader from [`status`](Self::status). The simulator polls them
+    /// hundreds of times per second, so override this method if the other status fields are expensive to
+    /// compute.
     fn brief_status(&self) -> Status {
         self.status()
     }
 
-    /// Returns the state machine and the length of the log, for `GET /status` of `ordalia cluster up --http`. Tests never ask for
-    /// it. `None` if the node does not show them.
+    /// Returns the state machine and log length, or `None` if the node does not expose them. Used by `GET
+    /// /status` in `ordalia cluster up --http`, and never by tests.
     fn inspect(&self) -> Option<Inspection> {
         None
     }
 
-    /// Returns the messages to send instead of `message` while the node is [Byzantine](crate::byzantine). With `None` the
-    /// harness falsifies the message, without knowing the node's keys or which change does the most harm.
+    /// Returns the messages to send instead of `message` while the node is [Byzantine](crate::byzantine). If
+    /// this returns `None`, the harness corrupts the message generically, without knowing the node's keys or
+    /// which change would do the most harm.
     fn falsify(&self, behaviour: Behaviour, message: &Self::Message) -> Option<Vec<Self::Message>> {
         let _ = (behaviour, message);
         None
     }
 
-    /// The groups of a cluster of this size. Each node is in exactly one group, and at least one group takes
-    /// clients.
+    /// Returns the node groups for a cluster of this size. Each node must be in exactly one group, and at
+    /// least one group must accept clients.
     fn groups(nodes: u16, options: &BTreeMap<String, String>) -> Vec<Group> {
         let _ = options;
         Group::all_electing(nodes)
     }
 
-    /// The peers that this node sends messages to. There are no links to others, and no link faults.
+    /// Returns the peers that this node sends messages to. Links, and therefore link faults, exist only for
+    /// these peers.
     fn neighbours(config: &NodeConfig) -> Vec<NodeId> {
         config.peers().collect()
     }
 
-    /// What the algorithm assumes with these options, and its trigger points for faults. By default it is an asynchronous
-    /// algorithm whose nodes recover from their disks.
+    /// Returns the algorithm's assumptions and fault triggers for these options. The default is the
+    /// asynchronous crash-recovery model.
     fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
         let _ = options;
         FaultModel::default()
     }
 
-    /// The external service that the nodes call; `None` for targets that call none.
+    /// Creates the external service that the nodes call, if any.
     ///
-    /// Nodes find its address in the option [`NodeConfig::API_URL`]. `seed` is for random values that the service
-    /// needs before its first call.
+    /// Nodes read its address from the [`NodeConfig::API_URL`] option. Use `seed` for any random values that
+    /// the service needs before its first call.
     fn external_service(
         options: &BTreeMap<String, String>,
         bugs: &BTreeSet<String>,
@@ -140,17 +148,17 @@ pub trait Node: Sized + Debug + 'static {
         None
     }
 
-    /// Checks that a cluster of this size is possible with these options.
+    /// Checks that this cluster size is valid with these options.
     ///
     /// # Errors
-    /// Fails if it is not possible. The message is shown to the user, and should say what is expected.
+    /// Fails if the size is invalid. The message is shown to the user, and should describe what is expected.
     fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), String> {
         let _ = (nodes, options);
         Ok(())
     }
 
-    /// Invariants over the states of all nodes. The simulator checks them after every step. A violation ends the run
-    /// and is reported under the name of the invariant.
+    /// Returns invariants over the state of all nodes, which the simulator checks after every step. A
+    /// violation ends the run and is reported under the invariant's name.
     fn invariants() -> Vec<Invariant<Self>> {
         Vec::new()
     }
@@ -161,14 +169,14 @@ pub trait Node: Sized + Debug + 'static {
         Purpose::Operation
     }
 
-    /// The metrics that theory predicts for a cluster of `n` nodes with these options.
+    /// Returns the theoretically predicted metrics for a cluster of `n` nodes with these options.
     fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
         let _ = (n, options);
         Vec::new()
     }
 
-    /// The cluster sizes that a sweep of the simulator draws from; repeat a size to draw it more often. Never
-    /// empty. Large clusters are rare by default, because they are slow.
+    /// Returns the cluster sizes that simulator sweeps sample from. The list must not be empty; include a
+    /// size several times to increase its weight. Large clusters are slow, so they are rare by default.
     fn sizes() -> &'static [u16] {
         &[1, 2, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7, 8, 9]
     }
@@ -186,7 +194,7 @@ pub fn at_least(min_nodes: u16, nodes: u16, why: &str) -> Result<(), String> {
     }
 }
 
-/// An input of a node.
+/// An input to a node.
 #[derive(Clone, Debug)]
 pub enum Input<N: Node> {
     /// A peer's message arrived.
@@ -207,41 +215,41 @@ pub enum Input<N: Node> {
     Timer(N::Timer),
     /// The outcome of an [`Effect::HttpCall`](crate::Effect::HttpCall).
     HttpReply {
-        /// The number that the node gave to the call.
+        /// The id that the node assigned to the call.
         call: u64,
-        /// The HTTP status of the reply, or why there is none.
+        /// The reply's HTTP status, or the error if no reply arrived.
         outcome: Result<u16, HttpCallError>,
     },
 }
 
-/// Identifies a client's request until it is answered. Unique within one incarnation of the node.
+/// Identifies a client's request until the node replies. Unique within one incarnation of the node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Ticket(pub u64);
 
 /// The configuration of a node.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct NodeConfig {
-    /// The id of the node that is configured.
+    /// This node's id.
     pub id: NodeId,
-    /// All nodes of the cluster, including this one, in order.
+    /// All nodes in the cluster, including this one, in order.
     pub nodes: Vec<NodeId>,
-    /// The options of the target by name; absent ones have their default.
+    /// The target options, keyed by name. Unset options use their defaults.
     pub options: BTreeMap<String, String>,
     /// The names of the planted bugs.
     pub bugs: BTreeSet<String>,
 }
 
 impl NodeConfig {
-    /// The option with the address of the external service. The driver sets it if [`Node::external_service`] returns
-    /// one: `http://api.sim` in the simulator. The node chooses the path of its calls.
+    /// The option that holds the external service's address (`http://api.sim` in the simulator). The driver
+    /// sets it if [`Node::external_service`] returns a service. The node chooses the URL path.
     pub const API_URL: &'static str = "api-url";
 
-    /// The nodes other than this one, in order.
+    /// Iterates over all other nodes in order.
     pub fn peers(&self) -> impl Iterator<Item = NodeId> + '_ {
         self.nodes.iter().copied().filter(|node| *node != self.id)
     }
 
-    /// Whether the bug with this name is planted.
+    /// Returns true if the named bug is planted.
     pub fn has_bug(&self, name: &str) -> bool {
         self.bugs.contains(name)
     }
@@ -250,7 +258,7 @@ impl NodeConfig {
 /// The durable state that a node starts from: the last snapshot, and the records after it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Recovered<R> {
-    /// The state of the last [`Effect::Snapshot`](crate::Effect::Snapshot).
+    /// The state saved by the last [`Effect::Snapshot`](crate::Effect::Snapshot).
     pub snapshot: Option<Vec<u8>>,
     /// The records after the snapshot, or all records if there is none, in the order in which they were written.
     pub records: Vec<R>,
@@ -265,8 +273,8 @@ impl<R> Default for Recovered<R> {
 /// Why a node could not start.
 #[derive(Debug, Error)]
 pub enum StartError {
-    /// The durable state is damaged.
-    #[error("the stored state is damaged: {0}")]
+    /// The durable state is corrupt.
+    #[error("the stored state is corrupt: {0}")]
     Corrupt(String),
     /// The configuration is invalid.
     #[error("{0}")]

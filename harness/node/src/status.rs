@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::NodeId;
 
-/// The state of a node as it reports it: shown on the progress line, logged, and used to choose the targets of faults
+/// A node's self-reported state. It is shown on the progress line, logged, and used to select fault targets
 /// by role.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Status {
@@ -16,7 +16,7 @@ pub struct Status {
     /// The term, epoch or ballot, in algorithms that have one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub term: Option<u64>,
-    /// The leader according to this node, or `None` if it knows none.
+    /// The leader according to this node, or `None` if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<NodeId>,
     /// Everything else worth showing: `commit_index`, `applied_index`, …
@@ -24,17 +24,19 @@ pub struct Status {
     pub fields: BTreeMap<String, Value>,
 }
 
-/// The data of a replica, so that a person can compare replicas. It can be large, so it is read only on demand.
+/// A dump of a replica's data, for comparing replicas manually. It can be large, so it is read only on
+/// demand.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Inspection {
     /// The state that results from all entries that this node has applied, such as a map from keys to values.
     pub state_machine: Value,
-    /// The number of entries that were appended to its log, including uncommitted ones and those that a snapshot replaced.
+    /// The number of entries appended to the node's log, including uncommitted entries and those compacted
+    /// into a snapshot.
     pub log_length: u64,
 }
 
 impl Status {
-    /// The name of the field with the position up to which the node knows its log to be committed.
+    /// The name of the field that holds the highest log index that the node knows to be committed.
     pub const COMMIT_INDEX: &str = "commit_index";
 
     /// Creates a status that has only a role.
@@ -49,7 +51,7 @@ impl Status {
         self
     }
 
-    /// Whether the node says that it is the leader.
+    /// Returns true if the node claims to be the leader.
     pub fn is_leader(&self) -> bool {
         self.role == "leader"
     }

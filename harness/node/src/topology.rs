@@ -1,30 +1,30 @@
-//! The description of a whole cluster, without the type of its nodes.
+//! A type-erased description of a whole cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{ExternalService, FaultModel, Group, InvariantInfo, Node, NodeConfig, NodeId, Theory};
 
-/// A function that makes the external service of a cluster from options, bugs and a seed.
+/// A function that creates a cluster's external service from options, bugs and a seed.
 pub type MakeExternalService =
     fn(&BTreeMap<String, String>, &BTreeSet<String>, u64) -> Option<Box<dyn ExternalService>>;
 
 /// A function that checks whether a number of nodes is valid with these options.
 pub type CheckSize = fn(u16, &BTreeMap<String, String>) -> Result<(), String>;
 
-/// The functions of [`Node`] that describe a whole cluster, for code that does not know the type of the node.
+/// The [`Node`] functions that describe a whole cluster, for code that does not know the node type.
 #[derive(Clone, Copy, Debug)]
 pub struct Topology {
     /// Divides a cluster into groups; see [`Node::groups`].
     pub groups: fn(u16, &BTreeMap<String, String>) -> Vec<Group>,
     /// Lists the peers of a node; see [`Node::neighbours`].
     pub neighbours: fn(&NodeConfig) -> Vec<NodeId>,
-    /// Returns the assumptions and triggers for some options; see [`Node::fault_model`].
+    /// Returns the assumptions and triggers for the given options; see [`Node::fault_model`].
     pub fault_model: fn(&BTreeMap<String, String>) -> FaultModel,
     /// Creates the service that the nodes call; see [`Node::external_service`].
     pub external_service: MakeExternalService,
-    /// Checks a number of nodes; see [`Node::check_size`].
+    /// Validates a cluster size; see [`Node::check_size`].
     pub check_size: CheckSize,
-    /// Lists the cluster sizes that sweeps draw from; see [`Node::sizes`].
+    /// Lists the cluster sizes that sweeps sample from; see [`Node::sizes`].
     pub sizes: fn() -> &'static [u16],
     /// Returns the predicted metrics; see [`Node::theory`].
     pub theory: fn(f64, &BTreeMap<String, String>) -> Vec<Theory>,

@@ -1,18 +1,20 @@
-//! The JSON format of messages between clients and nodes, and between nodes: Maelstrom's.
+//! The wire format for client and peer messages, which is Maelstrom's JSON protocol.
 //!
-//! One object a line: `{"src": "c1", "dest": "n1", "body": {"type": "read", "msg_id": 7, "key": "x"}}`.
-//! The body of the reply has `in_reply_to` with the `msg_id` of the request. The `src` distinguishes messages
-//! of peers from requests of clients: peers are called `n1`, `n2`, …
+//! Each line is one object: `{"src": "c1", "dest": "n1", "body": {"type": "read", "msg_id": 7, "key": "x"}}`.
+//! A reply's body sets `in_reply_to` to the request's `msg_id`. The `src` field distinguishes peer messages
+//! from client requests: peers are named `n1`, `n2`, …
 //!
-//! Each message of a peer also has the `token` of the run, so that no other process can speak as a node. It is not sent
-//! once for each connection, because the links may drop, repeat or reorder any line.
+//! Every peer message also carries the run's `token`, so that other processes cannot impersonate a node. The
+//! token is sent per message rather than per connection, because links may drop, duplicate or reorder any
+//! line.
 //!
-//! The driver itself answers three requests, for every node: `status` with a [`StatusBody`], `inspect` with an
-//! [`InspectBody`], and `ping`. Peers also send each other pings that get no reply, so that there is traffic on idle links.
+//! The driver handles three requests itself on behalf of every node: `status` (which returns a
+//! [`StatusBody`]), `inspect` (which returns an [`InspectBody`]) and `ping`. Peers also exchange one-way
+//! pings to keep traffic flowing on idle links.
 //!
-//! # The status includes the number of fsyncs
-//! A killed process cannot report it at its end. So each status has the number so far, and the total of a killed node is a
-//! lower bound.
+//! # The status includes the fsync count
+//! A killed process cannot report its final count, so every status includes a running total. For a killed
+//! node, that total is a lower bound.
 
 use serde::{Deserialize, Serialize};
 
@@ -23,13 +25,13 @@ use crate::{Body, BodyError, Inspection, Key, NodeEvent, NodeEventKind, NodeId, 
 pub struct Envelope<B> {
     /// The name of the sender: a node such as `n1`, or a client such as `c1`.
     pub src: String,
-    /// The name of the receiver, in the same form as that of the sender.
+    /// The name of the receiver, in the same format as `src`.
     pub dest: String,
     /// The content of the message.
     pub body: B,
 }
 
-/// The text of a message between nodes up to its body. The caller appends the body and a closing `}`.
+/// Returns the JSON that precedes a peer message's body. The caller appends the body and a closing `}`.
 pub fn peer_head(from: NodeId, to: NodeId, token: &str) -> String {
     // The token may come from a user, so it is escaped as JSON.
     let token = Value::from(token);
@@ -39,9 +41,9 @@ pub fn peer_head(from: NodeId, to: NodeId, token: &str) -> String {
 /// The body of a client's request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestBody {
-    /// Chosen by the client; repeated in the reply.
+    /// An id chosen by the client and echoed in the reply.
     pub msg_id: u64,
-    /// The type and the fields of the request, which are written beside `msg_id`.
+    /// The request's type and fields, serialized alongside `msg_id`.
     #[serde(flatten)]
     pub request: Body,
 }
@@ -51,7 +53,7 @@ pub struct RequestBody {
 pub struct ReplyBody {
     /// The request's `msg_id`.
     pub in_reply_to: u64,
-    /// The reply. A refusal has the type `error`: `{"type": "error", "code": 22, "text": "…"}`
+    /// The reply. Errors use the `error` type: `{"type": "error", "code": 22, "text": "…"}`
     #[serde(flatten)]
     pub reply: Body,
 }
@@ -60,7 +62,7 @@ pub struct ReplyBody {
 const ERROR: &str = "error";
 
 impl ReplyBody {
-    /// The reply to the request with this `msg_id`.
+    /// Creates a reply to the request with the given `msg_id`.
     pub fn new(in_reply_to: u64, result: Result<Body, Refusal>) -> Self {
         #[derive(Serialize)]
         struct Error {
@@ -72,10 +74,10 @@ impl ReplyBody {
         Self { in_reply_to, reply }
     }
 
-    /// The reply or the refusal.
+    /// Returns the response or the node's error.
     ///
     /// # Errors
-    /// Fails if the reply has the type `error`, but not the fields of a refusal.
+    /// Fails if the reply's type is `error` but it lacks the required error fields.
     pub fn result(self) -> Result<Result<Body, Refusal>, BodyError> {
         if self.reply.kind() == ERROR { self.reply.read().map(Err) } else { Ok(Ok(self.reply)) }
     }
@@ -87,11 +89,11 @@ impl ReplyBody {
 pub struct StatusBody {
     /// The request's `msg_id`.
     pub in_reply_to: u64,
-    /// The node that answers.
+    /// The responding node.
     pub node: NodeId,
-    /// The process id of the node. It tells the node from an orphan of an earlier run.
+    /// The node's process id, which distinguishes it from an orphan left by an earlier run.
     pub pid: u32,
-    /// The number of fsync calls of this process, if its host counts them.
+    /// The number of fsync calls made by this process, if its host counts them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fsyncs: Option<u64>,
     /// The status of the node.
@@ -103,17 +105,17 @@ pub struct StatusBody {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "inspect_ok")]
 pub struct InspectBody {
-    /// The data of the node; `None` if it does not show any.
+    /// The node's data, or `None` if it does not expose any.
     pub inspection: Option<Inspection>,
 }
 
-/// A line of a node's `events.jsonl`. Times are those of the system's monotonic clock, in nanoseconds.
+/// A line in a node's `events.jsonl`. Times are read from the system's monotonic clock, in nanoseconds.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum NodeEventLine {
     /// An event that the node added to the history.
     NodeEvent {
-        /// When the event was written, which is before any later effect of the node was carried out.
+        /// When the event was written, which is always before the node's subsequent effects were executed.
         time: u64,
         /// The logical thread of the node; see [`NodeEvent::slot`].
         slot: u16,
@@ -127,7 +129,7 @@ pub enum NodeEventLine {
         key: Option<Key>,
         /// The argument of an invocation, or the result of a completion.
         value: Value,
-        /// The kind of error and an explanation, if the operation failed or its outcome is unknown.
+        /// The error kind and an explanation, if the operation failed or is indeterminate.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         error: Option<(String, String)>,
     },

@@ -1,8 +1,9 @@
-//! The targets and workloads of a program.
+//! The targets and workloads available in a binary.
 //!
 //! # A catalog owns its names
-//! Compiled nodes and workloads describe themselves with constants (`NodeInfo`, `WorkloadInfo`). The catalog converts them to
-//! a `Declaration` and a `WorkloadEntry`, which can also be made at run time, as from a target file.
+//! Compiled nodes and workloads describe themselves with constants (`NodeInfo`, `WorkloadInfo`). The catalog
+//! converts them to a `Declaration` and a `WorkloadEntry`, which can also be created at run time, for example
+//! from a target file.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -34,7 +35,7 @@ pub use simulator::{Abilities, Simulator};
 pub use startable::{Startable, is_required};
 pub use workload::{MakeWorkload, WorkloadEntry};
 
-/// The targets and workloads of a program. Their names are unique. The first target is the default.
+/// The targets and workloads available in a binary. Names are unique, and the first target is the default.
 #[derive(Clone, Debug, Default)]
 pub struct Catalog {
     targets: Vec<TargetEntry>,
@@ -53,14 +54,14 @@ pub struct Catalog {
     not_built: Vec<(&'static str, &'static str)>,
 }
 
-/// A target whose nodes are part of this program.
+/// A target whose nodes are compiled into this binary.
 #[derive(Clone, Copy, Debug)]
 pub struct TargetEntry {
     /// The name, requests, options and bugs of the target.
     pub info: NodeInfo,
     /// The sizes, groups, links, fault model and invariants of the target's clusters.
     pub topology: Topology,
-    /// Runs one node in this process, until the node ends. `None` if the target is only simulated.
+    /// Runs one node in this process until it exits. `None` for simulation-only targets.
     #[cfg(feature = "real")]
     pub host: Option<RunNode>,
     /// Creates the clients of real runs. `None` if they use the built-in wire protocol.
@@ -69,7 +70,7 @@ pub struct TargetEntry {
     /// An installed store that can back the target's external service, if there is one.
     #[cfg(feature = "real")]
     pub store: Option<StoreEntry>,
-    /// What simulates its tests.
+    /// The simulator that runs the target's tests.
     pub simulator: &'static dyn Simulator,
     /// Whether this program can also run the nodes as real processes.
     pub has_real_nodes: bool,
@@ -77,20 +78,20 @@ pub struct TargetEntry {
     pub check_options: fn(TargetSettings, u16) -> Result<(), String>,
     /// The names of the workloads that test the target. The first one is the default.
     pub workloads: &'static [&'static str],
-    /// Bugs that only certain workloads find, with these workloads.
+    /// Bugs that only certain workloads can expose, paired with those workloads.
     pub shown_by: &'static [(&'static str, &'static [&'static str])],
-    /// The workloads of `shown_by` that get seeds of a sweep only if one of their bugs is planted.
+    /// The workloads in `shown_by` that sweeps skip unless one of their bugs is planted.
     pub on_request: &'static [&'static str],
-    /// Bugs that the faults of a plain sweep cannot find, with the faults that do.
+    /// Bugs that a default sweep's faults cannot expose, paired with faults that can.
     pub shown_under: &'static [(&'static str, &'static str)],
-    /// The guarantees of the target, which `list claims` lists and tests.
+    /// The target's guarantees, which `list claims` lists and `bench claims` tests.
     pub claims: &'static [Claim],
-    /// The default number of nodes of a run.
+    /// The default cluster size.
     pub nodes: u16,
 }
 
 impl TargetEntry {
-    /// Creates the entry of the target whose nodes have the type `N`.
+    /// Creates the entry for a target with node type `N`.
     pub const fn new<N: Node + 'static>() -> Self {
         Self {
             info: N::INFO,
@@ -113,22 +114,23 @@ impl TargetEntry {
         }
     }
 
-    /// The name of the target's default workload.
+    /// Returns the name of the target's default workload.
     pub fn workload(&self) -> &'static str {
         self.workloads.first().copied().unwrap_or_default()
     }
 
-    /// The faults that are needed to find these bugs, as for `--faults`. `None` if those of a plain sweep suffice.
+    /// Returns the faults required to expose these bugs, in `--faults` syntax, or `None` if a default sweep
+    /// suffices.
     pub fn faults_for(&self, bugs: &[String]) -> Option<String> {
         let planted = self.shown_under.iter().filter(|(name, _)| bugs.iter().any(|bug| bug == name));
         let faults: BTreeSet<&str> = planted.flat_map(|(_, faults)| faults.split(',')).collect();
         (!faults.is_empty()).then(|| Vec::from_iter(faults).join(","))
     }
 
-    /// Checks that a cluster can have this number of nodes with these options.
+    /// Checks that this cluster size is valid with these options.
     ///
     /// # Errors
-    /// Fails if the target refuses the size. The message says what is expected.
+    /// Fails if the target rejects the size. The message describes what is expected.
     pub fn check_size(&self, nodes: u16, options: &BTreeMap<String, String>) -> Result<(), Failure> {
         let refused = |why| Failure::usage(format!("{}: {why}", self.info.name));
         (self.topology.check_size)(nodes, options).map_err(refused)
@@ -150,7 +152,7 @@ impl Catalog {
         self
     }
 
-    /// The names of the workloads whose requests a target supports.
+    /// Returns the names of the workloads whose requests a target supports.
     pub fn workloads_for(&self, info: &Declaration) -> String {
         let possible = self
             .workloads
@@ -160,7 +162,7 @@ impl Catalog {
         Vec::from_iter(own.into_iter().chain(possible.map(|workload| workload.name.as_str()))).join(", ")
     }
 
-    /// Notes that a target is absent because the program was built without this cargo feature.
+    /// Records that a target is unavailable because the binary was built without the given cargo feature.
     #[must_use]
     pub fn not_built(mut self, target: &'static str, feature: &'static str) -> Self {
         self.not_built.push((target, feature));
@@ -179,7 +181,7 @@ impl Catalog {
         self
     }
 
-    /// Adds all built-in workloads, with their sections of reports.
+    /// Adds all built-in workloads and their report sections.
     #[must_use]
     pub fn with_built_in_workloads(self) -> Self {
         let catalog = ordalia_workloads::ALL.iter().copied().fold(self, Self::workload);
@@ -199,38 +201,38 @@ impl Catalog {
         self
     }
 
-    /// Sets the name of the program, for the commands that repeat tests.
+    /// Sets the program name used in reproduction commands.
     #[must_use]
     pub fn named(self, program: String) -> Self {
         Self { program: Some(program), ..self }
     }
 
-    /// The name of the program, as it appears in the commands that repeat tests.
+    /// Returns the program name used in reproduction commands.
     pub fn program(&self) -> &str {
         self.program.as_deref().unwrap_or("ordalia")
     }
 
-    /// The targets whose nodes are part of this program.
+    /// Returns the targets that are compiled into this binary.
     pub fn targets(&self) -> &[TargetEntry] {
         &self.targets
     }
 
-    /// All workloads, in the order in which they were added.
+    /// Returns all workloads in insertion order.
     pub fn workloads(&self) -> &[Arc<WorkloadEntry>] {
         &self.workloads
     }
 
-    /// The sections that workloads add to reports.
+    /// Returns the report sections that workloads contribute.
     pub fn sections(&self) -> &[Section] {
         &self.sections
     }
 
-    /// The checkers of properties: those for all histories, and those of the workloads.
+    /// Iterates over the property checkers, both general and workload-specific.
     pub fn checkers(&self) -> impl Iterator<Item = &'static CheckerInfo> {
         PROPERTIES.iter().chain(self.workloads.iter().flat_map(|workload| workload.checkers))
     }
 
-    /// The name, requests, options and bugs of every target.
+    /// Iterates over every target's name, requests, options and bugs.
     pub fn infos(&self) -> impl Iterator<Item = &Declaration> {
         let infos = self.declarations.iter();
         #[cfg(feature = "real")]
@@ -238,12 +240,12 @@ impl Catalog {
         infos
     }
 
-    /// The name of the default target.
+    /// Returns the name of the default target.
     pub fn default_target(&self) -> &str {
         self.infos().next().map_or("", |info| &info.name)
     }
 
-    /// The target of that name, if its nodes are part of this program.
+    /// Looks up a compiled-in target by name.
     ///
     /// # Errors
     /// Fails if there is no such target. The message lists all targets.
@@ -260,7 +262,7 @@ impl Catalog {
         Err(unknown("target", "target", name, self.targets.iter().map(|target| target.info.name)))
     }
 
-    /// The workload of that name.
+    /// Looks up a workload by name.
     ///
     /// # Errors
     /// Fails if there is no such workload. The message lists all workloads.
@@ -286,11 +288,11 @@ impl Catalog {
         for (name, value) in options {
             let names = || info.options.iter().map(|option| option.name.as_str());
             let Some(option) = info.options.iter().find(|option| option.name == *name) else {
-                return Err(unknown("options", &format!("option of {}", info.name), name, names()));
+                return Err(unknown("options", &format!("{} option", info.name), name, names()));
             };
             let known = option.values.is_empty() || option.values.contains(value);
             if !known {
-                let what = format!("value of --{name}");
+                let what = format!("--{name} value");
                 return Err(unknown("options", &what, value, option.values.iter().map(String::as_str)));
             }
             #[cfg(feature = "real")]
@@ -314,7 +316,7 @@ impl Catalog {
 /// Fails if the target does not have one of the bugs. The message lists its bugs.
 pub fn check_bugs(info: &Declaration, requested: &[String]) -> Result<(), Failure> {
     let names = || info.bugs.iter().map(|bug| bug.name);
-    let what = format!("bug of {}", info.name);
+    let what = format!("{} bug", info.name);
     match requested.iter().find(|requested| !names().any(|name| name == requested.as_str())) {
         Some(name) => Err(unknown("target", &what, name, names())),
         None => Ok(()),

@@ -1,7 +1,7 @@
-//! Which workloads make the requests of each target.
+//! Determines which workloads send each of a target's request types.
 //!
-//! No workload can find a defect behind a request that it does not make. So the requests are not declared, but recorded
-//! in short simulated tests without faults.
+//! A workload cannot find a bug in a request that it never sends, so requests are recorded in short,
+//! fault-free simulations rather than declared.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -36,7 +36,7 @@ pub struct RequestType {
     pub made_by: Vec<String>,
 }
 
-/// The types of request of all targets.
+/// Returns the request types of all targets.
 ///
 /// # Errors
 /// Fails if a workload cannot be simulated.

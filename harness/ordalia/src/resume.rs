@@ -19,7 +19,7 @@ pub type Note<'a> = &'a dyn Fn(&str);
 /// Where a batch keeps its [`Checkpoint`].
 #[derive(Clone, Copy, Debug)]
 pub struct Resume<'a> {
-    /// A directory of results, or the work directory of a shard.
+    /// A results directory, or a shard's work directory.
     pub directory: &'a Path,
     /// True to drop the results of earlier processes.
     pub fresh: bool,
@@ -92,7 +92,7 @@ impl StoredBatch<'_> {
 
 /// The notice that the results of earlier processes are not used.
 pub fn discarded(stale: &Stale) -> String {
-    format!("{stale}, so the tests that ran earlier are discarded")
+    format!("{stale}, so the earlier test results are discarded")
 }
 
 /// Returns the fingerprint of this build, and of the executables and schedules that the plans name. That is complete for simulated

@@ -1,7 +1,8 @@
-//! Runs the simulated tests of many seeds in parallel.
+//! Runs simulated tests for many seeds in parallel.
 //!
-//! A seed takes milliseconds, and a durable line for each would slow the sweep down. So the journal gets a line for all seeds of
-//! a second. A killed sweep loses that second, whose seeds give the same results when they run again.
+//! A seed takes only milliseconds, so syncing a journal line for each would slow the sweep down. Results are
+//! therefore journalled once per second. A killed sweep loses the last second, but those seeds produce the
+//! same results when rerun.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -33,12 +34,12 @@ const MAX_DESCRIBED: usize = 20;
 pub struct Sweep<'a> {
     /// The tests.
     pub tests: &'a SimTests,
-    /// The seeds to run, one test for each. The end is excluded. If it is `u64::MAX`, the range is open, and means as many seeds
-    /// as fit into the time.
+    /// The half-open range of seeds to run, one test per seed. An end of `u64::MAX` means as many seeds as
+    /// the time limit allows.
     pub seeds: Range<u64>,
     /// How many tests run in parallel, at least 1.
     pub jobs: usize,
-    /// The time after which no more tests begin. That of earlier processes counts.
+    /// The time after which no new tests are started, including time spent before the sweep was resumed.
     pub time: Option<Duration>,
     /// Whether to stop at the first failure.
     pub fail_fast: bool,
@@ -50,7 +51,7 @@ pub struct Sweep<'a> {
     pub resume: Option<Resume<'a>>,
 }
 
-/// How the caller follows and stops a sweep.
+/// Hooks for monitoring and stopping a sweep.
 #[derive(Clone, Copy)]
 pub struct SweepWatcher<'a> {
     /// Stops the sweep cleanly when it returns true.
@@ -80,7 +81,7 @@ pub struct Swept {
     pub ran: u64,
     /// The number of valid runs.
     pub valid: u64,
-    /// The number of unknown runs, without the thin ones.
+    /// The number of unknown runs, excluding those that merely lack evidence on their own.
     pub unknown: u64,
     /// The number of invalid runs.
     pub invalid: u64,
@@ -90,7 +91,7 @@ pub struct Swept {
     pool: Pool,
     /// The duration of the sweep, in seconds of wall time.
     pub wall_s: f64,
-    /// The virtual time of all tests together, in seconds.
+    /// The total virtual time across all tests, in seconds.
     pub virtual_s: f64,
     /// The number of messages that nodes received.
     pub messages: u64,
@@ -100,7 +101,7 @@ pub struct Swept {
     pub failures: Vec<(u64, String, String)>,
     /// The seeds with an unknown verdict in ascending order, each with a checker and its reason.
     pub unknowns: Vec<(u64, String, String)>,
-    /// What the nodes asserted in all runs together.
+    /// The nodes' assertions, merged across all runs.
     pub assertions: Assertions,
     /// Whether all coverage points must be reached.
     #[serde(skip)]
@@ -147,7 +148,7 @@ struct Chunk {
     elapsed_ms: u64,
 }
 
-/// The number of processors of this machine.
+/// Returns the number of CPUs on this machine.
 pub fn processors() -> usize {
     std::thread::available_parallelism().map_or(1, usize::from)
 }
@@ -178,7 +179,8 @@ impl Sweep<'_> {
         }
     }
 
-    /// Like [`Sweep::run`], but `on_result` also gets the result of each seed, including those of earlier processes.
+    /// Like [`Sweep::run`], but also passes each seed's result to `on_result`, including results from earlier
+    /// processes.
     pub(crate) fn run_each(
         &self,
         watcher: SweepWatcher<'_>,
@@ -205,7 +207,7 @@ impl Sweep<'_> {
         source.conclude()
     }
 
-    /// The settings that must be the same for a sweep to go on from an earlier one, besides the plan.
+    /// Returns the settings, other than the plan, that must match for a sweep to resume an earlier one.
     fn identity(&self) -> impl Serialize {
         (self.seeds.clone(), self.check_determinism)
     }
@@ -293,7 +295,7 @@ impl<'a> SeedSource<'a> {
         self.swept.invalid > 0
     }
 
-    /// Writes the waiting results to the journal. If that fails, the sweep goes on without a journal.
+    /// Writes pending results to the journal. If that fails, the sweep continues without a journal.
     fn write_chunk(&mut self) {
         let mut chunk = std::mem::take(&mut self.chunk);
         chunk.elapsed_ms = span::in_ms(self.elapsed());
@@ -384,7 +386,8 @@ impl JobSource for SeedSource<'_> {
 }
 
 impl Swept {
-    /// The whole sweep as one test case. `tests` gives the commands that repeat its seeds.
+    /// Summarizes the whole sweep as a single test case. `tests` supplies the commands that reproduce its
+    /// seeds.
     pub fn test_case(&self, tests: &SimTests) -> TestCase {
         let mut case = TestCase::new(&format!("sim {}", tests.plan().target_words()), self.wall_s);
         for (verdict, list) in [(Verdict::Invalid, &self.failures), (Verdict::Unknown, &self.unknowns)] {
@@ -425,7 +428,7 @@ impl Swept {
     pub(crate) fn conclude(&mut self, planned: &Range<u64>) {
         if planned.end != u64::MAX && !self.interrupted {
             let change =
-                format!("use a longer --budget, or --seeds {}.. for as many seeds as fit", planned.start);
+                format!("use a longer --budget, or --seeds {}.. to run as many seeds as the budget allows", planned.start);
             self.pool.require_seeds(planned.end.saturating_sub(planned.start), self.ran, &change);
         }
         self.pool.require_completion(self.interrupted, &self.gaps);
@@ -436,7 +439,7 @@ impl Swept {
         self.coverage = self.pool.conclude();
     }
 
-    /// The verdict on the whole sweep. It is unknown until the sweep has ended.
+    /// Returns the verdict for the whole sweep, which is unknown until the sweep finishes.
     pub fn verdict(&self) -> Verdict {
         self.coverage.verdict()
     }

@@ -1,4 +1,4 @@
-//! The choices of a test by name, for people, and to compare seeds.
+//! A test's sampled settings by name, for display and for comparing seeds.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,11 +6,11 @@ use ordalia_store::plan::span;
 
 use crate::{Latency, SimSettings};
 
-/// The choices of a test: for each setting its value, or several, such as the kinds of its faults.
+/// Maps each of a test's settings to its value, or to several values, as with fault kinds.
 pub type Choices = BTreeMap<String, BTreeSet<String>>;
 
 impl SimSettings {
-    /// Lists all settings that a seed can draw. Settings that have their usual value may be absent.
+    /// Lists all settings that a seed can randomize. Settings with their default value may be omitted.
     pub fn choices(&self) -> Choices {
         let Self { nodes, concurrency, rate, shape, environment, .. } = self;
         let number = |number: Option<u64>| number.map(|number| number.to_string());
@@ -41,7 +41,7 @@ impl SimSettings {
         choices
     }
 
-    /// The choices on one line: `clients=8 faults=kill,pause nodes=4 …`.
+    /// Formats the sampled settings on one line: `clients=8 faults=kill,pause nodes=4 …`.
     pub fn described(&self) -> String {
         let choice = |(name, values): (String, BTreeSet<String>)| {
             format!("{name}={}", values.into_iter().collect::<Vec<_>>().join(","))

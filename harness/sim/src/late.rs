@@ -8,10 +8,10 @@ use ordalia_node::MessageTypes;
 
 use crate::rng::Rng;
 
-/// The most messages that are held. Later ones pass.
+/// The maximum number of held messages. Later ones pass through.
 const HELD: usize = 4096;
 
-/// The most copies of each type. A rare type, such as a snapshot, would not be among the first of all messages.
+/// The maximum number of copies per type. A global limit would crowd out rare types, such as snapshots.
 const COPIES: usize = 16;
 
 /// The messages that one fault keeps on one link.
@@ -20,7 +20,7 @@ pub(crate) struct LateMessages<M> {
     /// [`LinkChange::Hold`] or [`LinkChange::Replay`].
     change: LinkChange,
     pub(crate) types: MessageTypes,
-    /// Each message with its number, and that of its type.
+    /// Each message with its number and type index.
     kept: Vec<(u64, usize, M)>,
 }
 

@@ -1,25 +1,25 @@
-//! The deterministic simulator: the same nodes, clients and faults as with real processes, in one thread and in virtual
-//! time.
+//! The deterministic simulator, which runs the same nodes, clients and faults as a real test, on one thread
+//! and in virtual time.
 //!
-//! [`simulate`] runs one test. Everything derives from one seed: there is no wall clock, no thread, and no collection
-//! without a fixed order. So the same settings give the same run, event by event. Nodes are driven as by the real host
-//! (`ordalia-host`): a persisted record is durable before any later effect is executed, and timers fire after the
-//! messages that waited.
+//! [`simulate`] runs one test. Everything derives from a single seed, with no wall clock, threads or
+//! unordered collections, so the same settings reproduce the same run event for event. Nodes are driven just
+//! as the real host (`ordalia-host`) drives them: a persisted record is durable before any later effect
+//! executes, and timers fire after queued messages.
 //!
-//! | part | content |
+//! | module | purpose |
 //! |---|---|
-//! | `queue` | the event queue, in a total order |
-//! | `world/` | nodes, clients, faults and phases, driven by that queue |
-//! | `network`, `disk`, `clock` | the parts into which faults are injected |
-//! | `trace` | the events of a run |
-//! | `swarm`, `choices` | the test that a seed selects, and what it drew in words |
-//! | `store`, `verdict` | the run as a directory, and its verdict |
-//! | `shrink` | a smaller test that still fails |
-//! | `testing` | tools for tests of nodes |
+//! | `queue` | the totally ordered event queue |
+//! | `world/` | the nodes, clients, faults and phases driven by that queue |
+//! | `network`, `disk`, `clock` | the components that faults are injected into |
+//! | `trace` | a run's events |
+//! | `swarm`, `choices` | generates a test from a seed, and describes its sampled settings |
+//! | `store`, `verdict` | writes the run directory, and computes the verdict |
+//! | `shrink` | finds a smaller test that still fails |
+//! | `testing` | utilities for testing nodes |
 //!
-//! # The simulator and the runner share their decisions
-//! There is only one implementation of the phases (`ordalia-driver`), of the choice of a node by clients (`generator::Routing`), of finding the leader (in
-//! `nemesis`), and of what a run proves (the crate `judge`).
+//! # The simulator and the runner share their logic
+//! Both use the same implementation of test phases (`ordalia-driver`), client routing (`generator::Routing`),
+//! leader detection (`nemesis`) and verdicts (the `judge` crate).
 
 mod choices;
 mod clock;

@@ -15,7 +15,7 @@ use crate::Latency;
 use crate::late::{Kept, LateMessages};
 use crate::rng::Rng;
 
-/// The most messages that a cut link holds. Beyond that, the oldest is lost.
+/// The maximum number of messages that a cut link holds. Beyond that, the oldest is dropped.
 const HELD: usize = 4096;
 
 /// A link keeps copies to deliver again only up to this number of held messages. So they are old ones.

@@ -10,7 +10,7 @@ pub(crate) struct Queue<E> {
     heap: BinaryHeap<Reverse<Key>>,
     /// The keys of timeouts, in ascending order. They would otherwise make up most of the heap.
     timeouts: VecDeque<Key>,
-    /// The events. They are kept outside of the heap, so that the heap moves only keys.
+    /// The events, stored outside the heap so that it only has to move keys.
     slots: Vec<Option<E>>,
     free: Vec<u32>,
     /// The number of events that were ever added. The limit on the events of a test keeps it far from overflowing.

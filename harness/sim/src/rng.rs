@@ -1,5 +1,5 @@
-//! Random numbers. Each purpose has its own stream of the same seed. So more numbers for one purpose do not change
-//! the others.
+//! Random numbers. Each purpose has its own stream derived from the seed, so consuming more numbers for one
+//! purpose does not affect the others.
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -30,7 +30,7 @@ impl Rng {
         Self::stream(seed, purpose as u64)
     }
 
-    /// The generator for a single setting that a seed draws. So a new setting changes no other.
+    /// Creates the generator for one randomized setting, so that adding a setting does not affect the others.
     pub fn for_setting(seed: u64, name: &str) -> Self {
         // FNV-1a, because the stream must be the same on every machine.
         let add = |sum: u64, byte: u8| (sum ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3);
@@ -43,17 +43,17 @@ impl Rng {
         Self(rng)
     }
 
-    /// A uniformly distributed 64-bit number.
+    /// Samples a uniformly distributed 64-bit number.
     pub fn any(&mut self) -> u64 {
         self.0.random()
     }
 
-    /// True with this probability, 0 to 1. For 0 no number is drawn.
+    /// Returns true with the given probability, from 0 to 1. A probability of 0 consumes no random number.
     pub(crate) fn chance(&mut self, probability: f64) -> bool {
         probability > 0.0 && self.0.random::<f64>() < probability
     }
 
-    /// A number from 0 to `max`, inclusive.
+    /// Samples a number from 0 to `max`, inclusive.
     pub fn up_to(&mut self, max: u64) -> u64 {
         if max == 0 { 0 } else { self.0.random_range(0..=max) }
     }
@@ -75,7 +75,7 @@ impl Rng {
         &list[self.up_to(list.len() as u64 - 1) as usize]
     }
 
-    /// A latency from this distribution, in nanoseconds.
+    /// Samples a latency from this distribution, in nanoseconds.
     pub fn latency(&mut self, latency: crate::Latency) -> u64 {
         let spread = self.up_to(latency.spread_ns);
         // Rarely, an operation takes much longer.

@@ -1,4 +1,4 @@
-//! The result of a simulated test: the same records as of a real one.
+//! The result of a simulated test, with the same records as a real one.
 
 use ordalia_history::Event;
 use ordalia_store::record::{DiskTotals, FaultRecord, LinkTotals, RunInfo, StatusSample};
@@ -12,17 +12,18 @@ pub struct SimRun {
     /// The settings, phases and node deaths, as in `run.json`. The caller adds the version, the command and the name
     /// of the workload.
     pub info: RunInfo,
-    /// The history. Times count from the start of the load.
+    /// The history. Times are relative to the start of the load phase.
     pub events: Vec<Event>,
-    /// The log of the faults.
+    /// The fault log.
     pub faults: Vec<FaultRecord>,
-    /// The status of the nodes, five times per second. Unless it is requested, it has only the roles of the electing nodes.
+    /// Node statuses, sampled five times per second. Unless full statuses were requested, this contains only
+    /// the voters' roles.
     pub status: Vec<StatusSample>,
-    /// The numbers of messages on each link.
+    /// Message counts per link.
     pub links: Vec<LinkTotals>,
     /// The number of commits on the disk of each node.
     pub disks: Vec<DiskTotals>,
-    /// The trace. Empty unless requested. Times count from the start of the simulation.
+    /// The trace, which is empty unless requested. Times are relative to the start of the simulation.
     pub trace: Vec<TraceEvent>,
     /// The start of the load, in nanoseconds since the start of the simulation.
     pub load_start_ns: u64,
@@ -48,8 +49,8 @@ pub struct Effort {
     pub operations: u64,
 }
 
-/// The first difference between two runs, as text. `None` if they are equal. If both have a trace, it names the
-/// event.
+/// Describes the first difference between two runs, or returns `None` if they are identical. If both have
+/// traces, the description identifies the event.
 pub fn first_difference(first: &SimRun, second: &SimRun) -> Option<String> {
     let events = first.trace.iter().zip(&second.trace).enumerate();
     if let Some((at, (in_first, in_second))) = events.into_iter().find(|(_, (left, right))| left != right) {
@@ -67,11 +68,11 @@ pub fn first_difference(first: &SimRun, second: &SimRun) -> Option<String> {
     let parts = [
         ("the histories", first.events == second.events),
         ("the faults", first.faults == second.faults),
-        ("the status of the nodes", first.status == second.status),
-        ("the totals of the links", first.links == second.links),
+        ("the node statuses", first.status == second.status),
+        ("the link totals", first.links == second.links),
         ("the checksums", first.digest == second.digest),
     ];
     let part = parts.iter().find(|(_, same)| !same).map(|(what, _)| *what);
-    part.or_else(|| (first != second).then_some("the records of the runs"))
+    part.or_else(|| (first != second).then_some("the run records"))
         .map(|what| format!("{what} differ"))
 }

@@ -1,8 +1,8 @@
-//! A simulated run as a directory, with the files of a real one.
+//! Stores a simulated run as a run directory.
 //!
-//! # A simulated run has the files of a real one
-//! `sim` fills the same records, so `judge` and `report` read the same directory. In addition there are `sim.json`, which
-//! repeats the run exactly, and `trace.jsonl`.
+//! # Simulated and real runs have the same files
+//! `sim` writes the same records, so `judge` and `report` read the same layout. It adds `sim.json`, which
+//! allows an exact replay, and `trace.jsonl`.
 
 use ordalia_nemesis::Schedule;
 use ordalia_store::record::{RecordError, RunDirectory, write_history, write_json, write_json_lines};

@@ -1,5 +1,5 @@
-//! The verdict on a simulated test that was not stored. Its judgements are the same as from its directory. It lacks
-//! the member `claim`, because sweeps and shrinking have no use for the weaker claims.
+//! Computes the verdict for a simulated test without storing it. The judgements match those computed from a
+//! run directory, but the `claim` field is omitted, because sweeps and shrinking do not use weaker claims.
 
 use ordalia_generator::Workload;
 use ordalia_history::PairError;

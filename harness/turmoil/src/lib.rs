@@ -1,7 +1,8 @@
-//! Async Rust in Ordalia's simulated tests, with [turmoil] as the engine.
+//! Runs async Rust in Ordalia's simulated tests, with [turmoil] as the engine.
 //!
-//! Implement [`Service`]: a function that runs a node, and a client that performs an operation. Both are ordinary async code over
-//! turmoil's sockets and files. Ordalia adds the workloads, the faults, the checkers, the shrinker and the reports:
+//! Implement [`Service`] by providing a function that runs a node and a client that performs operations. Both
+//! are ordinary async code that uses turmoil's sockets and files. Ordalia supplies the workloads, faults,
+//! checkers, shrinker and reports:
 //!
 //! ```ignore
 //! #[test]
@@ -10,22 +11,22 @@
 //! }
 //! ```
 //!
-//! `harness/docs/how-to/async.md` is the guide.
+//! See `harness/docs/how-to/async.md` for a guide.
 //!
-//! | part | content |
+//! | module | purpose |
 //! |---|---|
-//! | `service` | what the user implements |
-//! | `engine` | the service as a target of a catalog |
-//! | `process` | a new process for each run, because a second run in the same process would differ |
-//! | `sandbox` | the clock and the random numbers of that process, and what it must not do |
-//! | `cluster` | one run: nodes, links, clients and faults, between the steps of turmoil |
+//! | `service` | the trait that you implement |
+//! | `simulator` | adapts a service to a catalog target |
+//! | `process` | spawns a fresh process per run, to keep runs reproducible |
+//! | `sandbox` | virtualizes that process's clock and randomness, and detects forbidden calls |
+//! | `cluster` | drives one run's nodes, links, clients and faults between turmoil steps |
 //!
-//! # Async code runs in turmoil, and each run has a process of its own
-//! A catalog knows only the trait `Simulator`, which turns `SimSettings` into a `SimRun`; sweeps, shrinking and reports are the
-//! same for both simulators. `ordalia-turmoil` drives the one nemesis and the one interpreter between the steps of turmoil.
-//! It replaces the clocks and `getrandom` of the C library, and tokio and `rand` keep seeds in globals, so a second run in
-//! one process would differ. The crate is outside the workspace, because turmoil turns on `test-util` in tokio for every
-//! crate that is built with it.
+//! # Async code runs in turmoil, with one process per run
+//! A catalog depends only on the `Simulator` trait, which turns `SimSettings` into a `SimRun`, so both
+//! simulators share sweeps, shrinking and reports. `ordalia-turmoil` drives the shared nemesis and
+//! interpreter between turmoil steps. It intercepts the C library's clocks and `getrandom`, but tokio and
+//! `rand` keep seeds in globals, so a second run in the same process would diverge. The crate lives outside
+//! the workspace because turmoil enables tokio's `test-util` feature for every crate built with it.
 
 mod cluster;
 mod process;
@@ -33,23 +34,24 @@ mod sandbox;
 mod service;
 mod simulator;
 
-/// The library of Ordalia, so that a service needs only this crate.
+/// The Ordalia library, re-exported so that a service only needs to depend on this crate.
 pub use ordalia;
 use ordalia::{Catalog, Simulated, Test};
 pub use service::{DATA, Service};
 pub use simulator::target;
-/// The version of turmoil that runs the service. Its sockets and files must be from this one.
+/// The version of turmoil that runs the service. The service must use this version's sockets and files.
 pub use turmoil;
 
-/// A test of the service `S` in the simulator, by default with the seeds `0..100`.
+/// Creates a simulated test for the service `S`, with seeds `0..100` by default.
 ///
-/// Each run is the test program itself, started again with only the running test function. So call this function on the thread
-/// of the test. Whatever the test does before `assert_valid` is done again for each run.
+/// Each run re-executes the test binary, filtered to the current test function, so call this from the test's
+/// own thread. Any code before `assert_valid` is executed again for every run.
 pub fn sim<S: Service>() -> Test<Simulated> {
     Test::simulating(target::<S>())
 }
 
-/// The service `S` with all built-in workloads, for `ordalia_cli::main`. Each run is the program itself, started again.
+/// Creates a catalog for `ordalia_cli::main` that contains the service `S` and all built-in workloads. Each
+/// run re-executes the current binary.
 pub fn catalog<S: Service>() -> Catalog {
     Catalog::default().with_entry(target::<S>()).with_built_in_workloads()
 }

@@ -1,7 +1,7 @@
-//! Each run has a process of its own: this program, started again.
+//! Gives each run its own process by re-executing the current binary.
 //!
-//! tokio, `rand` and the standard library keep seeds and counters in globals, so a second run in one process would differ from the
-//! first. A process can also be ended when the service blocks.
+//! tokio, `rand` and the standard library keep seeds and counters in globals, so a second run in the same
+//! process would diverge from the first. A separate process can also be terminated if the service blocks.
 
 use std::ffi::OsString;
 use std::fs::{self, File};
@@ -102,7 +102,7 @@ impl Launcher {
         let files = tempfile::Builder::new()
             .prefix("ordalia-turmoil")
             .tempdir()
-            .context("cannot make a directory")?;
+            .context("cannot create a temporary directory")?;
         fs::write(files.path().join(JOB), serde_json::to_vec(job)?)?;
         let log = File::create(files.path().join(OUTPUT))?;
         // The link still works when cargo has replaced the file.
@@ -115,13 +115,13 @@ impl Launcher {
             // An interrupt lets the runs in progress finish.
             .process_group(0)
             .status()
-            .context("cannot start this program again")?;
+            .context("cannot re-execute the current binary")?;
         let output =
             || fs::read(files.path().join(OUTPUT)).map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
         let Ok(json) = fs::read(files.path().join(RESULT)) else {
             return Err(anyhow!(
-                "the process of the simulation ended without a result ({status}). The service must not exit or abort, and the \
-                 program must reach the same test each time. Its last output:\n{}",
+                "the simulation process exited without a result ({status}). The service must not exit \
+                 or abort, and the program must reach the same test each time it runs. Last output:\n{}",
                 last_lines(&output()?)
             ));
         };

@@ -10,62 +10,72 @@ use turmoil::Result;
 /// The data directory of each node, in [turmoil's file system](turmoil::fs). It exists when the node starts.
 pub const DATA: &str = "/data";
 
-/// An async service with its client.
+/// An async service and its client.
 ///
-/// Each node is a host of turmoil whose name is its id: `n1`, `n2` and so on. The clients are on one more host, which no fault hits.
+/// Each node is a turmoil host named after its id: `n1`, `n2` and so on. The clients run on a separate host,
+/// which faults never affect.
 #[expect(async_fn_in_trait, reason = "the simulation has one thread, so the futures need not be `Send`")]
 pub trait Service: 'static {
-    /// The name of the target, its types of request, its options and its planted bugs.
+    /// The target's name, request types, options and planted bugs.
     const INFO: NodeInfo = NodeInfo { name: "service", about: "an async service", ..NodeInfo::UNDECLARED };
 
-    /// The names of the workloads that test the service. The seeds of a sweep take turns with them.
+    /// The names of the workloads that test the service. A sweep cycles through them.
     const WORKLOADS: &'static [&'static str] = &["register"];
 
-    /// The numbers of nodes from which each seed draws. The service must also run with the smallest of them and all sizes above it.
+    /// The cluster sizes that each seed samples from. The service must support every size from the smallest
+    /// one upwards.
     const SIZES: &'static [u16] = &[3, 3, 4, 5, 5];
 
-    /// The shortest election timeout, if the nodes elect a leader. Then [`status`](Self::status) must name the role `leader`.
-    /// Faults aim at that node, and a cluster without one has not recovered.
+    /// The minimum election timeout, if the nodes elect a leader. If set, [`status`](Self::status) must
+    /// report the `leader` role for that node. Faults target the leader, and a cluster is not considered
+    /// recovered until it has one.
     const ELECTION_TIMEOUT: Option<Duration> = None;
 
-    /// Whether a node may refuse requests that another one serves. Otherwise each node must serve each operation at the end.
+    /// Whether a node may reject requests that another node serves. If false, every node must serve every
+    /// operation at the end of the run.
     const FOLLOWERS_REFUSE: bool = false;
 
-    /// How much real time the nodes may take for one step of 2 ms, before the run ends with the place at which they block.
+    /// The maximum wall-clock time for one 2 ms simulation step. If it is exceeded, the run aborts and
+    /// reports where the nodes are blocked.
     const STEP_LIMIT: Duration = Duration::from_secs(10);
 
-    /// The connection of one client to one node.
+    /// A connection from one client to one node.
     type Client: 'static;
 
-    /// A request, read from a JSON object such as `{"type": "read", "key": "k1"}`. `harness/docs/reference/wire.md` lists them.
+    /// A request, deserialized from a JSON object such as `{"type": "read", "key": "k1"}`. See
+    /// `harness/docs/reference/wire.md` for all request types.
     type Request: DeserializeOwned + 'static;
 
-    /// An answer, written as a JSON object such as `{"type": "read_ok", "value": 3}`.
+    /// A response, serialized as a JSON object such as `{"type": "read_ok", "value": 3}`.
     type Reply: Serialize;
 
-    /// Runs one node. It is called again after each kill, and must then recover from its files below [`DATA`].
+    /// Runs one node. This is called again after each kill, and must recover from the node's files under
+    /// [`DATA`].
     ///
     /// # Errors
-    /// If it returns at all, or if one of its tasks panics, the node has ended by itself. That is a finding.
+    /// If this function ever returns, or one of its tasks panics, the unexpected exit is reported as a
+    /// finding.
     async fn node(config: NodeConfig) -> Result;
 
-    /// Connects a client to a node. It must not perform an operation.
+    /// Connects a client to a node, without performing any operation.
     ///
     /// # Errors
-    /// After an error the operation has certainly had no effect.
+    /// Any error is definite: the operation is recorded as having had no effect.
     async fn connect(node: NodeId) -> Result<Self::Client>;
 
-    /// Performs one operation. Ordalia drops the future and the client when the timeout of the test is over.
+    /// Performs one operation. Ordalia drops the future and the client when the client timeout expires.
     ///
     /// # Errors
-    /// A [`Refusal`](ordalia::node::Refusal) is an answer of the node, and its code says whether it is definite. After any other
-    /// error the outcome is unknown, and the client is dropped.
+    /// [`Refusal`](ordalia::node::Refusal) represents an error response from the node, and its code
+    /// determines whether the error is definite. Any other error makes the outcome indeterminate and drops
+    /// the client.
     async fn invoke(client: &mut Self::Client, request: Self::Request) -> Result<Self::Reply>;
 
-    /// Asks a node for its role, and for its term and its leader if it has them. It is called 20 times a second.
+    /// Queries a node for its role and, if applicable, its term and leader. This is called 20 times per
+    /// second.
     ///
     /// # Errors
-    /// After an error the node counts as not responding, and the client is dropped.
+    /// An error marks the node as unresponsive and drops the client.
     async fn status(client: &mut Self::Client) -> Result<Status> {
         let _ = client;
         Ok(Status::new("node"))

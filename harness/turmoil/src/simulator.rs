@@ -1,4 +1,4 @@
-//! A service as a target of a catalog.
+//! Adapts a service to a catalog target.
 
 use std::any::TypeId;
 use std::cell::Cell;
@@ -16,7 +16,8 @@ use crate::process::{Job, Launcher};
 use crate::service::{fault_model, groups};
 use crate::{Service, cluster, sandbox};
 
-/// The entry of the service `S` for [`Catalog::with_entry`]. In a test, call it on the thread of the test.
+/// Creates an entry for the service `S`, to pass to [`Catalog::with_entry`]. In a test, call this from the
+/// test's own thread.
 pub fn target<S: Service>() -> TargetEntry {
     let engine = Turmoil {
         service: TypeId::of::<S>(),
@@ -59,7 +60,7 @@ fn check_size<S: Service>(nodes: u16, _: &BTreeMap<String, String>) -> Result<()
     if nodes > MAX_NODES {
         return Err(format!("expected at most {MAX_NODES} nodes in turmoil, found {nodes}"));
     }
-    at_least(S::SIZES.iter().copied().min().unwrap_or(1), nodes, "Service::SIZES has no smaller cluster")
+    at_least(S::SIZES.iter().copied().min().unwrap_or(1), nodes, "this is the smallest size in Service::SIZES")
 }
 
 /// Runs a job in this process. The workload is made inside of the sandbox.
@@ -95,7 +96,7 @@ impl Simulator for Turmoil {
             },
             // A kill keeps the unsynced data, so sweeps need power losses too.
             swept: vec![FaultKind::PowerLoss],
-            missing_kind_hint: Some(" in its simulator, which has kill, power-loss, partition and delay"),
+            missing_kind_hint: Some(" in its simulator, which supports kill, power-loss, partition and delay"),
             ..Support::default()
         };
         Abilities {

@@ -1,4 +1,4 @@
-//! When the outstanding final reads of one node are sent.
+//! Schedules one node's outstanding final reads.
 
 use std::collections::VecDeque;
 

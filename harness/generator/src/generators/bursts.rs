@@ -7,8 +7,8 @@ use crate::{Bursts, Context, Generator, Next};
 /// The share of the operations that come in bursts, in percent.
 const IN_BURSTS: u64 = 90;
 
-/// Runs the clock of a load fast during bursts and slowly between them, so that a steady load comes in bursts. Its mean
-/// rate stays the same.
+/// Turns a steady load into a bursty one by speeding up its clock during bursts and slowing it down between
+/// them. The mean rate is unchanged.
 pub fn in_bursts<G: Generator>(bursts: Bursts, inner: G) -> impl Generator {
     InBursts::new(bursts, inner)
 }
@@ -39,8 +39,8 @@ impl<G> InBursts<G> {
         self.convert(load, self.share, self.burst, u128::div_ceil)
     }
 
-    /// Converts the time of one clock to that of the other. `knee` is the end of the burst on the first clock, `other` on
-    /// the second.
+    /// Converts a time from one clock to the other. The burst ends at `knee` on the first clock and at
+    /// `other` on the second.
     fn convert(&self, time: u64, knee: u64, other: u64, divide: fn(u128, u128) -> u128) -> u64 {
         let rest = time % self.period;
         let (start, rest, from, to) = match rest <= knee {

@@ -7,7 +7,7 @@ use ordalia_history::{Event, EventType, Process};
 use super::closures::around;
 use crate::{Context, Generator, Next, Op};
 
-/// Changes each operation with a function.
+/// Transforms each operation with a function.
 pub fn map<G: Generator, F: FnMut(Op) -> Op + Send>(mut change: F, inner: G) -> impl Generator {
     around(inner, move |inner, context| match inner.next(context) {
         Next::Op { op, thread, intended } => Next::Op { op: change(op), thread, intended },
@@ -15,8 +15,8 @@ pub fn map<G: Generator, F: FnMut(Op) -> Op + Send>(mut change: F, inner: G) -> 
     })
 }
 
-/// Keeps only the accepted operations. An endless inner generator must produce accepted operations again and again,
-/// otherwise this loops forever.
+/// Keeps only the operations that match `accept`. Loops forever if an infinite inner generator stops
+/// producing matches.
 pub fn filter<G: Generator, F: FnMut(&Op) -> bool + Send>(mut accept: F, inner: G) -> impl Generator {
     around(inner, move |inner, context| {
         loop {
@@ -28,7 +28,7 @@ pub fn filter<G: Generator, F: FnMut(&Op) -> bool + Send>(mut accept: F, inner: 
     })
 }
 
-/// The operations of the inner generator until one of them succeeds. Other open operations are not cancelled.
+/// Emits operations from `inner` until one succeeds. Other in-flight operations are not cancelled.
 pub fn until_ok<G: Generator>(inner: G) -> impl Generator {
     UntilOk { succeeded: false, open: BTreeSet::new(), inner }
 }

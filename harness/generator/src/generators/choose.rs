@@ -89,10 +89,11 @@ impl Waiting {
     }
 }
 
-/// Chooses a generator at random, by weight, for each operation. Generators that are done are not chosen again. Done
-/// when all are done, or the rest has no weight.
+/// Picks a generator for each operation by weighted random choice, skipping exhausted generators. Finishes
+/// when all generators with a nonzero weight are exhausted.
 ///
-/// If the chosen generator is pending, the choice is kept, so the order of the choices depends on the seed only.
+/// If the chosen generator is pending, `mix` waits for it, so the sequence of choices depends only on the
+/// seed.
 pub fn mix(seed: u64, children: Vec<(u32, Box<dyn Generator>)>) -> impl Generator {
     let (weights, children) = children.into_iter().unzip();
     Mix { rng: ChaCha8Rng::seed_from_u64(seed), weights, children: Children::new(children), chosen: None }
@@ -147,7 +148,8 @@ impl Generator for Mix {
     }
 }
 
-/// The operations of the first generator that has one; if several have one, they take turns. Done when all are done.
+/// Emits operations from whichever generator is ready, round-robin if several are. Finishes when all are
+/// exhausted.
 pub fn any(children: Vec<Box<dyn Generator>>) -> impl Generator {
     Any { children: Children::new(children), turn: 0 }
 }
@@ -176,7 +178,7 @@ impl Generator for Any {
     }
 }
 
-/// Alternates between the operations of two generators. Done when the generator whose turn it is is done.
+/// Alternates between two generators. Finishes as soon as the next one in line is exhausted.
 pub fn flip_flop(a: impl Generator + 'static, b: impl Generator + 'static) -> impl Generator {
     FlipFlop { children: Children::new(vec![Box::new(a), Box::new(b)]), turn: 0 }
 }

@@ -1,4 +1,4 @@
-//! Generators made of a closure, which keeps their state.
+//! Generators built from stateful closures.
 
 use ordalia_history::Event;
 

@@ -1,4 +1,4 @@
-//! The operations of a workload between the heal and the final reads.
+//! The operations that a workload runs after healing and before the final reads.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -12,18 +12,20 @@ use crate::{Context, Generator, Next, Op, Thread, Workload};
 /// The minimum time between the starts of two rounds, in case the cluster refuses requests at once.
 const ROUND_INTERVAL_NS: u64 = 500_000_000;
 
-/// How often the reads that failed are repeated, if others were answered.
+/// How many times failed reads are retried, provided that others received a response.
 const MAX_REPETITIONS: u32 = 5;
 
 /// How many repetitions follow those without a pause, as long as nodes refuse. Each refusal sends a client on to the next
 /// node, but during a pause it returns to its own. So only these reach the one node that serves in a large cluster.
 const MAX_REDIRECTIONS: u32 = 25;
 
-/// The final operations of a workload. `invoked` is the number of operations of the load. If none of the final
-/// operations is answered, they are repeated until the time limit. With a limit of 0 they are invoked once.
+/// Generates a workload's final operations. `invoked` is the number of operations invoked in the load phase.
+/// If none of the final operations receives a response, they are retried until the time limit. With a limit
+/// of 0, they are invoked once.
 ///
-/// The reason for repeating: clients time out early, but a cluster that recovers slowly is not one that never recovers.
-/// Single reads that fail are repeated a few times too, because what they would have shown is not known otherwise.
+/// Retrying distinguishes a cluster that recovers slowly from one that never recovers, even though clients
+/// time out quickly. Individual failed reads are also retried a few times, because their data would otherwise
+/// go unchecked.
 pub fn final_phase(workload: &dyn Workload, invoked: u64, limit_ns: u64) -> impl Generator {
     let round = workload.final_phase(invoked);
     FinalPhase {
@@ -49,7 +51,7 @@ struct FinalPhase<'w> {
     begun_ns: u64,
     has_operations: bool,
     was_answered: bool,
-    /// The number of rounds that have ended with a refusal before any operation was answered.
+    /// The number of rounds that ended in a rejection before any operation received a response.
     refused_rounds: u32,
     /// Whether the last operation that completed was refused by its node, or did not reach it.
     was_refused: bool,
@@ -90,7 +92,7 @@ impl Reads {
         }
     }
 
-    /// Whether no read is left to repeat, and none that is in progress can become one.
+    /// Whether no reads remain to be retried, and no in-flight read could need a retry.
     fn are_settled(&self) -> bool {
         let is_answered = |(keys, _): &(Vec<Value>, Op)| self.answered.contains(keys);
         let max_repetitions = MAX_REPETITIONS + if self.is_refused { MAX_REDIRECTIONS } else { 0 };

@@ -8,8 +8,9 @@ use super::choose::Waiting;
 use super::threads::{Members, next_within, update_within};
 use crate::{Context, Generator, Next};
 
-/// One key after the other: `make` creates a generator for each key, and all threads run it to its end. Its operations
-/// get this key. The next key can begin while operations on the last one are still open.
+/// Processes keys one at a time: `make` creates a generator for each key, and all threads run it to
+/// completion. Its operations are tagged with that key. The next key may start while operations on the
+/// previous key are still in flight.
 pub fn sequential_keys<K, G, F>(keys: K, make: F) -> impl Generator
 where
     K: IntoIterator<Item = Value>,
@@ -20,9 +21,9 @@ where
     concurrent_keys(usize::MAX, keys, make)
 }
 
-/// Several keys at the same time: the threads are divided into groups of `group_size` (at least 1; the last group may
-/// be smaller), and each group finishes a key before it takes the next one. Which group gets which key depends on
-/// timing.
+/// Processes several keys concurrently. Threads are divided into groups of `group_size` (at least 1; the last
+/// group may be smaller), and each group finishes one key before starting the next. The assignment of keys to
+/// groups depends on timing.
 pub fn concurrent_keys<K, G, F>(group_size: usize, keys: K, make: F) -> impl Generator
 where
     K: IntoIterator<Item = Value>,

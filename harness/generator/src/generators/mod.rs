@@ -1,4 +1,4 @@
-//! The generator combinators of Jepsen, as pure values.
+//! Jepsen's generator combinators, as pure values.
 //!
 //! ```
 //! use ordalia_history::Value;
@@ -11,7 +11,7 @@
 //! # let _: Box<dyn ordalia_generator::Generator> = Box::new(test);
 //! ```
 //!
-//! Times are in nanoseconds and count from the start of the phase.
+//! Times are in nanoseconds since the start of the phase.
 
 mod bursts;
 mod change;

@@ -1,4 +1,4 @@
-//! Generators that control the time of operations.
+//! Generators that control operation timing.
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -6,11 +6,11 @@ use rand_chacha::ChaCha8Rng;
 use super::closures::{around, from_fn};
 use crate::{Generator, Next};
 
-/// Spaces the operations of all threads with exponentially distributed intervals, like requests of many independent
-/// clients.
+/// Spaces operations across all threads at exponentially distributed intervals, like requests from many
+/// independent clients.
 ///
-/// If the threads cannot keep up, an operation starts as soon as a thread is free, and its `intended` time says when it
-/// should have started. The intended times depend on the seed only. With a mean of 0 there is no pacing.
+/// If the threads cannot keep up, an operation starts as soon as a thread is free, and its `intended` time
+/// records when it should have started. Intended times depend only on the seed. A mean of 0 disables pacing.
 pub fn stagger<G: Generator>(mean_ns: u64, seed: u64, inner: G) -> impl Generator {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     // A random interval between two operations, by inversion of the exponential distribution.
@@ -32,7 +32,7 @@ pub fn stagger<G: Generator>(mean_ns: u64, seed: u64, inner: G) -> impl Generato
     })
 }
 
-/// Keeps a minimum interval between two operations of all threads.
+/// Enforces a minimum interval between operations, across all threads.
 pub fn delay<G: Generator>(gap_ns: u64, inner: G) -> impl Generator {
     let mut due = 0;
     around(inner, move |inner, context| {
@@ -47,12 +47,12 @@ pub fn delay<G: Generator>(gap_ns: u64, inner: G) -> impl Generator {
     })
 }
 
-/// A generator that has no operations and never ends. Only the time limit of the test ends its phase.
+/// Emits nothing and never finishes, so the phase lasts until the test's time limit.
 pub fn idle() -> impl Generator {
     from_fn(|_| Next::Pending { until: None })
 }
 
-/// A generator that has no operations for this time, counted from the first call, and is then done.
+/// Emits nothing for `for_ns` nanoseconds, measured from the first call, and then finishes.
 pub fn sleep(for_ns: u64) -> impl Generator {
     let mut end = None;
     from_fn(move |context| {
@@ -61,7 +61,7 @@ pub fn sleep(for_ns: u64) -> impl Generator {
     })
 }
 
-/// The inner generator for this time, counted from the first call; then done.
+/// Runs `inner` for at most `for_ns` nanoseconds, measured from the first call.
 pub fn time_limit<G: Generator>(for_ns: u64, inner: G) -> impl Generator {
     let mut end = None;
     around(inner, move |inner, context| {

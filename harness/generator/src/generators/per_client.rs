@@ -5,11 +5,12 @@ use ordalia_history::{Event, EventType, Process};
 use super::each_thread;
 use crate::{Context, Generator, Next, Op, Thread};
 
-/// The operations of one client thread, where each operation can depend on the result of the last one. Example: a lock
-/// is released with the token that its acquisition returned.
+/// Generates operations for one client thread, where each operation may depend on the previous result. For
+/// example, a lock is released with the token returned when it was acquired.
 pub trait ClientGenerator: Send {
-    /// The next operation; `None` if there are no more. `last` is the completion of the last operation; `None` before
-    /// the first one. After an `info` the thread continues as a new process, which owns nothing of the old one.
+    /// Returns the next operation, or `None` if there are no more. `last` is the previous operation's
+    /// completion, or `None` on the first call. After an `info`, the thread continues as a new process, which
+    /// inherits nothing from the old one.
     fn next(&mut self, last: Option<&Event>) -> Option<Op>;
 }
 
@@ -19,9 +20,10 @@ impl<F: FnMut(Option<&Event>) -> Option<Op> + Send> ClientGenerator for F {
     }
 }
 
-/// A [`ClientGenerator`] for each thread.
+/// Runs a separate [`ClientGenerator`] on each thread.
 ///
-/// The operations of a thread depend only on what `make` returned for it, and on the results of its own operations.
+/// A thread's operations depend only on the generator that `make` returned for it, and on the results of its
+/// own operations.
 pub fn per_client<D, F>(mut make: F) -> impl Generator
 where
     D: ClientGenerator + 'static,

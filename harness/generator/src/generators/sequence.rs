@@ -5,7 +5,7 @@ use ordalia_history::Event;
 use super::closures::around;
 use crate::{Context, Generator, Next};
 
-/// A generator that ends after at most `count` operations of `inner`.
+/// Emits at most `count` operations from `inner`.
 pub fn limit<G: Generator>(count: u64, inner: G) -> impl Generator {
     let mut left = count;
     around(inner, move |inner, context| {
@@ -20,8 +20,8 @@ pub fn limit<G: Generator>(count: u64, inner: G) -> impl Generator {
     })
 }
 
-/// Runs one generator after the other. The next one begins even if operations of the last one are still open. See
-/// [`phases`] for a wait in between.
+/// Runs generators in sequence, without waiting for in-flight operations between them. Use [`phases`] to
+/// wait.
 pub fn chain(parts: Vec<Box<dyn Generator>>) -> impl Generator {
     let mut parts = parts;
     parts.reverse();
@@ -51,7 +51,7 @@ impl Generator for Chain {
     }
 }
 
-/// The inner generator, after all threads are free.
+/// Waits until all threads are free, then runs `inner`.
 pub fn synchronize<G: Generator>(inner: G) -> impl Generator {
     Synchronize { begun: false, inner }
 }
@@ -74,18 +74,18 @@ impl<G: Generator> Generator for Synchronize<G> {
     }
 }
 
-/// Runs one generator after the other. Each begins when all operations of the last one are completed.
+/// Runs generators in sequence. Each starts once all of the previous generator's operations have completed.
 pub fn phases(parts: Vec<Box<dyn Generator>>) -> impl Generator {
     chain(parts.into_iter().map(|part| Box::new(synchronize(part)) as Box<dyn Generator>).collect())
 }
 
-/// The first generator, and then the second one when all operations of the first are completed.
+/// Runs `first`, waits for all of its operations to complete, then runs `second`.
 pub fn then(first: impl Generator + 'static, second: impl Generator + 'static) -> impl Generator {
     phases(vec![Box::new(first), Box::new(second)])
 }
 
-/// Creates a new generator whenever the last one is done: this many times, or forever. Also ends if a new generator has
-/// no operations, to avoid an endless loop.
+/// Runs a fresh generator each time the previous one is exhausted, up to `times` times, or forever if `None`.
+/// Stops if a fresh generator is empty, to avoid an infinite loop.
 pub fn cycle<G, F>(times: Option<u64>, make: F) -> impl Generator
 where
     G: Generator,

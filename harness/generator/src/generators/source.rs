@@ -1,10 +1,11 @@
-//! Generators with given operations.
+//! Generators that emit predefined operations.
 
 use super::closures::from_fn;
 use super::rotation::Rotation;
 use crate::{Generator, Next, Op};
 
-/// The operations of an iterator in order, each as soon as a thread is free. Threads take turns.
+/// Emits an iterator's operations in order, each as soon as a thread is free. Threads are assigned
+/// round-robin.
 pub fn ops<I>(ops: I) -> impl Generator + use<I>
 where
     I: IntoIterator<Item = Op>,
@@ -22,12 +23,12 @@ where
     })
 }
 
-/// A generator that returns one operation, once.
+/// Emits a single operation.
 pub fn once(op: Op) -> impl Generator {
     ops([op])
 }
 
-/// A generator that returns the same operation forever.
+/// Emits the same operation forever.
 pub fn repeat(op: Op) -> impl Generator {
     ops(std::iter::repeat(op))
 }

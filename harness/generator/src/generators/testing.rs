@@ -36,8 +36,8 @@ pub(crate) fn play_for(
     play_with(generator, threads, max_operations, latency, |_, op| Completion::ok(op.value.clone()))
 }
 
-/// Runs at most `max_operations` operations with this latency. `answer` returns the completion of an operation, given the number
-/// of completions before it.
+/// Runs at most `max_operations` operations with this latency. `answer` returns an operation's completion,
+/// given the number of earlier completions.
 pub(crate) fn play_with(
     generator: impl Generator,
     threads: usize,

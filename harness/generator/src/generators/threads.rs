@@ -1,6 +1,6 @@
-//! Generators that divide the threads between other generators.
+//! Generators that divide threads among other generators.
 //!
-//! A child sees its threads with numbers from 0 without gaps, so these generators can be nested.
+//! Each child sees its threads numbered consecutively from 0, so these generators can be nested.
 
 use std::borrow::Cow;
 
@@ -123,8 +123,8 @@ where
     }
 }
 
-/// Reserves the first threads for the first generator, the next ones for the second, and so on. `rest` gets all other
-/// threads. A generator without threads is skipped. Done when all are done.
+/// Reserves the given number of threads for each generator, in order, and assigns the remaining threads to
+/// `rest`. A generator with no threads is skipped. Finishes when all are exhausted.
 pub fn reserve(parts: Vec<(usize, Box<dyn Generator>)>, rest: impl Generator + 'static) -> impl Generator {
     Lazy::new(move |threads| {
         let mut first = 0;
@@ -150,7 +150,7 @@ where
     })
 }
 
-/// Creates a generator for each thread. Done when all are done.
+/// Creates a separate generator for each thread. Finishes when all are exhausted.
 pub fn each_thread<G, F>(mut make: F) -> impl Generator
 where
     G: Generator + 'static,

@@ -1,8 +1,8 @@
-//! The faults that a test must have, whatever its seed.
+//! The faults that a test must contain, regardless of its seed.
 //!
-//! Random faults test a system only on average. A single run may have no failover, or never touch one of the roles, and then its
-//! pass says little. So a schedule begins with an agenda, in order of importance, and random faults fill the
-//! remaining time.
+//! Random faults cover a system only on average. A single run may cause no failover, or never touch one of
+//! the roles, in which case a pass means little. A schedule therefore starts with an agenda, ordered by
+//! importance, and random faults fill the remaining time.
 
 use ordalia_node::Group;
 
@@ -20,17 +20,19 @@ use crate::{
 const REMOVING: [FaultKind; 4] =
     [FaultKind::Partition, FaultKind::Kill, FaultKind::Pause, FaultKind::PowerLoss];
 
-/// Which faults a schedule must have.
+/// The faults that a schedule is guaranteed to contain.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Agenda {
     /// All faults are random. That suits the sampled faults of a simulator, which runs thousands of seeds.
     #[default]
     Empty,
-    /// What the verdict requires: a failover of each group that elects, and each requested fault.
+    /// The faults that the verdict requires: a failover in each group that elects a leader, and each
+    /// requested fault.
     Required,
-    /// Also a fault of each role alone.
+    /// The required faults, plus one fault for each role in isolation.
     Brief,
-    /// Also a failover by each kind that can cause one, and lengths below, near and above each timeout.
+    /// Everything in `Brief`, plus a failover from each fault kind that can cause one, and durations below,
+    /// near and above each timeout.
     Full,
 }
 
@@ -38,7 +40,7 @@ pub enum Agenda {
 #[derive(Clone, Debug)]
 pub(super) struct Item {
     pub kind: FaultKind,
-    /// The variant and its length. With `None`, both are drawn from the table.
+    /// The variant and its duration. If `None`, both are sampled from the table.
     pub form: Option<(Weighted, Length)>,
     pub purpose: Purpose,
     /// The nodes that it hits, in place of sampled ones.

@@ -19,26 +19,27 @@ use crate::{Profile, Schedule, Subject};
 
 pub use agenda::Agenda;
 
-/// Generates the faults for a load of `duration_ms` and a cluster of `nodes` nodes.
+/// Generates a schedule for a load phase of `duration_ms` and a cluster of `nodes` nodes.
 ///
-/// The same arguments give the same schedule, byte for byte, on every platform. Every fault is healed before the end
-/// of the load. One fault in four overlaps with a second one of another kind, because many defects need two faults,
-/// such as a crash during a partition. Faults that are not possible in a small cluster are left out, such as a
-/// majority of two nodes or a partition of one. The schedule may then be empty.
+/// The same arguments produce a byte-identical schedule on every platform. Every fault is healed before the
+/// load phase ends. One fault in four overlaps with a fault of another kind, because many bugs require two
+/// faults, such as a crash during a partition. Faults that are impossible in a small cluster are omitted,
+/// such as targeting a majority of two nodes or partitioning a single node, so the schedule may be empty.
 pub fn generate(seed: u64, nodes: u16, duration_ms: u64, profile: &Profile) -> Schedule {
     generate_for(seed, &Subject::new(nodes), duration_ms, profile)
 }
 
-/// Like [`generate`], for a cluster with known groups, triggers and election timeout.
+/// Like [`generate`], but for a cluster with known groups, triggers and election timeout.
 ///
-/// With several groups, process, clock and disk faults first draw a group, each with the same probability, so that a
-/// small group is tested too. In a group of more than 5 nodes they target at most 3 nodes, or all. Half of the
-/// partitions divide only the first group, because all others depend on its agreement. Damaged disks
-/// affect only the first group, because they depend on a majority.
+/// If there are several groups, process, clock and disk faults first pick a group uniformly at random, so
+/// that small groups are also tested. In a group of more than 5 nodes, they target either all nodes or at
+/// most 3. Half of the partitions split only the first group, because the others depend on its consensus.
+/// Disk corruption affects only the first group, because tolerating it requires a majority.
 ///
-/// With a [pace](Profile::pace), the schedule begins with its [`Agenda`]. Without one, the system is so quick that random faults
-/// usually cover the agenda, and they are replaced only if they do not. If the load is too short for the agenda, its required
-/// faults are packed closely together. The schedule then [lacks a fault](Schedule::missing_faults) only if even that does not fit.
+/// If a [pace](Profile::pace) is set, the schedule starts with its [`Agenda`]. Otherwise the system is fast
+/// enough that random faults usually cover the agenda, and they are replaced only if they do not. If the load
+/// phase is too short for the agenda, the required faults are packed closely together, and a fault is
+/// [omitted](Schedule::missing_faults) only if it still does not fit.
 pub fn generate_for(seed: u64, subject: &Subject, duration_ms: u64, profile: &Profile) -> Schedule {
     let sparse = || SparseBouts::new(seed, subject, duration_ms, profile);
     let generate = |sparse: SparseBouts<'_>| complete(lay_out(sparse), seed, subject, duration_ms, profile);
@@ -61,18 +62,18 @@ pub fn generate_for(seed: u64, subject: &Subject, duration_ms: u64, profile: &Pr
     Schedule { request, ..generate(planned.packed()) }
 }
 
-/// How long a load must be, in milliseconds.
+/// The minimum duration of the load phase, in milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NeededTime {
-    /// For the first failover. `None` if the agenda has none.
+    /// The time needed for the first failover, or `None` if the agenda has none.
     pub failover_ms: Option<u64>,
-    /// For the faults that the verdict requires, with any seed.
+    /// The time needed for the faults that the verdict requires, with any seed.
     pub required_ms: u64,
-    /// For the whole agenda, with any seed.
+    /// The time needed for the whole agenda, with any seed.
     pub agenda_ms: u64,
 }
 
-/// The time that a load needs for the agenda of a profile.
+/// Returns the load duration that a profile's agenda requires.
 pub fn needed_ms(subject: &Subject, profile: &Profile) -> NeededTime {
     SparseBouts::new(0, subject, 0, profile).with_agenda().needed()
 }

@@ -19,7 +19,7 @@ pub struct Bandwidth {
     pub links: Vec<Link>,
     /// Bytes per second on each link.
     pub bytes_per_s: u64,
-    /// For how long each link carries nothing at first, from its first message, in milliseconds.
+    /// How long each link stalls after its first message, in milliseconds.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub jam_ms: u64,
 }
@@ -29,14 +29,14 @@ const MAX_JAM_MS: u64 = 3_600_000;
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "bandwidth",
-    about: "the bandwidth of links between nodes is limited",
-    evidence: "messages on a slowed link",
+    about: "limits the bandwidth between nodes",
+    evidence: "messages sent over a throttled link",
     effects: &[FaultEffect::DelaysMessages],
     hazards: &[Hazard::Delay],
     traits: &[],
     variants: &[
-        Variant::new("steady", 2, "the limit is the same all the time"),
-        Variant::new("jam", 2, "links carry nothing at first: their queues fill, and then drain"),
+        Variant::new("steady", 2, "applies a constant limit"),
+        Variant::new("jam", 2, "stalls the links at first, so that their queues fill up and then drain"),
     ],
     table: &[weighted("steady", 1, 500, 3000), swept("jam", 1, 1000, 3000)],
     draw: |variant, draw| {

@@ -1,7 +1,8 @@
 //! Byzantine nodes, which send false messages to their peers.
 //!
-//! A false message stays in the state of its receivers. So a node that was Byzantine once counts as Byzantine for the
-//! whole test, and all Byzantine faults of a drawn schedule affect the same nodes.
+//! A false message persists in its receivers' state, so a node that was ever Byzantine is considered
+//! Byzantine for the whole test. All Byzantine faults in a generated schedule therefore affect the same
+//! nodes.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::byzantine::Strategy;
@@ -12,7 +13,7 @@ use crate::definition::{Definition, KindInfo, Variant, weighted};
 use crate::label::targets_label;
 use crate::{Injection, Roles, Targets};
 
-/// Makes nodes Byzantine. After the end they are honest again.
+/// Makes nodes Byzantine until the fault is healed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Byzantine {
@@ -24,20 +25,21 @@ pub struct Byzantine {
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "byzantine",
-    about: "nodes send false messages to their peers: as many as the target tolerates, and one more with --beyond-assumptions",
-    evidence: "a message of a node while it was Byzantine",
+    about: "makes nodes lie to their peers; affects as many nodes as the target tolerates, or one more \
+         with --beyond-assumptions",
+    evidence: "a message sent by a node while it was Byzantine",
     effects: &[FaultEffect::Byzantine],
     hazards: &[Hazard::Byzantine],
     traits: &[],
     variants: &[
-        Variant::new("random", 2, "one number of each message is wrong"),
-        Variant::new("flip", 2, "one bit of each message is flipped"),
-        Variant::new("delay", 2, "messages are sent half a second late"),
-        Variant::new("silent", 2, "nothing is sent"),
-        Variant::new("equivocate", 2, "half of the peers hear something else than the others"),
-        Variant::new("replay", 2, "what was true earlier is sent again"),
-        Variant::new("collude", 2, "all Byzantine nodes send the same false message"),
-        Variant::new("forge", 2, "view changes and time stamps are made up, where the target has them"),
+        Variant::new("random", 2, "alters one number in each message"),
+        Variant::new("flip", 2, "flips one bit in each message"),
+        Variant::new("delay", 2, "sends messages half a second late"),
+        Variant::new("silent", 2, "sends no messages"),
+        Variant::new("equivocate", 2, "sends one version of a message to half of the peers, and a different one to the rest"),
+        Variant::new("replay", 2, "sends stale messages in place of current ones"),
+        Variant::new("collude", 2, "makes all Byzantine nodes send the same false message"),
+        Variant::new("forge", 2, "forges view changes and timestamps, if the target uses them"),
     ],
     table: &[
         weighted("random", 1, 500, 2000),

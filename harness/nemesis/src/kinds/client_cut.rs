@@ -1,6 +1,7 @@
-//! Clients are cut off from nodes that still reach their peers.
+//! Clients are cut off from nodes that can still reach their peers.
 //!
-//! A request may take effect although its answer is lost. A client library that then sends it again may execute it twice.
+//! A request may take effect even though its response is lost, so a client library that retries may execute
+//! it twice.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
@@ -11,7 +12,7 @@ use crate::label::targets_label;
 use crate::selection::{self, Selection};
 use crate::{Injection, Roles, Targets};
 
-/// Cuts all clients off from some nodes. The end connects them again.
+/// Cuts all clients off from some nodes until the fault is healed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ClientCut {
@@ -21,8 +22,8 @@ pub struct ClientCut {
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "client-cut",
-    about: "clients cannot reach some nodes (real processes only)",
-    evidence: "a request or an answer that was dropped",
+    about: "cuts clients off from some nodes (real processes only)",
+    evidence: "a dropped request or response",
     effects: &[FaultEffect::CutsClients],
     hazards: &[Hazard::Cut],
     traits: &[Trait::OnRequest],

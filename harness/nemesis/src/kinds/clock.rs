@@ -1,10 +1,10 @@
-//! Clocks jump, and run fast or slow.
+//! Clock skew: clocks jump, or run fast or slow.
 //!
-//! With a fast clock, a node believes too early that the lease of another node has expired. With a slow clock, it
-//! uses its own lease for too long.
+//! A node with a fast clock concludes too early that another node's lease has expired. A node with a slow
+//! clock uses its own lease for too long.
 //!
-//! A built-in node has one clock, which is monotonic: it follows every step ahead, and none back. Of any other program only the
-//! wall clock is changed, and the end of the fault sets it right again.
+//! A built-in node has a single monotonic clock, which follows forward jumps but not backward ones. For any
+//! other program, only the wall clock is skewed, and it is corrected when the fault is healed.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
@@ -14,7 +14,7 @@ use crate::definition::{Definition, KindInfo, Variant, weighted};
 use crate::label::targets_label;
 use crate::{Fault, Injection, Roles, Targets};
 
-/// Makes clocks jump and run fast or slow. The end restores their rate.
+/// Makes clocks jump, or run fast or slow. Healing restores their rate.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Clock {
@@ -23,10 +23,10 @@ pub struct Clock {
     /// How far each clock jumps ahead, in milliseconds. Negative for a jump back.
     #[serde(default)]
     pub jump_ms: i64,
-    /// The drift until the end, in parts per million. Negative for a slow clock.
+    /// The drift while the fault is active, in parts per million. Negative for a slow clock.
     #[serde(default)]
     pub drift_ppm: i64,
-    /// Unless this is 0, the jump is taken back and repeated after so many milliseconds each.
+    /// If nonzero, the jump is alternately reverted and reapplied at this interval, in milliseconds.
     #[serde(default, skip_serializing_if = "crate::parts::is_zero")]
     pub strobe_ms: u64,
 }
@@ -40,21 +40,21 @@ const MAX_DRIFT_PPM: i64 = 1_000_000;
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "clock",
-    about: "clocks of nodes jump, and run fast or slow",
-    evidence: "a running node that has read its wrong clock",
+    about: "makes node clocks jump, or run fast or slow",
+    evidence: "a running node that read its skewed clock",
     effects: &[FaultEffect::MovesClock],
     hazards: &[Hazard::Clock],
     traits: &[],
     variants: &[
-        Variant::new("drift", 1, "by up to 20 %, with jumps of up to 2 s"),
-        Variant::new("broken", 1, "at a tenth of the right speed; only if it is named"),
-        Variant::new("back", 1, "a jump back by up to a minute; for built-in targets only if it is named"),
+        Variant::new("drift", 1, "drifts by up to 20%, with jumps of up to 2 s"),
+        Variant::new("broken", 1, "runs at a tenth of normal speed (opt-in)"),
+        Variant::new("back", 1, "jumps back by up to a minute (opt-in for built-in targets)"),
         Variant::new(
             "strobe",
             1,
-            "jumps to and fro, many times a second; for built-in targets only if it is named",
+            "jumps back and forth many times per second (opt-in for built-in targets)",
         ),
-        Variant::new("far", 1, "a jump ahead by up to an hour; only if it is named"),
+        Variant::new("far", 1, "jumps forward by up to an hour (opt-in)"),
     ],
     table: &[
         weighted("drift", 2, 500, 3000),
@@ -102,7 +102,7 @@ impl Definition for Clock {
         let way = if self.jump_ms > 0 { "ahead" } else { "back" };
         let jumps = match self.strobe_ms {
             0 => format!("jumps {jump_ms} ms {way}"),
-            strobe_ms => format!("jumps {jump_ms} ms to and fro every {strobe_ms} ms"),
+            strobe_ms => format!("jumps {jump_ms} ms back and forth every {strobe_ms} ms"),
         };
         let what = match (self.jump_ms, self.drift_ppm) {
             (0, _) => format!("runs {percent}% {rate}"),

@@ -1,9 +1,11 @@
 //! Processes are killed in the middle of a step.
 //!
-//! A step of a node has several effects: messages, replies, records. A kill at a random time hits a node between two
-//! steps or during a write. This one strikes between any two effects, so that some peers got a message and others not.
+//! A node's step has several effects: messages, replies and records. A randomly timed kill lands between
+//! steps or during a write, whereas a crash can land between any two effects, so that only some peers receive
+//! a message.
 //!
-//! The effects of an unmodified program are its file operations and its sends. The gap between two of them is a *crash point*.
+//! For an unmodified program, the effects are its file operations and sends. The gap between two of them is a
+//! *crash point*.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
@@ -14,13 +16,13 @@ use crate::definition::{Definition, KindInfo, weighted};
 use crate::label::targets_label;
 use crate::{Fault, Injection, Roles, Targets, Unsynced};
 
-/// Kills processes between two effects of a step. The end restarts them with the same data.
+/// Kills processes between two effects of a step. Healing restarts them with their data intact.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Crash {
     /// The nodes that are killed.
     pub targets: Targets,
-    /// The number of effects that a node still carries out before it is killed.
+    /// The number of further effects that a node executes before it is killed.
     #[serde(default)]
     pub after: u64,
     /// For an unmodified program, the crash points that `after` counts. If this is absent, the node crashes at a rare point, or
@@ -33,7 +35,7 @@ pub struct Crash {
 }
 
 impl Crash {
-    /// A crash after this many effects, which any target with crashes supports.
+    /// Creates a crash after the given number of effects, which works with any target that supports crashes.
     pub fn new(targets: Targets, after: u64) -> Self {
         Self { targets, after, point: None, loses: None }
     }
@@ -68,12 +70,13 @@ pub struct ReachedPoint {
 }
 
 impl ReachedPoint {
-    /// Whether the evidence of a record shows a crash whose nodes all missed their points.
+    /// Returns true if a record's evidence shows that no node reached its crash point.
     pub fn has_missed(evidence: &Value) -> bool {
         Self::all(evidence).map(|reached| reached.point.is_some()).max() == Some(false)
     }
 
-    /// The `point` and `after` of a crash that aims at this point by its operation. `None` if only frequent operations are next to it.
+    /// Returns the `point` and `after` values that target this crash point by its file operation, or `None`
+    /// if it is adjacent only to frequent operations.
     pub fn aim(&self) -> Option<(CrashPoint, u64)> {
         let text = self.point.as_deref()?;
         for (name, point) in [
@@ -99,8 +102,8 @@ impl ReachedPoint {
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "crash",
-    about: "processes are killed between two file operations or messages, and restarted",
-    evidence: "a process that was killed",
+    about: "kills processes between two file operations or messages, then restarts them",
+    evidence: "a killed process",
     effects: &[FaultEffect::EndsProcess, FaultEffect::InterruptsStep],
     hazards: &[Hazard::Restart],
     traits: &[],

@@ -9,7 +9,7 @@ use crate::label::targets_label;
 use crate::selection::Selection;
 use crate::{Injection, Roles, Targets};
 
-/// Starts a fault that the target defines. The end stops it.
+/// Starts a target-defined fault. Healing stops it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Custom {
@@ -24,14 +24,15 @@ pub struct Custom {
 pub struct CustomKind {
     /// The name in lists of faults, in schedules and in histories.
     pub name: String,
-    /// The nodes that are drawn for it.
+    /// How the fault's nodes are selected.
     pub selection: Selection,
 }
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "custom",
-    about: "all faults that a target file defines in [faults.NAME]; NAME selects one of them",
-    evidence: "a `proof` that passes after `start`, with another answer than before",
+    about: "injects the faults defined in the target file's [faults.NAME] tables; pass NAME to select \
+         just one",
+    evidence: "a `proof` check that passes after `start`, with different output than before",
     effects: &[FaultEffect::Custom],
     hazards: &[],
     traits: &[Trait::OnRequest, Trait::Declared],

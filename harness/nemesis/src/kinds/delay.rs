@@ -17,21 +17,21 @@ pub struct Delay {
     pub links: Vec<Link>,
     /// Milliseconds added to every message.
     pub delay_ms: u64,
-    /// The largest random addition to the delay, in milliseconds.
+    /// The maximum random extra delay, in milliseconds.
     #[serde(default)]
     pub jitter_ms: u64,
 }
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "delay",
-    about: "messages between nodes arrive late",
-    evidence: "messages on a slowed link",
+    about: "delays messages between nodes",
+    evidence: "messages sent over a delayed link",
     effects: &[FaultEffect::DelaysMessages, FaultEffect::Lingers],
     hazards: &[Hazard::Delay],
     traits: &[],
     variants: &[
         Variant::new("both-ways", 2, "in both directions"),
-        Variant::new("one-way", 2, "in one direction: requests are in time and answers late, or the reverse"),
+        Variant::new("one-way", 2, "in one direction only: requests arrive on time but responses are late, or vice versa"),
     ],
     table: &[weighted("both-ways", 1, 500, 3000), swept("one-way", 2, 500, 3000)],
     draw: |variant, draw| {

@@ -1,7 +1,8 @@
-//! Disks are slow, full or damaged.
+//! Disks are slow, full or corrupt.
 //!
-//! A slow disk blocks a node in the middle of a step. After an error it may end, but it must not answer as if the write had
-//! succeeded. On damaged data it may refuse to run, but it must not serve wrong data.
+//! A slow disk blocks a node in the middle of a step. After an I/O error, a node may exit, but must not
+//! respond as if the write had succeeded. If its data is corrupt, it may refuse to start, but must not serve
+//! incorrect data.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
@@ -12,7 +13,7 @@ use crate::definition::{Definition, KindInfo, Variant, weighted};
 use crate::label::targets_label;
 use crate::{Injection, Roles, Targets};
 
-/// Injects a fault into disks. The end repairs them, but not the damage to their data.
+/// Injects a disk fault. Healing repairs the disks, but not any corrupted data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Disk {
@@ -31,30 +32,33 @@ pub enum DiskFault {
         /// Milliseconds added to each write.
         delay_ms: u64,
     },
-    /// The process is killed and started again at once, and then every write takes longer to become durable.
+    /// The process is killed and immediately restarted, after which every write takes longer to become
+    /// durable.
     Restart {
         /// Milliseconds added to each write.
         delay_ms: u64,
     },
     /// Writes fail with `ENOSPC`. A node whose write has failed is restarted when the fault ends.
     Full,
-    /// The same with `EIO`.
+    /// Writes fail with `EIO`. A node whose write failed is restarted when the fault is healed.
     WriteError,
-    /// The same for syncs. The data of such a sync is lost at that restart.
+    /// Syncs fail with `EIO`. A node whose sync failed is restarted when the fault is healed, and loses that
+    /// sync's data.
     SyncError,
-    /// The process is killed, and a stored bit is flipped. When the fault ends, the process is started. In the simulator it
-    /// refuses to run, and stays down. A real process that refuses is started again with its data repaired.
+    /// The process is killed, a stored bit is flipped, and the process is restarted when the fault is healed.
+    /// A simulated node refuses to start and stays down. If a real process refuses to start, its data is
+    /// repaired and it is restarted again.
     Flip,
-    /// The same with a file that loses its end.
+    /// Like `Flip`, but truncates a file.
     Truncate,
-    /// The same with a data directory that is emptied.
+    /// Like `Flip`, but empties the data directory.
     Wipe,
     /// The data is copied when the fault begins, and replaced by that copy when it ends. Both restart the process.
     Rollback,
 }
 
 impl DiskFault {
-    /// Whether it changes files in a way that a simulated disk, which has only records, cannot show.
+    /// Returns true if the fault requires real files. Simulated disks store only records.
     pub fn needs_files(self) -> bool {
         matches!(self, Self::Truncate | Self::Wipe | Self::Rollback)
     }
@@ -67,27 +71,27 @@ const fn damage(name: &'static str, needs_files: bool, about: &'static str) -> V
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "disk",
-    about: "disks of nodes are slow, fail or are damaged",
-    evidence: "a slow or failed write or sync in the data directory, or damaged data",
+    about: "slows disks down, injects I/O errors or corrupts stored data",
+    evidence: "a slow or failed write or sync in the data directory, or corrupted data",
     effects: &[FaultEffect::EndsProcess, FaultEffect::DisturbsDisk, FaultEffect::Lingers],
     hazards: &[Hazard::Restart, Hazard::Delay],
     traits: &[],
     variants: &[
-        Variant::new("slow", 1, "writes take longer to become durable"),
-        Variant::new("restart", 1, "the process is killed and restarted at once, and its writes are slow"),
-        Variant::new("full", 1, "writes fail with ENOSPC; the node may end, and is restarted"),
-        Variant::new("error", 1, "writes or syncs fail with EIO; for built-in targets only if it is named"),
+        Variant::new("slow", 1, "makes writes take longer to become durable"),
+        Variant::new("restart", 1, "kills the process and immediately restarts it with a slow disk"),
+        Variant::new("full", 1, "fails writes with ENOSPC; the node may exit, and is restarted afterwards"),
+        Variant::new("error", 1, "fails writes or syncs with EIO (opt-in for built-in targets)"),
         damage(
             "flip",
             false,
-            "a stored bit is flipped; the node may refuse to run, but not serve wrong data",
+            "flips a bit on disk; the node may refuse to start, but must not serve corrupt data",
         ),
-        damage("truncate", true, "a file loses its end; only if it is named, and not in the simulator"),
-        damage("wipe", true, "all data is removed; only if it is named, and not in the simulator"),
+        damage("truncate", true, "truncates a file (opt-in; real processes only)"),
+        damage("wipe", true, "deletes all of the node's data (opt-in; real processes only)"),
         damage(
             "rollback",
             true,
-            "an older copy replaces the data; only if it is named, and not in the simulator",
+            "replaces the node's data with an older copy (opt-in; real processes only)",
         ),
     ],
     table: &[
@@ -133,9 +137,9 @@ impl Definition for Disk {
 
     fn label(&self, resolved: Option<&Injection>) -> String {
         let what = match self.fault {
-            DiskFault::Slow { delay_ms } => format!("takes {delay_ms} ms more for each write"),
+            DiskFault::Slow { delay_ms } => format!("takes {delay_ms} ms longer per write"),
             DiskFault::Restart { delay_ms } => {
-                format!("takes {delay_ms} ms more for each write after a restart")
+                format!("takes {delay_ms} ms longer per write after a restart")
             }
             DiskFault::Full => "is full".to_owned(),
             DiskFault::WriteError => "fails to write".to_owned(),

@@ -20,8 +20,8 @@ pub struct Duplicate {
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "duplicate",
-    about: "messages between nodes arrive twice",
-    evidence: "messages that arrived twice",
+    about: "duplicates messages between nodes",
+    evidence: "messages that were delivered twice",
     effects: &[FaultEffect::DuplicatesMessages],
     hazards: &[Hazard::Loss],
     traits: &[],

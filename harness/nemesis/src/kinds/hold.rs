@@ -1,8 +1,9 @@
-//! Messages of one type between nodes are held, while all others pass.
+//! One type of peer message is held back while all others are delivered.
 //!
-//! A single late message is rarer than a late link, and rarely tested: an old vote, or an answer to a request of an
-//! earlier term. The type is given by its number, because a schedule does not know the messages of a target. So rare
-//! types are held as often as frequent ones. In the simulator, the record of the fault names the type.
+//! A single late message, such as an old vote or a response from an earlier term, is less common than a slow
+//! link and is rarely tested. The type is specified by index, because schedules are independent of a target's
+//! messages, so rare types are held as often as frequent ones. In the simulator, the fault record includes
+//! the type's name.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
@@ -13,7 +14,7 @@ use crate::label::links_label;
 use crate::links::halves;
 use crate::{Fault, Injection, Link, LinkChange, Roles};
 
-/// Holds all messages of one type on links. The end delivers them.
+/// Holds back all messages of one type on the given links, and delivers them when healed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Hold {
@@ -23,13 +24,13 @@ pub struct Hold {
     pub nth_type: u8,
 }
 
-/// The most types that a link tells apart.
+/// The maximum number of types that a link distinguishes.
 const TYPES: u8 = 16;
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "hold",
-    about: "messages of one type between nodes are held, while all others pass",
-    evidence: "messages that were held",
+    about: "holds back one type of message between nodes, and lets all others through",
+    evidence: "messages that were held back",
     effects: &[FaultEffect::DelaysMessages, FaultEffect::ReordersMessages],
     hazards: &[Hazard::Delay, Hazard::Reorder],
     traits: &[],

@@ -12,7 +12,7 @@ use crate::label::targets_label;
 use crate::selection::{self, Selection};
 use crate::{Fault, Injection, Roles, Targets};
 
-/// Kills processes. The end restarts them with the same data.
+/// Kills processes. Healing restarts them with their data intact.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Kill {
@@ -22,8 +22,8 @@ pub struct Kill {
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "kill",
-    about: "processes are killed with SIGKILL and restarted with the same data",
-    evidence: "the signal that ended a process",
+    about: "kills processes with SIGKILL, then restarts them with their data intact",
+    evidence: "a process terminated by the signal",
     effects: &[FaultEffect::EndsProcess, FaultEffect::KeepsDown],
     hazards: &[Hazard::Restart],
     traits: &[],

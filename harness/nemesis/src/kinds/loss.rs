@@ -8,7 +8,7 @@ use crate::definition::{Definition, KindInfo, weighted};
 use crate::label::{links_label, percent};
 use crate::{Injection, Link, LinkChange, Roles};
 
-/// Loses messages on links.
+/// Drops messages on the given links.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Loss {
@@ -20,8 +20,8 @@ pub struct Loss {
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "loss",
-    about: "messages between nodes are lost",
-    evidence: "messages that were lost",
+    about: "drops messages between nodes",
+    evidence: "dropped messages",
     effects: &[FaultEffect::LosesMessages],
     hazards: &[Hazard::Loss],
     traits: &[],

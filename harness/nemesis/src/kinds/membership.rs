@@ -13,30 +13,31 @@ use crate::label::targets_label;
 use crate::selection::Selection;
 use crate::{Fault, Injection, Roles, Targets};
 
-/// Removes nodes from the cluster. They are added again one after the other, spread evenly over the duration of the fault.
+/// Removes nodes from the cluster, then adds them back one at a time, at even intervals over the fault's
+/// duration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Membership {
-    /// The nodes that leave, in the order in which they join again.
+    /// The nodes to remove, in the order in which they rejoin.
     pub targets: Targets,
-    /// Whether only the first node leaves at the start. Each further one leaves when the one before it joins, and so is
-    /// replaced by it.
+    /// Whether only the first node is removed initially. Each subsequent node is replaced by its predecessor
+    /// when that node rejoins.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub replaces: bool,
 }
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "membership",
-    about: "nodes are removed from the cluster, and added again one after the other",
-    evidence: "the cluster's confirmation that a node has left it",
+    about: "removes nodes from the cluster, then adds them back one at a time",
+    evidence: "the cluster's confirmation that a node was removed",
     effects: &[FaultEffect::ChangesMembers, FaultEffect::EndsProcess],
     hazards: &[Hazard::Restart],
     traits: &[Trait::OnRequest, Trait::Declared],
     variants: &[
         Variant::new("one", 2, "one random node"),
         Variant { leader: true, ..Variant::new("leader", 2, "the current leader") },
-        Variant::new("majority", 3, "a bare majority, so that only a minority of the old cluster is left"),
-        Variant::new("replace", 3, "one node leaves, and then takes the place of a second one"),
+        Variant::new("majority", 3, "a bare majority, leaving only a minority of the original members"),
+        Variant::new("replace", 3, "one node leaves, then rejoins to replace another"),
     ],
     table: &[
         weighted("one", 1, 300, 2500),

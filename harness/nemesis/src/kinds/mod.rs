@@ -35,20 +35,20 @@ pub use upgrade::Version;
 use crate::definition::{Definition, KindInfo};
 use crate::{Link, Targets};
 
-/// Defines [`FaultKind`] and [`Fault`] for all kinds, in the order in which they are shown and drawn. Each kind names
-/// its field with the nodes that it hits, or with the links that it changes.
+/// Defines [`FaultKind`] and [`Fault`] for all kinds, in display and sampling order. Each kind specifies the
+/// field that holds the affected nodes or links.
 macro_rules! kinds {
     ($($module:ident::$name:ident $(hits $targets:ident)? $(changes $links:ident)?,)+) => {
         $(pub use $module::$name;)+
 
-        /// The kinds of fault.
+        /// A fault kind.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         #[serde(rename_all = "kebab-case")]
         pub enum FaultKind {
             $(#[doc = concat!("See [`", stringify!($name), "`].")] $name,)+
         }
 
-        /// A fault. Its end undoes its effect.
+        /// A fault, whose effect is undone when it is healed.
         #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
         #[serde(tag = "kind", rename_all = "kebab-case")]
         pub enum Fault {
@@ -71,12 +71,12 @@ macro_rules! kinds {
         }
 
         impl Fault {
-            /// The kind of this fault.
+            /// Returns this fault's kind.
             pub fn kind(&self) -> FaultKind {
                 match self { $(Fault::$name(_) => FaultKind::$name,)+ }
             }
 
-            /// The targeted nodes. `None` if it affects links.
+            /// Returns the targeted nodes, or `None` for a link fault.
             pub fn targets(&self) -> Option<&Targets> {
                 match self { $($(Fault::$name(fault) => Some(&fault.$targets),)?)+ _ => None }
             }

@@ -1,8 +1,8 @@
-//! Links between nodes are cut, in many shapes.
+//! Network partitions of various shapes.
 //!
-//! A leader that is cut off serves clients until it notices. Only if the cut is a second or two longer than the
-//! election timeout, the others commit entries that it does not know. With one-way cuts and rings of majorities, the
-//! nodes disagree on which nodes are alive.
+//! An isolated leader keeps serving clients until it notices. The other nodes commit entries without it only
+//! if the partition outlasts the election timeout by a second or two. With one-way partitions and majority
+//! rings, nodes disagree about which nodes are alive.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
@@ -15,7 +15,7 @@ use crate::parts::union;
 use crate::rng::Rng;
 use crate::{CutMode, Fault, Injection, Link, LinkChange, Role, Roles, TimedFault};
 
-/// Cuts links. The end restores them.
+/// Cuts links until the fault is healed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Partition {
@@ -27,7 +27,7 @@ pub struct Partition {
     /// Whether messages are held or connections are reset.
     #[serde(default)]
     pub mode: CutMode,
-    /// The node that reaches all others in a [`PartitionShape::Star`]. It only names the fault; `links` says what is cut.
+    /// The hub of a [`PartitionShape::Star`]. It is used only in the label; `links` determines what is cut.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hub: Option<NodeId>,
 }
@@ -39,7 +39,7 @@ ordalia_node::named! {
     pub enum PartitionShape {
         /// Two halves, or a minority and a majority that are almost equal.
         Halves = "halves",
-        /// One node against all others.
+        /// One node isolated from the rest.
         One = "one",
         /// A bare majority cut off from the rest.
         Majority = "majority",
@@ -51,31 +51,31 @@ ordalia_node::named! {
         Bridge = "bridge",
         /// Links cut in one direction only.
         OneWay = "one-way",
-        /// One node reaches all others, which do not reach each other. So only that node can be elected.
+        /// Only one hub node can reach the others, so only that node can be elected.
         Star = "star",
-        /// The leader against all others. Resolved when the fault begins.
+        /// The leader isolated from the rest. The leader is resolved when the fault starts.
         Leader = "leader",
     }
 }
 
 /// The minimum number of nodes of each shape. With two nodes only the link between them can be cut.
 const VARIANTS: &[Variant] = &[
-    Variant::new("halves", 2, "two halves that do not reach each other"),
-    Variant::new("one", 2, "one random node against all others"),
-    Variant::new("majority", 3, "a bare majority against the rest"),
-    Variant::new("minority", 3, "a random minority against the rest"),
-    Variant::new("majorities-ring", 3, "each node reaches a majority, and no two nodes reach the same one"),
-    Variant::new("bridge", 3, "two halves, and one node that reaches both"),
-    Variant::new("one-way", 2, "links are cut in one direction only"),
-    Variant::new("star", 3, "one node reaches all others, which do not reach each other"),
-    Variant { leader: true, ..Variant::new("leader", 2, "the current leader against all others") },
-    Variant::new("unanswered", 2, "one-way, from between a message and its answer (simulator only)"),
+    Variant::new("halves", 2, "splits the cluster into two halves"),
+    Variant::new("one", 2, "isolates one random node"),
+    Variant::new("majority", 3, "separates a bare majority from the rest"),
+    Variant::new("minority", 3, "separates a random minority from the rest"),
+    Variant::new("majorities-ring", 3, "lets every node see a majority, but no two nodes see the same one"),
+    Variant::new("bridge", 3, "splits the cluster in half, except for one node that can reach both sides"),
+    Variant::new("one-way", 2, "cuts links in one direction only"),
+    Variant::new("star", 3, "cuts all links except those to and from one hub node"),
+    Variant { leader: true, ..Variant::new("leader", 2, "isolates the current leader") },
+    Variant::new("unanswered", 2, "starts a one-way partition just after a message is sent, blocking its response (simulator only)"),
 ];
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "partition",
-    about: "links between nodes are cut, in many shapes",
-    evidence: "a link that carried nothing",
+    about: "cuts network links between nodes in various patterns",
+    evidence: "a link that carried no traffic",
     effects: &[FaultEffect::CutsLinks],
     hazards: &[Hazard::Cut],
     traits: &[],

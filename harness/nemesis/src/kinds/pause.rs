@@ -12,7 +12,7 @@ use crate::label::targets_label;
 use crate::selection::{self, Selection};
 use crate::{Fault, Injection, Roles, Targets};
 
-/// Pauses processes. The end continues them.
+/// Pauses processes until the fault is healed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Pause {
@@ -22,8 +22,8 @@ pub struct Pause {
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "pause",
-    about: "processes are stopped with SIGSTOP and continued",
-    evidence: "a process in the state \"stopped\"",
+    about: "pauses processes with SIGSTOP, then resumes them",
+    evidence: "a process in the \"stopped\" state",
     effects: &[FaultEffect::Pauses],
     hazards: &[Hazard::Delay],
     traits: &[],

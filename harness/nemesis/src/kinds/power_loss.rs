@@ -1,7 +1,7 @@
-//! Machines lose their power: the processes end, and the disks lose what was not synced.
+//! Machines lose power: processes die and unsynced data is lost.
 //!
-//! After a kill the operating system still has all that a process has written, so a missing `fsync` does no harm. With
-//! replicas it shows only when a majority loses its power together.
+//! After a plain kill, the operating system still has everything that the process wrote, so a missing `fsync`
+//! is harmless. In a replicated system, it is exposed only when a majority loses power simultaneously.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
@@ -12,31 +12,31 @@ use crate::label::targets_label;
 use crate::selection::Selection;
 use crate::{Fault, Injection, Roles, Targets};
 
-/// Kills processes, and drops data that they have not synced. The end restarts them.
+/// Kills processes and discards their unsynced data. Healing restarts them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PowerLoss {
-    /// The nodes that lose their power.
+    /// The nodes that lose power.
     pub targets: Targets,
     /// Which of the unsynced data is lost.
     #[serde(default)]
     pub loses: Unsynced,
-    /// Whether creations, renames and removals are lost too, unless their directory was synced. If this is absent they are,
-    /// unless the target turns that off.
+    /// Whether file creations, renames and deletions are also lost unless their directory was synced.
+    /// Defaults to true unless the target disables it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directories: Option<bool>,
 }
 
-/// A part of the data that was not synced.
+/// The part of the unsynced data that is lost.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Unsynced {
-    /// All of it.
+    /// All unsynced data.
     #[default]
     Everything,
-    /// The writes from a random one on, so that a prefix stays.
+    /// All writes after a random point, so that a prefix survives.
     Suffix,
-    /// The end of the last write to each file, from a boundary between sectors.
+    /// The tail of the last write to each file, starting at a sector boundary.
     Torn,
     /// A random half of the blocks.
     Blocks,
@@ -44,8 +44,8 @@ pub enum Unsynced {
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "power-loss",
-    about: "processes are killed, lose what they have not synced to their disks, and are restarted",
-    evidence: "a killed process that has written to its data directory",
+    about: "kills processes, discards their unsynced writes, then restarts them",
+    evidence: "a process that was killed after writing to its data directory",
     effects: &[FaultEffect::EndsProcess, FaultEffect::KeepsDown, FaultEffect::LosesUnsyncedData],
     hazards: &[Hazard::Restart],
     traits: &[Trait::OnRequest],
@@ -54,12 +54,13 @@ pub(crate) const INFO: KindInfo = KindInfo {
         Variant::new("majority", 3, "a bare majority of the nodes"),
         Variant::new("all", 1, "all nodes at once"),
         Variant { leader: true, ..Variant::new("leader", 1, "the current leader") },
-        Variant::new("torn", 1, "all nodes, and the last write to each file is torn"),
-        Variant::new("blocks", 1, "all nodes lose random blocks, which leaves holes; only if it is named"),
+        Variant::new("torn", 1, "all nodes; the last write to each file is torn"),
+        Variant::new("blocks", 1, "all nodes; random unsynced blocks are lost, leaving holes (opt-in)"),
         Variant::new(
             "directories",
             1,
-            "all nodes, with unsynced names even if the target file keeps them; only if it is named",
+            "all nodes; unsynced directory entries are lost too, even if the target file disables this \
+             (opt-in)",
         ),
     ],
     table: &[
@@ -102,14 +103,15 @@ impl Definition for PowerLoss {
             Unsynced::Torn => Some("torn writes"),
             Unsynced::Blocks => Some("random blocks"),
         };
-        let names = self.directories.map(|are_lost| if are_lost { "directories" } else { "names stay" });
+        let names = self.directories.map(|are_lost| if are_lost { "directories" } else { "directories intact" });
         let details = Vec::from_iter(part.into_iter().chain(names)).join(", ");
         let details = if details.is_empty() { details } else { format!(" ({details})") };
         format!("power loss of {}{details}", targets_label(&self.targets, resolved))
     }
 
     fn simpler(&self) -> Vec<Fault> {
-        // A fault that keeps the names must go on keeping them, or the simpler one could find something else.
+        // A fault that preserves names must still preserve them when simplified, or it could expose a
+        // different bug.
         let directories = self.directories.filter(|are_lost| !are_lost);
         let plain = Self { targets: self.targets.clone(), loses: Unsynced::Everything, directories };
         if plain == *self { Vec::new() } else { vec![plain.into()] }

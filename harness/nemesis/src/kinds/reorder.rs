@@ -20,8 +20,8 @@ pub struct Reorder {
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "reorder",
-    about: "messages between nodes overtake each other",
-    evidence: "messages that were overtaken",
+    about: "reorders messages between nodes",
+    evidence: "messages delivered out of order",
     effects: &[FaultEffect::ReordersMessages],
     hazards: &[Hazard::Reorder],
     traits: &[],

@@ -12,7 +12,7 @@ use crate::label::{links_label, percent};
 use crate::links::halves;
 use crate::{Fault, Injection, Link, LinkChange, Roles};
 
-/// Keeps copies of some messages on links. The end delivers them.
+/// Captures some messages on the given links, and redelivers them when healed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Replay {
@@ -24,8 +24,8 @@ pub struct Replay {
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "replay",
-    about: "old messages between nodes are delivered again",
-    evidence: "messages that were kept and delivered again",
+    about: "redelivers old messages between nodes",
+    evidence: "messages that were captured and redelivered",
     effects: &[FaultEffect::DuplicatesMessages, FaultEffect::DelaysMessages],
     hazards: &[Hazard::Loss, Hazard::Delay],
     traits: &[],

@@ -1,7 +1,7 @@
-//! All nodes are killed together and restarted one after the other, as after a power failure.
+//! All nodes are killed simultaneously and restarted one at a time, as after a power failure.
 //!
-//! The first majority that is up must have all acknowledged entries, whichever nodes it has. The nodes that start
-//! later must not undo its decisions.
+//! Whichever majority comes up first must hold all acknowledged entries, and nodes that start later must not
+//! undo its decisions.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
@@ -11,7 +11,8 @@ use crate::definition::{Definition, KindInfo, Trait, weighted};
 use crate::label::targets_label;
 use crate::{Injection, Roles, Targets};
 
-/// Kills all nodes at once, and restarts them one after the other, spread evenly over the duration of the fault.
+/// Kills all nodes simultaneously, then restarts them one at a time, at even intervals over the fault's
+/// duration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RestartAll {
@@ -21,8 +22,8 @@ pub struct RestartAll {
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "restart-all",
-    about: "all nodes are killed together and restarted one after the other, in a random order",
-    evidence: "the signals that ended the processes",
+    about: "kills all nodes simultaneously, then restarts them one at a time in random order",
+    evidence: "processes terminated by the signal",
     effects: &[FaultEffect::EndsProcess, FaultEffect::StopsCluster],
     hazards: &[Hazard::Restart, Hazard::Blackout],
     traits: &[Trait::OnRequest],

@@ -1,6 +1,6 @@
-//! Nodes are restarted one after the other, with another version of their program or with the same.
+//! Nodes are restarted one at a time, with either the same software version or a different one.
 //!
-//! A node keeps its version after the fault. So between two faults, the cluster usually has mixed versions.
+//! A node keeps its version after the fault, so the cluster usually runs mixed versions between faults.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
@@ -11,13 +11,14 @@ use crate::draw::Draw;
 use crate::label::targets_label;
 use crate::{Injection, Roles, Targets};
 
-/// Stops and starts nodes one after the other, spread evenly over the duration of the fault. The last one is at its end.
+/// Restarts nodes one at a time, at even intervals over the fault's duration. The last restart happens when
+/// the fault ends.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Upgrade {
     /// The nodes, in the order in which they are restarted.
     pub targets: Targets,
-    /// The version that they run from then on. Without it, each keeps its version.
+    /// The version to run after the restart. If `None`, each node keeps its version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<Version>,
 }
@@ -28,24 +29,24 @@ pub struct Upgrade {
 pub enum Version {
     /// The version with which all nodes start.
     Old,
-    /// The version to which they are upgraded.
+    /// The version that nodes are upgraded to.
     New,
 }
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "upgrade",
-    about: "nodes are stopped and started one after the other, with another version of their program",
-    evidence: "a node that runs with another version, or for upgrade:restart with a new process",
+    about: "restarts nodes one at a time with a different software version",
+    evidence: "a node running a different version or, for upgrade:restart, a new process",
     effects: &[FaultEffect::EndsProcess, FaultEffect::ChangesVersion],
     hazards: &[Hazard::Restart],
     traits: &[Trait::OnRequest, Trait::Declared],
     variants: &[
-        Variant::new("up", 1, "some nodes get the new version; if all have it, they are only restarted"),
-        Variant::new("down", 1, "some nodes get the old version again; if all have it, some are upgraded"),
+        Variant::new("up", 1, "upgrades some nodes, or just restarts them if all nodes already run the new version"),
+        Variant::new("down", 1, "downgrades some nodes, or upgrades them if all nodes still run the old version"),
         Variant::new(
             "restart",
             1,
-            "a rolling restart of all nodes, which every target allows; only if it is named",
+            "performs a rolling restart of all nodes, which works with any target (opt-in)",
         ),
     ],
     table: &[
@@ -63,7 +64,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     },
 };
 
-/// Draws some of the nodes that do not have this version yet, or all nodes for a restart.
+/// Samples some of the nodes not yet running this version, or all nodes for a restart.
 fn sample_nodes(to: Option<Version>, draw: &mut Draw) -> Vec<NodeId> {
     let mut nodes = draw.rng.shuffled(&draw.nodes);
     let Some(to) = to else { return nodes };

@@ -48,7 +48,7 @@ pub enum Turn {
     WithPrevious,
 }
 
-/// How a [`Nemesis`] learns of roles and triggers from the status of the nodes.
+/// How a [`Nemesis`] polls node statuses to detect roles and triggers.
 #[derive(Clone, Debug)]
 pub struct Polling {
     /// The time between two requests for a cluster view, in nanoseconds. It must not be 0.
@@ -89,18 +89,19 @@ pub struct Handle(usize);
 pub enum Alarm {
     /// The next step of the fault is due.
     Due,
-    /// The time of the fault is over. If it still waits for a trigger, it is skipped or ended.
+    /// The fault's window has elapsed. If it is still waiting for a trigger, it is skipped or healed.
     GiveUp,
 }
 
-/// What a driver tells the [`Nemesis`] about one fault. An input for which the fault does not wait has no effect.
+/// An input from the driver to the [`Nemesis`] about one fault. Inputs that the fault is not waiting for are
+/// ignored.
 #[derive(Clone, Debug)]
 pub enum Input {
     /// The first input of each fault.
     Start,
-    /// The time of a [`Next::Wait`] has come.
+    /// A [`Next::Wait`] deadline was reached.
     Alarm(Alarm),
-    /// The answer to [`Next::Observe`].
+    /// The response to [`Next::Observe`].
     View(ClusterView),
     /// A node has fired the trigger for which the fault [listens](Nemesis::listeners).
     Fired {
@@ -111,9 +112,9 @@ pub enum Input {
         /// The cluster at that time.
         view: ClusterView,
     },
-    /// The answer to [`Next::CheckRecovery`].
+    /// The response to [`Next::CheckRecovery`].
     Recovered(bool),
-    /// The answer to [`Next::Begin`] or [`Next::End`].
+    /// The response to [`Next::Begin`] or [`Next::End`].
     Done(Outcome),
     /// The fault must end now. If it has not begun, it never will, and it leaves no record.
     Stop,
@@ -122,18 +123,19 @@ pub enum Input {
 /// What a driver must do for a fault.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Next {
-    /// Answer with [`Input::Alarm`] at this time, in nanoseconds since the start of the load.
+    /// Respond with [`Input::Alarm`] at this time, in nanoseconds since the start of the load.
     Wait(u64, Alarm),
-    /// Ask the nodes for their status, and answer with [`Input::View`].
+    /// Poll the node statuses, and respond with [`Input::View`].
     Observe,
-    /// Check whether the cluster works, and answer with [`Input::Recovered`].
+    /// Check whether the cluster is healthy, and respond with [`Input::Recovered`].
     CheckRecovery {
         /// The time from which a write must have been acknowledged, in nanoseconds since the start of the load.
         since_ns: u64,
     },
-    /// Begin an injection for the fault with this number, and answer with [`Input::Done`].
+    /// Start an injection for the fault with this id, and respond with [`Input::Done`].
     Begin(u64, Injection),
-    /// End an injection of the fault with this number, or its part for one node, and answer with [`Input::Done`].
+    /// Heal an injection for the fault with this id, either entirely or for one node, and respond with
+    /// [`Input::Done`].
     End(u64, Injection),
     /// There is nothing to do.
     Idle,
@@ -142,9 +144,9 @@ pub enum Next {
 /// The result of [`Nemesis::step`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Step {
-    /// A record that the driver must write before it goes on.
+    /// A record that the driver must write before continuing.
     pub record: Option<FaultRecord>,
-    /// What the driver must do then.
+    /// The driver's next action.
     pub next: Next,
 }
 
@@ -170,15 +172,15 @@ impl Nemesis {
         }
     }
 
-    /// The faults of the schedule, in order of time, without those that were added.
+    /// Iterates over the scheduled faults in chronological order, excluding any added later.
     pub fn planned(&self) -> impl Iterator<Item = Handle> + use<> {
         (0..self.planned).map(Handle)
     }
 
-    /// When a planned fault needs its first step at the latest.
+    /// Returns the latest point at which a scheduled fault needs its first step.
     ///
     /// # Panics
-    /// Panics if the handle is that of another nemesis.
+    /// Panics if the handle belongs to another nemesis.
     pub fn turn(&self, handle: Handle) -> Turn {
         if self.stages.begin_at(handle.0) {
             Turn::AfterEarlier
@@ -189,10 +191,10 @@ impl Nemesis {
         }
     }
 
-    /// Advances a fault at the time `now_ns`.
+    /// Advances a fault at time `now_ns`.
     ///
     /// # Panics
-    /// Panics if the handle is that of another nemesis.
+    /// Panics if the handle belongs to another nemesis.
     pub fn step(&mut self, handle: Handle, now_ns: u64, mut input: Input) -> Step {
         if self.faults[handle.0].is_held() && !matches!(input, Input::Stop) {
             match self.stages.decide(handle.0, &self.faults, now_ns, &input, self.polling.interval_ns) {
@@ -224,7 +226,7 @@ impl Nemesis {
         step
     }
 
-    /// The node that the stage which begins with this fault [assumes to be the leader](TimedFault::leader).
+    /// Returns the [assumed leader](TimedFault::leader) for the stage that starts with this fault.
     pub fn assumed_leader(&self, handle: Handle) -> Option<NodeId> {
         self.faults.get(handle.0)?.timed.leader
     }
@@ -240,7 +242,8 @@ impl Nemesis {
         }
     }
 
-    /// Answers [`Next::CheckRecovery`] for a driver that judges the recovery by a view alone, and follows the leader in that view.
+    /// Responds to [`Next::CheckRecovery`] based only on a cluster view, and retargets the stage at that
+    /// view's leader.
     pub fn prepare_stage(&mut self, handle: Handle, view: &ClusterView) -> Input {
         if view.settled()
             && let Some(leader) = view.roles().leader
@@ -250,28 +253,29 @@ impl Nemesis {
         Input::Recovered(view.settled())
     }
 
-    /// The group at which a fault is aimed. Its views must be those of the nodes that [elect](ordalia_node::Group::electing_for)
-    /// for this group.
+    /// Returns the group that a fault targets. Views for this fault must come from the group's
+    /// [voters](ordalia_node::Group::electing_for).
     pub fn group(&self, handle: Handle) -> Option<&str> {
         self.faults.get(handle.0)?.timed.group.as_deref()
     }
 
-    /// The number of a fault in its schedule.
+    /// Returns a fault's id in its schedule.
     pub fn id(&self, handle: Handle) -> Option<u64> {
         Some(self.faults.get(handle.0)?.timed.id)
     }
 
-    /// The latest end of a fault whose stage is open, in milliseconds since the start of the load.
+    /// Returns the latest end time of a fault whose stage is open, in milliseconds since the start of the
+    /// load.
     pub fn end_ms(&self, handle: Handle) -> u64 {
         self.faults.get(handle.0).map_or(0, |fault| fault.start_ms.saturating_add(fault.timed.for_ms))
     }
 
-    /// Whether any fault waits for [`Input::Fired`].
+    /// Returns true if any fault is waiting for [`Input::Fired`].
     pub fn is_listening(&self) -> bool {
         !self.listening.is_empty()
     }
 
-    /// The faults that wait for [`Input::Fired`] of the trigger with this name.
+    /// Returns the faults that are waiting for [`Input::Fired`] from the named trigger.
     pub fn listeners(&self, trigger: &str) -> Vec<Handle> {
         let waits = |handle: &Handle| self.faults[handle.0].listens_for(&self.polling) == Some(trigger);
         self.listening.iter().copied().filter(waits).collect()
@@ -283,7 +287,7 @@ impl Nemesis {
         Some((&fault.timed, fault.listens_for(&self.polling)?))
     }
 
-    /// The label of each fault that has begun and is not healed yet, with what is left of its injection.
+    /// Iterates over the active faults, yielding each label and the unhealed part of its injection.
     pub fn in_force(&self) -> impl Iterator<Item = (&str, &Injection)> {
         self.faults.iter().filter_map(Progress::in_force)
     }
@@ -307,16 +311,17 @@ impl Nemesis {
         Handle(self.faults.len() - 1)
     }
 
-    /// Notes in the [schedule](Self::schedule) that a fault ends at `end_ms`. [`Input::Stop`] then ends it.
+    /// Records in the [schedule](Self::schedule) that a fault ends at `end_ms`. Send [`Input::Stop`] to
+    /// actually heal it.
     ///
     /// # Panics
-    /// Panics if the handle is that of another nemesis.
+    /// Panics if the handle belongs to another nemesis.
     pub fn shorten(&mut self, handle: Handle, end_ms: u64) {
         let fault = &mut self.faults[handle.0];
         fault.timed.for_ms = end_ms.saturating_sub(fault.start_ms).max(1);
     }
 
-    /// The schedule with the faults that were added. Its numbers are those in the records.
+    /// Returns the schedule, including added faults. Its ids match the fault records.
     pub fn schedule(&self) -> Schedule {
         let faults = self.faults.iter().map(|fault| fault.timed.clone()).collect();
         Schedule {
@@ -328,7 +333,8 @@ impl Nemesis {
     }
 }
 
-/// Whether a message concerns an injection: it would be answered over one of its links, or one of its nodes sent it.
+/// Whether a message concerns an injection: its response would cross an affected link, or an affected node
+/// sent it.
 fn concerns(sent: Link, injection: &Injection) -> bool {
     match injection {
         Injection::Links { links, .. } => links.contains(&Link { from: sent.to, to: sent.from }),

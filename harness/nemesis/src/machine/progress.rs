@@ -50,7 +50,7 @@ enum State {
     },
     /// The trigger that ends the fault has fired, and the fault waits for its delay.
     Released(InForce),
-    /// The fault waits for its end, or for that of its next part.
+    /// The fault is active until it, or its next part, is due to end.
     Active(InForce),
     /// An injector is ending the fault for one of its nodes.
     EndingPart(InForce),
@@ -413,7 +413,7 @@ impl Moment<'_> {
     /// Skips the fault. Its record says neither that it was effective nor that it failed.
     fn skip(&self) -> Transition {
         let why = match self.timed.trigger {
-            None => "no node had the role that it targets",
+            None => "no node had the targeted role",
             Some(_) => "its trigger did not fire in time",
         };
         let error = Some(format!("{why}; the fault was skipped"));

@@ -22,17 +22,17 @@ pub struct Span {
 }
 
 impl Span {
-    /// The time between two points, or 1 ms if they are equal.
+    /// Creates a span between two times, or a 1 ms span if they are equal.
     pub fn between(start_ms: u64, end_ms: u64) -> Self {
         Self { start_ms, length_ms: end_ms.saturating_sub(start_ms).max(1) }
     }
 
-    /// The end, in milliseconds since the start of the load.
+    /// Returns the end time, in milliseconds since the start of the load.
     pub fn end_ms(self) -> u64 {
         self.start_ms + self.length_ms
     }
 
-    /// A fault that lasts for this time.
+    /// Schedules a fault for this span.
     pub fn with(self, fault: impl Into<Fault>) -> TimedFault {
         TimedFault::new(self.start_ms, self.length_ms.max(1), fault)
     }
@@ -48,7 +48,7 @@ pub struct MoveBuilder<'a> {
     aim: Option<NodeId>,
     /// A node that is preferred as the actor, so that several moves hit the same one.
     focus: NodeId,
-    /// The node that probably leads.
+    /// The probable leader.
     pub leader: Option<NodeId>,
     /// The node that the moves of this step will elect, if they last long enough.
     pub(super) favourite: Option<NodeId>,
@@ -81,19 +81,19 @@ impl<'a> MoveBuilder<'a> {
         self.leader = favourite;
     }
 
-    /// The faults of all moves, including those that the cluster does not tolerate.
+    /// Returns the faults from all moves, including any that the cluster does not tolerate.
     pub fn into_faults(self) -> Vec<TimedFault> {
         self.faults
     }
 
-    /// A number between two bounds, of which each order of magnitude is as likely as the others. It is at least 1.
+    /// Samples a log-uniform number between two bounds. The result is at least 1.
     pub fn log_between(&mut self, min: u64, max: u64) -> u64 {
         let min = min.max(1) as f64;
         let max = min.max(max as f64);
         (min * (max / min).powf(self.rng.random())) as u64
     }
 
-    /// The length of a step: shorter than an election, long enough for one, or longer than most timeouts.
+    /// Samples a step duration: shorter than an election, long enough for one, or longer than most timeouts.
     pub fn length_ms(&mut self) -> u64 {
         let election_ms = self.cluster.election_ms;
         // Nodes that do not vote usually hold sessions, which only long faults end.

@@ -1,4 +1,4 @@
-//! Moves that let a node fall behind or diverge, and then strike again while it is repaired.
+//! Moves that make a node lag or diverge, then inject another fault while it catches up.
 
 use ordalia_node::NodeId;
 use rand::RngExt;

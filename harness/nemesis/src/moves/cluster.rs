@@ -18,7 +18,7 @@ pub struct Cluster {
     pub nodes: Vec<NodeId>,
     /// The nodes that elect the main leader. If the system names none, its main replicas, which may still form quorums.
     pub voters: Vec<NodeId>,
-    /// The unit of most lengths of faults.
+    /// The election timeout in milliseconds, to which most fault durations are scaled.
     pub election_ms: u64,
     /// The time that a restarted node needs to recover. 0 if it is not known.
     pub recovery_ms: u64,
@@ -56,27 +56,27 @@ impl Cluster {
         }
     }
 
-    /// This percentage of the election timeout, in milliseconds.
+    /// Returns the given percentage of the election timeout, in milliseconds.
     pub fn percent(&self, percent: u64) -> u64 {
         self.election_ms * percent / 100
     }
 
-    /// Whether moves may wait for this trigger.
+    /// Returns true if moves may wait for this trigger.
     pub fn has_trigger(&self, name: &str) -> bool {
         self.triggers.iter().any(|trigger| trigger == name)
     }
 
-    /// The node that the first moves of a bout take for the leader. The engine lets it change places with the real one.
+    /// Returns the leader that a bout's first moves assume. The engine swaps it with the actual leader.
     pub fn assumed_leader(&self) -> Option<NodeId> {
         self.voters.first().copied()
     }
 
-    /// Whether a fault of a move is well formed in this cluster, and the system tolerates it.
+    /// Returns true if a fault is well formed for this cluster and the system tolerates it.
     pub fn allows(&self, timed: &TimedFault) -> bool {
         timed.check(timed.id, 0, self.nodes.len() as u16).is_ok() && self.scope.check_fault(timed).is_ok()
     }
 
-    /// The nodes that do not vote, such as proxies, or programs that only hold sessions.
+    /// Returns the non-voting nodes, such as proxies or programs that only hold sessions.
     pub fn non_voters(&self) -> Vec<NodeId> {
         without(&self.nodes, &self.voters)
     }

@@ -1,14 +1,15 @@
-//! A deposed leader leads again, and must not count what it has learned in its earlier term.
+//! A deposed leader is re-elected, and must not rely on state from its earlier term.
 //!
-//! Implementations have kept the match indexes of that term, or accepted its late answers. That does harm only after four steps:
+//! Some implementations keep that term's match indexes, or accept its late responses. Exposing this takes
+//! four steps:
 //! 1. The *leader* is elected.
-//! 2. It replicates entries to a minority, the *holders*. Meanwhile the *rival* is elected by the *voters*, replaces these entries
-//!    in the log of the leader, and is cut off.
-//! 3. The leader is elected again by the voters. The answers of the holders from its earlier term arrive once more. Some voters are
-//!    cut off at once, so it has a majority for its new entries only if it counts the holders.
-//! 4. The nodes without these entries elect another leader, whose clients miss them.
+//! 2. It replicates entries to a minority, the *holders*. Meanwhile, the *voters* elect a *rival*, which
+//!    overwrites those entries in the leader's log and is then isolated.
+//! 3. The voters re-elect the leader, and the holders' responses from its earlier term are redelivered. Some
+//!    voters are immediately cut off, so its new entries have a majority only if it counts the holders.
+//! 4. The nodes that lack those entries elect another leader, whose clients do not see them.
 //!
-//! As in [Figure 8](super::figure_8), only the center of a star can be elected in each step.
+//! As in [Figure 8](super::figure_8), only the hub of a star can be elected in each step.
 
 use rand::RngExt;
 

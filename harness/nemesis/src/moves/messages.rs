@@ -1,4 +1,4 @@
-//! Moves that delay, repeat or lose messages.
+//! Moves that delay, duplicate or drop messages.
 
 use ordalia_node::NodeId;
 use rand::RngExt;
@@ -61,7 +61,7 @@ impl MoveBuilder<'_> {
         let delay_ms = self.log_between(election_ms / 2, election_ms * 3);
         self.add(span.with(Delay { links: one_way(&others, &[leader]), delay_ms, jitter_ms: 0 }));
 
-        // The leader is heard for a little longer, so that there are answers to delay.
+        // The leader's messages get through a little longer, so that there are responses to delay.
         let heard_ms = self.log_between(election_ms / 10, election_ms).min(span.length_ms / 2);
         let muted = Span::between(span.start_ms + heard_ms, span.end_ms());
         self.cut(muted, PartitionShape::OneWay, one_way(&[leader], &others));

@@ -21,24 +21,25 @@ pub use builder::{MIN_LONGEST_MS, MoveBuilder, Span};
 pub use cluster::Cluster;
 pub(crate) use single::SingleFaults;
 
-/// One move. The *actor* is the node that the builder chooses for it.
+/// A move: a short pattern of faults with a single purpose. The *actor* is the node that the builder selects
+/// for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Move {
     /// The actor restarts so quickly that it stays in its term.
     Restart,
     /// The actor is down.
     Kill,
-    /// The actor ends between two of its next writes and messages.
+    /// The actor crashes between two of its next writes or messages.
     Crash,
     /// The actor restarts several times in a row.
     Flicker,
-    /// At a step of the protocol, the node that takes it is killed, or the leader.
+    /// When a node takes a protocol step, either that node or the leader is killed.
     KillAtStep,
     /// The actor restarts. A node that fires one of the target's own triggers in the meantime is killed, or paused in the simulator.
     AtTrigger,
     /// The actor is paused.
     Pause,
-    /// The leader is paused. When it resumes, it finds the requests of clients before the messages of its peers.
+    /// The leader is paused. When it resumes, it receives client requests before peer messages.
     Freeze,
     /// The next leader fails within its first few messages.
     Depose,
@@ -47,7 +48,7 @@ pub enum Move {
 
     /// All nodes lose power, or sometimes only a random subset.
     Blackout,
-    /// All nodes lose power, but the actor a moment later, and it returns last.
+    /// All nodes lose power; the actor does so slightly later, and restarts last.
     Stagger,
     /// Each node crashes at its next rare file operations.
     CrashAtRarePoints,
@@ -88,19 +89,19 @@ pub enum Move {
 
     /// All links have a constant latency, which widens the windows between the steps of a protocol.
     Latency,
-    /// Messages of the actor are late.
+    /// The actor's messages are delayed.
     Lag,
     /// All messages take a random time, so that two nodes can campaign at once.
     Slow,
-    /// The leader is no longer heard, and gets the last answers late.
+    /// The leader's messages stop getting through, and its last responses arrive late.
     Stale,
-    /// The actor sends a message, and from then on gets no answers.
+    /// The actor sends a message, and receives no responses from then on.
     Unanswered,
     /// Messages of one type are held.
     Hold,
     /// Messages arrive twice.
     Duplicate,
-    /// Messages arrive again much later, perhaps when the actor leads or has restarted.
+    /// Messages are redelivered much later, possibly once the actor is the leader or has restarted.
     Replay,
     /// All messages arrive twice.
     DuplicateAll,
@@ -113,7 +114,7 @@ pub enum Move {
     Random,
     /// An entry of an old term reaches a majority, and is then overwritten.
     Figure8,
-    /// A deposed leader leads again, and gets the responses of its earlier term.
+    /// A deposed leader is re-elected, and receives responses from its earlier term.
     Comeback,
     /// An isolated leader is asked to remove all other members.
     LoneLeader,

@@ -13,7 +13,8 @@ const OVERLAP: u64 = 7;
 const STAR_ELECTION: u64 = 500;
 
 impl MoveBuilder<'_> {
-    /// Makes a random voter the leader, if partitions can do that. Returns the time from which it leads.
+    /// Uses partitions to make a random voter the leader, if possible. Returns the time at which its
+    /// leadership starts.
     pub fn install_leader(&mut self, start_ms: u64) -> u64 {
         let scope = &self.cluster.scope;
         let has_leader = scope.groups.iter().any(|group| group.elects);

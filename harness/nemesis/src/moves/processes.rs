@@ -13,7 +13,7 @@ use crate::{
 /// The numbers of members that are removed together. A number that is listed twice is chosen twice as often.
 const REMOVED_COUNTS: [usize; 6] = [1, 1, 1, 2, 2, 3];
 
-/// The most restarts in a row.
+/// The maximum number of consecutive restarts.
 const MAX_FLICKERS: u32 = 4;
 
 /// How long a fault still waits for a trigger of an external system after the recovery, in milliseconds. Periodic work, such as a

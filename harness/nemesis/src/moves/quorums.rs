@@ -86,7 +86,7 @@ impl MoveBuilder<'_> {
             side.retain(|node| *node == actor || self.rng.random());
         }
 
-        // The voters go on meanwhile, so this cut may outlast its step.
+        // The voters keep making progress, so this cut may outlast its step.
         let length_ms = span.length_ms.max(self.log_between(MIN_NON_VOTER_CUT_MS, MIN_LONGEST_MS));
         let voters = &self.cluster.voters;
         let (shape, links) = match self.rng.random_range(0..4) {

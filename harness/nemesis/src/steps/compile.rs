@@ -1,4 +1,4 @@
-//! Makes the schedule of a script.
+//! Compiles a script into a schedule.
 
 use ordalia_node::{Group, NodeId};
 
@@ -21,11 +21,11 @@ struct Name<'a> {
 }
 
 impl Schedule {
-    /// Makes the schedule of a script for a cluster. The seed chooses what the steps leave open, such as the node of `kill:one`.
-    /// `custom` are the faults that the target defines.
+    /// Compiles a script into a schedule for a cluster. The seed determines anything that the steps leave
+    /// unspecified, such as the node for `kill:one`. `custom` lists the target-defined faults.
     ///
     /// # Errors
-    /// Fails at the first step with an unknown name or an impossible setting.
+    /// Fails on the first step with an unknown name or an invalid setting.
     pub fn from_steps(
         steps: &[ScriptStep],
         subject: &Subject,
@@ -111,7 +111,8 @@ impl<'a> Name<'a> {
                 let variants =
                     if variants.is_empty() { variants } else { format!(", or a variant ({variants})") };
                 return Err(format!(
-                    "unknown role {part:?} in {text:?}; expected a role of the target ({roles}){variants}"
+                    "unknown role {part:?} in {text:?}; expected one of the target's roles \
+                     ({roles}){variants}"
                 ));
             }
         }
@@ -119,7 +120,7 @@ impl<'a> Name<'a> {
     }
 }
 
-/// Makes the fault of a step. It is drawn first, so that each setting that the step leaves open has a value.
+/// Builds a step's fault. It starts from a random fault, so that every unspecified setting has a value.
 fn make_fault(step: &ScriptStep, name: &Name<'_>, draw: &mut Draw) -> Result<Fault, String> {
     require_one_target(step, name)?;
     let info = name.kind.info();
@@ -131,12 +132,12 @@ fn make_fault(step: &ScriptStep, name: &Name<'_>, draw: &mut Draw) -> Result<Fau
         None => 1 + u16::from(name.kind.is_of_links()),
     };
     if draw.nodes.len() < usize::from(min_nodes) {
-        return Err(format!("{} needs at least {min_nodes} nodes, found {}", step.fault, draw.nodes.len()));
+        return Err(format!("{} requires at least {min_nodes} nodes, found {}", step.fault, draw.nodes.len()));
     }
     let is_at_leader =
         name.variant == Some(Selection::Leader.name()) || name.selection == Some(Selection::Leader);
     if is_at_leader && !draw.has_leader {
-        return Err(format!("{} needs a leader, but the nodes of this target do not elect one", step.fault));
+        return Err(format!("{} requires a leader, but the target does not elect one", step.fault));
     }
     draw.custom = name.custom.cloned().into_iter().collect();
     let mut fault = (info.draw)(variant, draw);
@@ -172,7 +173,7 @@ fn require_one_target(step: &ScriptStep, name: &Name<'_>) -> Result<(), String> 
     }
     match &choices[..] {
         [first, second, ..] => {
-            Err(format!("both {first} and {second} choose the nodes of this fault; use only one of them"))
+            Err(format!("both {first} and {second} select this fault's nodes; use only one of them"))
         }
         _ => Ok(()),
     }
@@ -194,7 +195,7 @@ fn choose_nodes(
     }
     let selection = name.selection.unwrap_or(Selection::All);
     if selection == Selection::Leader && name.kind.is_of_links() && name.kind != FaultKind::Partition {
-        return Err("of the faults of links, only a partition can follow a leader".to_owned());
+        return Err("a partition is the only network fault that can target a leader".to_owned());
     }
     let everyone = Group::new("", NodeId::all(draw.nodes.len() as u16));
     retarget(fault, name.group.unwrap_or(&everyone), selection, draw);
@@ -204,7 +205,7 @@ fn choose_nodes(
 /// Replaces members of a fault. This works on its JSON, so a new kind needs no code for it.
 fn with_settings(fault: &Fault, step: &ScriptStep) -> Result<Fault, String> {
     if step.settings.contains_key("kind") {
-        return Err("unknown key `kind`; the key `fault` names the kind".to_owned());
+        return Err("unknown key `kind`; use the `fault` key to specify the fault kind".to_owned());
     }
     let mut value = serde_json::to_value(fault).unwrap_or_default();
     if let Some(members) = value.as_object_mut() {

@@ -1,4 +1,4 @@
-//! Makes the script of a schedule.
+//! Converts a schedule to a script.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,8 @@ use crate::links::both_ways;
 use crate::{CutMode, Fault, Link, PartitionShape, Role, Schedule, Targets, TimedFault, Unsynced, Wait};
 
 impl Schedule {
-    /// The steps that make the same faults in a cluster with these groups. They name roles instead of nodes and links where they can.
+    /// Returns steps that produce the same faults in a cluster with these groups, using roles instead of
+    /// nodes and links where possible.
     pub fn to_steps(&self, groups: &[Group]) -> Vec<ScriptStep> {
         let mut steps = Vec::new();
         let mut previous_ms = 0;

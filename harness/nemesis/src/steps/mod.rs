@@ -1,7 +1,9 @@
-//! Fault scripts: a schedule as a person writes it, one step after the other, with roles instead of nodes and links.
+//! Fault scripts: handwritten schedules, expressed as a sequence of steps that use roles instead of nodes and
+//! links.
 //!
-//! [`Schedule::from_steps`](crate::Schedule::from_steps) makes the schedule of a script, and
-//! [`Schedule::to_steps`](crate::Schedule::to_steps) makes the script of a schedule. The syntax of files is not part of this crate.
+//! [`Schedule::from_steps`](crate::Schedule::from_steps) compiles a script into a schedule, and
+//! [`Schedule::to_steps`](crate::Schedule::to_steps) does the reverse. The file syntax is defined outside
+//! this crate.
 
 mod compile;
 mod decompile;
@@ -19,9 +21,9 @@ use crate::Until;
 pub struct ScriptStep {
     /// The fault, as one name in a list of faults: `kill`, `partition:leader`, `power-loss:cache`, `pause:metadata:leader`.
     pub fault: String,
-    /// The nodes that the fault hits, or cuts off from the others. Empty if the name says which.
+    /// The nodes that the fault affects or isolates. Empty if the fault name already selects them.
     pub nodes: Vec<NodeId>,
-    /// From when [`after_ms`](Self::after_ms) counts.
+    /// The point from which [`after_ms`](Self::after_ms) is measured.
     pub begin: Begin,
     /// The time until the fault begins, in milliseconds.
     pub after_ms: u64,
@@ -33,13 +35,14 @@ pub struct ScriptStep {
     pub on_node: Option<NodeId>,
     /// The trigger that ends the fault.
     pub until: Option<Until>,
-    /// Members of the fault as a schedule has them, such as `mode` or `delay_ms`. They replace the drawn ones.
+    /// Fault fields in schedule format, such as `mode` or `delay_ms`. They override the sampled values.
     pub settings: Map<String, Value>,
     /// Where the step is written, such as `faults.toml:7`.
     pub origin: Option<String>,
 }
 
-/// The moment from which the time of a step counts. That of the first step is always the first acknowledged write.
+/// The point from which a step's delay is measured. For the first step, this is always the first acknowledged
+/// write.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Begin {
     /// The end of all earlier steps.
@@ -51,7 +54,7 @@ pub enum Begin {
     WithPrevious,
 }
 
-/// Why a step is not possible.
+/// The error for an invalid step.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 #[error("{}: {why}", origin.as_deref().unwrap_or("a step"))]
 pub struct StepError {

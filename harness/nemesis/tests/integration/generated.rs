@@ -68,7 +68,7 @@ proptest! {
 fn a_schedule_for_another_size_names_the_first_fault_that_does_not_fit() {
     let schedule = generate(1, 5, 30_000, &Profile::default());
     let error = schedule.check_fits(3).unwrap_err().to_string();
-    assert!(error.starts_with("the schedule was made for 5 nodes: its fault "), "{error}");
+    assert!(error.starts_with("the schedule was created for 5 nodes: fault "), "{error}");
     let error = schedule.check_fits(7).unwrap_err().to_string();
     assert!(error.contains("but the cluster has 7"), "{error}");
 }

@@ -1,5 +1,5 @@
-//! A serializer for the fields of a typed value that keeps the order of their declaration. A `serde_json::Map` would
-//! sort them.
+//! A serializer that preserves the declaration order of a value's fields, which a `serde_json::Map` would
+//! sort.
 
 use std::borrow::Cow;
 

@@ -1,8 +1,8 @@
-//! The bodies of requests and replies between clients and nodes.
+//! The bodies of requests and replies exchanged between clients and nodes.
 //!
-//! # Requests are open
-//! On the wire a request is a type name and fields, as in Maelstrom. Each node defines its own types, and the driver parses
-//! them once. A workload requires only type names. So a new request affects no other crate.
+//! # Request types are extensible
+//! On the wire, a request is a type name plus fields, as in Maelstrom. Each node defines its own types, which
+//! the driver parses once. Workloads depend only on type names, so adding a request affects no other crate.
 
 mod fields;
 
@@ -18,9 +18,9 @@ use thiserror::Error;
 /// The field that names the type.
 const TYPE: &str = "type";
 
-/// A request or a reply as it is sent: a JSON object with a field `type`, such as `{"type": "read", "key": "x"}`.
+/// A request or reply on the wire: a JSON object with a `type` field, such as `{"type": "read", "key": "x"}`.
 ///
-/// The harness knows no types of requests. Clients and nodes declare theirs as serde types, and convert them:
+/// The harness defines no request types. Clients and nodes declare their own serde types and convert them:
 ///
 /// ```
 /// # use ordalia_node::Body;
@@ -49,18 +49,19 @@ impl Body {
     /// Converts a typed request or reply to a body.
     ///
     /// # Panics
-    /// Panics if the JSON form of `T` is not an object with a `type`, which is a mistake in the declaration of `T`.
+    /// Panics if `T` does not serialize to a JSON object with a `type` field, which indicates a bug in the
+    /// declaration of `T`.
     pub fn new<T: Serialize + ?Sized>(typed: &T) -> Self {
         let body = typed.serialize(fields::Gather).and_then(Self::from_fields);
-        body.expect("a request or a reply is declared as an object with a `type`")
+        body.expect("a request or reply must serialize to an object with a `type`")
     }
 
-    /// The value of the field `type`, such as `read`.
+    /// Returns the `type` field, such as `read`.
     pub fn kind(&self) -> &str {
         self.0.first().and_then(|(_, kind)| kind.as_str()).unwrap_or_default()
     }
 
-    /// The value of the field `name`, or `None` if the body has no such field.
+    /// Returns the value of the given field, or `None` if it is absent.
     pub fn get(&self, name: &str) -> Option<&Value> {
         self.0.iter().find(|(field, _)| field == name).map(|(_, value)| value)
     }
@@ -68,7 +69,7 @@ impl Body {
     /// Parses the body as a typed request or reply.
     ///
     /// # Errors
-    /// Fails if the body does not have the form of a `T`.
+    /// Fails if the body cannot be deserialized as a `T`.
     pub fn read<T: DeserializeOwned>(&self) -> Result<T, BodyError> {
         let fields = self.0.iter().map(|(name, value)| (BorrowedStrDeserializer::new(name), value));
         Ok(T::deserialize(MapDeserializer::new(fields))?)
@@ -79,7 +80,7 @@ impl Body {
         let position = fields.iter().position(|(name, _)| name == TYPE);
         let position = position.ok_or_else(|| serde_json::Error::missing_field(TYPE))?;
         if !fields[position].1.is_string() {
-            return Err(serde_json::Error::custom("expected a name as `type`"));
+            return Err(serde_json::Error::custom("expected `type` to be a string"));
         }
         fields[..=position].rotate_right(1);
         Ok(Self(fields))
@@ -162,7 +163,7 @@ mod tests {
         assert_eq!((body.kind(), body.get("key"), body.get("value")), ("read", Some(&json!("x")), None));
         for (text, said) in [
             (r#"{"key":"x"}"#, "missing field `type`"),
-            (r#"{"type":7}"#, "expected a name as `type`"),
+            (r#"{"type":7}"#, "expected `type` to be a string"),
             ("[]", "expected an object with a `type`"),
         ] {
             let error = parsed(text).unwrap_err();

@@ -8,9 +8,9 @@ use crate::NodeId;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Strategy {
-    /// One number of each message is wrong.
+    /// One number in each message is altered.
     Random,
-    /// One bit of each message is flipped.
+    /// One bit in each message is flipped.
     Flip,
     /// Messages are sent late.
     Delay,
@@ -22,23 +22,24 @@ pub enum Strategy {
     Replay,
     /// All Byzantine nodes send the same false message.
     Collude,
-    /// Proofs and time stamps are forged, in messages that have them.
+    /// Proofs and timestamps are forged, in messages that contain them.
     Forge,
 }
 
-/// The Byzantine behaviour that is asked for one message.
+/// The Byzantine behaviour to apply to one message.
 #[derive(Clone, Copy, Debug)]
 pub struct Behaviour {
     /// How to falsify the message.
     pub strategy: Strategy,
     /// The peer to which the message is sent.
     pub to: NodeId,
-    /// A random number, drawn for this message, for strategies that make a choice.
+    /// A per-message random number, for strategies that make a choice.
     pub random: u32,
 }
 
 impl Behaviour {
-    /// Whether the receiver is in the half that is deceived by an equivocation. All Byzantine nodes choose the same half.
+    /// Returns true if the receiver is in the half of the cluster that equivocation deceives. All Byzantine
+    /// nodes choose the same half.
     pub fn deceives(self) -> bool {
         self.to.number() % 2 == 1
     }

@@ -1,4 +1,4 @@
-//! Changes one number or truth value in any JSON message.
+//! Alters one number or boolean in an arbitrary JSON message.
 
 use serde_json::Value;
 

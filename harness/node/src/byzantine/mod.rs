@@ -1,7 +1,8 @@
-//! Byzantine nodes: a [`Filter`] stands between any node and the network, and changes what the node sends to its peers.
+//! Byzantine nodes: a [`Filter`] sits between a node and the network, and tampers with the messages that the
+//! node sends to its peers.
 //!
-//! The node itself runs unchanged. Its answers to clients stay correct, because that code stands for the client's library.
-//! A target can do more harm with [`Node::falsify`](crate::Node::falsify).
+//! The node itself runs unmodified. Its responses to clients remain correct, because that code represents the
+//! client library. A target can implement stronger attacks with [`Node::falsify`](crate::Node::falsify).
 
 mod behaviour;
 mod falsify;
@@ -16,28 +17,29 @@ use serde::{Deserialize, Serialize};
 use crate::process::{Effects, Payload, Process, Program};
 use crate::{Env, NodeId, Time};
 
-/// The environment variable that names the file with a real node's [`Order`]. While the file is absent, the node is honest.
+/// The environment variable that holds the path of a real node's [`Order`] file. The node is honest while the
+/// file does not exist.
 pub const ORDER_VARIABLE: &str = "ORDALIA_BYZANTINE";
-/// The name of the file with the [`Order`], beside the log of the node. When the node has sent a message under an order,
-/// it creates a file of this name with the number of the fault as its extension.
+/// The name of the [`Order`] file, which is stored alongside the node's log. After sending a message under a
+/// directive, the node creates a file with the same name and the fault id as its extension.
 pub const ORDER_FILE: &str = "byzantine.json";
 
 /// How long a message is delayed.
 const DELAY: Duration = Duration::from_millis(500);
 
-/// An order of the nemesis that makes a node Byzantine.
+/// A directive from the nemesis that makes a node Byzantine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Order {
     /// The id of the fault in the schedule.
     pub fault: u64,
-    /// What the node does to its messages while the order holds.
+    /// What the node does to its messages while the directive is active.
     pub strategy: Strategy,
 }
 
-/// Changes the messages of a node. Drivers call it after each step.
+/// Tampers with a node's outgoing messages. Drivers call it after each step.
 #[derive(Debug)]
 pub struct Filter {
-    /// The order that the filter follows.
+    /// The active directive.
     pub order: Order,
     /// The number of messages that the node has sent through the filter.
     pub messages: u64,

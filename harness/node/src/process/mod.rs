@@ -1,9 +1,10 @@
-//! What drivers run: a [`Process`] that a [`Program`] starts. Neither has type parameters, so the simulator and the
-//! host are compiled once, not once for each type of node.
+//! The type-erased interface that drivers use: a [`Program`] starts a [`Process`]. Neither has type
+//! parameters, so the simulator and the host are compiled once rather than once per node type.
 //!
-//! [`program`] turns a [`Node`](crate::Node) into a program. Its messages and records pass through the driver as boxed
-//! values ([`Payload`]), which become JSON only for a socket, a file, or a fault that looks at their text. Anything else
-//! that takes inputs and writes effects deterministically can implement the two traits too.
+//! [`program`] turns a [`Node`](crate::Node) into a program. Its messages and records pass through the driver
+//! as boxed values ([`Payload`]), which are serialized to JSON only for sockets, files, and faults that
+//! inspect them. Any other type that deterministically maps inputs to effects can also implement the two
+//! traits.
 
 mod payload;
 mod shell;
@@ -27,13 +28,14 @@ use crate::{
 /// Each [`Payload`] and [`Request`] that a driver passes to a program or to its processes must come from the same program.
 /// Otherwise they may panic.
 pub trait Program: Sync {
-    /// The groups, links, fault model and external service of a cluster that runs this program.
+    /// Returns the groups, links, fault model and external service for a cluster that runs this program.
     fn topology(&self) -> Topology;
 
-    /// The coverage points that some run must reach; see [`Node::POINTS`](crate::Node::POINTS).
+    /// Returns the coverage points that at least one run must reach; see
+    /// [`Node::POINTS`](crate::Node::POINTS).
     fn points(&self) -> &'static [&'static str];
 
-    /// The invariants over the processes of one cluster.
+    /// Returns the invariants over a cluster's processes.
     fn invariants(&self) -> Vec<Invariant<dyn Process>>;
 
     /// Starts a process, or restarts it from its durable state.
@@ -48,56 +50,59 @@ pub trait Program: Sync {
         out: &mut Effects,
     ) -> Result<Box<dyn Process>, StartError>;
 
-    /// Parses the request of a client.
+    /// Parses a client's request.
     ///
     /// # Errors
-    /// Fails with the refusal for the client if the request is not supported or malformed.
+    /// Fails with the error to send to the client if the request is unsupported or malformed.
     fn read_request(&self, body: &Body) -> Result<Request, Refusal>;
 
-    /// Parses a message between nodes.
+    /// Parses a peer message.
     ///
     /// # Errors
-    /// Fails if the text is not a message of this program.
+    /// Fails if `json` is not a valid message for this program.
     fn read_message(&self, json: &str) -> serde_json::Result<Payload>;
 
     /// Parses a stored record.
     ///
     /// # Errors
-    /// Fails if the text is not a record of this program.
+    /// Fails if `json` is not a valid record for this program.
     fn read_record(&self, json: &str) -> serde_json::Result<Payload>;
 
     /// Classifies a message; see [`Node::purpose`](crate::Node::purpose).
     fn purpose(&self, message: &Payload) -> Purpose;
 }
 
-/// One incarnation of a node, from its start to its crash. It keeps its own timers; the driver only says when one is due.
+/// One incarnation of a node, from startup until it crashes. It manages its own timers; the driver only
+/// signals when one is due.
 pub trait Process: Any {
     /// Handles one input, and appends its effects to `out`.
     fn step(&mut self, input: Input, env: &mut Env, out: &mut Effects);
 
-    /// The number of timers that are set.
+    /// Returns the number of pending timers.
     fn timers(&self) -> usize;
 
-    /// The deadline and the name of the timer that fires next. Of equal deadlines, the one that was set first is next.
+    /// Returns the deadline and name of the next timer to fire. Ties go to the timer that was set first.
     fn next_timer(&self) -> Option<(Time, &dyn Debug)>;
 
-    /// The role, term and leader that the process reports.
+    /// Returns the role, term and leader that the process reports.
     fn status(&self) -> Status;
 
-    /// The status, possibly without its fields; see [`Node::brief_status`](crate::Node::brief_status).
+    /// Returns the status, possibly without its extra fields; see
+    /// [`Node::brief_status`](crate::Node::brief_status).
     fn brief_status(&self) -> Status;
 
-    /// The state machine and the length of the log, if the process shows them; see [`Node::inspect`](crate::Node::inspect).
+    /// Returns the state machine and log length, if exposed; see [`Node::inspect`](crate::Node::inspect).
     fn inspect(&self) -> Option<Inspection>;
 
-    /// The messages to send instead of `message` while Byzantine; see [`Node::falsify`](crate::Node::falsify).
+    /// Returns the messages to send instead of `message` while Byzantine; see
+    /// [`Node::falsify`](crate::Node::falsify).
     fn falsify(&self, behaviour: Behaviour, message: &Payload) -> Option<Vec<Payload>>;
 }
 
-/// A client's request, as [`Program::read_request`] has parsed it.
+/// A client's request, as parsed by [`Program::read_request`].
 pub type Request = Box<dyn Any>;
 
-/// An input of a [`Process`].
+/// An input to a [`Process`].
 #[derive(Debug)]
 pub enum Input {
     /// A peer's message arrived.
@@ -114,18 +119,19 @@ pub enum Input {
         /// The parsed request.
         request: Request,
     },
-    /// The timer of [`Process::next_timer`] is due.
+    /// The timer returned by [`Process::next_timer`] is due.
     Timer,
-    /// An HTTP call has ended.
+    /// An HTTP call completed.
     HttpReply {
-        /// The number that the process gave to the call.
+        /// The id that the process assigned to the call.
         call: u64,
-        /// The HTTP status of the reply, or why there is none.
+        /// The reply's HTTP status, or the error if no reply arrived.
         outcome: Result<u16, HttpCallError>,
     },
 }
 
-/// The types in the effects of every [`Process`]. There are no effects for timers, because a process keeps its own.
+/// The type-erased effect types shared by every [`Process`]. There are no timer effects, because processes
+/// manage their own timers.
 #[derive(Debug)]
 pub struct Erased;
 
@@ -136,7 +142,7 @@ impl Emits for Erased {
     type Reply = Reply;
 }
 
-/// An effect of a [`Process`].
+/// An effect emitted by a [`Process`].
 pub type Effect = crate::Effect<Erased>;
 
 /// The list that a [`Process`] writes its effects to.

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use crate::{Body, Recovered};
 
-/// A message or a record of any type. Its `Debug` text is that of the value.
+/// A type-erased message or record. `Debug` delegates to the inner value.
 pub struct Payload(Box<dyn AnyPayload>);
 
 trait AnyPayload: Any + Debug + Send {
@@ -57,12 +57,13 @@ impl Payload {
     /// Appends the value as JSON.
     ///
     /// # Errors
-    /// Fails if the value has no JSON form, such as a map whose keys are lists. A part of it may have been written.
+    /// Fails if the value cannot be represented as JSON, such as a map whose keys are lists. Partial output
+    /// may have been written.
     pub fn write_json(&self, bytes: &mut Vec<u8>) -> serde_json::Result<()> {
         self.0.write_json(bytes)
     }
 
-    /// The value as JSON. Empty if it has no JSON form.
+    /// Serializes the value as JSON. Returns an empty vector if serialization fails.
     pub fn json(&self) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(128);
         self.write_json(&mut bytes).map_or_else(|_| Vec::new(), |()| bytes)
@@ -87,7 +88,7 @@ impl Debug for Payload {
 }
 
 impl Recovered<Payload> {
-    /// A copy of the durable state with typed records.
+    /// Returns a copy of the durable state with typed records.
     ///
     /// # Panics
     /// Panics if a record is not an `R`.
@@ -97,7 +98,7 @@ impl Recovered<Payload> {
     }
 }
 
-/// A reply of any type. Its `Debug` text is that of the value.
+/// A type-erased reply. `Debug` delegates to the inner value.
 pub struct Reply(Box<dyn AnyReply>);
 
 trait AnyReply: Debug {
@@ -116,10 +117,10 @@ impl Reply {
         Self(Box::new(value))
     }
 
-    /// The reply as the client gets it.
+    /// Returns the body that the client receives.
     ///
     /// # Panics
-    /// Panics if the JSON form of the reply is not an object with a `type`.
+    /// Panics if the reply does not serialize to a JSON object with a `type` field.
     pub fn body(&self) -> Body {
         self.0.body()
     }
@@ -137,7 +138,7 @@ pub(super) fn unbox<T: Any>(value: Box<dyn Any>) -> T {
 
 #[cold]
 fn wrong_type(expected: &str) -> ! {
-    panic!("expected a {expected}, found a value of another program")
+    panic!("expected a {expected}, found a value from a different program")
 }
 
 #[cfg(test)]
@@ -154,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "expected a u16, found a value of another program")]
+    #[should_panic(expected = "expected a u16, found a value from a different program")]
     fn a_payload_of_another_type_is_a_mistake_of_the_driver() {
         Payload::new(7_u8).take::<u16>();
     }

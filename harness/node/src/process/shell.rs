@@ -1,4 +1,4 @@
-//! A [`Node`] as a [`Program`]. This is the only code of the drivers that is compiled for each type of node.
+//! Adapts a [`Node`] to a [`Program`]. This is the only driver code that is compiled once per node type.
 
 use std::any::Any;
 use std::fmt::Debug;
@@ -13,7 +13,7 @@ use crate::{
     Status, Time, Topology,
 };
 
-/// The program whose processes are nodes of type `N`.
+/// Returns the program whose processes are nodes of type `N`.
 pub const fn program<N: Node>() -> &'static dyn Program {
     &NodeProgram::<N>(PhantomData)
 }

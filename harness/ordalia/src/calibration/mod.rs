@@ -1,14 +1,16 @@
-//! Measures the timing of a system that does not declare it: how long it takes to serve its first write, to fail over and to
-//! recover, and which rate it sustains. The times of its tests [follow from these](crate::run).
+//! Measures the timing of a system that does not declare it: how long it takes to serve its first write, fail
+//! over and recover, and what rate it sustains. Test timings are [derived from these
+//! measurements](crate::run).
 //!
-//! # A calibration is a run with a script
-//! It has the workload and the clients of the test. It injects only faults that the test [requests](requested), and each ends as
-//! soon as the system has reacted. All numbers are read from its records. The run stays in `calibration/` in the directory of
-//! results, beside the cached numbers.
+//! # A calibration is a scripted run
+//! It uses the test's workload and clients. It injects only faults that the test [requests](requested), and
+//! heals each as soon as the system reacts. All measurements come from the run's records. The run is kept
+//! under `calibration/` in the results directory, alongside the cached timings.
 //!
 //! # A calibration is part of the test
-//! It has final reads, and it is judged like any other run. If it is invalid, it is the [result](Failure::Calibration) of the
-//! command, because the test might not find the same violation again. An unknown verdict is ignored: the test must provide the coverage.
+//! It includes final reads, and is checked like any other run. An invalid calibration becomes the command's
+//! [result](Failure::Calibration), because the test itself might not reproduce the violation. An unknown
+//! verdict is ignored, since coverage is the test's responsibility.
 
 mod cache;
 mod requested;
@@ -41,9 +43,10 @@ use crate::run::{RealTest, info_of, real_scope, wrong_faults};
 use crate::script::Script;
 use crate::{Catalog, Failure, InvalidCalibration};
 
-/// The directory of calibrations, in a directory of results.
+/// The subdirectory of the results directory that holds calibrations.
 pub const DIRECTORY: &str = "calibration";
-/// With the value `never`, this variable of the environment turns calibration off. Faults then suit only a quick system.
+/// Setting this environment variable to `never` disables calibration, in which case fault timings suit only a
+/// fast system.
 pub const VARIABLE: &str = "ORDALIA_CALIBRATE";
 /// The longest wait for the first write, for a failover and for a recovery, unless the target declares an election timeout.
 /// Erlang clusters notice a silent node after up to 75 s.
@@ -62,40 +65,40 @@ static CALIBRATING: Mutex<()> = Mutex::new(());
 
 /// The outcome of a calibration.
 pub struct Calibration {
-    /// A plan that has only the settings of the timing. It is empty if the system never served.
+    /// A plan that contains only timing settings. Empty if the system never served a request.
     pub timing: TestPlan,
     /// True if the faults removed nodes, but no other node ever took over. The timing then has only a nominal failover time.
     pub lacks_failover: bool,
     /// Why the timing is incomplete and must not be reused, with the nodes' logs.
     pub problem: Option<String>,
-    /// True if a node exited by itself.
+    /// True if a node exited unexpectedly.
     pub has_crashed: bool,
     /// The run, if its verdict is invalid.
     pub violation: Option<InvalidCalibration>,
 }
 
-/// True if [`VARIABLE`] turns calibration off.
+/// Returns true if [`VARIABLE`] disables calibration.
 pub fn is_turned_off() -> bool {
     std::env::var_os(VARIABLE).is_some_and(|value| value == "never")
 }
 
 impl RealTest {
-    /// True if the faults of the test depend on a timing that neither the user nor the target has given.
+    /// Returns true if the test's faults depend on timing that neither the user nor the target has specified.
     pub fn needs_calibration(&self, catalog: &Catalog) -> bool {
         let plan = &self.settings().plan;
         let is_external =
             matches!(catalog.startable_with(&plan.target, &plan.options), Ok(Startable::System(_)));
         let is_recorded = plan.schedule.as_deref().is_some_and(|path| !Script::is_script(path));
-        // One seed may draw no faults, but its timing is also that of the other tests of a search.
+        // A seed may generate no faults, but the other tests in a search share its timing.
         let has_faults = !self.settings().schedule.faults.is_empty() || self.settings().has_drawn_kinds;
         let is_skipped = is_turned_off() || self.target().info().skips_calibration;
         is_external && has_faults && !is_recorded && plan.failover_time.is_none() && !is_skipped
     }
 
-    /// The same test with the timing of its system, which is measured first unless it is given or cached.
+    /// Returns this test adapted to its system's timing, which is measured unless it is specified or cached.
     ///
     /// # Errors
-    /// Fails like [`RealTest::timing`], or if the time limit of the plan is too short for the system.
+    /// Fails if [`RealTest::timing`] fails, or if the plan's time limit is too short for the system.
     pub fn calibrated(
         self,
         catalog: &Catalog,
@@ -109,21 +112,23 @@ impl RealTest {
         self.with_plan(catalog, &with_timing(catalog, self.given(), &timing)?)
     }
 
-    /// The same test with the cached timing of its system, or `None` if there is none. Nothing is started.
+    /// Returns this test adapted to its system's cached timing, or `None` if nothing is cached. Does not
+    /// start any processes.
     ///
     /// # Errors
-    /// Fails if the time limit of the plan is too short for the system.
+    /// Fails if the plan's time limit is too short for the system.
     pub fn with_cached_timing(&self, catalog: &Catalog) -> Result<Option<Self>, Failure> {
         let cache = self.cache(catalog)?;
         let Ok(Some(timing)) = cache.read() else { return Ok(None) };
         self.with_plan(catalog, &with_timing(catalog, self.given(), &timing)?).map(Some)
     }
 
-    /// The timing of the system, from the cache or from a calibration, as a plan that has only these settings. The plan is empty
-    /// if the system never served: then the test itself shows why.
+    /// Returns the system's cached or newly measured timing, as a plan that contains only timing settings. If
+    /// the system never served a request, the plan is empty and the test itself will show why.
     ///
     /// # Errors
-    /// Fails if the calibration cannot be run or is interrupted, and with [`Failure::Calibration`] if it finds a violation.
+    /// Fails if the calibration cannot run or is interrupted, and with [`Failure::Calibration`] if it finds a
+    /// violation.
     pub fn timing(
         &self,
         catalog: &Catalog,
@@ -139,7 +144,7 @@ impl RealTest {
         if let Some(timing) = cached {
             let summary = lines(&timing).join(", ");
             observer.note(&format!(
-                "calibrated earlier: {summary}; remove {} to measure again",
+                "using the cached calibration: {summary}; delete {} to recalibrate",
                 cache.path().display()
             ));
             return Ok(timing);
@@ -149,7 +154,7 @@ impl RealTest {
             self.measure(catalog, observer, interrupted)?;
         if timing.failover_time.is_some() {
             let remark = if lacks_failover {
-                "; the failover time is a placeholder, because none was observed"
+                "; the failover time is a placeholder, because no failover was observed"
             } else {
                 ""
             };
@@ -165,10 +170,10 @@ impl RealTest {
         Ok(timing)
     }
 
-    /// Runs and judges a calibration, whatever is given or cached.
+    /// Runs and checks a calibration, ignoring any specified or cached timing.
     ///
     /// # Errors
-    /// Fails if the calibration cannot be run or is interrupted.
+    /// Fails if the calibration cannot run or is interrupted.
     pub fn measure(
         &self,
         catalog: &Catalog,
@@ -177,16 +182,18 @@ impl RealTest {
     ) -> Result<Calibration, Failure> {
         let mut plan = self.calibration_plan(catalog)?;
         if self.settings().plan.failover_time == Some(Failover::Never) {
-            observer.note("calibrating the recovery, because the target declares that it has no failover");
+            observer.note("calibrating recovery only, because the target declares that it has no failover");
         } else {
             observer.note(&format!(
-                "calibrating, with at most {} for each failover; a test skips this if it has the `failover-time` setting",
+                "calibrating, waiting up to {} per failover; set `failover-time` to skip this step in \
+                 a test",
                 span::text(self.calibration_limit())
             ));
         }
 
         if plan.rate.and_then(|rate| rate.0).is_some_and(|rate| rate < MIN_PRECISE_RATE) {
-            observer.note("at such a low rate, the calibration is slow and overestimates all times; use a higher --rate, or give --failover-time");
+            observer.note("at such a low rate, calibration is slow and overestimates all timings; use a higher \
+                 --rate, or specify --failover-time");
         }
 
         let (mut run, mut verdict) = self.run_calibration(catalog, &plan, observer, interrupted)?;
@@ -234,10 +241,10 @@ impl RealTest {
         Ok(Calibration { timing, lacks_failover, problem, has_crashed, violation })
     }
 
-    /// The faults of this test's calibration. The test requests each of them.
+    /// Returns the calibration's fault schedule, which contains only faults that the test requests.
     ///
     /// # Errors
-    /// Fails if the test's list of faults does not suit its target.
+    /// Fails if the target does not support the test's faults.
     pub fn calibration_schedule(&self) -> Result<Schedule, Failure> {
         let may_fail_over = self.settings().plan.failover_time != Some(Failover::Never);
         let groups = self.target().layout().groups(self.settings().schedule.nodes);

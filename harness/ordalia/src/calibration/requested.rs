@@ -1,6 +1,7 @@
-//! The faults that a test requests. Its calibration injects no others.
+//! The faults that a test requests. Calibration injects no others.
 //!
-//! A fault can destroy data that the user has not put at risk, and a violation under it would not answer the user's question.
+//! Any other fault could destroy data that the user has not put at risk, and a violation under it would be
+//! irrelevant to the test.
 
 use ordalia_nemesis::{FaultKind, Profile, Role, Roles, Schedule, Selection};
 use ordalia_node::{Group, NodeId};

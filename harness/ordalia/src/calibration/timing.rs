@@ -52,14 +52,15 @@ impl Problem {
         let limit = span::text(limit);
         match self {
             Self::Engine(why) => {
-                format!("the calibration has failed, because the deterministic engine stopped: {why}")
+                format!("calibration failed because the deterministic engine stopped: {why}")
             }
             Self::NoService => {
-                format!("the calibration has failed: the system acknowledged no write within {limit}")
+                format!("calibration failed: the system did not acknowledge a write within {limit}")
             }
             Self::NoRecovery(fault) => {
                 format!(
-                    "the system did not recover during the calibration, within {limit} after the end of: {fault}"
+                    "during calibration, the system did not recover within {limit} after this fault \
+                     was healed: {fault}"
                 )
             }
         }
@@ -99,7 +100,7 @@ pub(super) fn read(run: &RunDirectory) -> Result<Measured, Failure> {
         return Ok(Measured { problem: Some(Problem::NoService), ..Measured::default() });
     };
 
-    // The rate is that of the last part of the calm, after connections have been opened and caches are warm.
+    // Measure the rate at the end of the fault-free period, once connections are open and caches are warm.
     let load_end_ns = info.phases.first().map_or(0, |load| load.end_ns);
     let calm_end_ns = records.first().map_or(load_end_ns, |record| record.time);
     let window_ns = CALM_MS * NANOS_PER_MS * 3 / 4;
@@ -193,8 +194,9 @@ fn is_replicated(info: &RunInfo) -> bool {
 
 fn describe_missed_failover(label: &str, length_ns: u64) -> String {
     format!(
-        "the system did not fail over within {} of the fault \"{label}\". If it needs longer, set failover-time in [defaults], \
-         such as \"3m\". If it has no failover, set failover-time = \"none\".",
+        "the system did not fail over within {} of the fault \"{label}\". If it needs longer, set \
+         failover-time in [defaults], for example to \"3m\". If it has no failover, set failover-time \
+         = \"none\".",
         duration(length_ns)
     )
 }
@@ -205,11 +207,11 @@ fn affected_nodes(start: &FaultRecord, info: &RunInfo) -> Vec<String> {
     injection.removed(&NodeId::all(info.nodes)).iter().map(NodeId::to_string).collect()
 }
 
-/// How long a fault has interrupted the node that was the first to serve without the affected ones: until the first answer after its
-/// last failure, or for its slowest answer.
+/// Returns how long a fault interrupted the first node to resume service without the affected nodes: the time
+/// until its first response after its last failure, or its highest latency.
 ///
-/// The length of the fault would be too much. It ends only after many answers, and those come slowly while most clients wait for the
-/// affected node.
+/// The fault's duration would be an overestimate. The fault ends only after many responses, which arrive
+/// slowly while most clients are waiting for the affected node.
 fn interruption_ns(
     history: &dyn OperationSource,
     start: &FaultRecord,
@@ -217,7 +219,7 @@ fn interruption_ns(
     info: &RunInfo,
 ) -> Option<u64> {
     let affected = affected_nodes(start, info);
-    // For each node: its longest latency, and the time of its first answer since its last failure.
+    // Each node's highest latency, and the time of its first response since its last failure.
     let mut by_node = BTreeMap::<String, (u64, Option<u64>)>::new();
     let mut previous = BTreeMap::new();
     history.each_of_clients(&mut |operation| {
@@ -276,7 +278,7 @@ pub(super) fn only_timing(plan: &TestPlan) -> TestPlan {
     timing
 }
 
-/// A timing as lines for the table `[defaults]` of a target file.
+/// Formats a timing as lines for a target file's `[defaults]` table.
 pub fn lines(timing: &TestPlan) -> Vec<String> {
     let mut lines = Vec::new();
     for setting in timing_settings() {
@@ -287,10 +289,10 @@ pub fn lines(timing: &TestPlan) -> Vec<String> {
     lines
 }
 
-/// A plan with a measured timing, as far as neither the plan nor its target has a value.
+/// Applies a measured timing to the settings that neither the plan nor its target specifies.
 ///
 /// # Errors
-/// Fails if the target of the plan does not exist.
+/// Fails if the plan's target does not exist.
 pub fn with_timing(catalog: &Catalog, plan: &TestPlan, timing: &TestPlan) -> Result<TestPlan, Failure> {
     let declared = catalog.startable_with(&plan.target, &plan.options)?.with_defaults(plan.clone());
     let mut plan = plan.clone();
@@ -300,7 +302,8 @@ pub fn with_timing(catalog: &Catalog, plan: &TestPlan, timing: &TestPlan) -> Res
     Ok(plan)
 }
 
-/// The timing that suits all of these systems: the longest times and the lowest rate, and data only if all can store it.
+/// Returns a timing that suits all of these systems: the longest times, the lowest rate, and preloaded data
+/// only if all can store it.
 pub fn slowest(timings: &[TestPlan]) -> TestPlan {
     let timeouts =
         std::collections::BTreeSet::from_iter(timings.iter().flat_map(|plan| plan.timeouts.iter().flatten()));

@@ -39,7 +39,7 @@ impl InvalidCalibration {
         let run = RunDirectory::open(&root)?.locked()?;
         let mut info = info_of(&run)?;
         info.command = command.to_string();
-        // The limit of a calibration is only an upper bound, but a repeat takes it for the planned length.
+        // A calibration's time limit is only an upper bound, but a replay treats it as the planned duration.
         info.plan.time_limit = Some(Duration::from_secs(info.load_duration_ms() / 1_000 + 1));
         run.write_info(&info)?;
         catalog.render(&run)?;

@@ -74,7 +74,7 @@ impl Steps {
         let Some(done) = self.begun.checked_sub(1) else {
             return format!("waiting for the first write ({seconds} s so far)");
         };
-        let activity = self.fault.as_deref().unwrap_or("waiting for the recovery");
+        let activity = self.fault.as_deref().unwrap_or("waiting for recovery");
         let expected = (self.begun_after.as_secs() as usize * self.total).checked_div(done);
         let left = expected.and_then(|expected| expected.checked_sub(seconds));
         let estimate = left.map(|left| format!(", about {left} s left")).unwrap_or_default();

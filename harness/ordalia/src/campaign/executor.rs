@@ -191,7 +191,7 @@ impl<'a> LocalExecutor<'a> {
         if let Some(expectation) = cell.expect.as_ref().filter(|expectation| !expectation.violation) {
             for checker in &expectation.checkers {
                 if !test.verdict.checkers.contains_key(checker) {
-                    let why = "the cell expects this checker, but it has not judged the run".to_owned();
+                    let why = "the cell expects a result from this checker, but the checker did not run".to_owned();
                     result.not_valid.push(CheckerVerdict::new(checker, Verdict::Unknown, why));
                     result.verdict = result.verdict.max(Verdict::Unknown);
                     // No other run can make up for that.

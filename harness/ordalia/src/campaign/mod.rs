@@ -23,18 +23,18 @@ use crate::Catalog;
 use crate::resume::discarded;
 use crate::{Failure, InvalidCalibration};
 
-/// Reads and checks the file of a campaign.
+/// Reads and validates a campaign file.
 ///
 /// # Errors
-/// Fails if the file cannot be read. A name in it that does not exist is a usage error.
+/// Fails if the file cannot be read. An unknown name in the file is a usage error.
 pub fn read(catalog: &Catalog, file: &Path) -> Result<(Plan, String), Failure> {
     read_plan(file, catalog).map_err(file_failure)
 }
 
-/// Reads the tables `[slurm]` and `[kubernetes]` of a file.
+/// Reads a campaign file's `[slurm]` and `[kubernetes]` tables.
 ///
 /// # Errors
-/// Fails like [`read`].
+/// Fails for the same reasons as [`read`].
 pub fn schedulers(catalog: &Catalog, file: &Path) -> Result<Schedulers, Failure> {
     read_schedulers(file, catalog).map_err(file_failure)
 }
@@ -60,15 +60,15 @@ pub struct Campaign<'a> {
     pub limits: Limits,
     /// The directory for campaigns and runs.
     pub results: PathBuf,
-    /// The time limit of the checkers for one run; overrides the plan.
+    /// The checker time limit per run; overrides the plan.
     pub check_time: Option<Duration>,
-    /// The memory limit of the checkers in bytes; overrides the plan.
+    /// The checker memory limit in bytes; overrides the plan.
     pub check_memory: Option<u64>,
     /// The time limit for shrinking each failing simulated test; `None` disables shrinking.
     pub shrink: Option<Duration>,
     /// True to start a new campaign, even if an unfinished one could be resumed.
     pub fresh: bool,
-    /// The timings with which real cells run instead of being calibrated, by the name of the cell.
+    /// Timings that real cells use instead of calibrating, keyed by cell name.
     pub timings: BTreeMap<String, TestPlan>,
     /// Whether simulated runs that are not valid are stored with their reports.
     pub stores_simulated: bool,
@@ -89,7 +89,8 @@ impl Campaign<'_> {
             && self.limits.deadline.is_none()
         {
             let why = format!(
-                "{}: seeds without an end need a budget; set `budget` in the file, or use --budget",
+                "{}: an open-ended seed range requires a budget; set `budget` in the file, or use \
+                 --budget",
                 cell.name
             );
             return Err(Failure::usage(why));
@@ -100,7 +101,7 @@ impl Campaign<'_> {
         if !past.done.is_empty() || !past.begun.is_empty() {
             let done = many(past.done.len(), "run");
             let begun = past.begun.len();
-            watcher.note(&format!("already done: {done}; interrupted and run again: {begun}"));
+            watcher.note(&format!("already done: {done}; rerunning after interruption: {begun}"));
         }
         let executor = LocalExecutor::new(self, watcher, interrupted.clone());
         let stop = || *interrupted.borrow();
@@ -112,8 +113,9 @@ impl Campaign<'_> {
         Ok((directory, summary))
     }
 
-    /// Calibrates each real cell that needs it. Returns the [timings](Self::timings), and the calibrations that are invalid, both by
-    /// the name of the cell. A cell whose calibration has measured nothing has no timing, so its runs calibrate again and report the failure.
+    /// Calibrates each real cell that requires it. Returns the [timings](Self::timings) and any invalid
+    /// calibrations, both keyed by cell name. If a calibration measured nothing, its cell has no timing, so
+    /// the cell's runs recalibrate and report the failure.
     pub fn calibrate(
         &self,
         watcher: &dyn Watcher,
@@ -140,11 +142,11 @@ impl Campaign<'_> {
         (timings, invalid)
     }
 
-    /// Returns the version of the systems under test, together with the settings that override those of the cells.
+    /// Returns the version of the systems under test, together with any overrides of cell settings.
     fn fingerprint(&self) -> Fingerprint {
         let mut system = self.catalog.fingerprint(self.plan.cells.iter().map(|cell| &cell.plan));
-        system.add_value("a limit of the checkers", format!("{:?} {:?}", self.check_time, self.check_memory));
-        system.add_value("the timing of a cell", serde_json::to_vec(&self.timings).unwrap_or_default());
+        system.add_value("a checker limit", format!("{:?} {:?}", self.check_time, self.check_memory));
+        system.add_value("a cell's timing", serde_json::to_vec(&self.timings).unwrap_or_default());
         system
     }
 
@@ -160,14 +162,14 @@ impl Campaign<'_> {
                 return Ok((directory, record));
             }
             Stored::Outdated(directory, stale) => {
-                watcher.note(&format!("{stale}, so {} is not resumed", directory.root().display()));
+                watcher.note(&format!("{stale}, so {} will not be resumed", directory.root().display()));
             }
             Stored::Nothing => {}
         }
         let stamp = ordalia_store::record::time_stamp();
         let directory = CampaignDirectory::create(&self.results, &stamp, &record, self.text)?;
         let runs = match self.plan.open_cell() {
-            Some(_) => "as many runs as fit".to_owned(),
+            Some(_) => "as many runs as the budget allows".to_owned(),
             None => many(self.order.len(), "run"),
         };
         let cells = many(self.plan.cells.len(), "cell");

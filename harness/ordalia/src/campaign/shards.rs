@@ -65,8 +65,8 @@ impl Campaign<'_> {
         Ok(Definition::new(tests, shards, plans, self.fingerprint())?.with_campaign_file(self.text))
     }
 
-    /// Runs the jobs in the directory of a worker, unless its journal for this round has them. [`Campaign::order`] must have only
-    /// jobs of the worker's shard. It stops cleanly when `interrupted` becomes true.
+    /// Runs jobs in a worker's directory, skipping any already in this round's journal. [`Campaign::order`]
+    /// must contain only jobs from the worker's shard. Stops cleanly when `interrupted` becomes true.
     ///
     /// # Errors
     /// Fails if the journal cannot be written.
@@ -186,7 +186,7 @@ pub fn merge(
         merged.attempts.iter().filter_map(|attempt| attempt.header.totals.machine.clone()).collect();
     let (summary, again) = summaries(&plan, &record, merged);
     let text = shards.first().get(Definition::CAMPAIGN_FILE).unwrap_or_else(|error| {
-        note(&format!("the copy of the campaign's file is missing: {error}"));
+        note(&format!("the stored copy of the campaign file is missing: {error}"));
         Vec::new()
     });
     let directory =
@@ -206,7 +206,7 @@ fn record(plan: &Plan, shards: &Shards, attempts: &[Attempt<Totals>]) -> Result<
     Ok(PlanRecord { version: settings.version, binary: settings.build, started, ..own })
 }
 
-/// The summary of the first round, and those of the later ones.
+/// Returns the summaries of the first round and of the later rounds.
 fn summaries(plan: &Plan, record: &PlanRecord, merged: Merged<Totals, Row>) -> (Summary, Vec<Summary>) {
     let Merged { attempts, tests, gaps, .. } = merged;
     let mut rows: Vec<Row> = tests.into_iter().map(|(_, row)| row).collect();
@@ -253,7 +253,7 @@ fn import_runs(
         }
         match import_run(catalog, &merged.attempts[*attempt], &run, results) {
             Ok(directory) => (row.directory, *count) = (Some(directory), *count + 1),
-            Err(failure) => note(&format!("the run of seed {} is not copied: {failure}", row.job.seed)),
+            Err(failure) => note(&format!("cannot copy the run for seed {}: {failure}", row.job.seed)),
         }
     }
 }

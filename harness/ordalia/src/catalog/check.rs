@@ -14,7 +14,7 @@ impl Catalog {
     /// # Errors
     /// Fails at the first problem. The message says what is wrong.
     pub fn check(&self) -> Result<(), Failure> {
-        let wrong = |why: String| Failure::usage(format!("the catalog of this program: {why}"));
+        let wrong = |why: String| Failure::usage(format!("invalid catalog: {why}"));
         if self.infos().next().is_none() {
             return Err(wrong("expected at least one target".to_owned()));
         }
@@ -28,19 +28,19 @@ impl Catalog {
             return Err(wrong(format!("two checkers are named {name:?}")));
         }
         if let Some(name) = twice(self.sections().iter().map(|section| section.id)) {
-            return Err(wrong(format!("two sections of the report are named {name:?}")));
+            return Err(wrong(format!("two report sections are named {name:?}")));
         }
         self.targets().iter().try_for_each(|target| self.check_target(target)).map_err(wrong)
     }
 
-    /// Checks that a target supports the workloads that it lists, has the bugs, and can be drawn for a sweep.
+    /// Checks that a target supports the workloads and bugs that it lists, and can be randomized for a sweep.
     fn check_target(&self, target: &TargetEntry) -> Result<(), String> {
         let name = target.info.name;
         if target.workloads.is_empty() {
             return Err(format!("target {name:?} has no workload; expected at least one in Node::WORKLOADS"));
         }
         if (target.topology.sizes)().is_empty() {
-            return Err(format!("target {name:?} has no size; expected at least one in Node::sizes"));
+            return Err(format!("target {name:?} has no cluster size; expected at least one in Node::sizes"));
         }
         let drawn = target.info.options.iter().try_for_each(OptionInfo::check_draw);
         drawn.map_err(|why| format!("target {name:?}: {why}"))?;
@@ -126,7 +126,7 @@ mod tests {
     fn two_targets_with_the_same_name_are_an_error() {
         let kv = Arc::new(Kv(Declaration { name: "kv".to_owned(), ..Declaration::default() }));
         let failure = Catalog::default().system(kv.clone()).system(kv).check().unwrap_err();
-        assert_eq!(failure.to_string(), "the catalog of this program: two targets are named \"kv\"");
+        assert_eq!(failure.to_string(), "invalid catalog: two targets are named \"kv\"");
         assert!(matches!(failure, Failure::Usage(_)));
     }
 

@@ -19,26 +19,26 @@ use crate::resume::plan_fingerprint;
 /// The option that selects the ensemble.
 pub const ENSEMBLE: &str = "ensemble";
 
-/// A function that runs one node in this process, until the node ends.
+/// A function that runs one node in this process until it exits.
 pub type RunNode = fn(HostSettings) -> Result<(), ordalia_host::HostError>;
 
 /// An external system. The simulator cannot run it.
 pub type SystemEntry = Arc<dyn System>;
 
-/// The functions with which a program reads target files and writes new ones.
+/// Hooks for reading and creating target files.
 #[derive(Clone, Copy, Debug)]
 pub struct Files {
-    /// Reads a target file. The error names the line.
+    /// Reads a target file. Errors include the line number.
     pub load: fn(&Path) -> Result<SystemEntry, String>,
     /// The template that `target new` writes.
     pub template: &'static str,
     /// The JSON Schema of a target file.
     pub schema: &'static str,
-    /// Adds a first description to a Compose file, and returns it. The error says what is expected of the file.
+    /// Adds a starter section to a Compose file and returns it. Errors describe what the file must contain.
     pub add_section: fn(&Path) -> Result<ordalia_external::StarterSection, String>,
 }
 
-/// An installed store that can stand behind the external service of a target.
+/// An installed store that can back a target's external service.
 #[derive(Clone, Copy, Debug)]
 pub struct StoreEntry {
     /// The name and the value of the option that selects the store.
@@ -47,10 +47,10 @@ pub struct StoreEntry {
     pub backing: Backing,
 }
 
-/// Makes a target that uses an external system as its ensemble. The error says what is not installed.
+/// Creates a target that uses an external system as its ensemble. Errors report what is not installed.
 pub type MakeMixed = fn(Box<dyn Target>, TargetSettings) -> Result<Box<dyn Target>, String>;
 
-/// A target of this program that can use an external system as its ensemble.
+/// A built-in target that can use an external system as its ensemble.
 #[derive(Clone, Copy, Debug)]
 pub struct MixedEntry {
     /// The name of the built-in target.
@@ -66,17 +66,17 @@ pub struct MixedEntry {
     pub absent_bugs: &'static [BugInfo],
     /// The options of the built-in ensemble, which this target does not have.
     pub absent_options: &'static [OptionInfo],
-    /// Exceptions: options of the built-in ensemble that the system has too, with the supported values.
+    /// The built-in ensemble options that the system also supports, with their allowed values.
     pub kept: &'static [(&'static str, &'static [&'static str])],
     /// A note that is printed before each run of this combination.
     pub note: &'static str,
 }
 
 impl TargetEntry {
-    /// The function that runs one node in this process.
+    /// Returns the function that runs one node in this process.
     ///
     /// # Errors
-    /// Fails if the target is only simulated.
+    /// Fails if the target is simulation-only.
     pub fn run_node(&self) -> Result<RunNode, Failure> {
         let name = self.info.name;
         self.host.ok_or_else(|| {
@@ -112,7 +112,7 @@ impl TargetEntry {
             || (self.topology.external_service)(&options, &bugs.iter().cloned().collect(), 0).is_some();
         if !hosts.is_empty() && (self.own_transport.is_some() || has_service()) {
             let why =
-                format!("--hosts: the nodes of {} use addresses that only this machine has", self.info.name);
+                format!("--hosts: {} nodes use addresses that are only reachable on this machine", self.info.name);
             return Err(Failure::wrong("target", why));
         }
         let settings = TargetSettings { name: self.info.name.to_owned(), options, bugs };
@@ -131,7 +131,7 @@ impl TargetEntry {
 }
 
 impl Catalog {
-    /// Adds a target whose real nodes and clients have a transport of their own, such as gRPC.
+    /// Adds a target whose real nodes and clients use a custom transport, such as gRPC.
     #[must_use]
     pub fn target_with_transport<N: Node + 'static>(self, host: RunNode, transport: OwnTransport) -> Self {
         self.with_entry(TargetEntry {
@@ -153,12 +153,12 @@ impl Catalog {
         Self { files: Some(files), ..self }
     }
 
-    /// The functions with which this program reads target files.
+    /// Returns the hooks for reading target files.
     ///
     /// # Errors
-    /// Fails if the program does not take files as targets.
+    /// Fails if this binary does not support target files.
     pub fn files(&self) -> Result<Files, Failure> {
-        self.files.ok_or_else(|| Failure::usage("this program does not take files as targets"))
+        self.files.ok_or_else(|| Failure::usage("this binary does not support target files"))
     }
 
     /// Adds an external system.
@@ -175,17 +175,17 @@ impl Catalog {
         self
     }
 
-    /// The external systems that were added with [`system`](Self::system).
+    /// Returns the external systems added with [`system`](Self::system).
     pub fn systems(&self) -> &[SystemEntry] {
         &self.systems
     }
 
-    /// The targets that can use an external system as their ensemble.
+    /// Returns the targets that can use an external system as their ensemble.
     pub fn mixed_entries(&self) -> &[MixedEntry] {
         &self.mixed
     }
 
-    /// The target of that name, for real processes.
+    /// Looks up a target to run as real processes.
     ///
     /// # Errors
     /// Fails if there is no such target. The message lists all targets.
@@ -197,7 +197,8 @@ impl Catalog {
         }
         if name.contains(['/', '.']) && self.files.is_some() {
             let why = format!(
-                "expected a name or a .toml file, found {name:?}; `target new` writes a file for a server, and `run --maelstrom` takes a program"
+                "expected a target name or a .toml file, found {name:?}; use `target new` to create a \
+                 target file for a server, or `run --maelstrom` to run a Maelstrom program"
             );
             return Err(Failure::wrong("target", why));
         }
@@ -219,8 +220,7 @@ impl Catalog {
         }
     }
 
-    /// The target of that name, for real processes. If the options select an external system as the ensemble, the
-    /// target uses it.
+    /// Looks up a target to run as real processes, using an external ensemble if the options select one.
     pub fn startable_with(
         &self,
         name: &str,
@@ -265,8 +265,8 @@ impl Catalog {
                  ordalia run {target} --ensemble {system}"
             ),
             false => format!(
-                "--ensemble {system}: {target} cannot use {system} as its ensemble; give a number of nodes, such \
-                 as 3, or test {system} itself: ordalia run {system}"
+                "--ensemble {system}: {target} cannot use {system} as its ensemble; specify a node \
+                 count, such as 3, or test {system} itself: ordalia run {system}"
             ),
         })
     }

@@ -10,12 +10,12 @@ use super::Catalog;
 use crate::run::{info_of, repeat_command, repeated};
 
 impl Catalog {
-    /// Writes the report of a run, and returns the path of its page.
+    /// Writes a run's report and returns its path.
     pub fn render(&self, run: &RunDirectory) -> Result<PathBuf, ReportError> {
         self.reporter(run).render(run)
     }
 
-    /// The reporter for a run, with the promises of its checkers and the commands that repeat it.
+    /// Creates a reporter for a run, including the checkers' guarantees and the commands to reproduce it.
     pub fn reporter(&self, run: &RunDirectory) -> Reporter<'_> {
         let info = info_of(run).ok();
 
@@ -39,10 +39,10 @@ impl Catalog {
         let is_deterministic = info.as_ref().is_some_and(|info| info.determinism.is_some());
         if info.is_some_and(|info| info.simulated) {
             let repeat = repeat_command(self, run.root());
-            commands.extend([("repeat", repeat.clone()), ("shrink", repeat + " --shrink")]);
+            commands.extend([("reproduce", repeat.clone()), ("shrink", repeat + " --shrink")]);
         } else if let Ok(plan) = repeated(run.root()) {
             let path = run.root().display().to_string();
-            let verb = if interactive { "repeat the faults under a load" } else { "repeat" };
+            let verb = if interactive { "replay the faults under load" } else { "reproduce" };
             commands.push((verb, Command::new([self.program(), "run", "--replay", &path]).to_string()));
             if is_deterministic {
                 let stop = Command::new([self.program(), "run", "--replay", &path, "--stop-at", "finding"]);
@@ -79,7 +79,8 @@ impl Catalog {
         Reporter { sections: &self.sections, promises, commands }
     }
 
-    /// The command that looks for the same finding in the simulator, under the same faults. There it repeats exactly.
+    /// Returns the command that looks for the same finding under the same faults in the simulator, where it
+    /// is exactly reproducible.
     fn in_simulator(&self, real: TestPlan) -> Option<String> {
         let TestPlan {
             target, options, bugs, workload, claim, schedule, time_limit, beyond_assumptions, ..

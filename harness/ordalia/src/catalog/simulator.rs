@@ -12,27 +12,29 @@ use super::{Catalog, TargetEntry};
 /// What a simulator can do.
 #[derive(Clone, Debug)]
 pub struct Abilities {
-    /// The kinds of fault that it can inject.
+    /// The fault kinds that the simulator can inject.
     pub faults: Vec<FaultKind>,
-    /// The variants of these kinds that it supports, and which kinds sweeps use.
+    /// The supported fault variants, and the kinds that sweeps use.
     pub support: Support,
     /// The triggers that it observes for every target.
     pub triggers: &'static [&'static str],
     /// Whether the clocks of the nodes can drift apart.
     pub has_clock_drift: bool,
-    /// Whether tests run in the calling process. Otherwise each gets a new process of this program, which makes its own workload.
+    /// Whether tests run in the calling process. Otherwise each test re-executes this binary, which creates
+    /// its own workload.
     pub is_in_process: bool,
 }
 
 /// Runs the tests of one target in virtual time.
 pub trait Simulator: Debug + Sync {
-    /// What this simulator can do.
+    /// Returns this simulator's capabilities.
     fn abilities(&self) -> Abilities;
 
-    /// Simulates one test. A simulator in another process looks up the workload there by its `name`.
+    /// Simulates one test. An out-of-process simulator looks up the workload by `name`.
     ///
     /// # Errors
-    /// Fails if the run says nothing about the system, for example because the user's code has left the simulation.
+    /// Fails if the run provides no information about the system, for example because user code escaped the
+    /// simulation.
     fn simulate(
         &self,
         settings: &SimSettings,
@@ -41,8 +43,9 @@ pub trait Simulator: Debug + Sync {
         watch: Watch,
     ) -> anyhow::Result<SimRun>;
 
-    /// If [`simulate`](Self::simulate) has started this process for this target and a workload of the catalog, runs that
-    /// test and ends the process. Returns true if it was started for another test, and false in any other process.
+    /// If [`simulate`](Self::simulate) spawned this process for this target and one of the catalog's
+    /// workloads, runs that test and exits. Returns true if the process was spawned for a different test, and
+    /// false in any other process.
     fn take_over(&self, _catalog: &Catalog) -> bool {
         false
     }
@@ -75,7 +78,7 @@ impl Simulator for NodeSimulator {
 }
 
 impl TargetEntry {
-    /// Creates the entry of a target that is only simulated. It has no workloads yet, and three nodes.
+    /// Creates the entry for a simulation-only target, with three nodes and no workloads.
     pub fn simulated(info: NodeInfo, topology: Topology, simulator: &'static dyn Simulator) -> Self {
         Self {
             info,

@@ -10,7 +10,7 @@ use ordalia_store::plan::TestPlan;
 use super::{Catalog, ENSEMBLE, MixedEntry, SystemEntry, TargetEntry, check_bugs, unknown};
 use crate::Failure;
 
-/// Whether a missing external system is an error. By default it is skipped.
+/// Returns true if a missing external system is an error. By default it is skipped.
 pub fn is_required() -> bool {
     std::env::var_os("ORDALIA_REQUIRE_REAL").is_some()
 }
@@ -18,7 +18,7 @@ pub fn is_required() -> bool {
 /// A target that can run as real processes.
 #[derive(Clone, Debug)]
 pub enum Startable {
-    /// A target whose nodes are part of this program.
+    /// A target whose nodes are compiled into this binary.
     Own(TargetEntry),
     /// An external system.
     System(SystemEntry),
@@ -45,10 +45,10 @@ impl Startable {
         catalog.check_options(&self.info(), &others)
     }
 
-    /// Checks that a cluster can have this number of nodes with these options.
+    /// Checks that this cluster size is valid with these options.
     ///
     /// # Errors
-    /// Fails if the target refuses the size. The message says what is expected.
+    /// Fails if the target rejects the size. The message describes what is expected.
     pub fn check_size(&self, nodes: u16, options: &BTreeMap<String, String>) -> Result<(), Failure> {
         match self {
             Startable::Own(entry) | Startable::Mixed(entry, _) => entry.check_size(nodes, options),
@@ -58,7 +58,7 @@ impl Startable {
         }
     }
 
-    /// A note for the user, printed before a run.
+    /// Returns a note to print before a run.
     pub fn note(&self) -> Option<&'static str> {
         match self {
             Startable::Mixed(_, mixed) => Some(mixed.note),
@@ -66,7 +66,7 @@ impl Startable {
         }
     }
 
-    /// The name, requests, options and bugs of the target.
+    /// Returns the target's name, requests, options and bugs.
     pub fn info(&self) -> Declaration {
         match self {
             Startable::Own(entry) | Startable::Mixed(entry, _) => entry.info.into(),
@@ -74,7 +74,8 @@ impl Startable {
         }
     }
 
-    /// The name of the target's default workload. It is empty for a system whose requests fit no usual workload.
+    /// Returns the name of the target's default workload, or an empty string if no standard workload matches
+    /// its requests.
     pub fn workload(&self) -> &str {
         match self {
             Startable::Own(entry) | Startable::Mixed(entry, _) => entry.workload(),
@@ -82,15 +83,15 @@ impl Startable {
         }
     }
 
-    /// Fills the settings that `plan` leaves open with the defaults of this target. The workload and the number of nodes stay
-    /// open, because a schedule, a list of hosts or a seed may still decide them. So does the claim, which depends on the
-    /// workload and on the options.
+    /// Fills in the settings that `plan` leaves unset with this target's defaults. The workload and node
+    /// count remain unset, because a schedule, host list or seed may still determine them. The claim also
+    /// remains unset, because it depends on the workload and options.
     pub fn with_defaults(&self, plan: TestPlan) -> TestPlan {
         let Startable::System(system) = self else { return plan };
         plan.or_defaults(&TestPlan { workload: None, nodes: None, claim: None, ..system.defaults().clone() })
     }
 
-    /// The default number of nodes.
+    /// Returns the default cluster size.
     pub fn nodes(&self) -> u16 {
         match self {
             Startable::Own(entry) | Startable::Mixed(entry, _) => entry.nodes,
@@ -98,7 +99,7 @@ impl Startable {
         }
     }
 
-    /// The target with the options, bugs and executable of a plan.
+    /// Instantiates the target with a plan's options, bugs and executable.
     ///
     /// # Errors
     /// Fails if the system is not installed, or if the executable does not exist.
@@ -108,7 +109,7 @@ impl Startable {
             Startable::Own(entry) => Ok(Box::new(entry.built_in(plan)?)),
             Startable::Mixed(entry, mixed) => mixed.make(entry.built_in(plan)?).map_err(not_installed),
             Startable::System(entry) if plan.executable.is_some() => Err(Failure::usage(format!(
-                "--executable: {} is not part of this program",
+                "--executable: {} is not built into this binary",
                 entry.info().name
             ))),
             Startable::System(entry) => {
@@ -143,8 +144,8 @@ impl MixedEntry {
         let system = self.system;
         if let Some(bug) = self.absent_bugs.iter().find(|bug| bugs.iter().any(|name| name == bug.name)) {
             return Err(Failure::usage(format!(
-                "--bug {}: this bug is in the built-in ensemble and cannot be planted in {system}; leave out \
-                 --ensemble {system}, or choose a bug of {} itself",
+                "--bug {}: this bug is in the built-in ensemble and cannot be planted in {system}; \
+                 omit --ensemble {system}, or choose a bug in {} itself",
                 bug.name, self.target
             )));
         }
@@ -153,7 +154,7 @@ impl MixedEntry {
             let is_absent = self.absent_options.iter().any(|option| option.name == name);
             match kept {
                 Some((_, values)) if !values.contains(&value.as_str()) => {
-                    let what = format!("value of --{name} with --ensemble {system}");
+                    let what = format!("--{name} value (with --ensemble {system})");
                     return Err(unknown("options", &what, value, values.iter().copied()));
                 }
                 None if is_absent => {

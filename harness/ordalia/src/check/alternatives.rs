@@ -20,13 +20,13 @@ enum Property {
 /// The names of models or checkers, another property of the same operations, and how it differs. The stronger ones come first.
 const ALTERNATIVES: [(&[&str], Property, &str); 8] = [
     (&["set"], Checker("set-full"), "allows stale reads"),
-    (&["counter"], Checker("counter"), "judges each read alone"),
-    (&["counter"], Checker("final-sum"), "judges only the final reads"),
+    (&["counter"], Checker("counter"), "checks each read independently"),
+    (&["counter"], Checker("final-sum"), "checks only the final reads"),
     (&["fifo-queue"], Checker("total-queue"), "allows any order"),
     (
         &["fifo-queue", "total-queue"],
         Checker("total-queue-at-least-once"),
-        "allows a value to be dequeued again",
+        "allows a value to be dequeued more than once",
     ),
     (&["fenced-lock"], Model("lease"), "allows a lock to expire"),
     (&["cas-register"], Model("versioned-register"), "compares versions instead of values"),

@@ -16,7 +16,7 @@ use super::ties;
 use crate::check::Check;
 
 /// What the flag needs, for messages.
-pub const NEEDS: &str = "--initial any needs the checker linearizable, and registers or keys without appends";
+pub const NEEDS: &str = "--initial any requires the linearizable checker, and registers or keys that are never appended to";
 
 /// The operations of registers and of keys.
 const OPERATIONS: [&str; 8] = ["read", "get", "write", "put", "set", "delete", "swap", "cas"];
@@ -36,7 +36,7 @@ pub fn check_flags(check: &Check, as_transactions: Option<bool>) -> Result<(), F
             Err(Failure::usage(NEEDS))
         }
         true if check.certificate.is_some() || check.minimal.is_some() => {
-            Err(Failure::usage("--certificate and --minimal need a known initial value, found --initial any"))
+            Err(Failure::usage("--certificate and --minimal require a known initial value, found --initial any"))
         }
         _ => Ok(()),
     }
@@ -62,7 +62,8 @@ pub fn assume(
 ) -> Result<(), Failure> {
     let used: HashSet<Process> = history.operations.iter().map(|operation| operation.process).collect();
     let number = (0..).find(|number| !used.contains(&Process::Client(*number))).unwrap_or_default();
-    // Less order can only help, and the verdict is that of the history without the order of equal times.
+    // Fewer ordering constraints can only help, and the verdict is based on the history with ties left
+    // unordered.
     let untied = ties::order(history.events.iter().map(ordalia_history::Head::from))
         .map(|order| order.applied_to(history));
     let mut writes = Vec::new();

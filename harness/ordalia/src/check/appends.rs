@@ -85,5 +85,5 @@ pub fn interpret(operations: &mut [Operation], initial: Option<&Value>, source: 
         operation.f = "cas".into();
     }
     let which = if returned == Returned::Before { "before" } else { "after" };
-    source.notice(format!("appends return the value {which} them, so each is checked as a cas"));
+    source.notice(format!("each append returns the value from {which} the append, so it is checked as a cas"));
 }

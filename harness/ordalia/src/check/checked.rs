@@ -7,7 +7,7 @@ use serde::Serialize;
 /// The result of [`Check::run`](super::Check::run).
 #[derive(Debug)]
 pub struct Checked {
-    /// The judgements of all checkers. They name events as the file does.
+    /// The judgements from all checkers, which identify events as the input file does.
     pub verdict: TestVerdict,
     /// What was checked.
     pub subject: Subject,
@@ -22,23 +22,23 @@ pub enum Subject {
     Objects(Outcomes),
     /// Transactions.
     Transactions {
-        /// True if real time can be judged.
+        /// True if real-time order can be checked.
         has_invocations: bool,
-        /// True if the order of sessions can be judged.
+        /// True if session order can be checked.
         has_sessions: bool,
     },
     /// Nothing, because the isolation level is not supported.
     Unsupported,
 }
 
-/// How the operations of clients have ended.
+/// Counts of client operations by outcome.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub struct Outcomes {
     /// The number of operations that succeeded.
     pub ok: u64,
-    /// The number of operations that certainly had no effect.
+    /// The number of operations that definitely had no effect.
     pub fail: u64,
-    /// The number of operations with an unknown outcome.
+    /// The number of indeterminate operations.
     pub info: u64,
 }
 

@@ -21,7 +21,7 @@ pub fn as_transactions(check: &Check) -> Result<Option<bool>, Failure> {
     let has_level = check.level.is_some() || check.checkers.iter().any(|name| name == Isolation::NAME);
     match check.model.as_deref() {
         Some(model) if has_level && !is_of_transactions(model) => Err(Failure::usage(format!(
-            "isolation levels need the model list-append or rw-register, found {model}"
+            "isolation levels require the list-append or rw-register model, found {model}"
         ))),
         Some(model) => Ok(Some(is_of_transactions(model))),
         None => Ok((has_level
@@ -38,11 +38,12 @@ pub fn too_little(operations: Operations<'_>, is_test: bool) -> Option<TestVerdi
     let mut judgement = Judgement::new(Verdict::Unknown);
     if let Some(only) = ["read", "add"].into_iter().find(|name| words.has(&[name], &[])) {
         let why =
-            format!("the only operation is {only}, which many models have; name the model with --model");
+            format!("the only operation is {only}, which many models support; specify the model with --model");
         judgement.unknown("ambiguous-model", why);
     } else if words.has(&["write"], &["read", "cas"]) && reads_only_pairs(operations) {
-        let why = "writes have single values, but reads return pairs; if these are [value, version], use --model \
-                   versioned-register or revision-register, and if they are all elements, --checker causal-reverse";
+        let why = "writes have single values, but reads return pairs; if a pair is [value, version], use \
+             --model versioned-register or revision-register; if it lists all the elements written, \
+             use --checker causal-reverse";
         judgement.unknown("ambiguous-model", why);
     } else if is_test && !words.names().is_empty() && fitting_models(&words).is_empty() {
         judgement.unknown("unsupported", no_model(&words));
@@ -83,13 +84,14 @@ pub fn model(check: &Check, operations: Operations<'_>) -> Result<String, Failur
     match fitting[..] {
         [only_model] => {
             check.note(&format!(
-                "using the model {only_model}, guessed from the operations {names}; --model selects another"
+                "using the {only_model} model, inferred from the operations {names}; override with \
+                 --model"
             ));
             Ok(only_model.to_owned())
         }
         [] => Err(Failure::usage(no_model(&words))),
         _ => Err(Failure::usage(format!(
-            "several models have the operations {names}; select {} with --model{}",
+            "several models support the operations {names}; select {} with --model{}",
             fitting.join(" or "),
             alternatives::offered(&fitting)
         ))),
@@ -100,9 +102,9 @@ pub fn model(check: &Check, operations: Operations<'_>) -> Result<String, Failur
 /// meant to be linearizable fails that check under any names.
 fn no_model(words: &Words<'_>) -> String {
     format!(
-        "no model has the operations {}; say what the system promises, with --checker (see `list checkers`) or, if it is \
-         linearizable, with --model ({}), and give the operations the names of that with --rename OLD=NEW; \
-         --model also takes a program of your own",
+        "no model supports the operations {}; specify the system's guarantee with --checker (see `list \
+         checkers`) or, if it is linearizable, with --model ({}), and map your operation names with \
+         --rename OLD=NEW; --model also accepts a custom program",
         Vec::from_iter(words.names().iter().copied()).join(", "),
         MODELS.iter().map(|model| model.name).collect::<Vec<_>>().join(", ")
     )

@@ -29,7 +29,7 @@ impl Tally {
             && with_error > self.operations / 2
         {
             check.note(&format!(
-                "the most common error, in {} of {}, is {}",
+                "the most common error ({} of {}) is {}",
                 count(*number),
                 many(self.operations, "operation"),
                 abridge(&one_line(&example.to_string()), 200)

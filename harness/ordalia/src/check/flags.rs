@@ -35,14 +35,14 @@ impl Flag {
     /// What the flag needs to have an effect.
     fn needs(self) -> &'static str {
         match self {
-            Self::Model => "the checker linearizable, or transactions of that model",
-            Self::Initial => "objects that can begin with that value (for a bank, use --total)",
-            Self::Total | Self::NegativeBalances => "the checker bank",
-            Self::Algorithm => "the checker linearizable",
-            Self::Level => "the checker isolation",
-            Self::TimeLimit | Self::Memory => "a checker that searches",
+            Self::Model => "the linearizable checker, or transactions that match that model",
+            Self::Initial => "objects that can start with that value (for a bank, use --total)",
+            Self::Total | Self::NegativeBalances => "the bank checker",
+            Self::Algorithm => "the linearizable checker",
+            Self::Level => "the isolation checker",
+            Self::TimeLimit | Self::Memory => "a search-based checker",
             Self::Certificate | Self::Minimal => {
-                "the checker linearizable or isolation, and another model than barrier"
+                "the linearizable or isolation checker, and a model other than barrier"
             }
         }
     }
@@ -95,7 +95,7 @@ impl Unclaimed {
     /// Fails if a flag was not claimed. `found` describes what is checked, for the message.
     fn refuse(self, found: &str) -> Result<(), Failure> {
         let Some(flag) = self.0.first() else { return Ok(()) };
-        Err(Failure::usage(format!("{flag} has no effect: it needs {}, found {found}", flag.needs())))
+        Err(Failure::usage(format!("{flag} has no effect: it requires {}, found {found}", flag.needs())))
     }
 }
 
@@ -115,11 +115,12 @@ pub fn for_objects(
         (model, &check.import.nil)
         && word.parse::<u64>().is_ok()
     {
-        return Err(Failure::usage(format!("--nil {word} would also replace versions of the model {model}")));
+        return Err(Failure::usage(format!("--nil {word} would also replace version numbers in the {model} model")));
     }
     if check.certificate.is_some() && model.and_then(crate::programs::named).is_some() {
         return Err(Failure::usage(
-            "--certificate needs a built-in model, because `history verify` runs no programs",
+            "--certificate requires a built-in model, because `history verify` does not run external \
+             programs",
         ));
     }
     let mut flags = Unclaimed::new(check);
@@ -134,8 +135,8 @@ pub fn for_objects(
         flags.claim_if(checker.name() == BANK, &[Total, NegativeBalances]);
     }
     flags.refuse(&match model {
-        Some(model) if others.is_empty() => format!("the model {model}"),
-        _ if check.checkers.is_empty() => "the checker linearizable".to_owned(),
+        Some(model) if others.is_empty() => format!("the {model} model"),
+        _ if check.checkers.is_empty() => "the linearizable checker".to_owned(),
         _ => format!("--checker {}", check.checkers.join(",")),
     })
 }
@@ -156,7 +157,7 @@ pub fn for_transactions(
     }
     if initial.is_some_and(Value::is_object) {
         return Err(Failure::usage(
-            "an --initial for each key does not apply to isolation levels; see --model multi-register",
+            "per-key --initial values do not apply to isolation levels; see --model multi-register",
         ));
     }
     let mut flags = Unclaimed::new(check);
@@ -168,7 +169,7 @@ pub fn for_transactions(
     // These formats define their initial value themselves.
     let has_registers = (history.has_registers() || !has_lists) && !format.has_only_sessions();
     flags.claim_if(has_registers || initial == Some(&Value::Null), &[Initial]);
-    flags.refuse(&format!("transactions of the model {}", history.model()))
+    flags.refuse(&format!("{} transactions", history.model()))
 }
 
 /// Checks the flags that say how a file is read.
@@ -193,18 +194,18 @@ pub fn for_reading(source: &mut Source) -> Result<(), Failure> {
 fn why_idle(setting: &Setting) -> String {
     let (flag, why) = match setting {
         Setting::Map(ours, theirs) => {
-            (format!("--map {ours}={theirs}"), "no record has such a field for that")
+            (format!("--map {ours}={theirs}"), "no record has a matching field")
         }
         Setting::Ignore(name) => (format!("--ignore {name}"), "no record has such a field"),
         Setting::Rename(old, new) => (
             format!("--rename {old}={new}"),
-            "no operation has such a name or outcome, and no txn has such a step",
+            "no operation, outcome or micro-operation has that name",
         ),
         Setting::PlainKeys => {
-            ("--plain-keys".to_owned(), "no operation without a key has a value [key value]")
+            ("--plain-keys".to_owned(), "no keyless operation has a value of the form [key value]")
         }
-        Setting::Nil(word) => (format!("--nil {word}"), "no operation has such a value"),
-        Setting::Coerce => ("--coerce".to_owned(), "no integer is written as a text or a float"),
+        Setting::Nil(word) => (format!("--nil {word}"), "no operation has that value"),
+        Setting::Coerce => ("--coerce".to_owned(), "no integer is encoded as a string or a float"),
     };
     format!("{flag} has no effect: {why}")
 }

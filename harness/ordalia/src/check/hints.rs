@@ -38,7 +38,7 @@ pub fn for_model(history: &Loaded, model: &str, initial: Option<&Value>) -> Vec<
     let trial = Trial { history: &history.listed(), model, initial };
     let mut hints = Vec::from_iter(trial.coerced().or_else(|| trial.split()).or_else(|| trial.unwritten()));
     if model == "multi-register" {
-        hints.push("hint: to judge these transactions by an isolation level, use --level".to_owned());
+        hints.push("hint: to check these transactions against an isolation level, use --level".to_owned());
     }
     hints
 }
@@ -57,12 +57,13 @@ pub fn add_to_properties(
     for (name, judgement) in properties.filter(|(_, judgement)| judgement.valid == Verdict::Invalid) {
         let hint = if name == BANK && judgement.kinds() == ["negative"] {
             Some(
-                "hint: the totals are right; if accounts may be overdrawn, use --negative-balances"
+                "hint: the totals are correct; if accounts may be overdrawn, use --negative-balances"
                     .to_owned(),
             )
         } else if name == GlobalRevision::NAME && is_linearizable {
             Some(
-                "hint: if each key counts its revisions alone, it is valid with --checker linearizable"
+                "hint: if each key has its own revision counter, the history is valid with --checker \
+                 linearizable"
                     .to_owned(),
             )
         } else {
@@ -104,7 +105,8 @@ impl Trial<'_> {
         }
         let example = example?;
         Some(format!(
-            "hint: a number was written and its text was read, or the reverse, as in {example}; it is valid with --coerce"
+            "hint: a number was read back as a string, or vice versa, as in {example}; the history is \
+             valid with --coerce"
         ))
     }
 

@@ -75,7 +75,7 @@ pub fn implied_initial(check: &Check, source: &mut Source) -> Option<Value> {
     }
     let initial = source.initial.clone()?;
     source.notice(format!(
-        "using the initial value {initial}, which Go writes for a missing value; --initial selects another"
+        "using the initial value {initial}, which Go writes for a missing value; override with --initial"
     ));
     Some(initial)
 }
@@ -245,7 +245,8 @@ pub fn history(check: &Check, recorded: &mut Recorded, initial: Option<&Value>) 
     let initial = initial.unwrap_or(&Value::Null);
     let unknown_reads = recorded.forget_unknown_reads(initial);
     if unknown_reads > 0 {
-        check.note(&format!("the initial value is {initial}, so the result of {} of nil counts as unknown, as in Knossos; after a write it would not",
+        check.note(&format!("the initial value is {initial}, so the result of {} of nil is treated as unknown, as in \
+             Knossos; this does not apply after a write",
             many(unknown_reads, "read")));
     }
 
@@ -263,7 +264,7 @@ pub fn history(check: &Check, recorded: &mut Recorded, initial: Option<&Value>) 
         if key != completion_key && operation.outcome == Outcome::Ok {
             let location = recorded.lines.location(file, completion.index);
             return Err(anyhow!(
-                "{location}: expected the key {} of the invocation, found {}",
+                "{location}: expected the invocation's key {}, found {}",
                 value(key),
                 value(completion_key)
             )

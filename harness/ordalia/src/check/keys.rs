@@ -69,7 +69,8 @@ pub fn keep_steps(source: &mut Source, keys: &[String]) -> Result<(), Failure> {
     }
     let keys = keys.join(", ");
     source.notice(format!(
-        "only the micro-operations on {keys} are checked, so no anomaly that needs another key is found"
+        "only the micro-operations on {keys} are checked, so anomalies that involve other keys will be \
+         missed"
     ));
     Ok(())
 }
@@ -79,7 +80,7 @@ fn is_commit(step: &Value) -> bool {
     step[0] == "commit"
 }
 
-/// The key of a transaction if it has one, and otherwise that of its micro-operation.
+/// Returns the transaction's key, falling back to the micro-operation's key.
 fn key_of<'a>(of_transaction: Option<&'a Value>, step: &'a Value) -> &'a Value {
     of_transaction.or_else(|| step.get("key")).unwrap_or(&step[1])
 }
@@ -97,11 +98,11 @@ fn is(key: Option<&Value>, argument: &str) -> bool {
 fn unknown_key<'a>(absent: &str, keys: impl Iterator<Item = &'a Value>) -> String {
     let known: BTreeSet<String> = keys.map(plain).collect();
     if known.is_empty() {
-        return format!("the history has no keys, because it is of a single object; found {absent:?}");
+        return format!("the history has no keys, because it describes a single object; found {absent:?}");
     }
     let some: Vec<&str> = known.iter().take(NAMED).map(String::as_str).collect();
     let more = if known.len() > NAMED { format!(" and {} more", known.len() - NAMED) } else { String::new() };
-    format!("the history has no key {absent:?}; it has {}{more}", some.join(", "))
+    format!("the history has no key {absent:?}; its keys are {}{more}", some.join(", "))
 }
 
 /// A key as an argument of `--key`.

@@ -1,4 +1,4 @@
-//! The names of isolation levels: ours, and those of Elle that are not supported.
+//! Isolation level names, including Elle's names for unsupported levels.
 
 use crate::Failure;
 use ordalia_checker::transactions::Level;
@@ -37,7 +37,8 @@ pub fn named(name: &str) -> Result<Level, Failure> {
     let level = name.parse().or_else(|_| folded.parse());
     level.map_err(|expected| match UNSUPPORTED.iter().find(|(names, ..)| names.contains(&folded.as_str())) {
         Some((_, stronger, weaker)) => Unsupported::level(format!(
-            "the level {name} is not supported; it holds if --level {stronger} is valid, and is violated if --level {weaker} is invalid"
+            "isolation level {name} is not supported; it holds if --level {stronger} is valid, and is \
+             violated if --level {weaker} is invalid"
         )),
         None => Failure::usage(format!("--level: {expected}, found {name:?}")),
     })
@@ -48,7 +49,7 @@ pub fn named(name: &str) -> Result<Level, Failure> {
 /// # Errors
 /// Fails with [`Unsupported`] if one of them cannot be checked, or if none implies all others.
 pub fn strongest(names: &[String], origin: &str) -> Result<Level, Failure> {
-    let unsupported = |why| Unsupported::level(format!("{origin} has {}: {why}", names.join(", ")));
+    let unsupported = |why| Unsupported::level(format!("{origin} specifies {}: {why}", names.join(", ")));
     let levels = names.iter().map(|name| named(name).map_err(|why| unsupported(why.to_string())));
     let levels: Vec<Level> = levels.collect::<Result<_, _>>()?;
     let strongest = levels.iter().find(|level| levels.iter().all(|other| level.implies(*other)));

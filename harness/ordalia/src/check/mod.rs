@@ -12,13 +12,14 @@
 //! # }
 //! ```
 //!
-//! The checkers judge operations whose meaning is known. This module finds that meaning: the model, the initial value, what
-//! writes return, and the order of events with equal times.
+//! Checkers require operations with known semantics. This module infers them: the model, the initial value,
+//! what writes return, and the order of events with equal timestamps.
 //!
-//! # A check ignores nothing in silence
-//! The reader counts a field as used only when it takes its value, and refuses a file in which an unused field looks like an
-//! outcome or a key. Each checker declares what it uses (`Checker::inputs`), and a flag that nothing claims is an error. So a
-//! new flag or checker is refused until it says what it does.
+//! # A check never silently ignores input
+//! The reader marks a field as used only when it consumes the value, and rejects a file if an unused field
+//! looks like an outcome or a key. Each checker declares the inputs it uses (`Checker::inputs`), and a flag
+//! that no checker uses is an error. A new flag or checker is therefore rejected until it declares what it
+//! does.
 
 mod alternatives;
 mod any_initial;

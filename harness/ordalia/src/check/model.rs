@@ -10,10 +10,10 @@ use crate::programs::{self, OwnModel};
 /// The name of the only checker with models and algorithms.
 pub const LINEARIZABLE: &str = "linearizable";
 
-/// The models of transactions, each with a description. One checker judges both, and their mix.
+/// The transactional models and their descriptions. One checker handles both, including mixed histories.
 pub const TRANSACTION_MODELS: [(&str, &str); 2] = [
-    ("list-append", "transactions that append to lists and read them, judged by --level"),
-    ("rw-register", "transactions that write unique values and read them, judged by --level"),
+    ("list-append", "transactions that append to and read lists, checked against --level"),
+    ("rw-register", "transactions that write and read unique values, checked against --level"),
 ];
 
 /// True if this is the name of a model of transactions.
@@ -38,11 +38,11 @@ pub fn make(
     };
     if initial.is_some() {
         return Err(Failure::usage(
-            "--initial needs a built-in model; a program names its own initial state",
+            "--initial requires a built-in model; a custom model defines its own initial state",
         ));
     }
     if algorithm != "auto" {
-        return Err(Failure::usage("--algorithm needs a built-in model"));
+        return Err(Failure::usage("--algorithm requires a built-in model"));
     }
     Ok(Box::new(OwnModel::new(program)))
 }

@@ -71,7 +71,7 @@ pub fn judge(
     let others = properties::named(catalog, check, initial)?;
     flags::for_objects(check, check.model.as_deref(), &others, initial)?;
     if check.total.is_none() && others.iter().any(|checker| checker.name() == properties::BANK) {
-        source.notice("the total of the bank is taken from the first read; --total gives the true one");
+        source.notice("the bank's total is inferred from the first read; specify the actual total with --total");
     }
     let uses_sessions = others.iter().any(|checker| checker.inputs().sessions);
     if uses_sessions {
@@ -215,7 +215,8 @@ impl<'a> Checks<'a> {
         match &self.linearizable {
             Some((model, checker)) if any_initial::supports(model, history) => {
                 source
-                    .notice("the initial value that fits each key counts as a write by the process initial");
+                    .notice("each key's inferred initial value is treated as a write by a process named \
+                         initial");
                 any_initial::assume(history, &mut source.numbering, checker.as_ref(), &self.check.budget())
             }
             _ => Err(Failure::usage(any_initial::NEEDS)),
@@ -318,7 +319,8 @@ impl<'a> Checks<'a> {
                 continue;
             }
             let why = message!(
-                "the clock is too coarse: several processes complete and invoke operations at one time, first at {}, and the verdict depends on their order",
+                "the clock is too coarse: several processes complete and invoke operations at the same \
+                 timestamp, first at {}, and the verdict depends on their order",
                 wording::event(index)
             );
             judgement.unknown("coarse-clock", why);
@@ -390,7 +392,8 @@ impl<'a> Checks<'a> {
                 && let Some(judgement) = verdict.checkers.get_mut(checker.name())
             {
                 let why =
-                    "the operations have no sessions; if that field has another name, use --map process=NAME";
+                    "the operations have no sessions; if the session field has a different name, use \
+                     --map process=NAME";
                 judgement.unknown("no-sessions", why);
             }
         }

@@ -1,4 +1,4 @@
-//! How a caller follows a check.
+//! Progress reporting for checks.
 
 use std::any::Any;
 use std::fmt;
@@ -8,23 +8,23 @@ use std::sync::Arc;
 use ordalia_checker::linearizable::Progress;
 use ordalia_history::Recorded;
 
-/// A part of a check that may take long.
+/// A potentially slow phase of a check.
 #[derive(Clone, Copy)]
 pub enum Phase<'a> {
-    /// The file is read.
+    /// Reading the file.
     Reading,
-    /// Transactions are checked.
+    /// Checking transactions.
     Isolation,
     /// Linearizability is checked. [`Progress::interrupt`] ends the check with an unknown verdict.
     Linearizability(&'a Arc<Progress>),
 }
 
-/// Is told what a check does. The check itself prints nothing.
+/// Receives a check's progress and notes. The check itself prints nothing.
 pub trait Observer {
     /// Receives an assumption of the check, such as a guessed model, or a hint for the user.
     fn note(&self, _text: &str) {}
 
-    /// Is called when a phase begins. The returned guard is dropped when the phase ends.
+    /// Called when a phase starts. The returned guard is dropped when the phase ends.
     fn enter(&self, _phase: Phase<'_>) -> Box<dyn Any> {
         Box::new(())
     }

@@ -16,8 +16,9 @@ use ordalia_history::{Event, EventType, Value, edn, jsonl};
 use super::Check;
 
 /// What helps if a proof is too large to be verified.
-pub const SMALLER_PROOFS: &str = "a proof needs all updates that share values with those of the violation, so unique values and \
-                                  fewer clients on a key make it smaller; `check --minimal FILE` shows the violation in a few operations";
+pub const SMALLER_PROOFS: &str = "a proof must include every update that shares a value with the violation, so unique values and \
+     fewer clients per key make it smaller; `check --minimal FILE` reduces the violation to a few \
+     operations";
 
 /// A history, and the result of its check.
 pub struct CheckedHistory<'a> {
@@ -52,7 +53,7 @@ impl CheckedHistory<'_> {
             (Some(path), None) => {
                 let verdict = self.found.judgement.valid;
                 self.check.note(&format!(
-                    "{} was not written: there is no failure to show, the verdict is {verdict}",
+                    "{} was not written: there is no failure to show, because the verdict is {verdict}",
                     path.display()
                 ));
             }
@@ -118,7 +119,7 @@ fn restore_process_order(events: &mut [Event]) {
     }
 }
 
-/// Writes an event as EDN if the file has that ending, or else as JSON Lines.
+/// Writes an event as EDN if the file has that extension, and as JSON Lines otherwise.
 pub fn write_event(path: &Path, out: &mut impl Write, event: &Event) -> std::io::Result<()> {
     match path.extension() {
         Some(extension) if extension == "edn" => edn::write_event(out, event, Keys::Tagged),

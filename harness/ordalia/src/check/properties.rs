@@ -72,9 +72,11 @@ pub fn allow_completions_only(check: &Check, recorded: &mut Source) -> Result<()
     if with_linearizable(check) || check.checkers.iter().any(|name| !TIMELESS.contains(&name.as_str())) {
         let location = recorded.lines.location(&check.file, 0);
         let others = TIMELESS.join(", ");
-        return Err(anyhow::anyhow!("{location}: expected an invocation for each operation, found only completions; if each record has both of its times, name them with --map call=NAME,return=NAME. Completions alone are enough for --checker {others}").into());
+        return Err(anyhow::anyhow!("{location}: expected an invocation for each operation, found only completions; if each \
+             record has a start and an end time, specify those fields with --map \
+             call=NAME,return=NAME. Completions alone are enough for --checker {others}").into());
     }
-    check.note(&format!("there are only completions, which is enough for {}", check.checkers.join(", ")));
+    check.note(&format!("the history contains only completions, which is enough for {}", check.checkers.join(", ")));
     Ok(())
 }
 

@@ -18,15 +18,15 @@ type Rule = (&'static str, &'static str, fn(&Shape<'_>) -> bool);
 
 /// The first rule that applies decides.
 const RULES: &[Rule] = &[
-    (EtcdRequests::NAME, "the operations are requests of etcd's robustness tests", |shape| {
+    (EtcdRequests::NAME, "the operations are requests from etcd's robustness tests", |shape| {
         shape.has_requests
     }),
-    ("bank", "reads return the balances of accounts", |shape| {
+    ("bank", "reads return account balances", |shape| {
         shape.has(&["transfer"], &["read"])
             || shape.has(&["read"], &[])
                 && shape.read.as_object().is_some_and(|fields| fields.values().any(Value::is_number))
     }),
-    ("long-fork", "each read is of a group of keys", |shape| {
+    ("long-fork", "each read covers a group of keys", |shape| {
         shape.has(&["read"], &["write"]) && shape.read[1][0] == "r"
     }),
     ("causal-reverse", "writes insert elements and reads return all of them", |shape| {
@@ -42,17 +42,17 @@ const RULES: &[Rule] = &[
     ("kafka", "messages are sent to logs and polled", |shape| {
         shape.has_log_steps || shape.names.contains("send") && shape.names.contains("poll")
     }),
-    ("watch", "changes are watched", |shape| {
+    ("watch", "clients watch for changes", |shape| {
         shape.names.contains("watch") || shape.names.contains("final-watch")
     }),
-    ("total-queue-at-least-once", "Jepsen judges neither the order of a queue nor duplicates", |shape| {
+    ("total-queue-at-least-once", "Jepsen does not check queues for ordering or duplicates", |shape| {
         shape.has(&["enqueue"], &["dequeue", "drain"]) && shape.is_of_jepsen
     }),
     ("total-queue", "a queue is drained", |shape| shape.has(&["drain"], &["enqueue", "dequeue"])),
-    ("final-sum", "Maelstrom judges a counter by its final reads", |shape| {
+    ("final-sum", "Maelstrom checks only a counter's final reads", |shape| {
         shape.is_counter() && shape.is_of_maelstrom
     }),
-    ("counter", "Jepsen judges a counter by the bounds of its reads", |shape| {
+    ("counter", "Jepsen checks each counter read against an upper and a lower bound", |shape| {
         shape.is_counter() && shape.is_of_jepsen
     }),
     ("set-full-linearizable", "the directory shows that the test forbids stale reads of its set", |shape| {
@@ -157,6 +157,6 @@ pub fn checker(catalog: &Catalog, source: &mut Source, test: Option<&Test>) -> O
     let shape = Shape::new(source, test);
     let (name, why, _) = RULES.iter().find(|(_, _, applies)| applies(&shape))?;
     catalog.checkers().find(|checker| checker.name == *name)?;
-    source.notice(format!("using the checker {name}, because {why}; --checker or --model selects another"));
+    source.notice(format!("using the {name} checker, because {why}; override with --checker or --model"));
     Some((*name).to_owned())
 }

@@ -14,7 +14,8 @@ use super::model::LINEARIZABLE;
 use super::proof::written;
 use crate::check::Check;
 
-/// The file with the timeline of a linearization, beside its report: `run.timeline.html` for `run.html`.
+/// Returns the path of the linearization timeline that accompanies a report: `run.timeline.html` for
+/// `run.html`.
 pub fn timeline(report: &Path) -> PathBuf {
     report.with_extension("timeline.html")
 }
@@ -24,10 +25,10 @@ pub fn address(file: &Path) -> String {
     utf8_percent_encode(&file.file_name().unwrap_or_default().to_string_lossy(), NON_ALPHANUMERIC).to_string()
 }
 
-/// Writes the report if `--html` asks for it. The verdict names events as the file does.
+/// Writes the report if `--html` was passed. The verdict identifies events as the input file does.
 ///
 /// # Errors
-/// Fails if the page cannot be drawn or written.
+/// Fails if the page cannot be rendered or written.
 pub fn write(
     catalog: &Catalog,
     check: &Check,
@@ -43,13 +44,13 @@ pub fn write(
     }
     history.operations.sort_by_key(|operation| operation.invoke_index);
     let mut verdict = verdict.clone();
-    let mut notices = vec![format!("the history is {}", check.file.display())];
+    let mut notices = vec![format!("the history was read from {}", check.file.display())];
     notices.extend(source.notices.iter().cloned().chain(source.numbering.describe_times()));
     notices.extend(begin_at_zero(&mut history, &mut verdict));
     let title = test.map_or_else(|| check.file.display().to_string(), |test| test.title.clone());
     let timeline = verdict.checkers.contains_key(LINEARIZABLE).then(|| address(&timeline(path)));
     let promises = catalog.checkers().map(|info| (info.name, info.about)).chain(ordalia_checker::CHECKERS);
-    let promises = promises.chain([("availability", "as many operations succeed as the test demands")]);
+    let promises = promises.chain([("availability", "as many operations succeed as the test requires")]);
     let reporter = Reporter { promises: promises.collect(), ..Reporter::default() };
     let report = HistoryReport {
         title: &title,
@@ -61,7 +62,7 @@ pub fn write(
     };
     let page = report.render(&reporter)?;
     written(path, |out| out.write_all(page.as_bytes()))?;
-    check.note(&format!("the report is {}", path.display()));
+    check.note(&format!("wrote the report to {}", path.display()));
     Ok(())
 }
 
@@ -89,5 +90,5 @@ fn begin_at_zero(history: &mut History, verdict: &mut TestVerdict) -> Option<Str
     {
         *time = time.saturating_sub(first);
     }
-    Some(format!("the times of the plots count from the first event, at {first}"))
+    Some(format!("times in the plots are relative to the first event, at {first}"))
 }

@@ -56,14 +56,15 @@ fn note_acknowledgements(operations: Operations<'_>, f: &str, source: &mut Sourc
     let may_report_a_change = ["add", "remove", "delete"].contains(&f);
     if may_report_a_change && operations.find_result(&[f], &|operation| operation.output == true).is_some() {
         source.notice(format!(
-                "the result true of {f} counts as an acknowledgement, and not as a claim that the state has changed"
+                "when {f} returns true, this is treated as an acknowledgement, not as a claim that the \
+                 state changed"
             ),
         );
     }
 }
 
-/// Makes a valid verdict for a model unknown if results were not checked. If `is_of_test`, the history is that of a test whose
-/// own checker ignores them too, so they only get a notice.
+/// Downgrades a valid verdict to unknown if the model did not check some results. If `is_of_test` is true,
+/// the original test's checker also ignored them, so this only emits a notice.
 pub fn require_checked(
     model: &str,
     operations: Operations<'_>,
@@ -86,13 +87,13 @@ pub fn require_checked(
             continue;
         };
         if is_of_test {
-            source.notice(format!("the results of {f} are not checked, because the model {model} has none"));
+            source.notice(format!("the results of {f} are not checked, because the {model} model does not define any"));
             continue;
         }
         let completion = source.numbering.number(first.complete_index.unwrap_or(first.invoke_index));
         let why = message!(
-            "the model {model} does not check the results of {f}, such as {} in event {completion}; if they do not \
-             matter, use --ignore {f}.result, and otherwise another --model",
+            "the {model} model does not check the results of {f}, such as {} in event {completion}; \
+             use --ignore {f}.result if they do not matter, or choose a different --model",
             wording::show(&first.output)
         );
         judgement.unknown("unchecked-result", why);
@@ -143,7 +144,8 @@ pub fn require_no_arguments(
     {
         let f = &first.f;
         let why = message!(
-            "the model {model} does not check the arguments of {f}, such as {}; if they do not matter, use --ignore {f}.argument",
+            "the {model} model does not check the arguments of {f}, such as {}; if they do not matter, \
+             use --ignore {f}.argument",
             wording::show(&first.input)
         );
         judgement.unknown("unchecked-argument", why);

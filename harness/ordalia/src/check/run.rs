@@ -24,11 +24,11 @@ impl Check {
         read_and_judge(catalog, &mut check).or_else(unsupported::as_unknown)
     }
 
-    /// Reads all events of the history, and judges nothing. With `keeps_plain_keys`, the caller has a use of its own for
-    /// `--plain-keys`, so that flag need not change how the file is read.
+    /// Reads all events in the history without checking them. Set `keeps_plain_keys` if the caller uses
+    /// `--plain-keys` itself, so that the flag is accepted even if it does not affect parsing.
     ///
     /// # Errors
-    /// Fails if the file cannot be read as a history, or if a setting of the reader has no effect.
+    /// Fails if the file cannot be read as a history, or if a reader setting has no effect.
     pub fn read(&self, keeps_plain_keys: bool) -> Result<Recorded, Failure> {
         let mut check = self.clone();
         check.file = jepsen::history_file(self)?;
@@ -105,7 +105,8 @@ fn judge_objects(
         test.configure_bank(check, &mut source);
     }
 
-    // A given initial value comes first, then that of the test's directory, then that of the file's format.
+    // An explicit initial value takes precedence, followed by the test directory's and then the file
+    // format's.
     let mut implied = None;
     if check.initial.is_none() {
         if let Some(test) = test

@@ -1,4 +1,4 @@
-//! Histories of an ordered map whose operations have the keys of the map as their own keys, as those of registers do.
+//! Ordered-map histories in which each operation is tagged with a map key, as in register histories.
 
 use ordalia_checker::History;
 use ordalia_checker::models::OrderedMap;
@@ -13,6 +13,6 @@ pub fn are_in(model: &str) -> bool {
 /// Puts the operations on all keys that scans connect into one object, and says so.
 pub fn regroup(history: &mut History, source: &mut Source) {
     if OrderedMap::regroup(&mut history.operations) {
-        source.notice("the keys are those of one map, so keys that scans connect are checked together");
+        source.notice("the keys belong to a single map, so keys connected by scans are checked together");
     }
 }

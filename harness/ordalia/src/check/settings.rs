@@ -14,20 +14,21 @@ use crate::Failure;
 /// The memory that a history may take, in bytes. A larger [`Check::check_memory`] raises it.
 pub(super) const DEFAULT_HISTORY_BYTES: u64 = 4 << 30;
 
-/// The check of a history file. Each field is the flag of `ordalia check` with the same name.
+/// The settings for checking a history file. Each field corresponds to the `ordalia check` flag of the same
+/// name.
 #[derive(Clone, Debug)]
 pub struct Check {
-    /// A history, plain or compressed, or the directory of a run or of a test of Jepsen or Maelstrom.
+    /// A plain or compressed history, a run directory, or a Jepsen or Maelstrom test directory.
     pub file: PathBuf,
-    /// The names of checkers, or paths of programs. If empty, the operations decide.
+    /// Checker names or program paths. If empty, the checker is inferred from the operations.
     pub checkers: Vec<String>,
-    /// The name of a model, or the path of a program. If `None`, the operations decide.
+    /// A model name or program path. If `None`, the model is inferred from the operations.
     pub model: Option<String>,
     /// The initial value of each object: JSON, `nil`, `empty`, `any`, or `x=0 y=0`.
     pub initial: Option<String>,
-    /// The sum that the balances of a bank must have.
+    /// The expected total of a bank's balances.
     pub total: Option<i64>,
-    /// True if balances of a bank may be below zero.
+    /// True if bank balances may be negative.
     pub negative_balances: bool,
     /// The keys to check. If empty, all keys are checked.
     pub keys: Vec<String>,
@@ -35,9 +36,9 @@ pub struct Check {
     pub algorithm: Option<String>,
     /// The name of an isolation level. The default is `strict-serializable`.
     pub level_name: Option<String>,
-    /// The time that each checker may take.
+    /// The time limit per checker.
     pub check_time: Option<Duration>,
-    /// The memory that each checker may take, in bytes.
+    /// The memory limit per checker, in bytes.
     pub check_memory: Option<u64>,
     /// Where to write a page that shows the violation.
     pub html: Option<PathBuf>,
@@ -54,7 +55,7 @@ pub struct Check {
 }
 
 impl Check {
-    /// The check of a file, with the defaults of the command line.
+    /// Creates a check for a file, with the command line's defaults.
     pub fn new(file: impl Into<PathBuf>) -> Self {
         Self {
             file: file.into(),
@@ -77,7 +78,7 @@ impl Check {
         }
     }
 
-    /// The name of the algorithm for linearizability.
+    /// Returns the name of the linearizability algorithm.
     pub fn algorithm(&self) -> &str {
         self.algorithm.as_deref().unwrap_or("auto")
     }

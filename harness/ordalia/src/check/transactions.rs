@@ -22,7 +22,8 @@ pub fn level_in(check: &Check, format: Format) -> Level {
     let given = check.level.unwrap_or(Level::STRICT);
     let effective = if format.has_only_sessions() { given.with_sessions() } else { given };
     if effective != given {
-        check.note(&format!("for the tools of this format, {given} includes the order of sessions; here that is called {effective}"));
+        check.note(&format!("in the tools that use this format, {given} includes session order; Ordalia calls that \
+             level {effective}"));
     }
     effective
 }
@@ -37,7 +38,7 @@ pub fn judge(
 ) -> Result<Checked, Failure> {
     if check.model.is_none() {
         check.note(&format!(
-            "using the model {}, because of the micro-operations of its transactions",
+            "using the {} model, inferred from the micro-operations",
             history.model()
         ));
     }
@@ -63,7 +64,7 @@ pub fn judge(
         && history.model() == "rw-register"
         && judgement.kinds().contains(&"garbage-read")
     {
-        check.note("hint: if all keys have a value at first, name it, as in --initial 0");
+        check.note("hint: if all keys have an initial value, specify it, as in --initial 0");
     }
     note_timestamps(check, history, &source);
     if judgement.valid == Verdict::Unknown
@@ -101,7 +102,7 @@ pub fn judge(
 /// Reports that only a level without real time was analysed. If the user requested a level explicitly, the judgement
 /// cannot be valid.
 fn without_real_time(check: &Check, analysed: Level, judgement: &mut Judgement) {
-    let why = format!("there are no invocations, so real time cannot be judged, only {analysed}");
+    let why = format!("the history has no invocations, so real-time order cannot be checked, only {analysed}");
     let Some(asked) = check.level else {
         check.note(&why);
         return;
@@ -132,7 +133,7 @@ fn note_timestamps(check: &Check, history: &Transactions, source: &Source) {
             many(count, "committed writer")
         )),
         (None, Some(name)) => check.note(&format!(
-            "hint: if the field {name} orders the writes of each key, use --map commit={name}"
+            "hint: if the {name} field orders the writes to each key, use --map commit={name}"
         )),
         _ => {}
     }
@@ -170,7 +171,7 @@ fn write_files(
             Some(events) => {
                 written(path, |out| events.iter().try_for_each(|event| write_event(path, out, event)))?;
                 let count = events.iter().filter(|event| event.kind != EventType::Invoke).count();
-                check.note(&format!("{} has the anomaly in {}", path.display(), many(count, "transaction")));
+                check.note(&format!("{} shows the anomaly in {}", path.display(), many(count, "transaction")));
             }
             None => note_unwritten(path),
         }

@@ -23,7 +23,8 @@ use super::{Check, Source, choice, jepsen, levels, scans, ties, transactions, wr
 
 /// A certificate does not record how the file was read, and other flags make another history of it.
 const SAME_FLAGS: &str =
-    "if the check had flags for reading the file, such as --map, --rename or --initial, repeat them";
+    "if the original check used input flags such as --map, --rename or --initial, pass the same flags \
+     here";
 
 /// What a certificate proves.
 #[derive(Debug)]
@@ -50,7 +51,7 @@ impl Check {
         };
         if check.level.is_some() && !as_transactions {
             return Err(Failure::usage(
-                "--level has no effect: it needs the model list-append or rw-register",
+                "--level has no effect: it requires the list-append or rw-register model",
             ));
         }
 
@@ -97,7 +98,7 @@ fn verify_objects(
     let expected = Specification::new(&model, initial.as_ref());
     let found = Specification::new(&certificate.model, certificate.initial.as_ref());
     if found != expected {
-        let others = "--model and --initial select another model and value";
+        let others = "use --model and --initial to select a different model and initial value";
         return Err(
             anyhow!("{}: expected a proof for {expected}, found one for {found}; {others}", named()).into()
         );
@@ -115,16 +116,18 @@ fn verify_objects(
     Ok(describe(&proved, &certificate, &expected))
 }
 
-/// The error for a model that cannot be guessed. That of `check` suggests checkers, which have no certificates.
+/// Returns the error for a model that cannot be inferred. The `check` error suggests checkers, which have no
+/// certificates.
 fn unguessed(certificate: &Certificate) -> Failure {
     Failure::usage(format!(
-        "the operations do not show which model is meant; repeat the --model and --rename of the check; the certificate is for {}",
+        "cannot infer the model from the operations; pass the same --model and --rename as in the \
+         original check; the certificate is for {}",
         shorten(&certificate.model, 60)
     ))
 }
 
-/// The history in the order that a certificate must be about. A violation must not rest on the order of events with equal
-/// times, and a legal order must respect that of each process.
+/// Returns the history in the order that a certificate must refer to. A violation must not depend on the
+/// order of simultaneous events, and a legal order must respect process order.
 fn as_checked(history: History, certificate: &Certificate, has_ties: bool) -> History {
     let order =
         if has_ties { ties::order(history.events.iter().map(ordalia_history::Head::from)) } else { None };
@@ -194,7 +197,7 @@ fn describe(proved: &Proved, certificate: &Certificate, specification: &Specific
             let objects = many(*keys, "object");
             let statement = vec![
                 format!("verified: the history is linearizable as {specification}"),
-                format!("  the certificate has a legal order for {operations} on {objects}"),
+                format!("  the certificate contains a legal order for {operations} on {objects}"),
             ];
             Verified { verdict: Verdict::Valid, statement }
         }
@@ -204,7 +207,7 @@ fn describe(proved: &Proved, certificate: &Certificate, specification: &Specific
             let operations = many(*operations, "operation");
             let statement = vec![
                 format!("verified: the history is not linearizable as {specification}"),
-                format!("  {operations}{key} have no legal order, whatever the other operations do"),
+                format!("  {operations}{key} have no legal order, regardless of the other operations"),
             ];
             Verified { verdict: Verdict::Invalid, statement }
         }

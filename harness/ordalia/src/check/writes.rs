@@ -60,7 +60,7 @@ pub fn interpret(
         )
     };
 
-    // If the file has no separate field for outputs, the completion of a cas must repeat the pair of its invocation.
+    // If the file has no separate output field, a cas completion must echo its invocation's pair.
     let has_outputs = source.reading.used.values().any(|ours| *ours == "output");
     if let Some(cas) = ok().find(|operation| is_other_cas(operation))
         && !has_outputs
@@ -81,7 +81,8 @@ pub fn interpret(
         for write in history.operations.iter_mut().filter(is_swap) {
             write.f = "swap".into();
         }
-        source.notice("writes return values that were written before, so each is checked as a swap, which returns the value that it replaces",
+        source.notice("writes return previously written values, so each is checked as a swap, which returns the \
+             value it replaces",
         );
         return Ok(());
     }
@@ -96,12 +97,14 @@ pub fn interpret(
         let location = location(write);
         let word = value(&write.output);
         return Err(Failure::usage(format!(
-            "{location}: the result {word} of a {} looks like an outcome; --rename WORD=ok, WORD=fail or WORD=info says what it means",
+            "{location}: the result {word} of a {} looks like an outcome; specify its meaning with \
+             --rename WORD=ok, WORD=fail or WORD=info",
             write.f
         )));
     }
 
-    // If the other writes repeat their arguments, a result of the same type that differs is probably an error in the file.
+    // If the other writes echo their arguments, a different result of the same type is probably an error in
+    // the file.
     let echoes = ok().filter(|operation| is_write(operation) && operation.output == operation.input).count();
     let is_like_argument = discriminant(&first.input) == discriminant(&first.output);
     if !has_outputs && is_like_argument && results.len() <= echoes.max(1) {

@@ -8,11 +8,11 @@ use super::{Example, Row};
 /// Writes the claims as Markdown: a table for each target, and the tests that violate the claims.
 pub fn markdown(program: &str, rows: &[Row]) -> String {
     let mut text = format!(
-        "# Findings\n\n\
-         `{program} list claims --markdown` writes this page from `results/claims.json`. Do not edit it. `{program} bench claims`\n\
-         tests all claims again in the simulator, with loads of {TIME_LIMIT:?}.\n\n\
-         Each claim is tested twice. Within its assumptions it must hold. Beyond them it must fail within {SEEDS_BEYOND} seeds;\n\
-         this shows that the test can find a violation.\n"
+        "# Findings\n\n`{program} list claims --markdown` generates this page from \
+         `results/claims.json`. Do not edit it. `{program} bench claims`\nretests all claims in the \
+         simulator, with a load phase of {TIME_LIMIT:?}.\n\nEach claim is tested twice. It must hold \
+         while its assumptions are met, and must fail within {SEEDS_BEYOND} seeds when they are \
+         not,\nwhich shows that the test is able to detect a violation.\n"
     );
     for rows in rows.chunk_by(|a, b| a.target.info.name == b.target.info.name) {
         text += &format!("\n## {}\n\n", rows[0].target.info.name);

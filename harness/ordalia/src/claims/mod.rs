@@ -1,8 +1,9 @@
-//! Tests what the targets claim, within their assumptions and beyond them, and stores the results in `claims.json`.
+//! Tests each target's claims, both within and beyond its assumptions, and stores the results in
+//! `claims.json`.
 //!
 //! # A claim is tested on both sides of its assumptions
-//! Each target declares its claims with the faults that must break them. If such a test passes, the checker or the faults are
-//! too weak, and `bench claims` is unknown, not valid.
+//! Each target declares its claims along with the faults that should break them. If a test with those faults
+//! passes, the checker or the faults are too weak, and `bench claims` reports unknown rather than valid.
 
 mod markdown;
 mod testing;
@@ -23,7 +24,7 @@ use crate::Catalog;
 use crate::Failure;
 use crate::catalog::TargetEntry;
 
-/// A claim of a target, with its results if there are any.
+/// A target's claim and its test results, if any.
 #[derive(Clone, Debug)]
 pub struct Row {
     /// The target that makes the claim.
@@ -52,7 +53,7 @@ pub struct Tested {
 pub struct Outcome {
     /// The number of seeds that were run, starting at 0.
     pub seeds: u64,
-    /// The number of seeds that showed neither that the claim holds nor that it fails.
+    /// The number of inconclusive seeds.
     pub unknown: u64,
     /// The first test that violated the claim, if any did.
     pub violation: Option<Example>,
@@ -63,7 +64,7 @@ pub struct Outcome {
 pub struct Example {
     /// The seed of the test.
     pub seed: u64,
-    /// The command that repeats the test.
+    /// The command that reproduces the test.
     pub command: String,
     /// The checker's description of the violation.
     pub reason: String,
@@ -73,10 +74,10 @@ fn file(results: &Path) -> ConfinedPath {
     ConfinedPath::new(results).join("claims.json")
 }
 
-/// All claims of the catalog, with their stored results.
+/// Loads all claims in the catalog, with their stored results.
 ///
 /// # Errors
-/// Fails if the file with the results is damaged.
+/// Fails if the results file is corrupt.
 pub fn read(catalog: &Catalog, results: &Path) -> Result<Vec<Row>, Failure> {
     let file = file(results);
     let stored: Vec<Tested> =
@@ -105,7 +106,7 @@ pub fn write(rows: &[Row], results: &Path) -> Result<(), Failure> {
 }
 
 impl Row {
-    /// The target with the options of the claim.
+    /// Returns the target name followed by the claim's options.
     pub fn name(&self) -> String {
         format!("{} {}", self.target.info.name, self.claim.options).trim_end().to_owned()
     }
@@ -120,14 +121,14 @@ impl Row {
         plan.with_target(&format!("{} {options}", self.target.info.name)).map_err(Failure::usage)
     }
 
-    /// The assumptions in words.
+    /// Describes the claim's assumptions.
     pub fn assumes(&self) -> String {
         let options = self.plan(self.claim.options).unwrap_or_default().options;
         (self.target.topology.fault_model)(&options).assumes.to_string()
     }
 
-    /// Invalid if the claim was violated within its assumptions. Unknown if that was not decided in every seed, or if
-    /// it was not seen to fail beyond them.
+    /// Returns invalid if the claim was violated within its assumptions, and unknown if any seed was
+    /// inconclusive or the claim never failed beyond them.
     pub fn verdict(&self) -> Verdict {
         let Some(Tested { within, beyond, .. }) = &self.tested else { return Verdict::Unknown };
         let has_power = beyond.as_ref().is_none_or(|beyond| beyond.violation.is_some());
@@ -138,15 +139,15 @@ impl Row {
         }
     }
 
-    /// The result within the assumptions, in a few words.
+    /// Summarizes the result within the assumptions.
     pub fn within(&self) -> String {
         match self.tested.as_ref().map(|tested| &tested.within) {
             None => "not tested".to_owned(),
             Some(Outcome { violation: Some(example), .. }) => format!("VIOLATED by seed {}", example.seed),
-            Some(Outcome { seeds, unknown: 0, .. }) => format!("holds in {}", many(*seeds, "seed")),
+            Some(Outcome { seeds, unknown: 0, .. }) => format!("holds for {}", many(*seeds, "seed")),
             Some(Outcome { seeds, unknown, .. }) => {
                 format!(
-                    "holds in {}, {} unknown",
+                    "holds for {}, {} unknown",
                     many(seeds.saturating_sub(*unknown), "seed"),
                     count(*unknown)
                 )
@@ -154,7 +155,7 @@ impl Row {
         }
     }
 
-    /// The result beyond the assumptions, in a few words.
+    /// Summarizes the result beyond the assumptions.
     pub fn beyond(&self) -> String {
         let Some(about) = self.claim.beyond.map(|beyond| beyond.about) else {
             return "no fault is known to break it".to_owned();

@@ -86,7 +86,7 @@ impl Row {
         }))
     }
 
-    /// Takes the results of this claim from the summary of a [`campaign`], if that has tested it.
+    /// Extracts this claim's results from a [`campaign`] summary, if the campaign tested it.
     pub fn add_results(&mut self, summary: &Summary) {
         let find = |name: String| summary.cells.iter().find(|cell| cell.cell.name == name);
         let Some(within) = find(self.cell_within()) else { return };

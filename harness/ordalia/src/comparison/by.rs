@@ -9,9 +9,9 @@ const MAX_VALUES: usize = 100;
 /// A setting with its values: `nodes=3,5,7`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct By {
-    /// A numeric setting of a test, or an option of targets.
+    /// A numeric test setting or target option.
     pub setting: String,
-    /// The values, ascending, at least one.
+    /// The values in ascending order. Never empty.
     pub values: Vec<u64>,
 }
 

@@ -41,7 +41,8 @@ impl Conditions {
             resolve(catalog, &side.plan(&plan)).map(|_| ())?;
         }
         if plan.deterministic {
-            notes.push("all times are virtual, and computing takes none: latencies and rates do not show the speed of a side".to_owned());
+            notes.push("all times are virtual and computation is instantaneous, so latency and throughput do \
+                 not reflect real performance".to_owned());
         }
         let groups = common_groups(sides, nodes, &mut notes);
         if let Some(schedule) = &given {
@@ -95,7 +96,7 @@ impl Conditions {
     }
 }
 
-/// The groups from which faults are drawn. If the sides have different ones, all nodes are one group.
+/// Returns the groups used to generate faults. If the sides' groups differ, all nodes form one group.
 fn common_groups(sides: &[Side], nodes: u16, notes: &mut Vec<String>) -> Vec<Group> {
     let groups_by_side: Vec<Vec<Group>> = sides.iter().map(|side| side.groups(nodes)).collect();
     if groups_by_side.iter().all(|groups| *groups == groups_by_side[0]) {
@@ -103,7 +104,8 @@ fn common_groups(sides: &[Side], nodes: u16, notes: &mut Vec<String>) -> Vec<Gro
     }
     if groups_by_side.iter().any(|groups| groups.len() > 1) {
         notes.push(
-            "The sides have different groups of nodes, so one fault may hit nodes with different tasks."
+            "The sides have different node groups, so the same fault may affect nodes with different \
+             roles."
                 .to_owned(),
         );
     }
@@ -154,7 +156,7 @@ fn profile(plan: &TestPlan, sides: &[Side], notes: &mut Vec<String>) -> Result<P
         )));
     }
     if !left.is_empty() {
-        notes.push(format!("These faults are left out for all sides: {}.", left.join(", ")));
+        notes.push(format!("These faults are omitted for all sides: {}.", left.join(", ")));
     }
     let interval_ms = span::in_ms(plan.real_fault_interval());
     let kept = if kept.is_empty() && !left.is_empty() { "none".to_owned() } else { kept.join(",") };

@@ -38,11 +38,11 @@ impl MeasuredRun {
 }
 
 impl Sides<'_> {
-    /// Compares the sides for each value of a setting. `trade_off` names two metrics to draw against each other. Of
-    /// the simulated runs, only the first that is not valid is stored for each side and verdict.
+    /// Compares the sides for each value of a setting. `trade_off` specifies two metrics to plot against each
+    /// other. For simulations, only the first invalid and the first unknown run are stored per side.
     ///
     /// # Errors
-    /// Fails for the same reasons as [`Sides::compare`], or if a value is not possible.
+    /// Fails for the same reasons as [`Sides::compare`], or if a value is invalid.
     pub fn curves(
         &self,
         by: &By,
@@ -56,7 +56,7 @@ impl Sides<'_> {
         let curves = self.without_runs(by, trade_off, &sides, &steps);
         let mut measured = Vec::new();
         let directory = Directory::create(self.results)?;
-        observer.note(&format!("the page grows with each value: {}", directory.page().display()));
+        observer.note(&format!("the report is updated after each value: {}", directory.page().display()));
         let mut progress = self.open_progress(&sides, &steps[0].conditions, Some(by), observer)?;
         let seeds = self.plan.seeds.range().unwrap_or_default();
         for (step, &value) in steps.iter().zip(&by.values) {
@@ -96,7 +96,7 @@ impl Sides<'_> {
                 sides.iter().flat_map(|side| side.entry.info().options).map(|option| option.name),
             );
             let known = NUMERIC_SETTINGS.into_iter().chain(options.iter().map(String::as_str));
-            return Err(Failure::usage(unknown("setting for --by", setting, known)));
+            return Err(Failure::usage(unknown("--by setting", setting, known)));
         }
         let text = |side: &Side| {
             let words = side.plan(&plan).target_words();
@@ -212,7 +212,7 @@ fn summarized(mut curves: Curves, measured: &[MeasuredRun], steps: &[Step], is_c
 
     curves.summarize(|side, metric| predicted(steps, side, metric));
     if !is_complete {
-        curves.notes.push("Interrupted, or still running: some runs are missing.".to_owned());
+        curves.notes.push("Some runs are missing, because the comparison was interrupted or is still running.".to_owned());
         curves.verdict = curves.verdict.max(Verdict::Unknown);
     }
     curves

@@ -29,17 +29,18 @@ impl Directory {
         Ok(Self { _lock: DirectoryLock::new(&root)?, root })
     }
 
-    /// The path of the comparison's page, `index.html`.
+    /// Returns the path of the comparison's report, `index.html`.
     pub fn page(&self) -> ConfinedPath {
         ConfinedPath::new(&self.root).join("index.html")
     }
 
-    /// The path of the comparison's data, `compare.json`.
+    /// Returns the path of the comparison's data, `compare.json`.
     pub fn json(&self) -> ConfinedPath {
         ConfinedPath::new(&self.root).join("compare.json")
     }
 
-    /// Writes the fault schedule of a seed to `schedules/NAME.json`. The commands that repeat the runs use it.
+    /// Writes a seed's fault schedule to `schedules/NAME.json`, for use by the commands that reproduce the
+    /// runs.
     pub(super) fn keep_schedule(&self, name: &str, schedule: &Schedule) -> Result<PathBuf, Failure> {
         let directory = ConfinedPath::new(&self.root).join("schedules");
         directory.create_dir_all().with_context(|| directory.display().to_string())?;
@@ -48,7 +49,8 @@ impl Directory {
         Ok(path.path().to_owned())
     }
 
-    /// The path of a run, relative to this directory. Runs outside of the results directory have an absolute path.
+    /// Returns a run's path relative to this directory, or an absolute path for runs outside the results
+    /// directory.
     pub(super) fn relative(&self, run: &RunDirectory) -> String {
         let whole = |path: &Path| fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
         let here = whole(&self.root);

@@ -6,7 +6,8 @@ use std::str::FromStr;
 use ordalia_sim::{Environment, Latency};
 use ordalia_store::plan::unknown;
 
-/// Where the machines of a simulated comparison are. The choice can decide a comparison, so the result states it.
+/// The deployment that a simulated comparison models. It can determine the outcome, so it is stated in the
+/// result.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum SimEnvironment {
     /// All machines are in one rack.
@@ -16,7 +17,7 @@ pub enum SimEnvironment {
     Zones,
     /// The machines are in the regions of one continent.
     Regions,
-    /// Each seed draws other latencies, as in a sweep.
+    /// Each seed samples different latencies, as in a sweep.
     Random,
 }
 
@@ -32,7 +33,7 @@ impl SimEnvironment {
         }
     }
 
-    /// The latencies and clocks. `None` if each seed draws them.
+    /// Returns the latencies and clocks, or `None` if they are randomized per seed.
     pub(super) fn fixed(self) -> Option<Environment> {
         let rack = Environment::default();
         let with_links = |link: Latency| Environment {
@@ -56,7 +57,7 @@ impl SimEnvironment {
     /// The sentence that tells the reader of a comparison about the network.
     pub(super) fn note(self) -> String {
         let Some(Environment { link, sync, .. }) = self.fixed() else {
-            return "Each seed has a random network and random disks, so latencies differ widely between seeds.".to_owned();
+            return "Network and disk latencies are randomized, so results vary widely between seeds.".to_owned();
         };
         let range = |latency: Latency| {
             let min_ms = latency.least_ns as f64 / 1e6;

@@ -51,7 +51,7 @@ struct Runs {
     notes: Vec<String>,
     /// Whether some runs are missing.
     interrupted: bool,
-    /// The command that repeats the comparison.
+    /// The command that reproduces the comparison.
     command: String,
 }
 
@@ -61,11 +61,12 @@ impl Sides<'_> {
         drop(side::sides(self, 1));
     }
 
-    /// Gives all sides the timing of the slowest one, so that one schedule suits all. A side that does not declare its timing is
-    /// calibrated, if there is an `observer` for that.
+    /// Applies the slowest side's timing to all sides, so that one schedule suits them all. If an `observer`
+    /// is provided, sides that do not declare their timing are calibrated.
     ///
     /// # Errors
-    /// Fails if a side cannot be calibrated, or needs a calibration and there is no observer: shards would measure different times.
+    /// Fails if a side cannot be calibrated, or if it requires calibration and there is no observer, because
+    /// shards would measure different timings.
     pub fn calibrate(
         &mut self,
         observer: Option<&dyn Observer>,
@@ -87,11 +88,12 @@ impl Sides<'_> {
             }
             let Some(observer) = observer else {
                 return Err(Failure::usage(format!(
-                    "all shards need the same timing of {}; put the lines that `target check` prints into its file, or give --failover-time",
+                    "all shards must use the same timing for {}; copy the lines that `target check` \
+                     prints into its target file, or specify --failover-time",
                     side.name
                 )));
             };
-            observer.note(&format!("the timing of {}", side.name));
+            observer.note(&format!("determining the timing of {}", side.name));
             timings.push(with_timing(
                 self.catalog,
                 &plan,
@@ -102,10 +104,12 @@ impl Sides<'_> {
         Ok(())
     }
 
-    /// Makes all runs and compares them. When `interrupted` becomes true, it compares the runs so far.
+    /// Executes all runs and compares them. If `interrupted` becomes true, compares the runs completed so
+    /// far.
     ///
     /// # Errors
-    /// Fails if a side is not a valid target, if the sides do not support the same faults, or if a run cannot be made.
+    /// Fails if a side is not a valid target, if the sides do not support the same faults, or if a run cannot
+    /// be executed.
     pub fn compare(
         &self,
         observer: &dyn Observer,
@@ -137,7 +141,7 @@ impl Sides<'_> {
         Ok((comparison, directory))
     }
 
-    /// The command that repeats the comparison.
+    /// Returns the command that reproduces the comparison.
     fn command(&self) -> Command {
         let mut command = Command::new([self.catalog.program(), "compare"]);
         for side in self.sides {
@@ -178,7 +182,7 @@ impl Runs {
     ) -> Result<Comparison, Failure> {
         let Runs { names, entries, mut notes, interrupted, command } = self;
         if entries.is_empty() {
-            let why = "nothing to compare: interrupted before every side had a run";
+            let why = "nothing to compare: interrupted before every side had completed a run";
             return Err(anyhow::anyhow!(why).into());
         }
         let (entries, runs): (Vec<Entry>, Vec<RunDirectory>) = entries.into_iter().unzip();
@@ -206,7 +210,8 @@ impl Runs {
         }
         if interrupted {
             notes.push(
-                "Interrupted, or out of time: only seeds with a run of every side are compared.".to_owned(),
+                "The comparison was interrupted or ran out of time, so it includes only the seeds that \
+                 every side completed.".to_owned(),
             );
             comparison.verdict = comparison.verdict.max(Verdict::Unknown);
         }

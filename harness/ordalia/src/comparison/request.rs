@@ -16,7 +16,7 @@ pub struct Sides<'a> {
     pub sides: &'a [String],
     /// The settings that all sides share. Each seed gives one fault schedule and one sequence of operations.
     pub plan: TestPlan,
-    /// The duration of a first run of each side, without faults, which does not count.
+    /// The duration of each side's fault-free warm-up run, which is excluded from the results.
     pub warm_up: Option<Duration>,
     /// The network and the disks of simulated runs.
     pub environment: SimEnvironment,
@@ -24,10 +24,10 @@ pub struct Sides<'a> {
     pub results: &'a Path,
     /// How many seeds run in parallel. Real runs that share a machine disturb each other's metrics.
     pub jobs: usize,
-    /// No seed begins after this time.
+    /// The time after which no new seeds are started.
     pub deadline: Option<Instant>,
-    /// Whether seeds are added to the planned ones, until the headline metrics are decided or the deadline has passed.
+    /// Whether to keep adding seeds until the headline metrics are conclusive or the deadline passes.
     pub is_sequential: bool,
-    /// True to begin anew, even if an unfinished comparison could be resumed.
+    /// True to start over, even if an unfinished comparison could be resumed.
     pub fresh: bool,
 }

@@ -44,7 +44,7 @@ impl Sides<'_> {
         interrupted: &watch::Receiver<bool>,
     ) -> Result<(), Failure> {
         for side in sides {
-            observer.note(&format!("warming up, {}", side.name));
+            observer.note(&format!("warming up {}", side.name));
             let plan = TestPlan {
                 faults: Some("none".to_owned()),
                 schedule: None,
@@ -56,8 +56,8 @@ impl Sides<'_> {
         Ok(())
     }
 
-    /// A simulated test with this fault schedule. All sides have the same network, disks and clocks. Random ones are
-    /// those of the first side. Options and the shape of the load are as usual unless they are given.
+    /// Builds a simulated test with this fault schedule. All sides share the same network, disks and clocks,
+    /// taken from the first side if randomized. Options and load shape keep their defaults unless specified.
     pub(super) fn simulated_test(
         &self,
         side: &Side,

@@ -168,7 +168,7 @@ impl Sides<'_> {
             if undecided.is_empty() {
                 break;
             }
-            observer.note(&format!("adding seeds to decide: {}", undecided.join(", ")));
+            observer.note(&format!("adding seeds for inconclusive metrics: {}", undecided.join(", ")));
             let added = seeds.end..seeds.end.saturating_add(self.jobs as u64);
             let added = self.make_runs(step, added, directory, progress, observer, interrupted)?.entries;
             let Some((last, _)) = added.last() else { break };

@@ -5,7 +5,7 @@ use std::ops::Range;
 use ordalia_store::plan::TestPlan;
 use serde::{Deserialize, Serialize};
 
-/// All that determines the runs of a comparison.
+/// The settings that determine a comparison's runs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ComparisonSettings {
     /// The names of the sides that are available, in their order.
@@ -13,6 +13,6 @@ pub struct ComparisonSettings {
     /// The settings that the sides share, without seeds.
     pub(super) plan: TestPlan,
     pub(super) seeds: Range<u64>,
-    /// The command that repeats the whole comparison.
+    /// The command that reproduces the whole comparison.
     pub(super) command: String,
 }

@@ -128,11 +128,11 @@ fn pairs(mut entries: Vec<(Entry, RunDirectory)>, work: &Path) -> Vec<Pair> {
 
 /// The result of merging the shards of a comparison.
 pub enum MergedComparison {
-    /// The comparison of the pairs that are there. Its notes say what is missing.
+    /// The comparison of the available pairs. Its notes list what is missing.
     Compared(Box<Comparison>, Directory),
     /// No pair can be compared.
     Nothing {
-        /// Invalid if a shard says so, and unknown otherwise.
+        /// Invalid if any shard is invalid, and unknown otherwise.
         verdict: Verdict,
         /// What is missing.
         gaps: Vec<Gap>,
@@ -161,7 +161,7 @@ pub fn merge(
         match import_pair(catalog, attempt, pair, results) {
             Ok(of_pair) => runs.extend(of_pair.into_iter().enumerate()),
             Err(failure) => {
-                let why = format!("the runs of seed {} ({}): {failure}", pair.seed, pair.verdict);
+                let why = format!("the runs for seed {} ({}): {failure}", pair.seed, pair.verdict);
                 gaps.push(Gap::Damaged { address: attempt.set.address(), why });
             }
         }

@@ -32,7 +32,8 @@ pub fn stored(
     Ok((runs.compare(&directory, results, Verdict::Valid)?, directory))
 }
 
-/// States the network of simulated runs. `None` for real runs, and for those of a target that this program does not have.
+/// Describes the simulated network. Returns `None` for native runs, and for targets that this binary does not
+/// include.
 fn environment_note(catalog: &Catalog, runs: &Runs) -> Option<String> {
     let mut environments = Vec::new();
     for (_, run) in &runs.entries {

@@ -1,4 +1,4 @@
-//! The first guest: it runs the test, and tells the controller what an [`Observer`] would hear.
+//! The first guest, which runs the test and forwards [`Observer`] events to the controller.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -37,12 +37,12 @@ struct Relay {
     interrupt: watch::Sender<bool>,
 }
 
-/// Runs the test that the controller has put into the directory of the guests.
+/// Runs the test that the controller placed in the guest directory.
 ///
 /// # Errors
-/// Fails outside of the engine. A failure of the test is told to the controller instead.
+/// Fails if called outside the engine. Test failures are reported to the controller instead.
 pub fn serve_guest(catalog: &Catalog) -> Result<(), Failure> {
-    let control = Control::open().context("this command runs only inside of the deterministic engine")?;
+    let control = Control::open().context("this command runs only inside the deterministic engine")?;
     let relay = Relay { control: Mutex::new(control), interrupt: watch::Sender::new(false) };
     if let Err(failure) = run(catalog, &relay) {
         relay.tell(&Told::Failed {

@@ -1,21 +1,21 @@
-//! Tests in the deterministic engine: the setting `deterministic`.
+//! Runs tests in the deterministic engine, as selected by the `deterministic` setting.
 //!
 //! # The runner itself is the first guest
-//! This process starts an engine, and the engine starts this program again, which then runs the test as it always does. So clients,
-//! workloads, supervisors and target files need no second version. The run is judged outside, because inside the time limit
-//! of a checker would hardly advance.
+//! This process starts an engine, which re-executes this binary to run the test as usual. Clients, workloads,
+//! supervisors and target files therefore work unchanged. The run is checked outside the engine, where
+//! checker time limits elapse normally.
 //!
-//! | module | does |
+//! | module | purpose |
 //! |---|---|
-//! | `job` | what the guest is given: the test, and the environment |
-//! | `environment` | chooses the environment variables |
-//! | `guest` | runs the test inside, and reports its progress |
-//! | `session` | follows one engine from outside |
-//! | `record` | stores a run, and proves a finding by running it again |
-//! | `timeline` | merges the logs, the traffic, the operations and the faults into one trace |
-//! | `repeat` | repeats a stored run, and stops it for a debugger |
+//! | `job` | the guest's input: the test and its environment |
+//! | `environment` | selects the environment variables |
+//! | `guest` | runs the test inside the engine, and reports progress |
+//! | `session` | monitors one engine from outside |
+//! | `record` | stores a run, and confirms a finding by rerunning it |
+//! | `timeline` | merges logs, traffic, operations and faults into one trace |
+//! | `repeat` | replays a stored run, and stops it for a debugger |
 //!
-//! The directory `engine` of a run has the job, the inputs and the trace of system calls.
+//! A run's `engine` directory contains the job, the inputs and the system call trace.
 
 mod environment;
 mod guest;

@@ -22,7 +22,7 @@ const INPUTS: &str = "inputs.json";
 
 /// Reads what a stored run depends on.
 pub(crate) fn read_inputs(run: &RunDirectory) -> Result<engine::Inputs, RecordError> {
-    read_json(&engine_directory(run).join(INPUTS), "the inputs of the run")
+    read_json(&engine_directory(run).join(INPUTS), "the run's inputs")
 }
 
 /// Runs a test without checking it. With an `original`, that run's job is used, and the two runs are compared.
@@ -44,7 +44,7 @@ pub(crate) fn record(
     // Only the build shows that the sources of a program have changed.
     let rebuilt = original.map(Original::changed_inputs).unwrap_or_default();
     if !rebuilt.is_empty() {
-        observer.note(&format!("this is a new test, because after the build {}", rebuilt.join(", ")));
+        observer.note(&format!("this is a new test rather than a replay, because after the build {}", rebuilt.join(", ")));
     }
     let original = if rebuilt.is_empty() { original } else { None };
 
@@ -93,7 +93,7 @@ fn with_engine_hint(failure: &Failure, refused_calls: &[String]) -> Failure {
     let refused = if refused_calls.is_empty() {
         String::new()
     } else {
-        format!(", which refused {}", refused_calls.join(", "))
+        format!(", which rejected {}", refused_calls.join(", "))
     };
     let text = format!(
         "{failure}\nthis happened in the deterministic engine{refused}; try the test without --deterministic"
@@ -172,13 +172,13 @@ pub(crate) fn prove(
 ) -> Result<bool, Failure> {
     let mut info = RunInfo::read(&run.run_json())?;
     let determinism = info.determinism.get_or_insert_default();
-    // A repeat was compared with its original while it ran, and an interrupted run cannot be repeated.
+    // A replay was already compared with its original as it ran, and an interrupted run cannot be replayed.
     if determinism.repetition.is_some() {
         return Ok(false);
     }
-    observer.phase("running the test again, to prove that it repeats");
+    observer.phase("rerunning the test to confirm that it reproduces");
     let records = engine_directory(run);
-    let job: Job = read_json(&records.join(Job::FILE), "the job of the engine")?;
+    let job: Job = read_json(&records.join(Job::FILE), "an engine job")?;
     let scratch = tempfile::tempdir()?;
     let expected_trace = Some(std::path::absolute(Records(records.path()).trace())?);
     let settings = Settings { expected_trace, ..job.settings(scratch.path())? };

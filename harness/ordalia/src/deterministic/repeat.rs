@@ -1,4 +1,4 @@
-//! Repeats a stored run exactly, to its end or up to a time.
+//! Replays a stored run exactly, either to the end or up to a given time.
 
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
@@ -32,7 +32,7 @@ pub struct Original {
     changes: Vec<String>,
 }
 
-/// Where a repeat stops.
+/// The point at which a replay stops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StopAt {
     /// This time after the start of the load.
@@ -41,14 +41,14 @@ pub enum StopAt {
     Finding,
 }
 
-/// What a stopped repeat has left.
+/// The artefacts left by a stopped replay.
 #[derive(Debug)]
 pub struct Stopped {
     /// The time since the start of the load.
     pub at: Duration,
     /// The directory with the history so far, and with the files of each node in `nodes`.
     pub directory: PathBuf,
-    /// The core file of each process of the nodes, after the path of its program if that is known.
+    /// The executable path, if known, and the core file of each node process.
     pub cores: Vec<(Option<PathBuf>, PathBuf)>,
 }
 
@@ -61,16 +61,17 @@ impl FromStr for StopAt {
         }
         span::parse(text)
             .map(Self::Time)
-            .map_err(|_| format!("expected a time such as 3.2s, or finding, found {text:?}"))
+            .map_err(|_| format!("expected `finding` or a time such as 3.2s, found {text:?}"))
     }
 }
 
 impl Original {
-    /// Reads a run, and compares its inputs with this machine. `plan` is the plan that [repeats](crate::run::repeated) it.
-    /// Returns `None` if the run was not made in the engine, or if the plan has another seed.
+    /// Reads a run and compares its inputs with the local machine. `plan` is the plan that
+    /// [replays](crate::run::repeated) it. Returns `None` if the run did not use the engine, or if the plan
+    /// has a different seed.
     ///
     /// # Errors
-    /// Fails if the files of the run cannot be read.
+    /// Fails if the run's files cannot be read.
     pub fn open(directory: &Path, plan: &TestPlan) -> Result<Option<Self>, Failure> {
         let run = RunDirectory::open(directory)?;
         let info = info_of(&run)?;
@@ -81,7 +82,7 @@ impl Original {
             return Ok(None);
         };
         let records = engine_directory(&run);
-        let mut job: Job = read_json(&records.join(Job::FILE), "the job of the engine")?;
+        let mut job: Job = read_json(&records.join(Job::FILE), "an engine job")?;
         let inputs = read_inputs(&run)?;
 
         // The user has agreed to the programs of the plan, and so must get no others.
@@ -89,7 +90,7 @@ impl Original {
         if stored.target != plan.target || stored.options != plan.options {
             let file = records.join(Job::FILE);
             return Err(Failure::usage(format!(
-                "{}: expected the target and the options of run.json",
+                "{}: expected the same target and options as in run.json",
                 file.display()
             )));
         }
@@ -97,7 +98,7 @@ impl Original {
         let mut changes = inputs.changes();
         let program = env::current_exe()?;
         if !inputs.files.contains_key(&program) && determinism.failure.is_none() {
-            changes.push(format!("the run was made by another program than {}", program.display()));
+            changes.push(format!("the run was recorded by a binary other than {}", program.display()));
         }
         let here = env::current_dir()?;
         if job.working_directory != here {
@@ -112,22 +113,22 @@ impl Original {
         }
         let asked = plan.executable.as_ref().map(fs::canonicalize).transpose()?;
         if asked != stored.executable.as_ref().and_then(|path| fs::canonicalize(path).ok()) {
-            changes.push("the nodes have another --executable".to_owned());
+            changes.push("the nodes use a different --executable".to_owned());
         }
         if (stored.fail_fast, stored.rotate_leaders, stored.targeted_reads)
             != (plan.fail_fast, plan.rotate_leaders, plan.targeted_reads)
         {
-            changes.push("the settings of the test have changed".to_owned());
+            changes.push("the test settings have changed".to_owned());
         }
         if determinism.failure.is_some()
             || determinism.repetition.is_some_and(|repetition| repetition != Repetition::Exact)
         {
-            changes.push("the stored run was interrupted, or the engine has failed in it".to_owned());
+            changes.push("the stored run was interrupted, or the engine failed during it".to_owned());
         }
         Ok(Some(Self { run, job, cross_check: determinism.cross_check, inputs, changes }))
     }
 
-    /// What has changed since the run, one line each. If this is not empty, the run may not repeat exactly.
+    /// Returns one line per change since the run. If there are any, the run may not reproduce exactly.
     pub fn changes(&self) -> &[String] {
         &self.changes
     }
@@ -155,10 +156,11 @@ impl Original {
         std::path::absolute(Records(engine_directory(&self.run).path()).trace()).ok()
     }
 
-    /// Repeats the run up to a time, and leaves what the nodes had then in a new directory below `stopped` in the run.
+    /// Replays the run up to a given time, and saves the nodes' state in a new directory under the run's
+    /// `stopped` directory.
     ///
     /// # Errors
-    /// Fails if the run does not repeat exactly until then, or has ended before.
+    /// Fails if the replay diverges or ends before that time.
     pub fn stop(
         &self,
         at: StopAt,
@@ -171,7 +173,7 @@ impl Original {
         };
         let load_start_ns = info_of(&self.run)?.determinism.and_then(|determinism| determinism.load_start_ns);
         let load_start_ns =
-            load_start_ns.ok_or_else(|| Failure::usage("--stop-at: the load of this run has never begun"))?;
+            load_start_ns.ok_or_else(|| Failure::usage("--stop-at: this run never reached the load phase"))?;
         let stop_at_ns = Some(load_start_ns.saturating_add(u64::try_from(at.as_nanos()).unwrap_or(u64::MAX)));
 
         let scratch = tempfile::tempdir_in(self.run.root())?;
@@ -186,12 +188,12 @@ impl Original {
         }
         let inside = if session.summary.ending == Ending::Stopped { session.run_directory() } else { None };
         let inside = inside.ok_or_else(|| {
-            Failure::usage(format!("--stop-at: the run has ended before {}", span::text(at)))
+            Failure::usage(format!("--stop-at: the run ended before {}", span::text(at)))
         })?;
 
         let parent = self.run.file("stopped");
         let directory = parent.join(create_directory(&parent, &format!("{}ms", at.as_millis()))?);
-        copy_directory(&inside, directory.path()).context("cannot copy the files of the nodes")?;
+        copy_directory(&inside, directory.path()).context("cannot copy the nodes' files")?;
         let cores = Records(directory.path()).cores();
         fs::rename(Records(scratch.path()).cores(), &cores).map_err(RecordError::at(&directory))?;
         let mut cores = Vec::from_iter(fs::read_dir(cores)?.flatten().map(|entry| entry.path()));
@@ -213,7 +215,7 @@ impl Original {
         let story = read_json::<Story>(&self.run.file(Story::FILE), "a finding").ok();
         let finding = story.and_then(|story| verdict.checkers.get(&story.checker)?.main_finding());
         let end_ns = finding.and_then(|finding| finding.facts.interval).map(|interval| interval.end_ns);
-        let why = "--stop-at finding: the run has no violation with a time; give a time such as 3.2s";
+        let why = "--stop-at finding: the run has no violation with a timestamp; specify a time such as 3.2s";
         end_ns.map(Duration::from_nanos).ok_or_else(|| Failure::usage(why))
     }
 }

@@ -59,7 +59,7 @@ impl Session {
         interrupted: &watch::Receiver<bool>,
     ) -> Result<Self, Failure> {
         let unavailable = |why| {
-            Failure::wrong("deterministic", format!("{why}; `ordalia doctor` says what this machine allows"))
+            Failure::wrong("deterministic", format!("{why}; run `ordalia doctor` to see what this machine supports"))
         };
         let mut engine = start(settings).map_err(unavailable)?;
         let mut guest_run = None;
@@ -122,7 +122,7 @@ impl Session {
         match &self.summary.ending {
             Ending::Exited(0) | Ending::Stopped => None,
             Ending::Exited(status) => {
-                Some(format!("the runner has ended with status {status}: {}", one_line(&self.output())))
+                Some(format!("the runner exited with status {status}: {}", one_line(&self.output())))
             }
             Ending::Failed(failure) => Some(failure.to_string()),
         }
@@ -137,10 +137,10 @@ fn from_outside(engine: &Engine, inside: &Path) -> PathBuf {
     engine.directory().join(inside.strip_prefix(GUEST_DIRECTORY).unwrap_or(Path::new("")))
 }
 
-/// Tries the engine on this machine. Returns what it has shown.
+/// Tests whether the engine works on this machine, and returns a summary.
 ///
 /// # Errors
-/// Fails with the reason if the engine does not work here.
+/// Fails with the reason if it does not.
 pub fn probe() -> Result<String, Failure> {
     let records = tempfile::tempdir()?;
     let script = "sleep 86400; date; head -c 8 /dev/urandom | od";
@@ -166,10 +166,10 @@ pub fn probe() -> Result<String, Failure> {
             let caveat = if first.inputs.hides_random_instructions {
                 ""
             } else {
-                "; but this processor cannot hide rdrand from generated code"
+                "; however, this CPU cannot hide rdrand from generated code"
             };
-            Ok(format!("a day of sleep and {} repeated exactly{caveat}", many(first.calls, "system call")))
+            Ok(format!("a one-day sleep and {} reproduced exactly{caveat}", many(first.calls, "system call")))
         }
-        _ => Err(anyhow::anyhow!("a script has failed in the engine, or has not repeated").into()),
+        _ => Err(anyhow::anyhow!("a test script failed in the engine, or was not reproducible").into()),
     }
 }

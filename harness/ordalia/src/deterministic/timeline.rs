@@ -1,6 +1,6 @@
-//! Merges what the engine and the runner have recorded into `trace.jsonl`, from which the report draws.
+//! Merges the engine's and the runner's records into `trace.jsonl`, which the report renders.
 //!
-//! All of them read the same virtual clock, and only one thread runs at a time. So the order of the times is the exact order.
+//! All records use the same virtual clock, and only one thread runs at a time, so timestamp order is exact.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -1,4 +1,5 @@
-//! Which drawn settings matter for a bug: those that are much more frequent among the failing seeds than among all.
+//! Finds the sampled settings that matter for a bug: those that are much more common among failing seeds than
+//! overall.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -13,7 +14,7 @@ const MAX_P_VALUE: f64 = 0.001;
 /// How many settings are named for each bug.
 const MAX_NAMED: usize = 3;
 
-/// A drawn setting that matters for a bug.
+/// A sampled setting that correlates with finding a bug.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Correlation {
     /// The setting: `faults=kill`, or a range such as `snapshot-every<=16`.

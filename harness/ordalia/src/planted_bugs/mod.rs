@@ -30,16 +30,16 @@ const SEEDS_PER_ROUND: u64 = 1_000_000;
 pub struct PlantedBug {
     target: TargetEntry,
     bug: BugInfo,
-    /// The workload that the bug needs. With `None`, the seeds take turns with those of the target.
+    /// The workload that the bug requires. If `None`, seeds cycle through the target's workloads.
     workload: Option<&'static str>,
 }
 
 impl PlantedBug {
-    /// The given bugs of a target, or all of them if none is given; without a target, those of all targets. A bug that several
-    /// workloads can show is listed once for each.
+    /// Returns a target's named bugs, or all of its bugs if `names` is empty. Covers all targets if `target`
+    /// is `None`. A bug that several workloads can expose is listed once per workload.
     ///
     /// # Errors
-    /// Fails if there is no such target, if it does not have one of the bugs, or if there are no bugs at all.
+    /// Fails if the target or one of the bugs does not exist, or if there are no bugs at all.
     pub fn all(catalog: &Catalog, target: Option<&str>, names: &[String]) -> Result<Vec<Self>, Failure> {
         let targets = match target {
             Some(name) => vec![catalog.find_target(name)?],
@@ -69,7 +69,7 @@ impl PlantedBug {
         Ok(planted)
     }
 
-    /// The plan of the tests with this bug. A workload in `common` replaces the one that the bug needs.
+    /// Returns the test plan for this bug. A workload in `common` overrides the one that the bug requires.
     pub fn plan(&self, common: &TestPlan) -> TestPlan {
         let options = self.bug.with.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
         TestPlan {
@@ -94,9 +94,9 @@ pub struct Measurement<'a> {
     pub seeds: Range<u64>,
     /// How many rounds there are for each bug; at least 1.
     pub rounds: u64,
-    /// How many more seeds are run for each bug that was found, to see which drawn settings matter.
+    /// The number of extra seeds to run per detected bug, to find which sampled settings matter.
     pub sample: u64,
-    /// How many of these run in parallel.
+    /// The number of extra seeds that run in parallel.
     pub jobs: usize,
     /// The time limit for shrinking the first failing test of each bug; `None` disables shrinking.
     pub shrink: Option<Duration>,
@@ -130,11 +130,11 @@ pub struct Row {
     pub bug: String,
     /// One entry for each round; `None` if the round missed the bug.
     pub rounds: Vec<Option<Found>>,
-    /// The median of the seeds; absent if half of the rounds missed the bug.
+    /// The median number of seeds needed; absent if half of the rounds missed the bug.
     pub median_seeds: Option<u64>,
-    /// The seconds of the median round.
+    /// The duration of the median round, in seconds.
     pub median_seconds: Option<f64>,
-    /// The drawn settings that matter for the bug.
+    /// The sampled settings that correlate with finding the bug.
     pub correlations: Vec<Correlation>,
     /// The faults in the shrunk test, as text.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -211,7 +211,7 @@ impl Measurement<'_> {
         Ok(rows)
     }
 
-    /// Runs more seeds, and finds the drawn settings that the failing ones have in common.
+    /// Runs more seeds, and finds the randomized settings that the failing ones have in common.
     fn correlations(&self, tests: &SimTests) -> Result<Vec<Correlation>, Failure> {
         let first_seed = self.rounds * SEEDS_PER_ROUND;
         let seeds = first_seed..first_seed.saturating_add(self.sample);

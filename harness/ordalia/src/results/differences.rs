@@ -72,7 +72,7 @@ impl Differences {
         })
     }
 
-    /// The differences as tables with titles. Each row has a name and the values of both runs.
+    /// Returns the differences as titled tables. Each row contains a name and both runs' values.
     pub fn tables(&self) -> [(&'static str, Vec<[String; 3]>); 3] {
         let rows = |list: &[Difference]| {
             list.iter()

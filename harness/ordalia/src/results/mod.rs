@@ -24,7 +24,7 @@ use crate::run::target_of;
 const OTHERS: [&str; 6] =
     ["calibration", "campaigns", "comparisons", "baselines", "shards", ordalia_campaign::UNFINISHED];
 
-/// A stored run, known by the name of its directory.
+/// A stored run, identified by its directory name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct StoredRun {
     /// When the run started, in UTC: `20260102T030405Z`.
@@ -51,30 +51,30 @@ pub struct Row {
     pub settings: TargetSettings,
     /// The name of the workload.
     pub workload: String,
-    /// The seed from which the faults and the operations were drawn.
+    /// The seed from which the faults and operations were generated.
     pub seed: u64,
     /// The number of nodes.
     pub nodes: u16,
-    /// Whether the run was simulated. Otherwise it had real processes.
+    /// Whether the run was simulated, as opposed to using real processes.
     pub simulated: bool,
     /// The verdict, if there is one.
     pub verdict: Option<Verdict>,
-    /// Why the run ended early, or `None` if it ran to its end.
+    /// Why the run ended early, or `None` if it ran to completion.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ended_early: Option<String>,
 }
 
-/// The path of the results directory, without links.
+/// Returns the path of the results directory, with symlinks resolved.
 ///
 /// # Errors
 /// Fails if the directory does not exist.
 pub fn results_directory(results: &Path) -> Result<PathBuf, Failure> {
     let found = fs::canonicalize(results).ok().filter(|directory| directory.is_dir());
     found
-        .ok_or_else(|| Failure::usage(format!("--results {}: there is no such directory", results.display())))
+        .ok_or_else(|| Failure::usage(format!("--results {}: no such directory", results.display())))
 }
 
-/// All stored runs, newest first.
+/// Lists all stored runs, newest first.
 ///
 /// # Errors
 /// Fails if a directory cannot be read.
@@ -102,30 +102,30 @@ struct ShortVerdict {
 }
 
 impl StoredRun {
-    /// The run in `TEST/DIRECTORY`.
+    /// Returns the run stored in `TEST/DIRECTORY`.
     pub fn at(results: &Path, test: &str, directory: &str) -> Self {
         let stamp = directory.split('-').next().unwrap_or_default().to_owned();
         let root = results.join(test).join(directory);
         Self { stamp, test: test.to_owned(), name: format!("{test}/{directory}"), root }
     }
 
-    /// A file of the run, by its relative path.
+    /// Resolves a path relative to the run directory.
     pub fn file(&self, name: &str) -> ConfinedPath {
         ConfinedPath::new(&self.root).join(name)
     }
 
-    /// The verdict, if there is one.
+    /// Reads the run's verdict, if any.
     pub fn verdict(&self) -> Option<Verdict> {
         let short = read_json::<ShortVerdict>(&self.file("verdict.json"), "a verdict");
         short.ok().map(|short| short.valid)
     }
 
-    /// The settings of the run; `None` if the directory has none.
+    /// Reads the run's settings, if present.
     pub fn info(&self) -> Option<RunInfo> {
         RunInfo::read(&self.file("run.json")).ok()
     }
 
-    /// The row of the run in a list; `None` if the directory has no run.
+    /// Returns the run's listing entry, or `None` if the directory does not contain a run.
     pub fn row(&self) -> Option<Row> {
         let info = self.info()?;
         Some(Row {
@@ -156,7 +156,8 @@ pub fn named(results: &Path, name: &Path) -> Result<StoredRun, Failure> {
             Ok(StoredRun { root: root.clone(), ..StoredRun::at(results, test, directory) })
         }
         _ => Err(Failure::usage(format!(
-            "{} has no run; expected a directory with run.json, such as results/latest",
+            "{} is not a run directory; expected a directory that contains run.json, such as \
+             results/latest",
             name.display()
         ))),
     }
@@ -179,10 +180,11 @@ pub fn resolve(results: &Path, name: &Path) -> Result<PathBuf, Failure> {
     Ok(fs::canonicalize(&found).with_context(|| found.display().to_string())?)
 }
 
-/// The names of all runs that a campaign, comparison or baseline refers to, each with the one that refers to it.
+/// Maps the name of each referenced run to the campaign, comparison or baseline that refers to it.
 ///
 /// # Errors
-/// Fails if a directory or a file cannot be read. Then it is unknown which runs are still needed.
+/// Fails if a directory or file cannot be read, since it is then impossible to tell which runs are still
+/// needed.
 pub fn references(results: &Path) -> Result<BTreeMap<String, String>, Failure> {
     let mut mentioned = BTreeMap::new();
     let results = ConfinedPath::new(results);
@@ -227,7 +229,7 @@ fn mentions(
     })
 }
 
-/// The size of all files in a directory in bytes. Links are not followed.
+/// Returns the total size of a directory's files in bytes, without following symlinks.
 pub fn bytes_of(root: &Path) -> u64 {
     let mut total = 0;
     let mut waiting = vec![root.to_owned()];

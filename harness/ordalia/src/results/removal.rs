@@ -22,7 +22,7 @@ struct Removed<'a> {
     bytes: u64,
     /// The verdict, if it was a run with a verdict.
     verdict: Option<Verdict>,
-    /// The command that repeats it, if it was a run.
+    /// The command that reproduces it, if it was a run.
     command: Option<String>,
     /// Why the directory was removed.
     why: &'a str,

@@ -15,10 +15,11 @@ pub(super) fn fits(workload: &dyn Workload, claim: &str) -> bool {
     claim == DEFAULT_CLAIM || workload.claims().iter().any(|known| known.has_name(claim))
 }
 
-/// Checks that a workload has a claim. `name` is that of the workload.
+/// Checks that the workload called `name` supports a claim.
 ///
 /// # Errors
-/// Fails if it does not. The message lists its claims, and the workloads that have this one.
+/// Fails if the claim is unsupported. The message lists the workload's claims and the workloads that support
+/// this one.
 pub(super) fn check(
     catalog: &Catalog,
     name: &str,
@@ -30,14 +31,14 @@ pub(super) fn check(
     }
     let claims = workload.claims();
     let mut why = if claims.is_empty() {
-        format!("--claim {claim}: the workload {name} has no claims to choose from")
+        format!("--claim {claim}: the {name} workload has no claims to choose from")
     } else {
-        unknown(&format!("claim of the workload {name}:"), claim, claims.iter().map(|known| known.name))
+        unknown(&format!("claim for the {name} workload:"), claim, claims.iter().map(|known| known.name))
     };
     let others = workloads_with(catalog, claim).into_iter().map(|other| other.name.as_str());
     let others: Vec<&str> = others.filter(|other| *other != name).collect();
     if !others.is_empty() {
-        why.push_str(&format!("; {claim} is a claim of: {}", others.join(", ")));
+        why.push_str(&format!("; {claim} is supported by: {}", others.join(", ")));
     }
     Err(Failure::wrong("claim", why))
 }
@@ -77,7 +78,7 @@ pub(super) fn choose(
             workloads.iter().any(|other| unsupported(&other.requires, &target.supports).is_none());
         if !is_for_some {
             let in_file =
-                |why| Failure::wrong("claim", format!("in the file of {}: {why}", target.settings.name));
+                |why| Failure::wrong("claim", format!("in the target file for {}: {why}", target.settings.name));
             check(catalog, name, workload, claim).map_err(in_file)?;
         }
     }
@@ -109,8 +110,8 @@ fn check_not_ignored(
     });
     let Some(other) = others.first().filter(|_| !workload.tests_claim(claim)) else { return Ok(()) };
     let why = format!(
-        "the file of {} claims {claim}, which the {name} workload does not test; use --workload {} to test that claim, or \
-         --claim {DEFAULT_CLAIM} to run {name} without it",
+        "the target file for {} claims {claim}, which the {name} workload does not test; use \
+         --workload {} to test that claim, or --claim {DEFAULT_CLAIM} to run {name} without it",
         target.settings.name, other.name
     );
     Err(Failure::wrong("claim", why))

@@ -1,6 +1,7 @@
-//! Checks that the deterministic engine has not caused a finding.
+//! Checks that a finding is not an artefact of the deterministic engine.
 //!
-//! A wrong emulation repeats as exactly as a real bug. But it usually breaks almost every seed, and never a native run.
+//! An emulation bug reproduces as exactly as a real bug, but it usually breaks almost every seed and never
+//! affects a native run.
 
 use std::path::Path;
 use std::sync::Mutex;
@@ -42,7 +43,7 @@ impl RealTest {
         interrupted: &watch::Receiver<bool>,
     ) -> Result<(), Failure> {
         let mut info = RunInfo::read(&run.run_json())?;
-        // A repeat has the result of its original.
+        // A replay inherits the original run's result.
         let Some(engine) = info.determinism.as_mut().filter(|engine| engine.cross_check.is_none()) else {
             return Ok(());
         };
@@ -74,7 +75,7 @@ impl Trials<'_> {
             }
         }
         if !has_passed {
-            return Ok(CrossCheck::Undecided("the native runs were unknown".to_owned()));
+            return Ok(CrossCheck::Undecided("the native runs had unknown verdicts".to_owned()));
         }
 
         observer.phase("trying other seeds, because the native runs did not fail");

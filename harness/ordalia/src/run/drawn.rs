@@ -1,7 +1,7 @@
-//! Draws the settings of a test with real processes from its seed.
+//! Samples the settings for a real test from its seed.
 //!
-//! The seeds take turns with the [profiles](TestProfile) that the target allows. What the user or a target file has given is
-//! never drawn.
+//! Seeds cycle through the [profiles](TestProfile) that the target allows. Settings specified by the user or
+//! a target file are never randomized.
 
 use ordalia_nemesis::FaultKind;
 use std::time::Duration;
@@ -18,7 +18,7 @@ use super::{SimTests, real_scope, with_default_rate};
 use crate::catalog::{Startable, TargetEntry};
 use crate::{Catalog, Failure};
 
-/// The maximum number of nodes in a cluster whose size is drawn.
+/// The maximum randomized cluster size.
 const MAX_NODES: u16 = 5;
 
 /// The longest failover of a system whose nodes lead in turn without being asked to.
@@ -38,9 +38,9 @@ const MAX_PROGRAMS_PER_NODE: usize = 6;
 /// The profile of a test, by name.
 pub(super) struct Chosen {
     pub profile: &'static str,
-    /// The profiles among which the seed has chosen. They depend on the drawn cluster.
+    /// The profiles that the seed chose from, which depend on the sampled cluster.
     pub among: Vec<&'static str>,
-    /// The kinds of fault that no seed draws, each group with its reason. Empty if the faults are given.
+    /// The fault kinds that are never sampled, grouped by reason. Empty if the faults were specified.
     pub left_out: Vec<String>,
 }
 
@@ -69,10 +69,11 @@ impl Draws {
     }
 }
 
-/// Draws the settings that `given` leaves open from the seed. Returns the completed plan and the chosen profile.
+/// Uses the seed to sample the settings that `given` leaves unspecified. Returns the completed plan and the
+/// chosen profile.
 ///
 /// # Errors
-/// Fails if the target cannot be made.
+/// Fails if the target cannot be created.
 pub(super) fn sample_plan(
     catalog: &Catalog,
     entry: &Startable,
@@ -166,8 +167,8 @@ fn sample_load(plan: &mut TestPlan, load: &Load, allowed: &Allowed<'_>, draws: D
     }
 }
 
-/// Draws the size and the options of a built-in target as the simulator does, and one of its workloads. If the simulator cannot
-/// run the target with what was given, they keep their defaults.
+/// Samples a built-in target's size and options as the simulator does, along with one of its workloads. They
+/// keep their defaults if the simulator cannot run the target with the specified settings.
 fn with_cluster(catalog: &Catalog, own: &TargetEntry, plan: TestPlan, seed: u64) -> TestPlan {
     // With a rate, no option gets an extreme that is too slow for the load of the real test.
     let time_limit = Some(plan.time_limit());
@@ -212,7 +213,7 @@ impl<'a> Allowed<'a> {
         Self { target, plan, scope, nodes: plan.nodes.unwrap_or(entry.nodes()), kinds }
     }
 
-    /// Whether a schedule can be drawn with this fault alone.
+    /// Whether a schedule can be generated from this fault alone.
     fn has(&self, name: &str) -> bool {
         let alone = TestPlan { faults: Some(name.to_owned()), ..self.plan.clone() };
         self.generator().generate(&alone, 0).is_ok()
@@ -222,11 +223,11 @@ impl<'a> Allowed<'a> {
         Generator { target: self.target, scope: &self.scope, nodes: self.nodes, is_sampled: true }
     }
 
-    /// The common kinds of fault that are not drawn, grouped by their reasons.
+    /// Returns the common fault kinds excluded from sampling, grouped by reason.
     fn left_out(&self) -> Vec<String> {
         let mut by_reason = std::collections::BTreeMap::<String, Vec<&str>>::new();
         for &kind in FaultKind::ALL {
-            // These exist only for built-in nodes, or are never drawn.
+            // These exist only for built-in nodes, or are never sampled.
             let is_special = [FaultKind::Byzantine, FaultKind::ClientCut, FaultKind::Custom].contains(&kind);
             if is_special || self.kinds.contains(&kind.name()) {
                 continue;
@@ -240,25 +241,26 @@ impl<'a> Allowed<'a> {
         let info = self.target.info();
         let is_described = self.target.probes().is_some();
         if self.scope.possible.contains(&kind) && !kind.is_within(&info.fault_model.assumes) {
-            return "the target assumes that they do not happen; see --beyond-assumptions".to_owned();
+            return "the target assumes that these faults do not occur; see --beyond-assumptions".to_owned();
         }
         if kind.is_of_links() && (self.plan.direct || self.nodes < 2) {
-            return "the nodes have no links that can be disturbed".to_owned();
+            return "there are no links between nodes to inject faults into".to_owned();
         }
         let why = match kind {
-            FaultKind::Membership if is_described => "the target file has no [membership]",
+            FaultKind::Membership if is_described => "the target file has no [membership] table",
             FaultKind::Crash if !info.site.is_here() => {
-                "crash points need processes that Ordalia starts on this machine"
+                "crash points only work with processes that Ordalia starts locally"
             }
             FaultKind::Upgrade => "there is no second version",
             _ if !self.scope.possible.contains(&kind) => match info.note {
                 Some(note) if kind.is_of_links() => return note,
-                _ => "not possible with this target and its network, or not among the `faults` of its file",
+                _ => "not supported by this target and its network, or not listed in `faults` in the \
+                     target file",
             },
-            FaultKind::PowerLoss if is_described => "the target file does not say durable = true",
-            FaultKind::Disk if is_described => "the target file has no [disk]",
+            FaultKind::PowerLoss if is_described => "the target file does not set durable = true",
+            FaultKind::Disk if is_described => "the target file has no [disk] table",
             _ if is_described => "not listed in `faults` in the target file",
-            _ => "drawn only if --faults names them",
+            _ => "injected only if listed in --faults",
         };
         why.to_owned()
     }

@@ -11,7 +11,8 @@ use ordalia_store::plan::{Rate, TestPlan, ValueSize, span};
 
 use crate::Failure;
 
-/// The shortest load of a test whose faults and load are drawn. Two faults that outlast a quick election fit into it.
+/// The minimum load duration for a test with randomized faults and load. It leaves room for two faults that
+/// outlast a quick election.
 pub(crate) const DRAWN_TIME_LIMIT: Duration = Duration::from_secs(8);
 /// A load with the sequences of a preset lasts so many election timeouts, so that one sequence fits.
 pub(crate) const PRESET_ELECTION_TIMEOUTS: u32 = 20;
@@ -29,10 +30,11 @@ const DETERMINISTIC_OPERATIONS: f64 = 5_000.0;
 const MIN_DETERMINISTIC_RATE: f64 = 20.0;
 /// The highest rate of a search in that engine. Bugs in pipelining and compaction need writes that overlap and logs that grow.
 const DETERMINISTIC_SEARCH_RATE: f64 = 300.0;
-/// The lowest rate. A slower system is not flooded, because each client waits for its answer. It needs spare requests, since many
-/// go to nodes that refuse them.
+/// The minimum rate. A slower system is not flooded, because each client waits for its response. Spare
+/// requests are needed because many go to nodes that reject them.
 const MIN_RATE: f64 = 10.0;
-/// The load of a slow system lasts until it can have answered so many operations. Fewer would be too little evidence.
+/// The load runs long enough for a slow system to serve this many operations. Fewer would be insufficient
+/// evidence.
 const MIN_ANSWERS: u64 = 300;
 /// The lengths of values in a system that stores large ones.
 const VALUE_SIZE: ValueSize = ValueSize { min: Some(8), max: 1_000 };
@@ -120,8 +122,8 @@ pub(crate) fn check_time_limit(plan: &TestPlan, subject: &Subject, profile: &Pro
         return Ok(());
     }
     let why = format!(
-        "a load of {} ends before this system acknowledges its first write after {}, so no fault could put data at risk; it \
-         needs --time-limit {}, which is the default",
+        "a load phase of {} ends before this system acknowledges its first write, which takes {}, so \
+         no fault could put data at risk; use --time-limit {} (the default)",
         span::text(limit),
         span::text(first_write),
         span::text(time_limit(&TestPlan { time_limit: None, ..plan.clone() }, subject, profile)),
@@ -160,8 +162,8 @@ fn check_failover_time(plan: &TestPlan, subject: &Subject, profile: &Profile) ->
     };
     let required_ms = if suspects > 1 { needed.required_ms.max(minimum_ms) } else { minimum_ms };
     let why = format!(
-        "a load of {} is too short for {what}, which takes this system {}; it needs --time-limit {}, or {} for all of its \
-         faults, which is the default",
+        "a load phase of {} is too short for {what}, because this system takes {} to fail over; use \
+         --time-limit {}, or {} (the default) to cover all faults",
         span::text(limit),
         span::text(failover),
         span::text(whole_seconds(Duration::from_millis(required_ms))),
@@ -185,7 +187,7 @@ pub(crate) fn check_complete(
         let nodes = many(schedule.nodes, "node");
         return Err(Failure::wrong(
             "faults",
-            format!("{fault} is not possible with {nodes}; use more --nodes, or leave it out"),
+            format!("{fault} is not possible with {nodes}; increase --nodes, or omit this fault"),
         ));
     }
     if missing.is_empty() {
@@ -194,7 +196,8 @@ pub(crate) fn check_complete(
     let names = Vec::from_iter(missing.iter().map(ToString::to_string)).join(", ");
     let required = whole_seconds(Duration::from_millis(needed_ms(subject, profile).required_ms));
     let why = format!(
-        "a load of {} is too short for every requested fault, and has no room for {names}; it needs --time-limit {}, or fewer --faults",
+        "a load phase of {} is too short to fit all requested faults, and leaves no room for {names}; \
+         use --time-limit {}, or fewer --faults",
         span::text(plan.time_limit()),
         span::text(required.max(plan.time_limit().saturating_add(Duration::from_secs(1)))),
     );
@@ -225,8 +228,8 @@ pub(crate) fn fit_script(plan: &TestPlan, schedule: &mut Schedule) -> Duration {
     Duration::from_secs(limit_ms.div_ceil(1_000))
 }
 
-/// Fills the open settings of the load. `given` is the plan before anything was drawn or taken from the workload.
-/// `has_own_judges` is true if a model or a checker of the user sees the values.
+/// Fills in unspecified load settings. `given` is the plan before randomization and workload defaults.
+/// `has_own_judges` is true if a custom model or checker sees the values.
 pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bool) {
     if plan.preload.is_some_and(|preload| preload.0 > 0) && !has_own_judges {
         plan.value_size.get_or_insert(VALUE_SIZE);
@@ -380,7 +383,7 @@ mod tests {
         let plan =
             slow_system(&[("failover-time", "none"), ("first-write-time", "3s"), ("time-limit", "2s")]);
         let error = check(&plan).unwrap_err().to_string();
-        assert!(error.contains("first write after 3s"), "{error}");
+        assert!(error.contains("first write, which takes 3s"), "{error}");
     }
 
     #[test]

@@ -57,7 +57,7 @@ pub fn keep(
     Ok(Kept { directory, verdict, operations: run.effort.operations })
 }
 
-/// The command that repeats a stored simulated run exactly.
+/// Returns the command that replays a stored simulated run exactly.
 pub fn repeat_command(catalog: &Catalog, directory: &Path) -> String {
     let mut command = Command::new([catalog.program(), "sim"]);
     command.flag("--replay", directory.display());

@@ -89,8 +89,8 @@ pub(crate) fn check_length(plan: &TestPlan, nodes: usize, profile: &Profile) -> 
     let size = bytes(size);
     let max_size = bytes(MAX_SCHEDULE);
     Err(Failure::usage(format!(
-        "about {faults} in {time} are a schedule of {size}, but at most {max_size} are possible; use less time, a longer \
-         --fault-interval, or --faults none"
+        "about {faults} in {time} would produce a schedule of {size}, but the maximum is {max_size}; \
+         use a shorter time limit, a longer --fault-interval, or --faults none"
     )))
 }
 
@@ -136,19 +136,23 @@ fn impossible_faults(plan: &TestPlan, nodes: u16, profile: &Profile) -> Failure 
     let nodes = many(nodes, "node");
     let limit = span::text(plan.time_limit());
     let hint = if profile.fixed_ms.is_some_and(|fixed_ms| fixed_ms + 1_000 > span::in_ms(plan.time_limit())) {
-        "; the load must be longer than --fault-duration"
+        "; the load phase must be longer than --fault-duration"
     } else if profile.kinds.contains_key(&ordalia_nemesis::FaultKind::Disk) {
-        "; data is damaged only on a minority, unless `damaged_nodes` in [disk] of a target file says otherwise"
+        "; data is corrupted on at most a minority of nodes, unless the target file sets \
+         `damaged_nodes` in [disk]"
     } else if profile.kinds.values().any(|variants| variants.contains("leader")) {
-        "; the variant leader needs nodes that elect one, or [leader] in a target file"
+        "; the leader variant requires a target that elects a leader, or a [leader] table in the \
+         target file"
     } else if profile.presets.contains(&ordalia_nemesis::Preset::Triggers) {
-        "; the triggers mix needs a target with triggers, such as [triggers] in a target file"
+        "; the triggers mix requires a target that declares triggers, for example in its [triggers] \
+         table"
     } else if !profile.presets.is_empty() {
-        "; most mixes need nodes that elect a leader, and about ten failover times"
+        "; most mixes require a target that elects a leader, and about ten times its failover time"
     } else {
         ""
     };
     Failure::usage(format!(
-        "no fault of {faults:?} is possible with {nodes} in {limit}{hint}; use more nodes or time, or --faults none"
+        "no fault in {faults:?} is possible with {nodes} in {limit}{hint}; use more nodes, a longer \
+         time limit, or --faults none"
     ))
 }

@@ -38,18 +38,19 @@ pub struct RealTest {
     given: TestPlan,
     /// The directory of results that its command names.
     results: PathBuf,
-    /// Whether its workload and its nodes are those of the catalog, so that the deterministic engine can start them by name.
+    /// Whether the workload and nodes come from the catalog, so that the deterministic engine can start them
+    /// by name.
     is_in_catalog: bool,
-    /// The run that it repeats exactly.
+    /// The run that this test replays exactly.
     original: Option<Original>,
 }
 
 impl RealTest {
-    /// Checks a plan, and fills in the defaults or what the seed draws. The seed is the first of the plan, or 0. Runs are
+    /// Validates a plan and fills in default or sampled values. Uses the plan's first seed, or 0. Runs are
     /// stored in `results`.
     ///
     /// # Errors
-    /// Fails if the plan names something that does not exist, or if its settings do not fit together.
+    /// Fails if the plan refers to something that does not exist, or if its settings conflict.
     pub fn new(catalog: &Catalog, given: &TestPlan, results: &Path) -> Result<Self, Failure> {
         let (entry, resolved) = resolve(catalog, given)?;
         let seed = given.seeds.get(0).unwrap_or_default();
@@ -124,10 +125,10 @@ impl RealTest {
         })
     }
 
-    /// The same test with another plan. It is stored in the same place, and has the same consent.
+    /// Returns this test with a different plan, keeping its results directory and hazard consent.
     ///
     /// # Errors
-    /// Fails like [`RealTest::new`].
+    /// Fails for the same reasons as [`RealTest::new`].
     pub fn with_plan(&self, catalog: &Catalog, plan: &TestPlan) -> Result<Self, Failure> {
         let mut test = Self::new(catalog, plan, &self.results)?.stored_in(&self.settings.results);
         test.settings.allows_hazards = self.settings.allows_hazards;
@@ -152,7 +153,7 @@ impl RealTest {
         })
     }
 
-    /// The plan from which the test was made.
+    /// Returns the plan that the test was created from.
     pub fn given(&self) -> &TestPlan {
         &self.given
     }
@@ -164,35 +165,35 @@ impl RealTest {
         self
     }
 
-    /// The same test with a workload that is not in the catalog.
+    /// Replaces the workload with one that is not in the catalog.
     pub fn with_workload(mut self, name: &str, workload: Box<dyn Workload>) -> Self {
         self.settings.plan.workload = Some(name.to_owned());
         self.settings.plan.claim.take_if(|name| !claim::fits(workload.as_ref(), name));
         Self { workload, is_in_catalog: false, ..self }
     }
 
-    /// The same test outside of the deterministic engine, even if its target file asks for the engine. That is for commands that
-    /// talk to the nodes themselves.
+    /// Forces native execution, even if the target file requests the deterministic engine. Use this for
+    /// commands that communicate with the nodes directly.
     #[must_use]
     pub fn with_ordinary_processes(mut self) -> Self {
         self.settings.plan.deterministic = false;
         self
     }
 
-    /// Lets a deterministic test repeat a stored run exactly, and compare itself with that run.
+    /// Makes a deterministic test replay a stored run exactly, and compare the result with the original.
     #[must_use]
     pub fn repeating(self, original: Original) -> Self {
         Self { original: Some(original), ..self }
     }
 
-    /// Stores the run in `results`, without changing the command that repeats the test.
+    /// Stores the run in `results`, without changing the command that reproduces the test.
     pub(crate) fn stored_in(mut self, results: &Path) -> Self {
         results.clone_into(&mut self.settings.results);
         self
     }
 
-    /// Makes a built-in target start its nodes by running the test function `name` of the current executable.
-    /// `command` is the command that repeats the test.
+    /// Makes a built-in target start its nodes by running the `name` test function in the current executable.
+    /// `command` reproduces the test.
     pub(crate) fn in_test_function(
         mut self,
         catalog: &Catalog,
@@ -214,12 +215,12 @@ impl RealTest {
         self.settings.allows_hazards = true;
     }
 
-    /// The settings. Their `command` repeats the test.
+    /// Returns the test settings, whose `command` field reproduces the test.
     pub fn settings(&self) -> &TestSettings {
         &self.settings
     }
 
-    /// What the test must demonstrate before it can pass.
+    /// Returns what the test must demonstrate in order to pass.
     pub fn requirements(&self) -> Vec<Entry> {
         ordalia_runner::requirements(self.target.as_ref(), self.workload.as_ref(), &self.settings)
     }
@@ -229,26 +230,29 @@ impl RealTest {
         if self.settings.schedule.nodes > 1 { self.note.as_deref() } else { None }
     }
 
-    /// The name of the profile from which the faults and the load were drawn; `None` if the plan does not draw.
+    /// Returns the name of the profile that the faults and load were sampled from, or `None` if the plan is
+    /// not randomized.
     pub fn profile(&self) -> Option<&'static str> {
         self.profile.as_ref().map(|chosen| chosen.profile)
     }
 
-    /// The names of the profiles that the cluster of this test allows. Empty if the plan does not draw.
+    /// Returns the names of the profiles that this test's cluster allows. Empty if the plan is not
+    /// randomized.
     pub(crate) fn allowed_profiles(&self) -> &[&'static str] {
         self.profile.as_ref().map_or(&[], |chosen| &chosen.among)
     }
 
-    /// The kinds of fault that no seed draws for this target, each group with its reason. Empty unless the faults are drawn.
+    /// Returns the fault kinds that are never sampled for this target, grouped by reason. Empty unless faults
+    /// are randomized.
     pub fn left_out(&self) -> &[String] {
         self.profile.as_ref().map_or(&[], |chosen| &chosen.left_out)
     }
 
-    /// Returns how many tests of this target run in parallel. The default is two for each processor, because tests
-    /// mostly wait.
+    /// Returns the number of tests to run in parallel. The default is two per CPU, because tests spend most
+    /// of their time waiting.
     ///
     /// # Errors
-    /// Fails if `given` asks for parallel tests, but they would disturb each other.
+    /// Fails if `given` requests parallel tests that would interfere with each other.
     pub fn jobs(&self, given: Option<usize>) -> Result<usize, Failure> {
         let info = self.target.info();
         // A deterministic test never waits, and it shares nothing with another one.
@@ -262,12 +266,13 @@ impl RealTest {
         match given {
             None | Some(1) => Ok(1),
             Some(_) => Err(Failure::usage(
-                "--jobs: expected 1, because the nodes have hosts, containers, files or a fixed port that two tests would share",
+                "--jobs: expected 1, because parallel tests would share hosts, containers, files or a \
+                 fixed port",
             )),
         }
     }
 
-    /// The system under test.
+    /// Returns the system under test.
     pub fn target(&self) -> &dyn Target {
         self.target.as_ref()
     }
@@ -282,7 +287,8 @@ impl RealTest {
         let workload = self.workload.as_ref();
         if self.settings.plan.deterministic {
             if !self.is_in_catalog {
-                let why = "this kind of test cannot run in the deterministic engine; use `run` or another command of the program";
+                let why = "this kind of test cannot run in the deterministic engine; use `run` or another \
+                     CLI command";
                 return Err(Failure::wrong("deterministic", why));
             }
             let original = self.original.as_ref();
@@ -404,7 +410,8 @@ fn default_nodes(entry: &Startable, plan: &TestPlan) -> u16 {
     entry.nodes()
 }
 
-/// Writes the claim into the plan, also that of a target file, so that the run can be judged again without that file.
+/// Records the claim in the plan, even if it comes from a target file, so that the run can be rechecked
+/// without that file.
 fn choose_claim(
     catalog: &Catalog,
     target: &dyn Target,
@@ -419,10 +426,10 @@ fn choose_claim(
     Ok(())
 }
 
-/// Judges a stored run, and writes its verdict.
+/// Checks a stored run and writes its verdict.
 ///
 /// # Errors
-/// Fails if its files are damaged, and as wrong usage if a model or a checker of the user fails.
+/// Fails if the run's files are corrupt. A failure in a custom model or checker is a usage error.
 pub fn judge_run(
     directory: &RunDirectory,
     criteria: &Criteria,
@@ -433,15 +440,15 @@ pub fn judge_run(
             let again =
                 Command::new(["ordalia", "results", "report", &directory.root().display().to_string()]);
             Failure::usage(format!(
-                "{why}\nThe history is kept. When that is fixed, this checks it again: {again}"
+                "{why}\nThe history was saved. After fixing the problem, recheck it with: {again}"
             ))
         }
         other => other.into(),
     })
 }
 
-/// Returns the command that repeats a test. It normally names all settings. With `--randomize` it leaves out most of the
-/// drawn settings, because the seed draws them again.
+/// Returns the command that reproduces a test. It normally lists all settings, but with `--randomize` it
+/// omits most randomized ones, because the seed regenerates them.
 fn command_to_repeat(given: &TestPlan, plan: &TestPlan, program: &str, results: &Path) -> String {
     let TestPlan { seeds, workload, time_limit, liveness, .. } = plan.clone();
     let mut command = if given.randomize {

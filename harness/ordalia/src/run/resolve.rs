@@ -37,12 +37,12 @@ pub(crate) fn resolve_simulated(
 ) -> Result<(TargetEntry, Resolved), Failure> {
     let target = catalog.find_target(&plan.target)?;
     if plan.executable.is_some() {
-        let why = "--executable needs real processes; the simulator can only run this build";
+        let why = "--executable requires real processes; the simulator can only run this build";
         return Err(Failure::wrong("target", why));
     }
     #[cfg(feature = "real")]
     if let Some((name, value)) = target.chosen_store(plan).map(|store| store.option) {
-        return Err(Failure::wrong("options", format!("--{name} {value} needs real processes: ordalia run")));
+        return Err(Failure::wrong("options", format!("--{name} {value} requires real processes: use ordalia run")));
     }
     let info = target.info.into();
     check_bugs(&info, &plan.bugs)?;
@@ -113,7 +113,8 @@ fn settings(
         let target = &info.name;
         let workload = &workload.name;
         let why = format!(
-            "{target} does not support {request} requests, which {workload} requires; it can run: {possible}"
+            "{target} does not support {request} requests, which {workload} requires; supported \
+             workloads: {possible}"
         );
         return Err(Failure::wrong("workload", why));
     }
@@ -142,8 +143,8 @@ fn without_default_workload(catalog: &Catalog, info: &Declaration) -> String {
     let possible = catalog.workloads_for(info);
     if possible.is_empty() {
         format!(
-            "no workload fits the requests that {target} offers: {offered}; `ordalia list requests` shows which requests \
-             each workload needs"
+            "no workload matches the requests that {target} supports: {offered}; `ordalia list \
+             requests` shows which requests each workload needs"
         )
     } else {
         format!("{target} has no default workload for its requests; choose one with --workload: {possible}")
@@ -166,7 +167,7 @@ fn check_own(own: &TargetEntry, plan: &TestPlan, nodes: Option<u16>) -> Result<(
     let tolerated = (own.topology.fault_model)(&plan.options).assumes.byzantine_nodes.count(nodes);
     if byzantine > nodes {
         return Err(Failure::usage(format!(
-            "--byzantine-nodes: expected at most the {nodes} nodes of the cluster, found {byzantine}"
+            "--byzantine-nodes: expected at most {nodes} (the cluster size), found {byzantine}"
         )));
     }
     if byzantine > tolerated && !plan.beyond_assumptions {

@@ -6,13 +6,14 @@ use tokio::runtime::Runtime;
 
 use crate::Failure;
 
-/// The async runtime of clients, proxies and faults. It has a single thread, because the nodes need the other
-/// processors, and switching between threads costs more than it gains.
+/// Creates the async runtime for clients, proxies and faults. It is single-threaded, because the nodes need
+/// the remaining CPUs and thread switching costs more than it saves.
 pub fn runtime() -> anyhow::Result<Runtime> {
     ordalia_host::runtime().context("cannot create the async runtime")
 }
 
-/// Runs `work` to its end. If the target uses network namespaces, it gets a new thread, because a thread cannot leave them.
+/// Runs `work` to completion. If the target uses network namespaces, `work` runs on a new thread, because a
+/// thread cannot leave them.
 pub fn block_on<T: Send>(target: &dyn Target, work: impl AsyncFnOnce() -> T + Send) -> anyhow::Result<T> {
     let run = || Ok(runtime()?.block_on(work()));
     if target.info().wiring.transport != Transport::Packets {
@@ -24,8 +25,8 @@ pub fn block_on<T: Send>(target: &dyn Target, work: impl AsyncFnOnce() -> T + Se
     })
 }
 
-/// Converts an error of the runner. Contradictory settings and a node that panics at its start are usage errors;
-/// everything else is a failure of the harness.
+/// Converts a runner error. Conflicting settings and panics during node startup are usage errors; everything
+/// else is a harness failure.
 pub fn as_usage(error: ordalia_runner::RunError) -> Failure {
     use ordalia_runner::NotReady::Exited;
     use ordalia_runner::RunError::{NotReady, Panicked, Placement, Settings, Target};

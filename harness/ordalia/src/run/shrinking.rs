@@ -59,7 +59,7 @@ fn fails_like(verdict: &TestVerdict, before: &TestVerdict, checkers: &[&str]) ->
     })
 }
 
-/// The faults of a test as text: `at 2480 ms for 1000 ms: kill n2`.
+/// Formats a test's faults: `at 2480 ms for 1000 ms: kill n2`.
 pub fn fault_lines(settings: &SimSettings) -> Vec<String> {
     let line =
         |fault: &TimedFault| format!("at {} ms for {} ms: {}", fault.at_ms, fault.for_ms, fault.label(None));

@@ -1,4 +1,4 @@
-//! Simulated tests: those of a plan, one for each seed, and stored ones.
+//! Simulated tests, either generated from a plan (one per seed) or loaded from a file.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -24,14 +24,14 @@ use crate::Catalog;
 use crate::Failure;
 use crate::catalog::{TargetEntry, WorkloadEntry};
 
-/// The content of `sim.json`: everything that is needed to repeat a simulated test exactly.
+/// The contents of `sim.json`: everything needed to replay a simulated test exactly.
 #[derive(Debug, Serialize, Deserialize)]
 struct SimFile {
     /// [`VERSION`].
     version: u32,
     workload: String,
     settings: SimSettings,
-    /// The command that repeats the test from its seed, if that is possible.
+    /// The command that reproduces the test from its seed, if possible.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     command: Option<String>,
 }
@@ -71,7 +71,7 @@ pub struct SimTest {
     workload: Arc<WorkloadEntry>,
     /// The seed, cluster, load, faults and environment of the test.
     pub settings: SimSettings,
-    /// The command that repeats the test from its seed, if that is possible.
+    /// The command that reproduces the test from its seed, if possible.
     pub command: Option<String>,
 }
 
@@ -109,12 +109,12 @@ impl SimTest {
         Ok(write_json(&ConfinedPath::new(file), &SimFile { version: VERSION, workload, settings, command })?)
     }
 
-    /// The name of the workload.
+    /// Returns the workload's name.
     pub fn workload_name(&self) -> &str {
         &self.workload.name
     }
 
-    /// The settings that the seed has drawn, on one line: `clients=8 nodes=4 … workload=NAME`.
+    /// Formats the sampled settings on one line: `clients=8 nodes=4 … workload=NAME`.
     pub fn described(&self) -> String {
         format!("{} workload={}", self.settings.described(), self.workload.name)
     }
@@ -132,13 +132,13 @@ impl SimTest {
         (self.workload.make)(&self.settings.workload())
     }
 
-    /// The same test with other settings. It can no longer be repeated from its seed.
+    /// Returns this test with different settings. The result cannot be reproduced from its seed.
     #[must_use]
     pub fn with(&self, settings: &SimSettings) -> Self {
         Self { settings: settings.clone(), command: None, ..self.clone() }
     }
 
-    /// The same test without its planted bugs.
+    /// Returns this test without its planted bugs.
     #[must_use]
     pub fn without_bugs(&self) -> Self {
         let mut settings = self.settings.clone();
@@ -244,15 +244,15 @@ pub struct SimTests {
 }
 
 impl SimTests {
-    /// Checks a plan against the catalog, and creates its tests.
+    /// Validates a plan against the catalog and creates its tests.
     ///
     /// # Errors
-    /// Fails if the plan names something that does not exist, or if its settings do not fit together.
+    /// Fails if the plan refers to something that does not exist, or if its settings conflict.
     pub fn new(catalog: &Catalog, plan: &TestPlan) -> Result<Self, Failure> {
         let mut plan = TestPlan { mode: Mode::Sim, ..plan.clone() };
         let (target, Resolved { workload, schedule, nodes }) = resolve_simulated(catalog, &plan)?;
 
-        // A number of Byzantine nodes makes sense for only one cluster size, so the seeds must not draw the size.
+        // A Byzantine node count makes sense for only one cluster size, so the size must not be randomized.
         if plan.nodes.is_none() && plan.byzantine_nodes.is_some() {
             plan.nodes = Some(target.nodes);
         }
@@ -279,7 +279,7 @@ impl SimTests {
             check_triggers(&target, &plan, schedule)?;
         }
 
-        // The swarm draws the settings of each test from its seed.
+        // The swarm derives each test's settings from its seed.
         let profile = plan.faults.as_deref().map(|faults| Profile::parse_for(faults, &scope)).transpose();
         let mut swarm = Swarm {
             profile: profile.map_err(|error| wrong_faults(&error))?,
@@ -302,11 +302,12 @@ impl SimTests {
         Ok(Self { program, target, workloads: vec![workload], rare: Vec::new(), swarm })
     }
 
-    /// Like [`SimTests::new`], but without a workload in the plan the seeds take turns with all those of the target. A
-    /// cluster that is too small for all its groups of nodes keeps the default, because the others may need them.
+    /// Like [`SimTests::new`], but if the plan has no workload, seeds cycle through all of the target's
+    /// workloads. A cluster that is too small to include every node group keeps the default workload, because
+    /// the others may need those groups.
     ///
     /// # Errors
-    /// Fails if the plan names something that does not exist, or if its settings do not fit together.
+    /// Fails if the plan refers to something that does not exist, or if its settings conflict.
     pub fn with_all_workloads(catalog: &Catalog, plan: &TestPlan) -> Result<Self, Failure> {
         let mut tests = Self::new(catalog, plan)?;
         let Self { target, swarm, .. } = &tests;
@@ -339,7 +340,7 @@ impl SimTests {
         Ok(tests)
     }
 
-    /// The same tests, but a drawn cluster has at most this number of nodes, if the target can have it.
+    /// Caps the randomized cluster size at `nodes`, if the target supports that size.
     #[cfg(feature = "real")]
     pub(super) fn with_at_most(mut self, nodes: u16) -> Self {
         if self.target.check_size(nodes, &self.swarm.plan.options).is_ok() {
@@ -350,17 +351,17 @@ impl SimTests {
         self
     }
 
-    /// The plan with the settings that all these tests share.
+    /// Returns the plan that all of these tests share.
     pub fn plan(&self) -> &TestPlan {
         &self.swarm.plan
     }
 
-    /// The names of the workloads.
+    /// Returns the workload names.
     pub fn workload_names(&self) -> Vec<&str> {
         self.workloads.iter().chain(&self.rare).map(|workload| workload.name.as_str()).collect()
     }
 
-    /// The test of a seed.
+    /// Generates the test for a seed.
     pub fn test(&self, seed: u64) -> SimTest {
         let plan = self.plan();
 
@@ -379,7 +380,7 @@ impl SimTests {
         let command = Some(explicit.command(&self.program).to_string());
         let mut test = SimTest { target: self.target, workload, settings: self.swarm.test(seed), command };
 
-        // Adjust the drawn settings to the simulator and the workload.
+        // Adapt the randomized settings to the simulator and the workload.
         if !self.target.simulator.abilities().has_clock_drift {
             // The stored test must not claim a drift that it did not have.
             test.settings.environment.drift_ppm = 0;
@@ -388,7 +389,8 @@ impl SimTests {
             test.settings.client_timeout = test.settings.client_timeout.max(test.workload().least_timeout());
         }
 
-        // Limit the drawn rate to the workload's default. Rare workloads are slow to check, so they have a second limit.
+        // Cap the sampled rate at the workload's default. Rare workloads are slow to check, so they have a
+        // second limit.
         if let Some(max_rate) = super::rate::limit(plan, &test.workload) {
             limit_rate(&mut test.settings, max_rate);
         }
@@ -407,7 +409,7 @@ fn limit_rate(settings: &mut SimSettings, max_rate: f64) {
 
 /// Checks that the requested faults are possible: there are not too many, and one of a few seeds has some.
 fn check_faults(swarm: &Swarm) -> Result<(), Failure> {
-    // Estimate the size of the schedule for the largest cluster that a seed can draw.
+    // Estimate the schedule size for the largest cluster that a seed can generate.
     if swarm.schedule.is_none() {
         let nodes = swarm.plan.nodes.or(swarm.sizes.iter().copied().max()).unwrap_or(1);
         let default_profile = if nodes > TestPlan::MAX_PROCESSES {

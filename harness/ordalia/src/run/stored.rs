@@ -11,7 +11,7 @@ use ordalia_store::record::{
 
 use crate::Failure;
 
-/// The name of the workload of a run whose operations were made by a person.
+/// The workload name for runs whose operations were issued interactively.
 pub const INTERACTIVE: &str = "interactive";
 
 /// Reads the settings of a stored run, and checks that their values are valid.
@@ -38,7 +38,7 @@ pub(crate) fn target_of(settings: &TargetSettings) -> TestPlan {
     TestPlan { target, options, bugs, ..TestPlan::default() }
 }
 
-/// The plan that repeats a stored run, without its faults.
+/// Returns the plan that replays a stored run, excluding its faults.
 pub fn plan_of(info: &RunInfo) -> TestPlan {
     let TargetSettings { name, options, bugs } = info.target.clone();
     let hosts = info.placed.iter().filter(|placed| placed.kind == PlacementKind::Hosts);
@@ -53,7 +53,7 @@ pub fn plan_of(info: &RunInfo) -> TestPlan {
         workload: (info.workload != INTERACTIVE).then(|| info.workload.clone()),
         nodes: Some(info.nodes),
         seeds: info.seed.into(),
-        // The seed has drawn its settings already, and the schedule of the run has its faults.
+        // The settings have already been randomized, and the run's schedule contains its faults.
         randomize: false,
         schedule_checksum: None,
         beyond_assumptions: !info.beyond_assumptions.is_empty(),
@@ -61,11 +61,12 @@ pub fn plan_of(info: &RunInfo) -> TestPlan {
     }
 }
 
-/// Returns the command that repeats a run of an external [simulator](crate::catalog::Simulator) with the real build of
-/// the service. The command has the placeholder `FILE.toml` for the target file, which also sets the bugs and options.
+/// Returns the command that replays a run from an external [simulator](crate::catalog::Simulator) against the
+/// service's real build. The command uses `FILE.toml` as a placeholder for the target file, which also sets
+/// the bugs and options.
 ///
 /// # Errors
-/// Fails if the directory has no run.
+/// Fails if the directory does not contain a run.
 pub fn command_for_file(directory: &Path) -> Result<String, Failure> {
     let plan = TestPlan {
         target: "FILE.toml".to_owned(),
@@ -76,10 +77,10 @@ pub fn command_for_file(directory: &Path) -> Result<String, Failure> {
     Ok(plan.command("ordalia").to_string())
 }
 
-/// The plan that repeats a stored run with real processes and the same fault schedule.
+/// Returns the plan that replays a stored run with real processes and the same fault schedule.
 ///
 /// # Errors
-/// Fails if the directory has no run.
+/// Fails if the directory does not contain a run.
 pub fn repeated(directory: &Path) -> Result<TestPlan, Failure> {
     let directory = RunDirectory::open(directory)?;
     let info = info_of(&directory)?;
@@ -93,7 +94,8 @@ pub fn repeated(directory: &Path) -> Result<TestPlan, Failure> {
         return Ok(plan);
     }
 
-    // Faults go on while operations are open. A shrunk test may rely on that, but real operations end at other times.
+    // Faults continue while operations are in flight. A shrunk test may rely on that, but real operations
+    // finish at different times.
     let faults: Schedule = read_json(&schedule, "a fault schedule")?;
     let time_limit = Some(Duration::from_millis(info.time_limit_ms().max(faults.end_ms())));
     // Limits for virtual time are not useful for real processes.

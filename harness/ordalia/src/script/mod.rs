@@ -11,7 +11,7 @@
 //! for = "2s"
 //! ```
 //!
-//! The crate `ordalia_nemesis` makes the schedule of the steps.
+//! The `ordalia_nemesis` crate compiles the steps into a schedule.
 
 mod read;
 #[cfg(test)]
@@ -31,22 +31,22 @@ use crate::{Catalog, Failure};
 /// The settings of faults that have the name of a key of a step, each with its key in a script.
 const RENAMED_SETTINGS: [(&str, &str); 2] = [("after", "after-effects"), ("fault", "disk-fault")];
 
-/// The name of the script in the directory of a run.
+/// The script's file name in a run directory.
 pub const FILE: &str = "faults.toml";
 
-/// The content of a script.
+/// A parsed fault script.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Script {
-    /// The size of the cluster for which the script is written, if it names one.
+    /// The cluster size that the script was written for, if specified.
     pub nodes: Option<u16>,
-    /// The node that the steps take for the leader. See [`Schedule::leader`](ordalia_nemesis::Schedule::leader).
+    /// The leader that the steps assume. See [`Schedule::leader`](ordalia_nemesis::Schedule::leader).
     pub leader: Option<NodeId>,
     /// The steps, in order.
     pub steps: Vec<ScriptStep>,
 }
 
 impl Script {
-    /// True if a file that `--schedule` names is a script, and not a schedule in JSON.
+    /// Returns true if a `--schedule` file is a script rather than a JSON schedule.
     pub fn is_script(path: &Path) -> bool {
         path.extension().is_some_and(|extension| extension == "toml")
     }

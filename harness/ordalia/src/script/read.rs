@@ -92,16 +92,16 @@ impl Keys<'_> {
         let on = match (self.take("on")?, self.take_ms("on-delay")?) {
             (Some(trigger), delay_ms) => Some((trigger, delay_ms.unwrap_or(0))),
             (None, None) => None,
-            (None, Some(_)) => return Err(refuse("on-delay needs a trigger in `on`")),
+            (None, Some(_)) => return Err(refuse("on-delay requires a trigger in `on`")),
         };
         let on_node: Option<NodeId> = self.take("on-node")?;
         if on.is_none() && on_node.is_some() {
-            return Err(refuse("on-node needs a trigger in `on`"));
+            return Err(refuse("on-node requires a trigger in `on`"));
         }
         let until = match (self.take("until")?, self.take("until-node")?, self.take_ms("until-delay")?) {
             (Some(trigger), node, delay_ms) => Some(Until { trigger, node, delay_ms: delay_ms.unwrap_or(0) }),
             (None, None, None) => None,
-            _ => return Err(refuse("until-node and until-delay need a trigger in `until`")),
+            _ => return Err(refuse("until-node and until-delay require a trigger in `until`")),
         };
 
         let after_ms = self.take_ms("after")?.unwrap_or(0);

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use super::{RENAMED_SETTINGS, Script};
 
 impl Script {
-    /// The script that makes the faults of a schedule in a cluster with these groups.
+    /// Creates a script that produces a schedule's faults in a cluster with these groups.
     pub fn from_schedule(schedule: &Schedule, groups: &[Group]) -> Self {
         let steps = schedule.to_steps(groups);
         // The assumed leader matters only to steps that name nodes.

@@ -1,7 +1,8 @@
 //! Keeps a search from overloading its machine.
 //!
-//! The nodes of a test on an overloaded machine miss their own deadlines, so the test is unknown, or is about another system than the
-//! user's. How much a test needs is not known before, so tests begin one after the other, and only while a processor is left.
+//! On an overloaded machine, nodes miss their deadlines, so the verdict is unknown or unrepresentative. A
+//! test's resource needs are not known in advance, so tests are started one at a time, and only while a CPU
+//! is free.
 
 use std::time::{Duration, Instant};
 
@@ -41,7 +42,7 @@ impl Ticks {
 pub(super) struct Admission {
     window_start: Instant,
     ticks: Ticks,
-    /// The most tests at a time. It falls whenever a test has suffered from the others.
+    /// The maximum number of concurrent tests. It is lowered whenever a test suffers from contention.
     limit: usize,
 }
 

@@ -1,6 +1,7 @@
-//! Runs many short tests with real processes, several at a time, until one has a finding.
+//! Runs many short tests with real processes, several at a time, until one produces a finding.
 //!
-//! Each is the test that `run --randomize` makes from its seed, and consecutive seeds take turns with the profiles.
+//! Each test is the one that `run --randomize` generates from its seed, and consecutive seeds cycle through
+//! the profiles.
 
 mod admission;
 mod settings;
@@ -43,29 +44,29 @@ pub struct Search<'a> {
     jobs: usize,
     /// True if the user has given the number of jobs. Otherwise fewer tests run while the machine is busy.
     has_given_jobs: bool,
-    /// No test begins after this time. That of earlier processes counts.
+    /// No test starts after this much time, including time used by earlier processes.
     time: Duration,
     /// The calibration, if it has found a violation. It is then the only test of the search.
     invalid_calibration: Option<Box<InvalidCalibration>>,
 }
 
-/// How the caller follows and stops a search.
+/// Hooks for monitoring and stopping a search.
 #[derive(Clone, Copy)]
 pub struct SearchWatcher<'a> {
     /// Stops the running tests when it becomes true.
     pub interrupted: &'a watch::Receiver<bool>,
-    /// Gets all tests so far, whenever one has ended.
+    /// Called after each test, with all results so far.
     pub on_test: &'a dyn Fn(&[Tested]),
     /// Receives messages about the journal and the shard.
     pub note: Note<'a>,
 }
 
 impl<'a> Search<'a> {
-    /// Checks a plan. The first seed is that of the plan, or a random one. `jobs` is as for [`RealTest::jobs`], and no test
-    /// begins after `time`.
+    /// Validates a plan and creates a search, starting from the plan's seed or a random one. `jobs` is
+    /// interpreted as in [`RealTest::jobs`], and no test starts after `time`.
     ///
     /// # Errors
-    /// Fails if the tests of the plan cannot be run.
+    /// Fails if the plan's tests cannot run.
     pub fn new(
         catalog: &'a Catalog,
         plan: &TestPlan,
@@ -85,7 +86,7 @@ impl<'a> Search<'a> {
             && plan.fault_duration.is_none()
             && !has_timing
         {
-            // This target has no drawn options, so that the length does not depend on the seed.
+            // Build the target without randomized options, so that the duration does not depend on the seed.
             let election_timeout = entry.make(&plan)?.info().fault_model.election_timeout.unwrap_or_default();
             plan.time_limit =
                 Some(DRAWN_TIME_LIMIT.max(election_timeout.saturating_mul(PRESET_ELECTION_TIMEOUTS)));
@@ -103,10 +104,11 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// Gives all tests the timing of the system, which is measured first unless it is given or cached.
+    /// Applies the system's timing to all tests, measuring it first unless it is specified or cached.
     ///
     /// # Errors
-    /// Fails like [`RealTest::calibrated`], except that a violation becomes the finding of the search.
+    /// Fails for the same reasons as [`RealTest::calibrated`], except that a violation becomes the search's
+    /// finding.
     pub fn calibrated(
         self,
         observer: &dyn Observer,
@@ -151,16 +153,18 @@ impl<'a> Search<'a> {
         Ok((vec![tested], Expected::default()))
     }
 
-    /// The most tests that run at a time.
+    /// Returns the maximum number of concurrent tests.
     pub fn jobs(&self) -> usize {
         self.jobs
     }
 
-    /// Begins tests until one is invalid, the search is interrupted, or its time is over. Unless `fresh` is true, a search with
-    /// the same plan goes on if it was interrupted, or if it has found nothing in less time than this one has.
+    /// Starts tests until one is invalid, the search is interrupted, or time runs out. Unless `fresh` is
+    /// true, this resumes an earlier search with the same plan that was interrupted, or that found nothing
+    /// with a smaller budget.
     ///
     /// # Errors
-    /// Fails if no test could be completed yet, if another process runs the same search, or if a file cannot be written.
+    /// Fails if no test could be completed, if another process is running the same search, or if a file
+    /// cannot be written.
     pub fn run(&self, fresh: bool, watcher: SearchWatcher<'_>) -> Result<Searched, Failure> {
         let resume = Resume { directory: self.results, fresh };
         let (tests, expected) = self.run_tests(self.first.settings().seed(), resume, watcher)?;

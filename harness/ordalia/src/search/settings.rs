@@ -5,7 +5,7 @@ use std::time::Duration;
 use ordalia_store::plan::TestPlan;
 use serde::{Deserialize, Serialize};
 
-/// All that determines the tests of a search.
+/// The settings that determine a search's tests.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct SearchSettings {
     /// The settings that all tests share, with the first seed if it was given.

@@ -89,7 +89,7 @@ pub fn merge(
         if let Some(run) = tested.run.take() {
             match import(&merged.attempts[attempt], &run.to_string_lossy(), results) {
                 Ok(copied) => tested.run = Some(results.join(copied)),
-                Err(error) => note(&format!("the run of seed {} is not copied: {error:#}", tested.seed)),
+                Err(error) => note(&format!("cannot copy the run for seed {}: {error:#}", tested.seed)),
             }
         }
         tests.push(tested);

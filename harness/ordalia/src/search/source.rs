@@ -46,7 +46,7 @@ pub(super) struct TestSource<'a> {
     /// `None` if the user has given the number of jobs.
     admission: Option<Admission>,
     running: usize,
-    /// The finished tests, including those of earlier processes.
+    /// The finished tests, including any from earlier processes.
     tests: Vec<Tested>,
     /// Why the first test could not be completed, as long as no test has a verdict.
     first_failure: Option<Failure>,
@@ -92,7 +92,7 @@ impl<'a> TestSource<'a> {
             let time = span::text(Duration::from_secs(time_before.as_secs()));
             (watcher.note)(&format!("resuming after {count} in {time}; --fresh starts over"));
         }
-        // Without a given seed, this process has drawn another first seed than the earlier ones.
+        // Unless a seed was specified, this process picked a different first seed from the earlier ones.
         let next_seed = match tests.iter().map(|tested| tested.seed).min() {
             Some(lowest) if search.plan.seeds.is_empty() => lowest,
             _ => first_seed,
@@ -225,7 +225,7 @@ impl JobSource for TestSource<'_> {
             self.cancel.send_replace(true);
             self.stop.send_replace(true);
         } else if self.is_overdue() && !self.stop.send_replace(true) {
-            (self.watcher.note)("the budget is used up; stopping the tests that have no finding");
+            (self.watcher.note)("the budget is exhausted; stopping the tests that have no finding");
         }
     }
 
@@ -255,7 +255,7 @@ impl JobSource for TestSource<'_> {
             && let Some(limit) = admission.note_overload(self.running)
         {
             (self.watcher.note)(&format!(
-                "the machine was overloaded, so at most {} at a time from now on",
+                "the machine was overloaded; now running at most {} at a time",
                 many(limit, "test")
             ));
         }

@@ -19,21 +19,21 @@ pub struct Searched {
     pub tests: usize,
     /// The first invalid test.
     pub finding: Option<Tested>,
-    /// The unknown tests, without the thin ones.
+    /// The tests with an unknown verdict, excluding those that merely lack evidence on their own.
     pub unknown: Vec<Tested>,
     /// The pooled evidence of all tests.
     pub coverage: BatchVerdict,
-    /// The faults that no test could draw, each group with its reason.
+    /// The faults that no test could sample, grouped by reason.
     pub left_out: Vec<String>,
-    /// The number of tests of each profile.
+    /// The number of tests per profile.
     pub profiles: BTreeMap<String, u64>,
-    /// The triggers for which faults waited, but that fired in no test.
+    /// The triggers that faults waited for but that never fired.
     pub never_fired: BTreeSet<String>,
-    /// The triggers of the target file for which no fault has waited.
+    /// The target file's triggers that no fault waited for.
     pub not_awaited: BTreeSet<String>,
     /// The time until the last test ended, in milliseconds.
     pub wall_ms: u64,
-    /// Whether the search was interrupted before a finding. The same search then goes on.
+    /// Whether the search was interrupted before a finding. If so, running it again resumes it.
     pub is_interrupted: bool,
 }
 
@@ -42,14 +42,14 @@ pub struct Searched {
 pub(super) struct Expected {
     /// The profiles of the target. Empty if the search was not to choose faults.
     pub profiles: BTreeSet<String>,
-    /// The faults that no test draws, each group with its reason.
+    /// The faults that are never sampled, grouped by reason.
     pub left_out: Vec<String>,
     /// The triggers that the target file declares.
     pub triggers: Vec<String>,
 }
 
 impl Searched {
-    /// The whole search as one test case with this name.
+    /// Summarizes the whole search as a single named test case.
     pub fn test_case(&self, name: &str) -> TestCase {
         let mut case = TestCase::new(name, self.wall_ms as f64 / 1e3);
         for tested in self.finding.iter().chain(&self.unknown) {

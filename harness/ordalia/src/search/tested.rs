@@ -10,22 +10,22 @@ use ordalia_judge::{Coverage, FaultLimits, RunVerdict};
 use ordalia_runner::TestSettings;
 use serde::{Deserialize, Serialize};
 
-/// One test of a search.
+/// The result of one test in a search.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tested {
-    /// The seed from which its settings were drawn.
+    /// The seed from which the test's settings were sampled.
     pub seed: u64,
-    /// The name of its profile.
+    /// The name of the test's profile.
     pub profile: String,
     /// The verdict. A test that could not be completed is unknown.
     pub verdict: Verdict,
     /// The checker and the reason, unless it is valid.
     pub why: Option<String>,
-    /// Its directory. Only runs that are not valid are kept.
+    /// The run directory. Valid runs are not kept.
     pub run: Option<PathBuf>,
     /// The time from the start of the search to the end of the test, in milliseconds.
     pub after_ms: u64,
-    /// Its requirements and its evidence. `None` if it could not be completed.
+    /// The test's requirements and evidence, or `None` if it could not be completed.
     pub coverage: Option<Coverage>,
     /// For each trigger in its schedule, whether it fired.
     pub triggers: BTreeMap<String, bool>,
@@ -46,7 +46,7 @@ impl Tested {
         }
     }
 
-    /// Whether it is unknown only because it lacks evidence that the other tests can provide.
+    /// Returns true if the verdict is unknown only for lack of evidence that other tests can provide.
     pub fn is_thin(&self) -> bool {
         self.coverage.as_ref().is_some_and(|coverage| coverage.is_thin)
     }

@@ -16,7 +16,7 @@ use crate::{Catalog, Failure};
 /// Copies a run of an attempt, and returns its directory relative to `results`. That has another name than `run` if two shards
 /// have used the same one. A run that an earlier merge has copied is not copied again.
 pub(crate) fn import<X>(attempt: &Attempt<X>, run: &str, results: &Path) -> anyhow::Result<String> {
-    let files = attempt.header.runs.get(run).with_context(|| format!("its shard has not uploaded {run}"))?;
+    let files = attempt.header.runs.get(run).with_context(|| format!("its shard did not upload {run}"))?;
     let is_name = |part: &str| !part.is_empty() && !part.starts_with('.') && !part.contains('/');
     let (test, name) = run
         .split_once('/')

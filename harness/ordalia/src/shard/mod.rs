@@ -29,7 +29,7 @@ pub use crate::resume::Note;
 pub struct Destination {
     /// The directory or the bucket that all workers share.
     pub storage: Arc<dyn Storage>,
-    /// A directory of results on this machine: the storage itself, unless that is a bucket.
+    /// A local results directory. This is the storage itself, unless the storage is a bucket.
     pub local: PathBuf,
 }
 
@@ -40,13 +40,13 @@ pub struct Assignment {
     pub shard: Shard,
     /// Where its results go.
     pub destination: Destination,
-    /// The submission that started this worker; absent if the user or a matrix of CI did.
+    /// The submission that started this worker; absent if it was started manually or by a CI matrix.
     pub submission: Option<Submission>,
-    /// True to begin anew, even if an earlier attempt at the shard has left its work directory.
+    /// True to start over, even if an earlier attempt at the shard left a work directory behind.
     pub fresh: bool,
 }
 
-/// Converts an error of shards. All but those of the storage are wrong usage.
+/// Converts a shard error. Everything except a storage error is a usage error.
 pub fn as_failure(error: ShardError) -> Failure {
     match error {
         ShardError::Storage(error) => error.into(),
@@ -59,7 +59,8 @@ pub(crate) fn note_attempts<X, T>(merged: &Merged<X, T>, note: Note<'_>) {
     if merged.outdated > 0 {
         let results = many(merged.outdated, "result");
         note(&format!(
-            "a shard ran again after all had finished, so {results} of an earlier submission did not count"
+            "ignoring {results} from an earlier submission, because a shard was rerun after all shards \
+             had finished"
         ));
     }
     let headers = merged.attempts.iter().map(|attempt| &attempt.header);
@@ -68,14 +69,15 @@ pub(crate) fn note_attempts<X, T>(merged: &Merged<X, T>, note: Note<'_>) {
     let last_end = real.map(|header| &header.ended).max();
     if let Some((first_start, last_end)) = first_start.zip(last_end) {
         note(&format!(
-            "the shards ran from {first_start} to {last_end}; the verdict says nothing about changes to the system under \
-             test since the first of these times"
+            "the shards ran from {first_start} to {last_end}; the verdict does not cover changes made \
+             to the system under test after the first shard started"
         ));
     }
     if merged.repeated > 0 {
         let results = many(merged.repeated, "result");
         note(&format!(
-            "some shards ran more than once; each test counts once, with its worst verdict: dropped {results}"
+            "some shards ran more than once; keeping the worst verdict for each test, and dropping \
+             {results}"
         ));
     }
 }

@@ -1,5 +1,5 @@
-//! The shards of a sweep. They store no runs: a simulated test is repeated from its seed, so the merge shrinks the first
-//! failure, as a sweep on one machine does.
+//! Sweep shards. They store no runs, because a simulated test can be reproduced from its seed. The merge
+//! shrinks the first failure, just as a single-machine sweep does.
 
 use std::ops::Range;
 
@@ -86,10 +86,11 @@ pub fn sweep_shard(
     worker.publish(&outcome, watcher.note)
 }
 
-/// Merges the shards of a sweep, and returns its tests with the result. The wall time is that of the slowest shard.
+/// Merges a sweep's shards, and returns its tests and result. The wall time is taken from the slowest shard.
 ///
 /// # Errors
-/// Fails if the shards do not belong together, or if this program would simulate other tests than theirs.
+/// Fails if the shards do not belong together, or if this binary would simulate different tests than they
+/// did.
 pub fn merge_sweep(
     catalog: &Catalog,
     shards: &Shards,
@@ -103,8 +104,8 @@ pub fn merge_sweep(
     let own = settings.definition(stored.shards)?;
     if own.checksum != shards.checksum() {
         return Err(wrong(format!(
-            "merging a sweep simulates its failures again, so it needs the build {} of the workers and their schedule; this \
-             is the build {}",
+            "merging a sweep replays its failures, which requires the workers' build ({}) and \
+             schedule; this is build {}",
             stored.build, own.build
         )));
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use ordalia_store::plan::TestPlan;
 use serde::{Deserialize, Serialize};
 
-/// All that determines the tests of a sweep and its result.
+/// The settings that determine a sweep's tests and result.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct SweepSettings {
     /// The plan as the user gave it, without seeds.

@@ -49,8 +49,8 @@ pub struct Published {
     pub planned: u64,
     /// Whether the worker was interrupted.
     pub interrupted: bool,
-    /// The worst verdict of the shard's own tests, and at least unknown if some were not run. What only all shards together can
-    /// show, such as coverage points, does not count.
+    /// The worst verdict among this shard's tests, or at best unknown if some did not run. Requirements that
+    /// span all shards, such as coverage points, are ignored.
     pub verdict: Verdict,
 }
 
@@ -72,11 +72,11 @@ impl<X, T> Outcome<'_, X, T> {
 }
 
 impl Worker {
-    /// Checks that the results can be written, and locks a work directory. Unless the assignment is fresh, that is the one of an earlier
-    /// attempt that has not published its tests to the same destination, if there is one.
+    /// Checks that results can be written, and locks a work directory. Unless the assignment is fresh, this
+    /// reuses the directory of any earlier attempt that has not published to the same destination.
     ///
     /// # Errors
-    /// Fails if the worker differs from its submitter, or if the storage or the work directory cannot be written.
+    /// Fails if the worker does not match its submitter, or if the storage or work directory is not writable.
     pub fn begin(assignment: &Assignment, definition: Definition) -> Result<Self, Failure> {
         let Assignment { shard, destination, submission, fresh } = assignment;
         if let Some(submission) = &submission {
@@ -110,7 +110,7 @@ impl Worker {
         Ok(Self { definition, set, local_set, local, work, lock, header, is_repeated })
     }
 
-    /// The shard that this worker runs.
+    /// Returns the shard that this worker runs.
     pub fn shard(&self) -> Shard {
         self.header.shard
     }
@@ -120,7 +120,7 @@ impl Worker {
         self.definition.system()
     }
 
-    /// The work directory, which serves as the directory of results until the shard is published.
+    /// Returns the work directory, which acts as the results directory until the shard is published.
     pub fn directory(&self) -> PathBuf {
         self.local.join(&self.work)
     }
@@ -137,13 +137,13 @@ impl Worker {
         let address = address.map_err(|error| self.keep_here(&error, outcome))?;
         if self.is_repeated {
             note(&format!(
-                "{} already has a result of this shard; if the system under test has changed since, run all other shards \
-                 again too, or use other --results",
+                "{} already contains a result for this shard; if the system under test has changed \
+                 since then, rerun all the other shards too, or use a different --results location",
                 self.set.address()
             ));
         }
         for error in &left_out {
-            note(&format!("not uploaded, and kept in the work directory: {error}"));
+            note(&format!("not uploaded, but kept in the work directory: {error}"));
         }
         // Another attempt continues in the work directory of one that was interrupted.
         if !outcome.interrupted {
@@ -224,7 +224,7 @@ impl Worker {
         let written = self.definition.write(&self.local_set);
         let remedy = match written.and_then(|()| self.upload(&self.local_set, outcome, &mut Vec::new())) {
             Ok(_) => {
-                format!("its results are in {}, which `results merge` takes too", self.local_set.address())
+                format!("its results are in {}, which you can also pass to `results merge`", self.local_set.address())
             }
             Err(_) => format!("its finished runs are in {}", self.directory().display()),
         };
@@ -248,7 +248,7 @@ impl Worker {
             .map(drop);
         }
         if let Some(failure) = &finished.err() {
-            note(&format!("the work directory is left: {failure}"));
+            note(&format!("cannot remove the work directory: {failure}"));
         }
     }
 }

@@ -40,7 +40,7 @@ pub(super) struct Candidate {
 /// A run with the finding.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Failing {
-    /// Its directory, relative to that of the trials. `None` for the run that is shrunk.
+    /// The run directory, relative to the trials directory. `None` for the run being shrunk.
     pub run: Option<String>,
     /// Its test, with the nodes that the faults have really hit.
     pub test: Candidate,

@@ -1,8 +1,9 @@
-//! Shrinks a real run, and shows by experiment which of its faults the finding needs.
+//! Shrinks a real run, and determines experimentally which faults its finding depends on.
 //!
-//! Smaller tests are run with real processes, several at a time. The smallest one that fails is then repeated, with all of its
-//! faults and without each. Their outcomes go to a journal in the directory `shrink` of the run, and the choice of tests depends
-//! on nothing else. So the same call continues where an earlier one has stopped.
+//! Smaller tests are run with real processes, several at a time. The smallest failing test is then rerun,
+//! both with all of its faults and with each one removed. Outcomes are journalled in the run's `shrink`
+//! directory and fully determine which tests come next, so the same call resumes where an earlier one
+//! stopped.
 
 mod candidate;
 mod strategy;
@@ -33,10 +34,10 @@ use trials::RealTrials;
 use crate::run::RealTest;
 use crate::{Catalog, Failure};
 
-/// The directory of the trials, in that of the run.
+/// The trials directory, under the run directory.
 const DIRECTORY: &str = "shrink";
 
-/// The directory of results in the commands that repeat trials.
+/// The results directory used in commands that reproduce trials.
 const RESULTS: &str = "results";
 
 /// The share of the time in which tests are made smaller. The rest is for the repetitions.
@@ -45,18 +46,18 @@ const MINIMIZING: f64 = 0.7;
 /// The size of a test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct Size {
-    /// The number of its faults.
+    /// The number of faults.
     pub faults: usize,
-    /// The length of its load, in milliseconds.
+    /// The duration of the load phase, in milliseconds.
     pub time_limit_ms: u64,
-    /// The number of its clients.
+    /// The number of clients.
     pub concurrency: usize,
 }
 
-/// What happens while a run is shrunk.
+/// A progress event emitted while shrinking.
 #[derive(Clone, Copy, Debug)]
 pub enum Progress<'a> {
-    /// So many trials of an earlier call are not run again.
+    /// This many trials were reused from an earlier call.
     Resumed(usize),
     /// The trials of earlier calls are discarded, for this reason.
     Discarded(&'a Stale),
@@ -64,39 +65,39 @@ pub enum Progress<'a> {
     Tried {
         /// The number of trials so far.
         count: usize,
-        /// The size of its test.
+        /// The size of the trial's test.
         size: Size,
-        /// The numbers that its faults have in the run that is shrunk.
+        /// The ids of the trial's faults in the original run.
         faults: &'a [u64],
-        /// How long its faults last together.
+        /// The total duration of the trial's faults.
         fault_time: Duration,
-        /// How often this test has run now, from 1 on.
+        /// The number of times this test has run, including this trial.
         tries: usize,
-        /// Whether it has the finding.
+        /// Whether the trial reproduced the finding.
         fails: bool,
-        /// Why it has neither failed nor passed, if so.
+        /// Why the trial was inconclusive, if it was.
         undecided: Option<&'a str>,
     },
-    /// The smallest test is repeated from now on.
+    /// Shrinking has moved on to rerunning the smallest test.
     Blaming {
         /// The size of that test.
         size: Size,
         /// The expected duration of the repetitions, unless their first results are inconclusive.
         estimate: Duration,
     },
-    /// The smallest test of a deterministic run is tried with ordinary processes from now on.
+    /// Shrinking has moved on to trying a deterministic run's smallest test under native execution.
     Confirming,
 }
 
-/// Why shrinking has ended.
+/// Why shrinking stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum End {
-    /// No smaller test has failed, and all repetitions were run.
+    /// No smaller test failed, and all reruns completed.
     Complete,
-    /// The time was over before that.
+    /// The time limit was reached.
     OutOfTime,
-    /// The user has interrupted it.
+    /// The user interrupted shrinking.
     Interrupted,
 }
 
@@ -107,19 +108,19 @@ pub struct Shrunk {
     pub before: Size,
     /// The size of the smallest test that has failed.
     pub after: Size,
-    /// The number of tests that were run, with those of earlier calls.
+    /// The number of tests run, including earlier calls.
     pub trials: usize,
-    /// Why it has ended.
+    /// Why shrinking stopped.
     pub end: End,
     /// A failing run of the smallest test. It is the run itself if no smaller test has failed.
     pub run: PathBuf,
-    /// The repetitions, with the numbers that the faults have in the run that was shrunk.
+    /// The results of the reruns, using the original run's fault ids.
     pub experiment: Experiment,
-    /// The labels of the faults in the run that was shrunk, by their numbers. A smaller test may have other nodes or fewer links.
+    /// The original run's fault labels, keyed by id. A smaller test may use different nodes or fewer links.
     pub origins: BTreeMap<u64, String>,
 }
 
-/// A failing real run that is to be shrunk.
+/// Shrinks a failing real run.
 pub struct Shrink<'a> {
     catalog: &'a Catalog,
     run: &'a RunDirectory,
@@ -135,10 +136,12 @@ pub struct Shrink<'a> {
 }
 
 impl<'a> Shrink<'a> {
-    /// Reads the finding of a run. `plan` [repeats](crate::run::repeated) the run, and `jobs` is as for [`RealTest::jobs`].
+    /// Reads a run's finding. `plan` [replays](crate::run::repeated) the run, and `jobs` is interpreted as in
+    /// [`RealTest::jobs`].
     ///
     /// # Errors
-    /// Fails if the run has no violation, if its files cannot be read, or if its test cannot be run here.
+    /// Fails if the run has no violation, if its files cannot be read, or if its test cannot run on this
+    /// machine.
     pub fn new(
         catalog: &'a Catalog,
         run: &'a RunDirectory,
@@ -189,7 +192,7 @@ impl<'a> Shrink<'a> {
         })
     }
 
-    /// The checker and the kind of the finding, such as `linearizable` and `stale-read`.
+    /// Returns the finding's checker and kind, such as `linearizable` and `stale-read`.
     pub fn finding(&self) -> (&str, &str) {
         (&self.checker, &self.kind)
     }
@@ -200,7 +203,7 @@ impl<'a> Shrink<'a> {
     /// Fails if another process is shrinking the run, or if the files cannot be removed.
     pub fn forget(&self) -> Result<(), Failure> {
         if self.run.file(DIRECTORY).exists() {
-            crate::results::remove(self.run.root(), DIRECTORY, None, None, "it was shrunk anew")?;
+            crate::results::remove(self.run.root(), DIRECTORY, None, None, "shrinking was restarted")?;
         }
         let file = self.run.file(Experiment::FILE);
         Ok(file.remove().map_err(RecordError::at(&file))?)

@@ -20,13 +20,14 @@ use crate::Failure;
 /// The repetitions from which a rate is computed, and the most if these do not tell a fault from chance.
 const REPEATS: u8 = 10;
 const MAX_REPEATS: u8 = 30;
-/// The most runs of each smaller test.
+/// The maximum number of runs per candidate.
 const MAX_TRIES: u8 = 8;
 /// A simpler test with the same faults is taken only if it fails so often in a row, because the rate is worth more than it.
 const IN_A_ROW: u8 = 4;
-/// A test is reliable if it fails in so many of its [`REPEATS`].
+/// A test is reliable if it fails in this many of its [`REPEATS`].
 const RELIABLE: u8 = 8;
-/// The most faults that are added to a test again because it is then reliable. With many more, any rare finding would be.
+/// The maximum number of faults restored to make a test reliable. With many more, any rare finding would
+/// become reliable.
 const MAX_RESTORED_FAULTS: usize = 2;
 /// The length up to which an unreliable test is stretched, in milliseconds.
 const LONGEST_MS: u64 = 20_000;
@@ -252,7 +253,7 @@ impl Strategy {
         (tests * usize::from(REPEATS).div_ceil(jobs)) as u32
     }
 
-    /// Repeats the smallest test with all of its faults, and without each.
+    /// Reruns the smallest test with all its faults, and with each one removed in turn.
     pub(super) fn blame(&mut self, trials: &mut dyn Trials) -> Result<(), Stop> {
         self.controls = vec![Repeats::default(); self.test.faults.len()];
         for count in (REPEATS..=MAX_REPEATS).step_by(REPEATS.into()) {
@@ -277,7 +278,8 @@ impl Outcome {
     }
 }
 
-/// Counts the outcomes of so many runs of a test. If the trials stop, `repeats` has those that were run.
+/// Tallies the outcomes of `count` runs of a test. If the trials stop early, `repeats` covers the runs so
+/// far.
 fn measure(trials: &mut dyn Trials, test: &Candidate, count: u8, repeats: &mut Repeats) -> Result<(), Stop> {
     *repeats = Repeats::default();
     for batch in

@@ -29,7 +29,8 @@ use crate::run::RealTest;
 
 const JOURNAL: &str = "trials.jsonl";
 
-/// The most runs with ordinary processes that try to confirm a finding of the deterministic engine, and their mark in the journal.
+/// The maximum number of native runs used to confirm a finding from the deterministic engine, and their
+/// journal marker.
 const ORDINARY_TRIES: u8 = 5;
 const ORDINARY: &str = "ordinary-";
 
@@ -52,7 +53,7 @@ pub(super) struct RealTrials<'a> {
     pub deadline: Option<Instant>,
     /// How much longer than its load the last round of trials took.
     pub overhead: Duration,
-    /// Whether the trials of a deterministic run are now made with ordinary processes.
+    /// Whether a deterministic run's trials now use native execution.
     is_ordinary: bool,
     interrupted: watch::Receiver<bool>,
     on_progress: &'a dyn Fn(Progress<'_>),
@@ -93,7 +94,7 @@ impl<'a> RealTrials<'a> {
     ///
     /// They stay until now, because the strategy may go back to any of them, also when a later call replays the journal.
     pub(super) fn clean_up(&self, smallest: &Failing) -> Result<(), Failure> {
-        // A failing run with ordinary processes is the evidence of the confirmation.
+        // A failing native run is the evidence that confirms the finding.
         for (_, outcome) in self.known.iter().filter(|((key, _), _)| !key.starts_with(ORDINARY)) {
             let Outcome::Failed(failing) = outcome else { continue };
             let Some(name) = &failing.run else { continue };
@@ -106,7 +107,7 @@ impl<'a> RealTrials<'a> {
         crate::results::repair_links(&self.directory)
     }
 
-    /// Runs a test of the deterministic engine with ordinary processes, until it fails.
+    /// Runs a deterministic test natively until it fails.
     pub(super) fn confirm(&mut self, test: &Candidate) -> Result<Repeats, Stop> {
         self.is_ordinary = true;
         // The confirmation is the most important part, so it is made even if the time is over.
@@ -132,7 +133,7 @@ impl<'a> RealTrials<'a> {
         self.known.len()
     }
 
-    /// The plan of a test. Its schedule is written to a file, so that the command of each run repeats it.
+    /// Builds a test's plan. The schedule is written to a file, so that each run's command reproduces it.
     fn plan(&self, (test, number): Trial<'_>) -> Result<TestPlan, Failure> {
         let text = test.schedule(self.shrink.nodes).to_json();
         let schedules = ConfinedPath::new(&self.directory).join("schedules");
@@ -222,7 +223,7 @@ impl<'a> RealTrials<'a> {
             None => Outcome::Passed,
             Some(_) if lacks_only_failovers(verdict) => Outcome::Passed,
             Some(worst) if worst.verdict == Verdict::Invalid => Outcome::Undecided(format!(
-                "{} has another finding, in {}",
+                "{} reported a different finding, in {}",
                 worst.checker,
                 self.directory.join(name).display()
             )),
@@ -268,7 +269,7 @@ impl Trials for RealTrials<'_> {
             // With such a line, tests would not become smaller, and there would be no end.
             Some(Outcome::Failed(failing)) if failing.test.size() != test.size() => {
                 Err(Stop::Broken(Failure::usage(format!(
-                    "{}: expected the run of a test, found that of another; --fresh starts over",
+                    "{}: a recorded run belongs to a different test; use --fresh to start over",
                     self.directory.join(JOURNAL).display()
                 ))))
             }
@@ -301,8 +302,8 @@ fn run_one(
     Ok(None)
 }
 
-/// The schedule of a run with the times at which its stages have opened, and without waits. So each fault can be removed alone, and
-/// its time can be compared with that of a finding.
+/// Returns a run's schedule with waits replaced by the actual stage start times, so that each fault can be
+/// removed independently and its time compared with a finding's.
 pub(super) fn as_it_happened(run: &RunDirectory, planned: &Schedule) -> Result<Schedule, Failure> {
     let mut schedule = Schedule { tail_ms: None, ..planned.clone() };
     let records = read_fault_records(&run.faults())?;
@@ -341,7 +342,7 @@ pub(super) fn failing(
     let info = crate::run::info_of(run)?;
     let mut view = ClusterView::default();
     let mut leaders = Vec::new();
-    each_json_line(&run.status(), "the status of a node", |StatusSample { time, node, status, .. }| {
+    each_json_line(&run.status(), "a node status", |StatusSample { time, node, status, .. }| {
         if info.elects_main_leader(node) {
             view.update(node, status);
         }
@@ -373,8 +374,8 @@ pub(super) fn failing(
     })
 }
 
-/// Whether a finding of a smaller test is that of the run. A violation that had no simple explanation in the run often has one in
-/// a smaller test, such as a stale read.
+/// Whether a smaller test's finding matches the original. A violation with no simple explanation in the
+/// original run often has one, such as a stale read, in a smaller test.
 fn is_of_kind(finding: &Finding, kind: &str) -> bool {
     use ordalia_history::verdict::Failure;
     Failure::are_related(&finding.kind, kind) || kind == Failure::UNEXPLAINED

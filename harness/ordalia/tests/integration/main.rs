@@ -34,7 +34,7 @@ fn a_planted_bug_is_described() {
     let message = failure(|| test.time_limit(Duration::from_secs(5)).assert_valid());
     let seed = message.split(' ').nth(1).unwrap();
     let repeat = format!("ORDALIA_SEED={seed} cargo test a_planted_bug_is_described");
-    for part in ["is invalid: linearizable: ", "shrunk to 1 node", "\n  at ", "\nhappened ", &repeat] {
+    for part in ["is invalid: linearizable: ", "shrunk to 1 node", "\n  at ", "\nobserved ", &repeat] {
         assert!(message.contains(part), "{part}: {message}");
     }
     assert_has_report(&message);

@@ -24,8 +24,8 @@ impl Shrinker<'_> {
         }
     }
 
-    /// Halves a drawn option if fewer operations are enough then. An option such as an interval of snapshots can be
-    /// the reason why a failure needs many operations.
+    /// Halves a randomized option if that reduces the operations required. An option such as the snapshot
+    /// interval can be the reason that a failure requires many operations.
     pub(super) fn lower_options(&mut self) {
         for option in self.best.drawn.clone() {
             while halved(&self.best, &option).is_some_and(|smaller| self.take(smaller)) {}

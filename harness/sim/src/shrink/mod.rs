@@ -1,12 +1,13 @@
 //! Shrinks a failing test.
 //!
-//! The load is shortened; faults are removed, merged, moved forward and shortened; operations, clients and nodes are removed; drawn
-//! settings get their defaults. Each change is kept if the test still fails in the same way. But a change of the test
-//! also changes its random numbers from that point on, so a smaller test may pass by chance. Therefore the first
-//! attempts only keep the seed: that is cheap and suffices for large cuts, because the run is the same up to the cut.
-//! Later each candidate is tried with several seeds, and one failure is enough. The result is a test with its own seed.
+//! Shrinking shortens the load phase; removes, merges, advances and shortens faults; removes operations,
+//! clients and nodes; and resets sampled settings to their defaults. A change is kept if the test still fails
+//! in the same way. However, any change also alters the random numbers from that point on, so a smaller test
+//! may pass by chance. The first attempts keep the original seed, which is cheap and sufficient for large
+//! cuts, because the run is identical up to the cut. Later, each candidate is tried with several seeds, and a
+//! single failure is enough. The resulting test has its own seed.
 //!
-//! The budget counts events of the simulation. So a failing test shrinks to the same test on every machine.
+//! The budget is measured in simulated events, so a failing test shrinks to the same result on every machine.
 
 mod condense;
 mod merge;
@@ -31,13 +32,13 @@ pub struct ShrinkBudget {
 }
 
 impl ShrinkBudget {
-    /// Creates a budget with the default number of events and this limit of wall time.
+    /// Creates a budget with the default event count and the given wall-clock limit.
     pub fn within(time: Duration) -> Self {
         Self { events: 60_000_000, time }
     }
 }
 
-/// The result of one tried test.
+/// The result of running one candidate test.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Tried {
     /// Whether the test fails in the same way as the original one.
@@ -62,7 +63,7 @@ pub struct Shrunk {
 pub enum ShrinkEnd {
     /// No smaller test fails.
     Smallest,
-    /// The budget of events was used up.
+    /// The event budget was exhausted.
     OutOfEvents,
     /// The time limit was reached.
     OutOfTime,

@@ -1,4 +1,4 @@
-//! Gives drawn settings their defaults. What is left matters for the failure.
+//! Resets sampled settings to their defaults, leaving only those that matter for the failure.
 
 use ordalia_generator::LoadShape;
 
@@ -6,8 +6,8 @@ use super::{SEEDS, Shrinker};
 use crate::SimSettings;
 
 impl Shrinker<'_> {
-    /// Resets each drawn option of the target to its default, and gives the load short values and a
-    /// steady rate. Options that the user gave are kept.
+    /// Resets each randomized target option to its default, and switches the load to short values and a
+    /// steady rate. User-specified options are kept.
     pub(super) fn plainer_settings(&mut self) {
         if self.seeds > SEEDS {
             // The failure is so rare that the effort is better spent on the faults.

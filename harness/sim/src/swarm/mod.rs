@@ -1,9 +1,9 @@
-//! Swarm testing: each seed selects its own test.
+//! Swarm testing: each seed generates a different test configuration.
 //!
-//! A sweep that varies only the seed varies too little: with all kinds of faults in every run, those that hide a defect
-//! are always present too (Groce et al., *Swarm Testing*, 2012). So each seed draws its own subset of the kinds, the
-//! interval of the faults, the size of the cluster, the load, the latencies, the clock drift and the options of the
-//! target. For targets that elect a leader, most seeds draw these together, from one of the [`profiles`].
+//! Varying only the seed is not enough: if every run contains every fault kind, the faults that mask a bug
+//! are always present (Groce et al., *Swarm Testing*, 2012). Each seed therefore samples its own subset of
+//! fault kinds, fault interval, cluster size, load, latencies, clock drift and target options. For targets
+//! that elect a leader, most seeds sample these jointly from one of the [`profiles`].
 
 mod profiles;
 mod settings;
@@ -21,7 +21,7 @@ use ordalia_store::record::TargetSettings;
 use crate::rng::{Purpose, Rng};
 use crate::{Environment, Latency, SimSettings};
 
-/// The shortest mean time between two faults that is drawn.
+/// The lower bound on the sampled mean interval between faults.
 const SHORTEST_INTERVAL_MS: u64 = 500;
 
 /// The number of clients of a large cluster, unless it is given.
@@ -30,20 +30,21 @@ const CLIENTS_IF_LARGE: usize = 20;
 /// The smallest cluster that has a majority without two of its nodes.
 const MIN_NODES_WITH_SPARE: u16 = 5;
 
-/// The settings that are fixed for all tests of a target, and the ranges from which each seed draws the others.
+/// The settings that are fixed for all of a target's tests, and the ranges from which each seed samples the
+/// rest.
 #[derive(Clone, Debug)]
 pub struct Swarm {
-    /// The fixed settings. Target options that it does not give may be drawn.
+    /// The fixed settings. Target options that are not set here may be randomized.
     pub plan: TestPlan,
-    /// The kinds of fault that the plan names. With `None`, each seed draws them.
+    /// The fault kinds that the plan specifies. If `None`, each seed samples its own.
     pub profile: Option<Profile>,
-    /// The schedule that the plan names. With it no faults are drawn.
+    /// The schedule that the plan specifies. If set, no faults are generated.
     pub schedule: Option<Schedule>,
-    /// The numbers of nodes to draw from, at least one: [`Node::sizes`](ordalia_node::Node::sizes).
+    /// The cluster sizes to sample from, which must not be empty: [`Node::sizes`](ordalia_node::Node::sizes).
     pub sizes: Vec<u16>,
-    /// The faults that may be drawn for the target: those under which its guarantees hold.
+    /// The faults that may be sampled, namely those that the target tolerates.
     pub scope: Scope,
-    /// The target's options. Those that the plan does not give may be drawn.
+    /// The target's options. Any that the plan does not set may be randomized.
     pub options: &'static [OptionInfo],
     /// Divides a cluster of some size into groups: [`Node::groups`](ordalia_node::Node::groups).
     pub groups: fn(u16, &BTreeMap<String, String>) -> Vec<Group>,
@@ -51,7 +52,7 @@ pub struct Swarm {
     pub fault_model: fn(&BTreeMap<String, String>) -> FaultModel,
 }
 
-/// What a seed has drawn. The plan overrides it.
+/// The settings sampled for a seed. The plan overrides them.
 #[derive(Clone)]
 struct Draws {
     nodes: u16,
@@ -73,7 +74,8 @@ struct Draws {
 }
 
 impl Swarm {
-    /// The test of a seed. Fixed settings are kept, and change the others only if they rule out the profile of the seed.
+    /// Generates the test for a seed. Fixed settings are preserved, and affect the others only if they rule
+    /// out the seed's profile.
     pub fn test(&self, seed: u64) -> SimSettings {
         let plan = &self.plan;
         let independent = self.independent(seed);
@@ -108,7 +110,7 @@ impl Swarm {
         }
     }
 
-    /// Draws each setting without regard to the others.
+    /// Samples each setting independently.
     fn independent(&self, seed: u64) -> Draws {
         let mut rng = Rng::new(seed, Purpose::Swarm);
         let nodes = *rng.pick(&self.sizes);
@@ -163,7 +165,8 @@ impl Swarm {
             profile.agenda = Agenda::Required;
             profile.needs_failover = Group::has_spare_elector(&subject.groups);
         }
-        // Rounds take nodes away all the time. If one more were down for good, a small cluster would hardly ever answer.
+        // Rounds constantly take nodes down. With one more down permanently, a small cluster would hardly
+        // ever respond.
         let has_drawn_rounds = self.profile.is_none() && profile.presets.contains(&Preset::Rounds);
         let needs_all_nodes = has_drawn_rounds && nodes < MIN_NODES_WITH_SPARE;
 
@@ -182,8 +185,9 @@ impl Swarm {
         drawn
     }
 
-    /// A few faults may all miss, for example on links without messages, and then the run is unknown. So if the seed has
-    /// chosen the kinds and drew only a few faults that can miss, they are drawn again, with one that cannot, and more often.
+    /// A handful of faults may all have no effect, for example on idle links, which makes the verdict
+    /// unknown. If the seed chose the kinds and generated only a few such faults, they are resampled at a
+    /// higher frequency, including one that always has an effect.
     fn sample_faults(&self, seed: u64, subject: &Subject, mut profile: Profile, scope: &Scope) -> Schedule {
         const MANY: usize = 8;
         const SURE: [FaultKind; 3] = [FaultKind::Kill, FaultKind::Pause, FaultKind::Partition];
@@ -206,8 +210,9 @@ impl Swarm {
         sample(&profile)
     }
 
-    /// Adjusts the clients of each node and their time-out, because a run with only a few answers proves nothing. Slow
-    /// links need more clients and more patience, and one lost request must not block a client for much of the load.
+    /// Adjusts the number of clients per node and their timeout, because a run with few responses proves
+    /// nothing. Slow links require more clients and longer timeouts, and one lost request must not block a
+    /// client for much of the load phase.
     fn enough_answers(
         &self,
         clients: usize,
@@ -220,8 +225,8 @@ impl Swarm {
         if is_slow { (clients.max(2), timeout.max(SECOND)) } else { (clients, timeout) }
     }
 
-    /// The faults that the target claims to tolerate under these assumptions. A drawn option may need more than the
-    /// given ones.
+    /// Returns the faults that the target claims to tolerate under these assumptions. A randomized option may
+    /// require more than the specified ones.
     fn scope_under(&self, assumes: &Assumptions) -> Scope {
         let mut scope = self.scope.clone();
         scope.claimed.retain(|kind| self.plan.beyond_assumptions || kind.is_within(assumes));
@@ -245,7 +250,7 @@ impl Swarm {
     }
 }
 
-/// Draws latencies of a rack, a building or a continent, of fast or slow disks, and a clock drift.
+/// Samples network latency (rack, building or continent), disk latency (fast or slow), and clock drift.
 fn environment(rng: &mut Rng) -> Environment {
     let link =
         *rng.pick(&[Latency::micros(50, 150), Latency::micros(100, 1_000), Latency::micros(1_000, 20_000)]);

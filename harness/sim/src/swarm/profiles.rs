@@ -14,14 +14,15 @@ use super::{Draws, Swarm};
 use crate::rng::Rng;
 use crate::{Environment, Latency};
 
-/// A shorter test would have too few answers at the rates of the profiles.
+/// A shorter test would receive too few responses at the profiles' rates.
 const SHORTEST_LOAD: Duration = Duration::from_secs(20);
 
 /// The rate of a cluster with several roles under random moves, in operations per second.
 const LIGHT_RATE: f64 = 40.0;
 
 impl Swarm {
-    /// What a seed draws from its profile. `None` if it has none, or if the target or the plan does not allow it.
+    /// Samples settings from a seed's profile. Returns `None` if it has no profile, or if the target or plan
+    /// disallows it.
     pub(super) fn correlated(&self, seed: u64, independent: &Draws) -> Option<Draws> {
         let mut rng = Rng::for_setting(seed, "profile");
         let shares = Vec::from_iter(
@@ -85,7 +86,7 @@ impl Swarm {
         has_free_faults && plan.time_limit() >= SHORTEST_LOAD && has_timeout && (3..=9).contains(&nodes)
     }
 
-    /// The faults beside the rounds, such as those of disks and clocks, for which there are no moves.
+    /// Returns faults to add to the rounds, such as disk and clock faults, for which there are no moves.
     fn added_kinds(&self, rng: &mut Rng) -> BTreeSet<FaultKind> {
         use FaultKind::{Byzantine, Crash, Delay, Hold, Kill, Membership, Partition, Pause, Replay};
         let chance = |kind: FaultKind| match kind {

@@ -1,6 +1,6 @@
-//! The settings that a seed draws or leaves as they are: the options of the target, and the shape of the load.
+//! The settings that a seed may randomize: target options and the load shape.
 //!
-//! Each has its own random numbers. So a new one changes no other.
+//! Each has its own random stream, so adding one does not affect the others.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -12,20 +12,21 @@ use ordalia_store::plan::span;
 use super::{Draws, Swarm};
 use crate::rng::Rng;
 
-/// The probability that a seed draws none of these settings, so that the usual configuration stays tested.
+/// The probability that a seed randomizes none of these settings, so that the default configuration is still
+/// tested.
 const USUAL: f64 = 0.125;
 
-/// The probability that one of them is drawn by any other seed.
+/// The probability that any other seed randomizes a given setting.
 const DRAWN: f64 = 0.5;
 
 /// The probability that an option has an extreme, in a test that allows it.
 const EXTREME: f64 = 0.35;
 
 impl Swarm {
-    /// The options of the target: those that are given and those that the seed draws, and the names of the latter.
+    /// Returns the target's specified and randomized options, and the names of the randomized ones.
     ///
-    /// With `has_extremes`, an option may also get one of its extremes: a value that reaches rare code, but is too slow for a
-    /// high load. Only tests with a light load allow that.
+    /// With `has_extremes`, an option may also take an extreme value, which exercises rare code paths but is
+    /// too slow under heavy load. Only lightly loaded tests allow this.
     pub(super) fn target_options(
         &self,
         seed: u64,
@@ -55,8 +56,9 @@ impl Swarm {
         (options, drawn)
     }
 
-    /// Whether drawn options fit what is given: the cluster keeps all groups of nodes, none shrinks to a single node, and the target still claims to
-    /// tolerate the given faults.
+    /// Whether the randomized options are compatible with the specified settings: the cluster keeps all its
+    /// node groups, none shrinks to a single node, and the target still claims to tolerate the specified
+    /// faults.
     fn fits(&self, nodes: u16, options: &BTreeMap<String, String>) -> bool {
         let given = &self.plan.options;
         let groups = |options| (self.groups)(nodes, options).into_iter().map(|group| group.nodes.len() > 1);
@@ -99,7 +101,7 @@ impl Swarm {
     }
 }
 
-/// The random numbers of a setting, if the seed draws it.
+/// Returns a setting's random number generator, if the seed randomizes that setting.
 fn setting_rng(seed: u64, name: &str) -> Option<Rng> {
     if Rng::for_setting(seed, "usual").chance(USUAL) {
         return None;

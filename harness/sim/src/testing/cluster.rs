@@ -12,13 +12,13 @@ use crate::rng::{Purpose, Rng};
 /// The latency of a message while time [runs](TestCluster::run).
 const LATENCY: Duration = Duration::from_millis(1);
 
-/// The most rounds of messages that answer each other. Beyond that, the test fails.
+/// The maximum number of message exchange rounds before the test fails.
 const MAX_ROUNDS: usize = 1000;
 
-/// What a test can observe from outside of the cluster.
+/// An event that a test can observe from outside the cluster.
 #[derive(Debug)]
 pub enum Observed<N: Node> {
-    /// A message arrived at a running node, or at an id that is no node of the cluster.
+    /// A message arrived at a running node, or at an id outside the cluster.
     Message {
         /// The node that sent the message.
         from: NodeId,
@@ -33,7 +33,7 @@ pub enum Observed<N: Node> {
         node: NodeId,
         /// The ticket of the request.
         ticket: Ticket,
-        /// The answer, or the refusal.
+        /// The response or error.
         result: Result<N::Reply, Refusal>,
     },
     /// A node reported a trace event.
@@ -49,13 +49,14 @@ pub enum Observed<N: Node> {
     NodeEvent(NodeEvent),
 }
 
-/// Nodes whose disks, links and clocks are controlled by a test.
+/// A cluster whose disks, links and clocks are controlled by a test.
 ///
-/// Time moves only in [`wait`](Self::wait) and [`run`](Self::run). Either a test delivers messages and fires timers
-/// by hand, or it lets time run, and both happen automatically: each message takes 1 ms. Writes are durable at once,
-/// unless the disk is [held](Self::hold_disk). Messages are converted to JSON and back, as between real processes.
+/// Time advances only in [`wait`](Self::wait) and [`run`](Self::run). A test can deliver messages and fire
+/// timers manually, or let time run so that both happen automatically, with each message taking 1 ms. Writes
+/// are durable immediately unless the disk is [held](Self::hold_disk). Messages are round-tripped through
+/// JSON, as they are between real processes.
 ///
-/// A panic of a node, or a node that does not start, fails the test.
+/// The test fails if a node panics or fails to start.
 pub struct TestCluster<N: Node> {
     machines: BTreeMap<NodeId, Machine<N>>,
     due: BTreeMap<(Time, u64), Due<N>>,
@@ -117,12 +118,12 @@ impl<N: Node> TestCluster<N> {
         cluster
     }
 
-    /// The time since the cluster was created. All clocks show it.
+    /// Returns the time since the cluster was created, which all node clocks share.
     pub fn now(&self) -> Time {
         self.now
     }
 
-    /// The state of a node, or `None` if it is down.
+    /// Returns a node's state, or `None` if it is down.
     pub fn node(&self, id: NodeId) -> Option<&N> {
         self.machines[&id].node.as_ref()
     }
@@ -132,12 +133,12 @@ impl<N: Node> TestCluster<N> {
         self.machines.iter().map(|(id, machine)| (*id, machine.node.as_ref()))
     }
 
-    /// Whether a node is paused.
+    /// Returns true if a node is paused.
     pub fn is_paused(&self, id: NodeId) -> bool {
         self.machines[&id].is_paused
     }
 
-    /// The observations since the last [`take_observed`](Self::take_observed).
+    /// Returns the observations since the last [`take_observed`](Self::take_observed).
     pub fn observed(&self) -> &[(Time, Observed<N>)] {
         &self.observed
     }
@@ -160,11 +161,11 @@ impl<N: Node> TestCluster<N> {
         let recovered = machine.disk.recover().unwrap().clone();
         let mut out = Effects::new();
         let node = N::start(&machine.config, recovered, &mut machine.env, &mut out);
-        machine.node = Some(node.unwrap_or_else(|error| panic!("{id} does not start: {error}")));
+        machine.node = Some(node.unwrap_or_else(|error| panic!("{id} failed to start: {error}")));
         self.handle_effects(id, &mut out);
     }
 
-    /// Kills a node. Records that are not durable are lost, and so are messages in transit from and to it.
+    /// Kills a node, discarding its unsynced records and all messages in flight to or from it.
     pub fn crash(&mut self, id: NodeId) {
         let machine = self.machine(id);
         machine.node = None;
@@ -177,24 +178,24 @@ impl<N: Node> TestCluster<N> {
         self.due.retain(|_, due| !matches!(due, Due::Message { from, to, .. } if [*from, *to].contains(&id)));
     }
 
-    /// Pauses a node, as SIGSTOP does. Its inputs wait.
+    /// Pauses a node, as SIGSTOP does. Its inputs are queued.
     pub fn pause(&mut self, id: NodeId) {
         self.machine(id).is_paused = true;
     }
 
-    /// Continues a paused node.
+    /// Resumes a paused node.
     pub fn resume(&mut self, id: NodeId) {
         self.machine(id).is_paused = false;
         self.catch_up(id);
     }
 
-    /// From now on, writes of this node are not durable until the disk is [released](Self::release_disk). The node
+    /// Stalls a node's writes until its disk is [released](Self::release_disk). The node blocks while it
     /// waits for them.
     pub fn hold_disk(&mut self, id: NodeId) {
         self.machine(id).is_disk_held = true;
     }
 
-    /// Makes the held writes durable. Later writes are durable at once again.
+    /// Completes the stalled writes, and makes subsequent writes durable immediately.
     pub fn release_disk(&mut self, id: NodeId) {
         self.machine(id).is_disk_held = false;
         self.sync(id);
@@ -207,7 +208,7 @@ impl<N: Node> TestCluster<N> {
         self.machine(id).strategy = Some(strategy);
     }
 
-    /// Loses every message between two nodes: those that are under way, and all from now on.
+    /// Drops all in-flight and future messages between two nodes.
     pub fn cut(&mut self, one: NodeId, other: NodeId) {
         for (from, to) in [(one, other), (other, one)] {
             self.lose(from, to);
@@ -215,7 +216,7 @@ impl<N: Node> TestCluster<N> {
         }
     }
 
-    /// Cuts a node off from all other nodes. Senders that are no nodes still reach it.
+    /// Cuts a node off from all other nodes. Senders outside the cluster can still reach it.
     pub fn isolate(&mut self, id: NodeId) {
         let others: Vec<NodeId> = self.machines.keys().copied().filter(|other| *other != id).collect();
         for other in others {
@@ -223,7 +224,7 @@ impl<N: Node> TestCluster<N> {
         }
     }
 
-    /// Ends all cuts.
+    /// Heals all partitions.
     pub fn heal(&mut self) {
         self.cut.clear();
     }
@@ -251,7 +252,7 @@ impl<N: Node> TestCluster<N> {
         self.input(id, Input::Timer(timer));
     }
 
-    /// The timers of a node that are set.
+    /// Iterates over a node's pending timers.
     pub fn timers(&self, id: NodeId) -> impl Iterator<Item = N::Timer> {
         self.machines[&id].timers.keys().copied()
     }
@@ -278,10 +279,10 @@ impl<N: Node> TestCluster<N> {
         }
     }
 
-    /// Delivers messages until none is in transit: one of each link in turn.
+    /// Delivers messages round-robin across links until none are in flight.
     ///
     /// # Panics
-    /// Panics if the nodes do not stop sending messages.
+    /// Panics if the nodes never stop sending messages.
     pub fn deliver_all(&mut self) {
         for _ in 0..MAX_ROUNDS {
             let links: BTreeSet<(NodeId, NodeId)> = self.due.values().filter_map(Due::link).collect();
@@ -294,7 +295,7 @@ impl<N: Node> TestCluster<N> {
                 }
             }
         }
-        panic!("the nodes do not stop sending messages");
+        panic!("the nodes never stop sending messages");
     }
 
     /// Advances time. Messages arrive and timers fire when they are due.

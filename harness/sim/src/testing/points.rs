@@ -6,8 +6,9 @@ use std::path::Path;
 
 use super::golden::manifest;
 
-/// The messages of all `reachable`, `sometimes` and `always` in the Rust files of a directory of the crate under test, each
-/// once and in order. The messages must be literals. Compare them with [`Node::POINTS`](ordalia_node::Node::POINTS).
+/// Returns the distinct messages of all `reachable`, `sometimes` and `always` calls in a source directory of
+/// the crate under test, in order. The messages must be literals. Compare the result with
+/// [`Node::POINTS`](ordalia_node::Node::POINTS).
 ///
 /// # Panics
 /// Panics if a file cannot be read.

@@ -1,8 +1,9 @@
-//! Regression tests: each planted bug with a minimal test that finds it.
+//! Regression tests, which pair each planted bug with a minimal test that finds it.
 //!
-//! A file has the input of `ordalia sim --replay` under `settings`, the name of the `workload`, and under `because` the checkers
-//! that report the bug, each with words that its reasons must contain. With the bug the test is invalid; without it the
-//! test is valid. The bug must show in the history, so invariants do not end its tests.
+//! Each file contains `settings` (the input for `ordalia sim --replay`), the `workload` name, and `because`,
+//! which maps each checker that reports the bug to text that its reasons must contain. The test must be
+//! invalid with the bug and valid without it. The bug must be visible in the history, so invariants do not
+//! end these tests.
 
 use std::collections::BTreeMap;
 

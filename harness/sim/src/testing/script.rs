@@ -5,19 +5,19 @@
 //! | `cluster 3 option=value bug=NAME` | starts the nodes |
 //! | `wait 100` | lets 100 ms pass; no timer fires |
 //! | `run 100` | lets 100 ms pass; messages arrive and timers fire when they are due, and each line has its time |
-//! | `deliver`, `deliver n1 n2` | delivers all until nothing is under way, or what is from n1 to n2 now |
-//! | `lose n1 n2` | loses what is under way from n1 to n2 |
-//! | `partition n1 n2 / n3`, `heal` | loses all messages across, those under way too; no more |
-//! | `hold n1`, `sync n1` | n1's disk takes its time, until it has written |
-//! | `crash n1`, `restart n1` | loses what is not durable or under way; starts from the disk |
-//! | `pause n1`, `resume n1` | stops n1's process, as SIGSTOP does; lets it go on |
-//! | `request n1 write key=k value=3` | sends the request of a client; a value is JSON, or else a string |
+//! | `deliver`, `deliver n1 n2` | delivers messages until none are in flight, or only those now in flight from n1 to n2 |
+//! | `lose n1 n2` | drops in-flight messages from n1 to n2 |
+//! | `partition n1 n2 / n3`, `heal` | drops all messages between the sides, including in-flight ones; heals the partition |
+//! | `hold n1`, `sync n1` | stalls n1's disk writes; completes them |
+//! | `crash n1`, `restart n1` | discards unsynced records and in-flight messages; restarts from disk |
+//! | `pause n1`, `resume n1` | stops n1's process, as SIGSTOP does; resumes it |
+//! | `request n1 write key=k value=3` | sends a client request; values are parsed as JSON, falling back to strings |
 //! | `fire n1 Election` | fires a timer that is set, by its `Debug` text; no time passes |
 //! | `byzantine n1 equivocate` | from now on, [`Node::falsify`] falsifies n1's messages with this strategy |
 //! | `status` | prints the status of every node |
 //! | `repeat 3 COMMAND` | executes a command several times |
 //! | `quietly COMMAND` | prints nothing; for the steps that only prepare a scenario |
-//! | `COMMAND \| Vote, n1 ->` | prints only the lines with one of these texts, including messages that are usually hidden |
+//! | `COMMAND \| Vote, n1 ->` | prints only the lines that contain one of these strings, including messages that are usually hidden |
 //!
 //! A target adds its own commands: client requests and timers.
 
@@ -35,7 +35,7 @@ pub trait Dialect {
     /// The type of the nodes that scripts in this dialect control.
     type Node: Node;
 
-    /// Executes a command of the target. False if the command is unknown.
+    /// Executes a target-specific command. Returns false if the command is unknown.
     fn command(script: &mut ScriptedCluster<Self>, words: &[&str]) -> bool;
 
     /// Formats a message for the output. `None` hides the message.
@@ -43,7 +43,7 @@ pub trait Dialect {
         Some(format!("{message:?}"))
     }
 
-    /// Formats a reply or a refusal for the output.
+    /// Formats a response or error for the output.
     fn reply(result: &Result<<Self::Node as Node>::Reply, Refusal>) -> String {
         match result {
             Ok(reply) => format!("{reply:?}"),
@@ -51,7 +51,7 @@ pub trait Dialect {
         }
     }
 
-    /// The status of a running node, as text.
+    /// Formats a running node's status.
     fn status(node: &Self::Node) -> String {
         let Status { role, term, leader, fields } = node.status();
         let fields: String = fields.iter().map(|(name, value)| format!(", {name} {value}")).collect();
@@ -60,7 +60,8 @@ pub trait Dialect {
     }
 }
 
-/// The dialect without commands of its own. It prints all messages except those for [`Purpose::Maintenance`].
+/// The default dialect, which adds no commands. It prints all messages except those for
+/// [`Purpose::Maintenance`].
 pub struct Plain<N>(std::marker::PhantomData<N>);
 
 impl<N: Node> Dialect for Plain<N> {
@@ -77,7 +78,7 @@ impl<N: Node> Dialect for Plain<N> {
 
 /// The cluster that a script controls.
 pub struct ScriptedCluster<D: Dialect + ?Sized> {
-    /// The nodes. There are none before the command `cluster`.
+    /// The cluster, which is empty until the `cluster` command runs.
     pub cluster: TestCluster<D::Node>,
     tickets: u64,
 }
@@ -170,7 +171,7 @@ impl<D: Dialect> ScriptedCluster<D> {
                     None => continue,
                 },
                 Observed::Reply { node, ticket, result } => {
-                    format!("{node} answers request {}: {}", ticket.0, D::reply(&result))
+                    format!("{node} replies to request {}: {}", ticket.0, D::reply(&result))
                 }
                 Observed::Trace { node, event, detail } => format!("{node} {event}: {detail}"),
                 Observed::NodeEvent(event) => format!("{} {} {}", event.kind.name(), event.f, event.value),

@@ -67,7 +67,7 @@ impl World<'_> {
         });
         outcome.unwrap_or_else(|panic| {
             let names: Vec<&str> = self.invariants.list[checked].infos.iter().map(|info| info.name).collect();
-            let text = format!("the check of {} failed, not the target: {panic}", names.join(", "));
+            let text = format!("the {} check itself failed, not the target: {panic}", names.join(", "));
             self.end_with(
                 self.finding(HARNESS, "invariant-panicked", &text, None),
                 "an invariant panicked".to_owned(),
@@ -102,7 +102,7 @@ impl World<'_> {
             self.assertions.add(&asserted.message, assertion);
             if assertion.is_violated() {
                 let finding = self.finding(ASSERTIONS, &asserted.message, &asserted.describe(id), Some(id));
-                self.end_with(finding, format!("an assertion of {id} failed"));
+                self.end_with(finding, format!("an assertion failed on {id}"));
             }
         }
     }

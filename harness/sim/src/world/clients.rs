@@ -31,9 +31,9 @@ pub(super) struct Clients<'a> {
     pub(super) rng: Rng,
     /// The last number that was given to a request or a message.
     last_number: u64,
-    /// Operations invoked so far, without those of the probe and the aimed reads.
+    /// Operations invoked so far, excluding probes and targeted reads.
     pub(super) invoked: u64,
-    /// How long a client waits for an answer.
+    /// How long a client waits for a response.
     timeout: Duration,
     /// When the interpreter is polled again.
     poll_ns: u64,
@@ -80,7 +80,8 @@ impl World<'_> {
         self.poll_clients();
     }
 
-    /// Tells the aimed reads of an acknowledged operation. The leader is the one that a probe of the status would show.
+    /// Records an acknowledged operation for targeted reads, using the leader that a status probe would
+    /// report.
     fn note_acknowledged(&mut self, thread: Thread, op: &Op) {
         let is_aimed = self.clients.interpreter.targeted_reads().is_some();
         let Some(read) = is_aimed.then(|| self.workload.read_back(op)).flatten() else { return };

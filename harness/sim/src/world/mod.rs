@@ -137,7 +137,7 @@ impl<'a> World<'a> {
         let seed = settings.seed;
         let environment = &settings.environment;
 
-        // Each purpose has its own stream of random numbers, so more draws for one purpose do not change the others.
+        // Each purpose has its own random stream, so consuming more of one does not affect the others.
         let rng = |purpose| Rng::new(seed, purpose);
         let mut processes = rng(Purpose::Process);
         let node_ids = NodeId::all(settings.nodes);
@@ -205,7 +205,7 @@ impl<'a> World<'a> {
         self.events += 1;
         self.check_livelock();
         if self.is_out_of_events() {
-            let why = "use a shorter load, fewer clients or a lower rate";
+            let why = "use a shorter load phase, fewer clients or a lower rate";
             self.stop_reason = Some(format!("it needs more than {MAX_EVENTS} simulated events; {why}"));
         }
         self.handle(event);

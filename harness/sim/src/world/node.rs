@@ -57,7 +57,7 @@ pub(super) struct Running {
     pub(super) env: Env,
     pub(super) effects: Effects,
 
-    /// Requests that this incarnation has received and not answered.
+    /// Requests that this incarnation has received but not yet responded to.
     pub(super) unanswered: BTreeSet<Ticket>,
     pub(super) inbox: VecDeque<Arrival>,
     /// Effects that wait until the current write is durable.

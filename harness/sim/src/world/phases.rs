@@ -92,7 +92,8 @@ impl World<'_> {
             });
         }
 
-        // A change of the members may take its time, but if the cluster fails meanwhile, the whole wait was in vain.
+        // A membership change may be slow, but if the cluster fails in the meantime, the whole wait has
+        // failed.
         let problems = self.problems();
         let end_ns = if problems.is_empty() { ready_ns } else { self.now_ns };
         HealInfo { took_ms: (end_ns - begun_ns) / 1_000_000, problems, network_problems: Vec::new() }
@@ -134,7 +135,7 @@ impl World<'_> {
         }
         if let Some(number) = self.open_change() {
             problems.push(format!(
-                "the cluster did not confirm that all nodes are members again (change {number})"
+                "the cluster did not confirm that all nodes had rejoined (membership change {number})"
             ));
         }
         problems
@@ -146,17 +147,17 @@ impl World<'_> {
             if node.disk.is_damaged() {
                 return format!("{} has a damaged disk", node.id);
             }
-            let Some(status) = node.status() else { return format!("{} does not respond", node.id) };
+            let Some(status) = node.status() else { return format!("{} is not responding", node.id) };
             let term = status.term.map_or(String::new(), |term| format!(" in term {term}"));
             let leader = status.leader.map_or("no leader".to_owned(), |leader| format!("{leader} as leader"));
-            format!("{} is {}{term} and has {leader}", node.id, status.role)
+            format!("{} is {}{term} and reports {leader}", node.id, status.role)
         };
         let nodes: Vec<String> = self.nodes.iter().map(describe).collect();
         let progress = match self.queue.next_at() {
-            None => "deadlock: no event was left".to_owned(),
+            None => "deadlock: no events were pending".to_owned(),
             Some(_) => {
                 format!(
-                    "livelock: {} messages were received after the heal",
+                    "livelock: {} messages were received after healing",
                     self.messages - self.healed_at_messages
                 )
             }
@@ -181,7 +182,7 @@ impl World<'_> {
         if self.has_changed_members_of_damaged_cluster()
             && let Some(heal) = info.heal.take_if(|heal| !heal.problems.is_empty())
         {
-            let excuse = "a node with a damaged disk stays down, so that may be no fault of the cluster";
+            let excuse = "a node with a damaged disk stays down, so the cluster may not be to blame";
             info.ended_early.get_or_insert(format!("{}; {excuse}", heal.problems.join("; ")));
         }
         info.invariants = self.invariants.names();

@@ -65,7 +65,7 @@ pub struct SimulatedCluster<'a, N: Node> {
 }
 
 impl<'a, N: Node> SimulatedCluster<'a, N> {
-    /// A cluster with these settings, without their faults. No process runs yet.
+    /// Creates a cluster with these settings, ignoring their faults. No processes are started.
     pub fn new(settings: &'a SimSettings) -> Self {
         let watch = Watch { trace: true, ..Watch::default() };
         let events = (0..settings.nodes).map(|_| Vec::new()).collect();
@@ -87,12 +87,12 @@ impl<'a, N: Node> SimulatedCluster<'a, N> {
         self.is_up(node)
     }
 
-    /// Whether the process runs or is paused.
+    /// Returns true if the process is running or paused.
     pub fn is_up(&self, node: NodeId) -> bool {
         self.world.nodes[node.index()].is_up()
     }
 
-    /// Whether a write is in progress.
+    /// Returns true if a write is in progress.
     pub fn is_writing(&mut self, node: NodeId) -> bool {
         self.world.node(node).running().is_some_and(|running| running.writing)
     }
@@ -106,7 +106,7 @@ impl<'a, N: Node> SimulatedCluster<'a, N> {
         is_up.then_some(ticket)
     }
 
-    /// Delivers a message of a peer.
+    /// Delivers a peer message.
     pub fn deliver(&mut self, from: NodeId, to: NodeId, message: N::Message) {
         self.world.deliver_input(to, Input::Message { from, message: Payload::new(message) });
         self.read_trace();
@@ -123,7 +123,7 @@ impl<'a, N: Node> SimulatedCluster<'a, N> {
         self.world.pause(node, PAUSE);
     }
 
-    /// Continues a paused process.
+    /// Resumes a paused process.
     pub fn resume(&mut self, node: NodeId) {
         self.world.resume(node, PAUSE);
         self.read_trace();
@@ -165,7 +165,7 @@ impl<'a, N: Node> SimulatedCluster<'a, N> {
         self.world.node(node).disk.damage()
     }
 
-    /// The status of a node, unless it is down or paused.
+    /// Returns a node's status, unless it is down or paused.
     pub fn status(&self, node: NodeId) -> Option<Status> {
         self.world.nodes[node.index()].status()
     }

@@ -172,7 +172,7 @@ fn an_invariant_that_panics_is_a_finding_of_the_harness() {
     let finding = &run.info.findings[0];
     assert_eq!((finding.property.as_str(), finding.kind.as_str()), ("harness", "invariant-panicked"));
     assert!(
-        finding.sentence().contains("the check of never-back failed, not the target: it panicked at "),
+        finding.sentence().contains("the never-back check itself failed, not the target: it panicked at "),
         "{finding:?}"
     );
     assert!(finding.sentence().ends_with(": the count is 0"), "{finding:?}");

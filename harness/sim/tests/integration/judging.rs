@@ -143,10 +143,10 @@ fn a_fault_without_effect_is_named() {
         reasons
     };
     assert_eq!(reasons(2_000), [""; 0]);
-    let killed = "not tested: fault 1 (pause n2); it had no effect (missing: a process in the state \"stopped\"); \
-                  change its time or its nodes";
+    let killed = "not tested: fault 1 (pause n2); it had no effect (missing: a process in the \"stopped\" state); \
+                  change its timing or the nodes it targets";
     assert_eq!(reasons(700), [killed]);
-    let late = "not tested: fault 2 (pause n2); it had no effect, because the load ended before it could begin; \
+    let late = "not tested: fault 2 (pause n2); it had no effect, because the load phase ended before it could start; \
                 use a longer --time-limit";
     assert_eq!(reasons(9_000), [late]);
 }
@@ -170,7 +170,7 @@ fn a_cluster_that_answers_no_client_is_found_despite_short_timeouts() {
     let wedged = verdict(&settings(&["wedge"]));
     assert_eq!(findings(&wedged), [("liveness", vec!["not-answered"])]);
     assert!(
-        wedged.checkers["liveness"].reasons()[0].contains("no operation was answered for 10"),
+        wedged.checkers["liveness"].reasons()[0].contains("no operation received a response for 10"),
         "{wedged:?}"
     );
 }

@@ -1,6 +1,6 @@
-//! Keeps the mistakes of a client, and a timeout that is too short, from being held against the nodes.
+//! Avoids blaming the nodes for client bugs or for a timeout that is too short.
 //!
-//! The rules are those for external systems in `harness/docs/reference/verdicts.md`.
+//! The rules are the same as for external systems; see `harness/docs/reference/verdicts.md`.
 
 use std::collections::BTreeMap;
 
@@ -16,18 +16,19 @@ use super::open::Open;
 #[derive(Default)]
 pub(super) struct Blame {
     fits: MatchedAnswers,
-    /// The operations whose answers the workload could not read, each with the reason.
+    /// The operations whose responses the workload could not parse, each with the reason.
     malformed: Vec<(Open, String)>,
     /// For each kind of operation, the last one if the client failed in it, with the reason.
     failed: BTreeMap<&'static str, (Open, String)>,
     /// For each node and kind of operation, the last request if it timed out.
     pub(super) timed_out: BTreeMap<(NodeId, &'static str), Body>,
-    /// Whether the present retry was answered, once it has ended.
+    /// Whether the current retry received a response, once it has finished.
     pub(super) is_retry_answered: Option<bool>,
 }
 
 impl Blame {
-    /// Looks at a completion before it is recorded. An answer that the workload cannot read becomes a malformed one.
+    /// Inspects a completion before it is recorded, and marks responses that the workload cannot parse as
+    /// malformed.
     pub(super) fn inspect(&mut self, open: Open, completion: &mut Completion, now_ns: u64) {
         let f = open.op.f;
         let key = open.op.key.as_ref();
@@ -39,7 +40,7 @@ impl Blame {
             Some(kind) if OpError::is_refusal(kind) => self.fits.note(f, key, &Value::Null, now_ns),
             Some(Completion::UNEXPECTED_ANSWER) => {
                 let text =
-                    format!("the answer {text} lacks the result of this request, or has it in another form");
+                    format!("the result of this request is missing or malformed in the response {text}");
                 completion.error = Some(OpError::with_text(MALFORMED_ANSWER, text.clone()));
                 self.malformed.push((open, text));
             }
@@ -49,7 +50,8 @@ impl Blame {
         }
     }
 
-    /// Fails if the client has never made sense of a kind of answer. A cluster that is broken explains its failures.
+    /// Fails if the client has never successfully parsed some type of response. A broken cluster excuses the
+    /// client's failures.
     pub(super) fn check_client(&self, is_broken: bool) -> Result<(), String> {
         let never_fitted = |(open, _): &&(Open, String)| {
             self.fits.doubt(open.op.f, open.op.key.as_ref(), open.invoked_ns) == Some(Doubt::NeverFitted)
@@ -59,6 +61,6 @@ impl Blame {
             suspect = self.failed.values().find(never_fitted);
         }
         let Some((Open { request, node, .. }, why)) = suspect else { return Ok(()) };
-        Err(format!("Service::invoke has never worked for a request such as {request} to {node}: {why}"))
+        Err(format!("Service::invoke never succeeded for requests such as {request} to {node}: {why}"))
     }
 }

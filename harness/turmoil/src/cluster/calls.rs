@@ -1,4 +1,4 @@
-//! The host of the clients: it performs each call with the user's client, in a task of its own.
+//! The client host, which performs each call in a separate task with the user's client.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -35,7 +35,7 @@ pub(super) struct Call {
 
 type Replies = Rc<RefCell<Vec<(Thread, Reply)>>>;
 
-/// The end of the test, outside of all hosts.
+/// The test's endpoint, outside all hosts.
 pub(super) struct Caller {
     calls: UnboundedSender<Call>,
     replies: Replies,
@@ -76,7 +76,7 @@ impl Calls {
                 let key = (call.thread, call.node);
                 let mut client = idle.borrow_mut().remove(&key);
                 let reply = perform::<S>(&call, &mut client).await;
-                // After any other result, a late answer could be taken for that of the next call.
+                // After any other result, a late response could be mistaken for the next call's.
                 let is_usable = matches!(reply, Reply::Answer(_) | Reply::Refused(_));
                 if let Some(client) = client
                     && is_usable
@@ -89,7 +89,8 @@ impl Calls {
     }
 }
 
-/// The text of an error of the user's client. That of turmoil for a refused connection is only the address.
+/// Describes an error from the user's client. For a refused connection, turmoil's message is just the
+/// address.
 pub(super) fn explain(error: &(dyn Error + 'static)) -> String {
     match error.downcast_ref::<io::Error>().map(io::Error::kind) {
         Some(kind @ io::ErrorKind::ConnectionRefused) => format!("{kind} by {error}"),

@@ -14,7 +14,7 @@ use super::{Cluster, Result};
 
 pub(super) struct Clients<'a> {
     pub(super) interpreter: Interpreter<'a>,
-    /// How long a client waits for an answer.
+    /// How long a client waits for a response.
     pub(super) timeout: Duration,
     pub(super) routing: Routing,
     pub(super) caller: Caller,
@@ -52,7 +52,7 @@ impl Cluster<'_> {
 
     fn invoke(&mut self, invocation: Invocation) {
         let Invocation { thread, process, op, event, node } = invocation;
-        // Only the probe and aimed reads choose their nodes, and they do not count.
+        // Only probes and targeted reads choose their nodes, and they are not counted.
         self.log.run.effort.operations += u64::from(node.is_none());
         let now_ns = self.log.load_ns();
         let number = self.log.run.events.len() as u64;

@@ -1,4 +1,4 @@
-//! The hosts of turmoil as an engine of the driver, which runs the same phases as in any other test.
+//! Implements the driver's engine on turmoil hosts, so that a test runs the usual phases.
 
 use std::time::Duration;
 
@@ -31,7 +31,8 @@ impl Cluster<'_> {
         if !self.is_ready() {
             let problems = self.problems().join("; ");
             return Err(format!(
-                "the cluster was not ready after {READY_LIMIT:?} of virtual time, without any fault: {problems}"
+                "the cluster was not ready after {READY_LIMIT:?} of virtual time, although no fault \
+                 was injected: {problems}"
             ));
         }
         self.log.run.load_start_ns = self.log.now_ns();
@@ -93,7 +94,7 @@ impl<'a> Engine<'a> for Cluster<'a> {
     }
 
     async fn run_probe(&mut self) -> Result {
-        // A slow answer is not the same as none.
+        // A slow response is not the same as no response.
         self.clients.timeout = self.clients.timeout.max(self.settings.liveness / 10);
         self.run_clients(Duration::MAX, u64::MAX)
     }

@@ -1,6 +1,6 @@
-//! A host of turmoil, which runs the service, or nothing while its node is down.
+//! A turmoil host, which runs the service, or idles while its node is down.
 //!
-//! A host that is down still runs, so that it refuses connections as a machine does whose process has ended.
+//! An idle host keeps running so that it refuses connections, like a machine whose server process has exited.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -66,8 +66,9 @@ fn ending(result: turmoil::Result) -> Result<Ending, String> {
     let Err(why) = result else { return Ok(Ending::Described("it returned".to_owned())) };
     if why.downcast_ref::<io::Error>().is_some_and(|error| error.kind() == io::ErrorKind::AddrInUse) {
         return Err(format!(
-            "cannot listen at {why}, which is in use. A simulated kill closes only the sockets that are dropped with the tasks, \
-             and not one in a static, a leaked box or a cycle of references"
+            "cannot listen on {why}, which is in use. A simulated kill only closes sockets that are \
+             dropped along with their tasks, not those held in a static, a leaked box or a reference \
+             cycle"
         ));
     }
     Ok(Ending::Described(format!("it failed: {}", explain(&*why))))

@@ -96,7 +96,7 @@ impl Cluster<'_> {
                 }
             }
             // Such schedules are refused before the start.
-            _ => Outcome::failed("turmoil has no such fault"),
+            _ => Outcome::failed("turmoil does not support this fault"),
         }
     }
 
@@ -121,7 +121,7 @@ impl Cluster<'_> {
     }
 
     fn keep_down(&mut self, fault: u64, nodes: &[NodeId], loses_power: bool) -> Outcome {
-        let why = if loses_power { "lost its power" } else { "killed" };
+        let why = if loses_power { "lost power" } else { "killed" };
         let mut stop = |node: &NodeId| {
             self.hosts[node.index()].killed_by.insert(fault);
             self.stop(*node, loses_power, why)

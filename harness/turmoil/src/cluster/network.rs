@@ -1,7 +1,8 @@
-//! The links. turmoil holds every packet, and this module says when it arrives.
+//! The simulated links. turmoil holds every packet, and this module decides when to deliver it.
 //!
-//! turmoil's own latencies and `hold` work on both directions of a link at once, and its `partition` drops segments of TCP
-//! without ever sending them again. Delivering each packet gives cuts and delays of one direction, and a trace.
+//! turmoil's own latencies and `hold` apply to both directions of a link, and its `partition` drops TCP
+//! segments without retransmitting them. Delivering packets individually enables one-way partitions, one-way
+//! delays and tracing.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
@@ -114,7 +115,7 @@ impl Network {
 }
 
 impl Paths {
-    /// Numbers and records a new packet, and draws its latency.
+    /// Numbers and records a new packet, and samples its latency.
     fn send(&mut self, sent: &SentRef<'_>, log: &mut Log) -> Packet {
         self.last_number += 1;
         let number = self.last_number;
@@ -138,7 +139,8 @@ impl Paths {
         let path = self.links.entry(link).or_default();
         path.count(sent.protocol());
         if path.state.cut.is_some() && matches!(sent.protocol(), Protocol::Udp(_)) {
-            // Nothing repeats a datagram. turmoil cannot drop a single packet, so this one is held for ever.
+            // Datagrams are never retransmitted. turmoil cannot drop a single packet, so this one is held
+            // forever.
             log.trace(|| Happened::Lost { node: link.from, to: link.to, message: number });
             path.totals.dropped += 1;
             return Packet { number, link: Some(link), due_ns: u64::MAX };

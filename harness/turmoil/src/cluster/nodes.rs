@@ -1,4 +1,4 @@
-//! The starts, stops and deaths of the nodes.
+//! Starts and stops nodes, and detects unexpected exits.
 
 use ordalia::node::NodeId;
 use ordalia_sim::Happened;
@@ -48,7 +48,7 @@ impl Cluster<'_> {
         for (node, how) in ended {
             let how = how.map_err(|why| format!("{node} {why}"))?;
             if !self.log.has_load_begun {
-                return Err(format!("{node} ended before the test began: {how}"));
+                return Err(format!("{node} exited before the test started: {how}"));
             }
             self.stop(node, false, &how.to_string());
             let death =

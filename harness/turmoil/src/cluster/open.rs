@@ -1,4 +1,4 @@
-//! What the test remembers of an operation until it ends.
+//! The state of in-flight operations.
 
 use ordalia::generator::Op;
 use ordalia::node::{Body, NodeId};

@@ -1,4 +1,4 @@
-//! The second try of requests that have timed out.
+//! Retries requests that timed out.
 
 use ordalia::node::{Body, NodeId};
 use ordalia_store::record::Retry;
@@ -7,13 +7,14 @@ use super::calls::{Call, RETRIES};
 use super::{Cluster, Result};
 
 impl Cluster<'_> {
-    /// Repeats the last request for each node and kind of operation, if it timed out. That tells a slow node from one that hangs.
+    /// Retries the last request for each node and operation type if it timed out, to distinguish a slow node
+    /// from a hung one.
     ///
-    /// This runs after the history is closed, so the retries are not part of it. They are sent one at a time, with ten times
-    /// the client timeout, limited to `liveness` but never less than the client timeout.
+    /// This runs after the history is closed, so the retries are not part of it. They are sent one at a time,
+    /// with ten times the client timeout, capped at `liveness` but never less than the client timeout.
     ///
-    /// Returns one record for each retry; none is `early`, which means sent during the run. An unanswered retry is no error:
-    /// this fails only if a step of the simulation does.
+    /// Returns one record per retry; none is `early` (sent during the run). A retry without a response is not
+    /// an error: this fails only if a simulation step does.
     pub(super) fn retry_requests(&mut self) -> Result<Vec<Retry>> {
         let client_timeout = self.settings.client_timeout;
         let timeout = client_timeout.saturating_mul(10).min(self.settings.liveness).max(client_timeout);

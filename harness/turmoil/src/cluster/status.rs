@@ -1,4 +1,4 @@
-//! The status of the nodes, which the host of the clients asks for all the time.
+//! Node statuses, which the client host polls continuously.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -20,21 +20,21 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 /// How often the status is recorded, as in other runs. It is a multiple of the tick.
 const SAMPLE_INTERVAL_NS: u64 = 200_000_000;
 
-/// What each node has answered last.
+/// Each node's latest response.
 #[derive(Clone)]
 pub(super) struct Statuses(Rc<RefCell<BTreeMap<NodeId, Seen>>>);
 
 struct Seen {
     /// The status, or why there is none.
     status: Result<Status, String>,
-    /// How often the node was stopped. A connection and an answer count only until the next time.
+    /// How many times the node has been stopped. Each stop invalidates its connection and response.
     stops: u64,
 }
 
 impl Statuses {
     pub(super) fn new(nodes: &[NodeId]) -> Self {
         let unseen =
-            |node: &NodeId| (*node, Seen { status: Err("it was not asked yet".to_owned()), stops: 0 });
+            |node: &NodeId| (*node, Seen { status: Err("it has not been polled yet".to_owned()), stops: 0 });
         Self(Rc::new(RefCell::new(nodes.iter().map(unseen).collect())))
     }
 
@@ -61,7 +61,7 @@ impl Statuses {
             let mut client = None;
             while stops == self.stops(node) {
                 let answer = timeout(TIMEOUT, ask::<S>(node, &mut client)).await;
-                let status = answer.unwrap_or_else(|_| Err(format!("no answer within {TIMEOUT:?}").into()));
+                let status = answer.unwrap_or_else(|_| Err(format!("no response within {TIMEOUT:?}").into()));
                 if stops == self.stops(node) {
                     self.0
                         .borrow_mut()
@@ -84,7 +84,7 @@ impl Statuses {
     pub(super) fn problems(&self, elects: bool) -> Vec<String> {
         let statuses = self.0.borrow();
         let silent = |(node, seen): (&NodeId, &Seen)| {
-            Some(format!("{node} does not respond: {}", seen.status.as_ref().err()?))
+            Some(format!("{node} is not responding: {}", seen.status.as_ref().err()?))
         };
         let mut problems = Vec::from_iter(statuses.iter().filter_map(silent));
         let view = self.view();
@@ -93,7 +93,7 @@ impl Statuses {
             let roles =
                 statuses.iter().filter_map(|(node, seen)| Some(describe(*node, seen.status.as_ref().ok()?)));
             problems.push(format!(
-                "the nodes do not agree on one with the role \"leader\" ({})",
+                "the nodes do not agree on which node has the \"leader\" role ({})",
                 Vec::from_iter(roles).join(", ")
             ));
         }
@@ -115,7 +115,7 @@ impl Statuses {
     }
 }
 
-/// Keeps the client only after an answer.
+/// Keeps the client only if it received a response.
 async fn ask<S: Service>(node: NodeId, kept: &mut Option<S::Client>) -> turmoil::Result<Status> {
     let mut client = match kept.take() {
         Some(client) => client,
@@ -129,5 +129,5 @@ async fn ask<S: Service>(node: NodeId, kept: &mut Option<S::Client>) -> turmoil:
 fn describe(node: NodeId, status: &Status) -> String {
     let term = status.term.map_or(String::new(), |term| format!(" in term {term}"));
     let leader = status.leader.map_or("no leader".to_owned(), |leader| format!("{leader} as leader"));
-    format!("{node} is {}{term} and has {leader}", status.role)
+    format!("{node} is {}{term} and reports {leader}", status.role)
 }

@@ -1,14 +1,16 @@
-//! Replacements for functions of the C library. The linker prefers the definitions of a program to those of a shared library.
+//! Replacements for C library functions. The linker prefers an executable's definitions over a shared
+//! library's.
 //!
-//! Outside of the thread of a simulation, each one calls the original. Some originals take a variable number of arguments. On
-//! the architectures below, such integers are passed like fixed ones, and reading one that was not passed is harmless.
+//! Outside the simulation thread, each replacement calls the original. Some originals are variadic. On the
+//! architectures below, variadic integers are passed like fixed arguments, and reading one that was not
+//! passed is harmless.
 
 #[cfg(not(all(
     target_os = "linux",
     target_env = "gnu",
     any(target_arch = "x86_64", target_arch = "aarch64")
 )))]
-compile_error!("ordalia-turmoil needs Linux with the GNU C library, on x86-64 or AArch64");
+compile_error!("ordalia-turmoil requires Linux with glibc, on x86-64 or AArch64");
 
 use std::ffi::{CStr, c_char, c_int, c_long, c_uint, c_void};
 use std::sync::atomic::{AtomicPtr, Ordering::Relaxed};
@@ -85,7 +87,7 @@ interpose! {
         }
     }
 
-    // Version 0.2 of the crate `getrandom`, and with it `rand` 0.8, makes the system call itself.
+    // Version 0.2 of the `getrandom` crate, and therefore `rand` 0.8, makes the system call directly.
     fn syscall(number: c_long, a: usize, b: usize, c: usize, d: usize, e: usize, f: usize) -> c_long {
         // SAFETY: The first arguments of this system call are a buffer and its length.
         if number == libc::SYS_getrandom && unsafe { fill(a as *mut u8, b) } {
@@ -94,7 +96,7 @@ interpose! {
     }
 
     fn socket(domain: c_int, kind: c_int, protocol: c_int) -> c_int {
-        forbid("opens a real socket", "Use the sockets of turmoil::net, also in the libraries that it calls.");
+        forbid("opens a real socket", "Use turmoil::net sockets, including in the libraries that the service calls.");
     }
 
     fn pthread_create(thread: *mut c_void, attributes: *const c_void, start: *const c_void, argument: *mut c_void) -> c_int {
@@ -156,20 +158,21 @@ interpose! {
 
 const WRITING: c_int = libc::O_WRONLY | libc::O_RDWR | libc::O_CREAT;
 const SPAWNS: &str = "starts a process";
-const SPAWN_INSTEAD: &str = "No fault would reach it. Leave it out of the simulated build.";
-const THREADS: &str = "A simulation has one thread. `spawn_blocking`, `tokio::fs` and tokio's name lookup start others; \
-    use tasks, turmoil::fs and turmoil::net.";
-const SLEEPS: &str = "blocks the thread of the simulator with a sleep";
+const SPAWN_INSTEAD: &str = "Faults cannot affect a child process, so exclude it from the simulated build.";
+const THREADS: &str = "Simulations are single-threaded, but `spawn_blocking`, `tokio::fs` and tokio's DNS resolver spawn \
+     threads; use tasks, turmoil::fs and turmoil::net instead.";
+const SLEEPS: &str = "blocks the simulator thread by sleeping";
 const SLEEP_INSTEAD: &str = "Use tokio::time::sleep.";
 
-/// Whether libraries that look for `getrandom` at run time, as newer versions of the crate `getrandom` do, find ours.
+/// Whether libraries that look up `getrandom` at run time, as newer versions of the `getrandom` crate do,
+/// find ours.
 pub(super) fn is_exported() -> bool {
     // SAFETY: The name is a C string.
     let found = unsafe { libc::dlsym(libc::RTLD_DEFAULT, c"getrandom".as_ptr()) };
     found == getrandom as *mut c_void
 }
 
-/// Fills a buffer with seeded random bytes. Returns false outside of a simulation.
+/// Fills a buffer with seeded random bytes. Returns false outside a simulation.
 ///
 /// # Safety
 /// `buffer` must be valid for writing `length` bytes.
@@ -197,7 +200,7 @@ unsafe fn check_path(path: *const c_char, writes: bool) {
     if writes && path != "/dev/null" || std::path::Path::new(path.as_ref()).starts_with(DATA) {
         forbid(
             &format!("uses the real file {path}"),
-            "Use the functions of turmoil::fs::shim, also in place of the methods of Path.",
+            "Use turmoil::fs::shim for all file access, including in place of Path methods.",
         );
     }
 }

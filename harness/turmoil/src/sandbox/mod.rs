@@ -62,7 +62,7 @@ pub(crate) fn run<T: Send>(
         let thread = thread::Builder::new().name("simulation".to_owned()).stack_size(STACK_BYTES);
         let running =
             thread.spawn_scoped(scope, inside).map_err(|why| format!("cannot start a thread: {why}"))?;
-        running.join().unwrap_or_else(|_| Err("the thread of the simulation panicked".to_owned()))
+        running.join().unwrap_or_else(|_| Err("the simulation thread panicked".to_owned()))
     })
 }
 
@@ -89,10 +89,10 @@ fn now() -> Option<Duration> {
     Some(now)
 }
 
-/// Checks that the linker has preferred our functions to those of the C library.
+/// Checks that the linker chose our functions over the C library's.
 fn check_linked() -> Result<(), String> {
     let is_linked = SystemTime::now() == SystemTime::UNIX_EPOCH + EPOCH && interposed::is_exported();
-    let why = "the clock and `getrandom` of this program cannot be replaced; link it dynamically with the GNU C library";
+    let why = "cannot intercept this program's clock and `getrandom` calls; link it dynamically against glibc";
     if is_linked { Ok(()) } else { Err(why.to_owned()) }
 }
 

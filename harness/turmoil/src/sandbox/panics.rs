@@ -1,4 +1,5 @@
-//! Records the panics of a simulation. tokio catches those of tasks, and tells only who waits for the task.
+//! Records panics during a simulation. tokio catches task panics, and reports them only to whoever awaits the
+//! task.
 
 use std::any::Any;
 use std::cell::RefCell;
@@ -22,7 +23,8 @@ pub(crate) struct Panic {
 }
 
 impl Panic {
-    /// Whether the simulator is the cause: turmoil has no port left, say, or its runtime lacks what that of a real process has.
+    /// Whether the simulator is the cause: for example, turmoil ran out of ports, or its runtime lacks a
+    /// feature of a real one.
     pub(crate) fn is_of_simulator(&self) -> bool {
         const LACKING: [&str; 3] = ["multi-threaded runtime", "signal driver", "IO is disabled"];
         self.location.as_ref().is_some_and(|location| location.contains("/turmoil-0."))
@@ -32,7 +34,7 @@ impl Panic {
 
 impl fmt::Display for Panic {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "panicked at {}: {}", self.location.as_deref().unwrap_or("an unknown place"), self.message)
+        write!(f, "panicked at {}: {}", self.location.as_deref().unwrap_or("an unknown location"), self.message)
     }
 }
 
@@ -92,7 +94,7 @@ pub(crate) fn take_panics() -> Vec<Panic> {
     PANICS.take()
 }
 
-/// Turns a panic outside of all tasks into an error. It comes from the workload or from turmoil.
+/// Converts a panic outside any task into an error. Such panics come from the workload or from turmoil.
 pub(super) fn catch<T>(simulate: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
     catch_unwind(AssertUnwindSafe(simulate)).unwrap_or_else(|_| {
         Err(take_panics()

@@ -1,4 +1,4 @@
-//! The place in the user's code at which a simulation is.
+//! Finds the simulation's current location in user code.
 
 use std::backtrace::Backtrace;
 
@@ -29,7 +29,7 @@ fn describe(backtrace: &str) -> String {
     };
     let shown = Vec::from_iter(frames.into_iter().filter(|frame| is_users(*frame)).take(SHOWN).map(show));
     if shown.is_empty() {
-        "  an unknown place; build with `debug = \"line-tables-only\"`".to_owned()
+        "  an unknown location; build with `debug = \"line-tables-only\"`".to_owned()
     } else {
         shown.join("\n")
     }

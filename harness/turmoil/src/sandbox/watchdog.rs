@@ -1,4 +1,4 @@
-//! Ends a simulation whose virtual time does not advance, and says where its thread is.
+//! Terminates a simulation whose virtual time has stalled, and reports where its thread is stuck.
 
 use std::ffi::c_int;
 use std::os::unix::process::parent_id;
@@ -14,9 +14,9 @@ const WAIT: Duration = Duration::from_millis(100);
 /// How long the thread has to find its place. It never does if it was interrupted while it held a lock of the allocator.
 const ANSWER_LIMIT: Duration = Duration::from_secs(30);
 
-const BLOCKS: &str = "the service blocks the thread of the simulator";
-const ADVICE: &str = "Virtual time advances only while all tasks wait for a timer, a socket or each other. \
-    If it only computes for so long, raise Service::STEP_LIMIT.";
+const BLOCKS: &str = "the service blocks the simulator thread";
+const ADVICE: &str = "Virtual time advances only when every task is waiting for a timer, a socket or another task. If \
+     this is just a long computation, raise Service::STEP_LIMIT.";
 
 static IS_FED: AtomicBool = AtomicBool::new(false);
 static IS_STOPPED: AtomicBool = AtomicBool::new(false);

@@ -39,7 +39,7 @@ refused!(
 );
 refused!(a_socket_of_std, std::net::UdpSocket::bind("127.0.0.1:0"), ["opens a real socket", HERE]);
 refused!(a_thread, tokio::task::spawn_blocking(|| ()).await, ["starts a thread", HERE]);
-refused!(a_sleep, std::thread::sleep(Duration::from_millis(1)), ["with a sleep", HERE]);
+refused!(a_sleep, std::thread::sleep(Duration::from_millis(1)), ["by sleeping", HERE]);
 refused!(a_real_file, std::fs::write("/nonexistent/log", ""), ["the real file /nonexistent/log", HERE]);
 refused!(a_real_read_of_the_data, std::fs::read("/data/log"), ["the real file /data/log", HERE]);
 refused!(
@@ -50,7 +50,7 @@ refused!(
 refused!(a_real_removal, std::fs::remove_file("/nonexistent/log"), ["the real file /nonexistent/log", HERE]);
 refused!(a_process, std::process::Command::new("true").status(), ["starts a process", HERE]);
 refused!(blocking_in_place, tokio::task::block_in_place(|| ()), ["cannot run this service", HERE]);
-refused!(an_exit, std::process::exit(3), ["ended without a result", "3"]);
+refused!(an_exit, std::process::exit(3), ["exited without a result", "3"]);
 
 struct Deadlock;
 impl Quirk for Deadlock {
@@ -64,7 +64,7 @@ impl Quirk for Deadlock {
 
 #[test]
 fn a_blocked_thread() {
-    assert_fails(short::<Store<Deadlock>>("none").seeds(0..1), &[NO_VERDICT, "blocks the thread", HERE]);
+    assert_fails(short::<Store<Deadlock>>("none").seeds(0..1), &[NO_VERDICT, "blocks the simulator thread", HERE]);
 }
 
 struct BrokenClient;
@@ -106,12 +106,12 @@ wrong_client!(
 wrong_client!(
     an_answer_without_its_value,
     |answer| Ok(json!({ "type": answer["type"] })),
-    ["never worked", "lacks the result"]
+    ["never succeeded", "is missing or malformed"]
 );
 wrong_client!(
     a_client_that_cannot_read_values,
     |answer| if answer["type"] == "read_ok" { Err("no number".into()) } else { Ok(answer) },
-    ["never worked", "no number"]
+    ["never succeeded", "no number"]
 );
 
 #[test]
@@ -143,12 +143,12 @@ impl Quirk for WithoutStatus {
 fn an_election_needs_a_status_with_a_leader() {
     assert_fails(
         short::<Store<WithoutStatus>>("none").seeds(0..1),
-        &[NO_VERDICT, "not ready", "role \"leader\""],
+        &[NO_VERDICT, "not ready", "\"leader\" role"],
     );
 }
 
 #[test]
 fn a_fault_that_turmoil_lacks_is_refused_by_name() {
     assert_fails(short::<Store<Correct>>("pause"), &[NO_VERDICT, "pause faults are not supported"]);
-    assert_fails(short::<Store<Correct>>("power-loss:torn"), &[NO_VERDICT, "a part of the unsynced data"]);
+    assert_fails(short::<Store<Correct>>("power-loss:torn"), &[NO_VERDICT, "keep part of the unsynced data"]);
 }

@@ -83,8 +83,9 @@ fn refuse_binary(path: &Path) -> Result<(), Failure> {
         return Ok(());
     };
     Err(Failure::usage(format!(
-        "{}: expected history.edn, history.txt or jepsen.log, found only {name}, which only Jepsen can read; \
-         in `lein repl` of the test, load it with jepsen.store/test, and pass it to jepsen.store/write-history!",
+        "{}: expected history.edn, history.txt or jepsen.log, found only {name}, which only Jepsen can \
+         read; in the test's `lein repl`, load it with jepsen.store/test and pass it to \
+         jepsen.store/write-history!",
         path.display()
     )))
 }

@@ -75,10 +75,11 @@ impl Test {
             return;
         }
         let why =
-            "results.edn says that the test is invalid, so it may have checked more than this verdict covers";
+            "results.edn reports the test as invalid, so the original test may have checked more than \
+             this verdict covers";
         if is_guessed {
             let mut judgement = Judgement::new(Verdict::Unknown);
-            let remedy = "to check only one property, name it with --checker, --model or --level";
+            let remedy = "to check only one property, select it with --checker, --model or --level";
             judgement.unknown("test-failed", format!("{why}; {remedy}"));
             verdict.add("results", judgement);
         } else {
@@ -92,12 +93,13 @@ impl Test {
     /// Fails if that level is not supported.
     pub fn level(&self, source: &mut Source) -> Result<Option<Level>, Failure> {
         let Some((names, origin)) = &self.settings.levels else {
-            source.notice("the directory names no isolation level, so the strongest is checked, as Elle does; --level selects another",
+            source.notice("the test directory does not specify an isolation level, so the strongest is checked, \
+                 as in Elle; override with --level",
             );
             return Ok(None);
         };
         let level = levels::strongest(names, origin)?;
-        source.notice(format!("using the level {level}, from {origin}; --level selects another"));
+        source.notice(format!("using isolation level {level}, from {origin}; override with --level"));
         Ok(Some(level))
     }
 
@@ -113,11 +115,12 @@ impl Test {
                 && !self.is_of_maelstrom()
                 && packed.is_some_and(begins_with_zero) =>
             {
-                (0.into(), "because the directory does not state it, and 0 is seen before it is written")
+                (0.into(), "because the test directory does not specify one, and 0 is observed before it is \
+                     written")
             }
             None => return None,
         };
-        source.notice(format!("using the initial value {initial}, {origin}; --initial selects another"));
+        source.notice(format!("using the initial value {initial}, {origin}; override with --initial"));
         Some(initial)
     }
 
@@ -132,7 +135,7 @@ impl Test {
         }
         if self.settings.allows_negative_balances && !check.negative_balances {
             check.negative_balances = true;
-            source.notice("balances may be negative, from :negative-balances? in jepsen.log");
+            source.notice("allowing negative balances, because of :negative-balances? in jepsen.log");
         }
     }
 }

@@ -32,7 +32,7 @@ impl Requirements {
         let mut stats = Judgement::new(Verdict::Valid);
         for (f, (_, total)) in kinds.iter().filter(|(f, (ok, _))| *ok == 0 && !NEVER_OK.contains(f)) {
             let total = many(*total, &format!("{f} operation"));
-            stats.unknown("too-few", format!("0 of {total} were ok, so the test proves too little; Jepsen's checker stats fails such a test"));
+            stats.unknown("too-few", format!("0 of {total} were ok, so the test is inconclusive; Jepsen's stats checker would fail it"));
         }
         if self.each_succeeds && stats.valid != Verdict::Valid {
             verdict.add("stats", stats);
@@ -47,7 +47,7 @@ impl Requirements {
             let mut availability = Judgement::new(Verdict::Valid);
             availability.broken(
                 "unavailable",
-                format!("{ok} of {total} were ok, but :availability in jepsen.log demands {share}"),
+                format!("{ok} of {total} were ok, but :availability in jepsen.log requires {share}"),
             );
             verdict.add("availability", availability);
         }

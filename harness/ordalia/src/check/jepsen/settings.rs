@@ -14,7 +14,7 @@ use super::directory::{LOG, find};
 use super::results::Results;
 use crate::check::levels;
 
-/// The most bytes that are read of the log and of the results.
+/// The maximum number of bytes read from the log and from the results.
 const MAX_BYTES: u64 = 1 << 20;
 
 /// The keys of a test that name the levels that it expects. `:isolation` is not one: it is what the clients ask for.
@@ -60,7 +60,7 @@ impl Settings {
             (!names.is_empty()).then(|| (names, format!("{key} in {LOG}")))
         };
         let levels_from_name =
-            || Some((vec![levels::named_in(name)?.to_owned()], "the name of the test".to_owned()));
+            || Some((vec![levels::named_in(name)?.to_owned()], "the test name".to_owned()));
         let availability = match word(":availability") {
             _ if !is_of_maelstrom => None,
             Some("total") => Some(1.0),

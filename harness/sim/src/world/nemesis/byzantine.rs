@@ -1,4 +1,4 @@
-//! Byzantine faults. Of two that overlap on a node, the later one replaces the earlier one.
+//! Byzantine faults. If two overlap on a node, the later one replaces the earlier one.
 
 use ordalia_node::NodeId;
 use ordalia_node::byzantine::{Filter, Order};

@@ -1,4 +1,5 @@
-//! Clock faults: clocks jump ahead, and run fast or slow. They are monotonic, so of a jump back they make only the return.
+//! Clock faults: clocks jump forward, or run fast or slow. They are monotonic, so a backward jump is ignored
+//! and only its correction applies.
 
 use ordalia_node::NodeId;
 

@@ -1,7 +1,7 @@
-//! Membership faults: an administrator asks the cluster to remove nodes, and to add them again.
+//! Membership faults: an administrator removes nodes from the cluster and adds them back.
 //!
-//! The administrator is a client outside of the history. It asks one node after the other until one confirms the change, or
-//! until a fault begins or ends and other members are wanted.
+//! The administrator is a client whose requests are not recorded in the history. It tries each node in turn
+//! until one confirms the change, or until the desired membership changes because a fault starts or ends.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ use crate::world::{World, WorldEvent};
 /// The time from a fault to its first request. Faults that begin or end together make one change.
 const REQUEST_DELAY_NS: u64 = 100_000;
 
-/// How long the administrator waits before it asks the next node too, if the target has no election time-out.
+/// How long the administrator waits before also trying the next node, if the target has no election timeout.
 const PATIENCE_NS: u64 = 200_000_000;
 
 impl World<'_> {
@@ -76,7 +76,7 @@ impl World<'_> {
             return;
         }
         let Some(open) = &mut administrator.open else { return };
-        // Shorter than an election time-out, so that a leader that is cut off is asked before it steps down.
+        // Shorter than an election timeout, so that an isolated leader is contacted before it steps down.
         let election_timeout = (self.topology.fault_model)(&self.settings.target.options).election_timeout;
         let patience_ns = election_timeout.map_or(PATIENCE_NS, |timeout| nanos(timeout) / 3 * 2);
         self.queue.put(self.now_ns + patience_ns.max(REQUEST_DELAY_NS), WorldEvent::Reconfigure { number });
@@ -89,7 +89,7 @@ impl World<'_> {
         self.deliver_request(node, ticket(ADMINISTRATOR, call), request);
     }
 
-    /// A node has answered or refused the administrator's request with this number.
+    /// Records that a node has served or rejected the administrator's request with this number.
     pub(in crate::world) fn note_change_reply(&mut self, call: u64, is_answer: bool) {
         let administrator = &mut self.injectors.administrator;
         if administrator.open.take_if(|open| is_answer && call > open.after_call).is_some() {
