@@ -1,8 +1,9 @@
-//! `durability`: which acknowledged writes are lost?
+//! `durability`: identifies lost acknowledged writes.
 //!
-//! Each thread has two keys of its own, one of them critical. It writes new numbers with cas, so each write names the one
-//! before it. The writes that survived are the ancestors of the final value. A lost write is a violation unless its
-//! answer said that it may be lost; those are counted.
+//! Each thread owns two keys, one of which is critical. It writes unique numbers with compare-and-set, so
+//! each write identifies its predecessor, and the surviving writes are the ancestors of the final value. A
+//! lost write is a violation unless its response declared that it might be lost, in which case it is only
+//! counted.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -33,11 +34,11 @@ const SETTLE_NS: u64 = 3_000_000_000;
 /// The checker of this workload.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: "durable",
-    about: "no acknowledged write is lost unless its answer said so, and no failed write takes effect",
+    about: "no write acknowledged as durable is lost, and no failed write takes effect",
     make: |_| Box::new(Durable),
 }];
 
-/// The generators and checkers of the workload `durability`.
+/// The `durability` workload.
 pub struct Durability {
     settings: WorkloadSettings,
     /// For each key, the last number that was acknowledged as durable.
@@ -173,7 +174,7 @@ impl Checker for Durable {
         for of in by_key(&seen.operations) {
             let key = || key_prefix(of.key);
             let Some(fates) = fates(&of) else {
-                findings.unknown("nothing", || message!("{}it was not read at the end", key()));
+                findings.unknown("nothing", || message!("{}no final read succeeded", key()));
                 continue;
             };
             // A store that may lose writes may also refuse one in one state, and apply it in another.
@@ -188,7 +189,8 @@ impl Checker for Durable {
                     (Outcome::Ok, false) if write.output[2] != UNSAFE => {
                         findings.broken("lost", || {
                             message!(
-                                "{} was acknowledged as durable, but the final value does not come from it{}",
+                                "{} was acknowledged as durable, but the final value does not descend \
+                                 from it{}",
                                 start(),
                                 read.clone()
                             )
@@ -197,7 +199,8 @@ impl Checker for Durable {
                     (Outcome::Fail, true) if is_safe => {
                         findings.broken("failed-but-applied", || {
                             message!(
-                                "{} was refused, but it took effect; a write must be executed once",
+                                "{} was rejected but still took effect; a write must be executed only \
+                                 once",
                                 start()
                             )
                             .with([read.clone()])
@@ -242,10 +245,10 @@ impl Checker for Durable {
         }
         let losses = vec![
             Metric::cost("lost", "acknowledged writes that were lost", Unit::Count, lost as f64),
-            Metric::cost("lost_critical", "lost writes of critical keys", Unit::Count, critical as f64),
+            Metric::cost("lost_critical", "lost writes to critical keys", Unit::Count, critical as f64),
             Metric::cost(
                 "lost_ms",
-                "longest time whose writes were lost",
+                "longest window of lost writes",
                 Unit::Milliseconds,
                 longest_ns as f64 / 1e6,
             ),
@@ -253,7 +256,7 @@ impl Checker for Durable {
         let writes = run.load("cas").filter(|write| write.outcome == Outcome::Ok);
         let write_ms = mean(writes.filter_map(|write| Some(write.latency_ns()? as f64 / 1e6)));
         let mut metrics = with_unread(losses, unread);
-        metrics.push(Metric::cost("write_ms", "mean latency of a write", Unit::Milliseconds, write_ms));
+        metrics.push(Metric::cost("write_ms", "mean write latency", Unit::Milliseconds, write_ms));
         metrics
     }
 }

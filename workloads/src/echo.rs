@@ -1,4 +1,4 @@
-//! `echo`, as defined by Maelstrom: every answer equals its request.
+//! Maelstrom's `echo` workload: every response must echo its request.
 
 use ordalia_checker::wording::{expected, found};
 use ordalia_checker::{Budget, Checker, CheckerInfo, Judgement, Verdict, View, message, wording};
@@ -15,7 +15,7 @@ pub(crate) const NAME: &str = "echo";
 
 /// The checker of the workload.
 pub(crate) static CHECKERS: &[CheckerInfo] =
-    &[CheckerInfo { name: NAME, about: "every answer equals its request", make: |_| Box::new(EchoChecker) }];
+    &[CheckerInfo { name: NAME, about: "every response echoes its request", make: |_| Box::new(EchoChecker) }];
 
 #[derive(Serialize)]
 #[serde(tag = "type", rename = "echo")]
@@ -29,7 +29,7 @@ enum Answer {
     EchoOk { echo: Value },
 }
 
-/// The generators and checkers of the workload `echo`.
+/// The `echo` workload.
 pub struct Echoes(pub WorkloadSettings);
 
 fn operation(number: u64) -> Op {
@@ -62,7 +62,7 @@ impl Workload for Echoes {
     }
 }
 
-/// Checks that the answer equals the request.
+/// Checks that the response equals the request.
 struct EchoChecker;
 
 impl Checker for EchoChecker {
@@ -78,9 +78,9 @@ impl Checker for EchoChecker {
         let mut judgement = Judgement::new(Verdict::Valid);
         let answered = seen.operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
         if answered.clone().next().is_none() {
-            judgement.unknown("nothing", "no request was answered");
+            judgement.unknown("nothing", "no request received a response");
         }
-        // Maelstrom records the whole body of an answer.
+        // Maelstrom records the whole response body.
         let wrong: Vec<_> = answered
             .filter(|operation| {
                 operation.output != operation.input && operation.output.get(NAME) != Some(&operation.input)

@@ -1,10 +1,11 @@
-//! `leader`: clients ask the nodes for the leader of the cluster.
+//! `leader`: clients query each node for the cluster's leader.
 //!
-//! Every answer names a leader and its epoch: a term, a view or a ballot. No epoch has two leaders. A partitioned node
-//! may name the leader of an old epoch, and a node that knows no leader refuses. When all faults are healed, all nodes
-//! name the same leader, and this leader answers.
+//! Every response contains a leader and its epoch (a term, view or ballot), and no epoch may have two
+//! leaders. A partitioned node may report the leader of an old epoch, and a node with no known leader rejects
+//! the request. Once all faults are healed, all nodes must report the same leader, and that leader must
+//! respond.
 //!
-//! The workload `election` is about clients that are elected through a coordination service.
+//! To test elections among the clients of a coordination service, use the `election` workload.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,11 +36,11 @@ const FINALLY: &str = "finally";
 /// The checker of this workload.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: "same-leader",
-    about: "when all faults are healed, all nodes name the same leader, and this leader answers",
+    about: "once all faults are healed, all nodes report the same leader, and that leader responds",
     make: |_| Box::new(SameLeader),
 }];
 
-/// The generators and checkers of the workload `leader`.
+/// The `leader` workload.
 pub struct Leader(pub WorkloadSettings);
 
 fn ask(value: Value) -> Op {
@@ -72,9 +73,10 @@ impl Workload for Leader {
     }
 }
 
-/// When all faults are healed, all nodes name the same leader, and this leader answers.
+/// Once all faults are healed, all nodes report the same leader, and that leader responds.
 ///
-/// Only nodes that have clients are checked: there may be more nodes than clients, and a leader that accepts none.
+/// Only nodes with clients are checked: there may be more nodes than clients, or a leader that accepts no
+/// clients.
 struct SameLeader;
 
 impl Checker for SameLeader {
@@ -94,12 +96,12 @@ impl Checker for SameLeader {
         judgement.detail("named_by", &named);
         let leaders: BTreeSet<&str> = named.values().map(String::as_str).collect();
         if leaders.is_empty() {
-            judgement.unknown("nothing", "no node named a leader after all faults were healed");
+            judgement.unknown("nothing", "no node reported a leader after all faults were healed");
         }
         if leaders.len() > 1 {
             let answers =
-                named.iter().map(|(node, leader)| message!("{} names {leader}", wording::node(node)));
-            let reason = message!("after all faults were healed the nodes disagree: {}", listed(answers));
+                named.iter().map(|(node, leader)| message!("{} reports {leader}", wording::node(node)));
+            let reason = message!("the nodes disagree on the leader after all faults were healed: {}", listed(answers));
             judgement.broken("several-leaders", reason);
         }
         for leader in leaders {
@@ -108,7 +110,7 @@ impl Checker for SameLeader {
             if own.peek().is_some() && !own.any(|operation| runs(operation)) {
                 judgement.broken(
                     "dead-leader",
-                    message!("{} is named as the leader but does not answer", wording::node(leader)),
+                    message!("{} is reported as the leader but does not respond", wording::node(leader)),
                 );
             }
         }
@@ -137,7 +139,7 @@ impl Checker for SameLeader {
     }
 }
 
-/// Whether the node answered, even if it knows no leader.
+/// Whether the node responded, even if it knows of no leader.
 fn runs(read: &Operation) -> bool {
     read.outcome == Outcome::Ok || read.has_error(ErrorCode::TemporarilyUnavailable.name())
 }

@@ -1,11 +1,12 @@
-//! The workloads: what clients invoke on a target, and how the results are checked. Each workload is a module
-//! with its requests, its generator, its own checkers and its section of the report.
+//! Ordalia's built-in workloads. A workload defines the operations that clients invoke on a target and how
+//! the results are checked. Each is a module that contains its requests, generator, checkers and report
+//! section.
 //!
-//! # Workloads have their own checkers and report sections
-//! The entry of a workload lists its checkers (`WorkloadInfo::checkers`), so `ordalia check` and `list` find them in the
-//! catalog, like the general ones. A `Section` of the report is a function that turns the data of a run into a part of the
-//! page, or into nothing. Checkers pass the locations of their findings to the section in the details of the verdict, and can
-//! write files to the directory of the run (`Checker::check_with_evidence`).
+//! # Workload-specific checkers and report sections
+//! A workload's catalog entry lists its checkers (`WorkloadInfo::checkers`), so `ordalia check` and `list`
+//! find them alongside the general-purpose ones. A report `Section` is a function that optionally renders
+//! part of the page from a run's data. Checkers pass the locations of their findings to the section through
+//! the verdict's details, and can write files to the run directory (`Checker::check_with_evidence`).
 
 mod coordination;
 mod detection;
@@ -41,11 +42,12 @@ use replicated::{Data, Replicated};
 use revisions::{Extra, Revisions};
 use transactions::{Bank, Pattern, Transactions};
 
-/// Reads, writes and cas on many keys; each key must be linearizable. The other workloads are found by their names.
+/// Returns the `register` workload: reads, writes and compare-and-set on many keys, each of which must be
+/// linearizable. Use [`find`] to look up other workloads by name.
 pub const fn register() -> WorkloadInfo {
     WorkloadInfo {
         name: "register",
-        about: "reads, writes and cas on many keys; each key must be linearizable",
+        about: "reads, writes and compare-and-set on many keys; each key must be linearizable",
         make: |settings| Box::new(register::Register::new(settings)),
         requires: register::REQUIRES,
         checkers: &[],
@@ -57,35 +59,37 @@ pub static ALL: &[WorkloadInfo] = &[
     register(),
     WorkloadInfo {
         name: "store",
-        about: "keys that are deleted and created again; each key must be linearizable",
+        about: "keys are repeatedly deleted and recreated; each key must be linearizable",
         make: |settings| Box::new(store::Store::without_transfers(settings)),
         requires: store::STORE_REQUIRES,
         checkers: &[],
     },
     WorkloadInfo {
         name: store::TRANSFER,
-        about: "like store, while clients ask the leader to transfer its leadership",
+        about: "like store, but clients also request leadership transfers",
         make: |settings| Box::new(store::Store::with_transfers(settings)),
         requires: store::TRANSFER_REQUIRES,
         checkers: &[],
     },
     WorkloadInfo {
         name: "versions",
-        about: "reads, writes and cas by version on nodes of a tree; each node must be linearizable",
+        about: "reads, writes and version-based compare-and-set on tree nodes; each node must be \
+             linearizable",
         make: |settings| Box::new(versions::Versions::new(settings)),
         requires: &["get", "set", "multi", "SET"],
         checkers: &[],
     },
     WorkloadInfo {
         name: "nodes",
-        about: "nodes of a tree that are created again, by sessions that end; each node must be linearizable",
+        about: "tree nodes are deleted and recreated while sessions open and close; each node must be \
+             linearizable",
         make: |settings| Box::new(nodes::Nodes::new(settings)),
         requires: &["open_session", "close_session", "create", "remove", "multi", "get", "GET", "DELETE"],
         checkers: &[],
     },
     WorkloadInfo {
         name: "tree",
-        about: "random requests of all kinds on a few paths of a tree, for the invariants of the target",
+        about: "random requests of every type on a few tree paths, to exercise the target's invariants",
         make: |settings| Box::new(tree::Tree(*settings)),
         requires: &[
             "open_session",
@@ -105,56 +109,61 @@ pub static ALL: &[WorkloadInfo] = &[
     },
     WorkloadInfo {
         name: "sequence",
-        about: "sequential nodes that are removed: numbers never repeat, and lists have the nodes that are there",
+        about: "sequential nodes are created and deleted; numbers must never be reused, and listings must \
+             be accurate",
         make: |settings| Box::new(sequence::Sequence::new(settings)),
         requires: &["create", "remove", "children", "SET", "LIST"],
         checkers: &[],
     },
     WorkloadInfo {
         name: "synced",
-        about: "a read after a sync on the same node must see all writes acknowledged before the sync",
+        about: "a read that follows a sync on the same node must see every write acknowledged before the \
+             sync",
         make: |settings| Box::new(synced::Synced(*settings)),
         requires: &["get", "sync", "SET", "transfer"],
         checkers: synced::CHECKERS,
     },
     WorkloadInfo {
         name: "lock",
-        about: "locks with fencing tokens; a lock may be lost with its session but never has two holders",
+        about: "locks with fencing tokens; a lock may be lost when its session ends, but must never have \
+             two holders",
         make: |settings| Box::new(lock::Lock::new(settings)),
         requires: lock::REQUIRES,
         checkers: &[],
     },
     WorkloadInfo {
         name: "lease",
-        about: "leases are kept alive or left to end; each must last for its time to live, and then end",
+        about: "leases are renewed or left to expire; each must last for its TTL and then expire",
         make: |settings| Box::new(lease::Lease(*settings)),
         requires: lease::REQUIRES,
         checkers: lease::CHECKERS,
     },
     WorkloadInfo {
         name: "election",
-        about: "clients are elected and resign; each epoch has one leader, and epochs increase",
+        about: "clients campaign for leadership and resign; each epoch must have one leader, and epochs \
+             must increase",
         make: |settings| Box::new(election::Election::new(settings)),
         requires: &["campaign", "resign", "leader"],
         checkers: election::CHECKERS,
     },
     WorkloadInfo {
         name: leader::NAME,
-        about: "clients ask the nodes for the leader: each epoch has one leader, and at the end all nodes agree",
+        about: "clients query each node for the leader; each epoch must have one leader, and all nodes \
+             must eventually agree",
         make: |settings| Box::new(leader::Leader(*settings)),
         requires: leader::REQUIRES,
         checkers: leader::CHECKERS,
     },
     WorkloadInfo {
         name: "counter",
-        about: "increments that return the new value; none is lost or applied twice",
+        about: "counter increments that return the new value; no increment may be lost or applied twice",
         make: |settings| Box::new(counter::Counter::new(settings)),
         requires: &["add", "total"],
         checkers: &[],
     },
     WorkloadInfo {
         name: "queue",
-        about: "first-in-first-out queues, which are drained at the end",
+        about: "FIFO queues that are drained at the end of the test",
         make: |settings| Box::new(queue::Queue::new(settings)),
         requires: &["enqueue", "dequeue"],
         checkers: &[],
@@ -175,28 +184,29 @@ pub static ALL: &[WorkloadInfo] = &[
     },
     WorkloadInfo {
         name: "watch-revisions",
-        about: "watches that resume at a revision report every change once and in order",
+        about: "watches resume from a revision and must report every change exactly once and in order",
         make: |settings| Box::new(Revisions::new(Extra::Nothing, settings)),
         requires: revisions::REQUIRES,
         checkers: &[],
     },
     WorkloadInfo {
         name: "watch-compaction",
-        about: "like watch-revisions, while clients discard old revisions",
+        about: "like watch-revisions, but clients also compact old revisions",
         make: |settings| Box::new(Revisions::new(Extra::Compaction, settings)),
         requires: revisions::COMPACTION_REQUIRES,
         checkers: &[],
     },
     WorkloadInfo {
         name: "watch-progress",
-        about: "like watch-revisions, and a watch reports progress only after the changes up to there",
+        about: "like watch-revisions, but also checks that a progress notification never precedes the \
+             changes it covers",
         make: |settings| Box::new(Revisions::new(Extra::Progress, settings)),
         requires: revisions::REQUIRES,
         checkers: &[],
     },
     WorkloadInfo {
         name: "events",
-        about: "watches report every change once and in order, also when a node is created again",
+        about: "watches must report every change exactly once and in order, even if a node is recreated",
         make: |settings| Box::new(events::Events::new(settings)),
         requires: &[
             "open_session",
@@ -214,133 +224,136 @@ pub static ALL: &[WorkloadInfo] = &[
     },
     WorkloadInfo {
         name: "ephemeral",
-        about: "ephemeral nodes exist while their session is open, and are removed soon after it ends",
+        about: "ephemeral nodes must exist while their session is open and disappear soon after it ends",
         make: |settings| Box::new(presence::Presence::ephemeral(settings)),
         requires: &["hold", "holders"],
         checkers: presence::EPHEMERAL_CHECKERS,
     },
     WorkloadInfo {
         name: "membership",
-        about: "a group lists the members that joined and did not leave, while their sessions are open",
+        about: "a group must list every member that has joined, has not left and still has an open session",
         make: |settings| Box::new(presence::Presence::membership(settings)),
         requires: &["join", "leave", "members"],
         checkers: presence::MEMBERSHIP_CHECKERS,
     },
     WorkloadInfo {
         name: "sensors",
-        about: "sensors pass a barrier round by round while their configuration changes",
+        about: "sensors synchronize at a barrier in each round while clients change their configuration",
         make: |settings| Box::new(sensors::Sensors(*settings)),
         requires: &["get", "set"],
         checkers: sensors::checkers::ALL,
     },
     WorkloadInfo {
         name: echo::NAME,
-        about: "Maelstrom's echo: every answer equals its request",
+        about: "Maelstrom's echo: every response must echo its request",
         make: |settings| Box::new(echo::Echoes(*settings)),
         requires: &["echo"],
         checkers: echo::CHECKERS,
     },
     WorkloadInfo {
         name: "broadcast",
-        about: "Maelstrom's broadcast: at the end all nodes have every message",
+        about: "Maelstrom's broadcast: every message must eventually reach all nodes",
         make: |settings| Box::new(Replicated::new(Data::Broadcast, settings)),
         requires: &["topology", "broadcast", "read"],
         checkers: &[],
     },
     WorkloadInfo {
         name: "causal",
-        about: "like broadcast, and no node delivers a message before its causes",
+        about: "like broadcast, but messages must be delivered in causal order",
         make: |settings| Box::new(Replicated::new(Data::Causal, settings)),
         requires: &["topology", "broadcast", "read"],
         checkers: replicated::CAUSAL_ORDER,
     },
     WorkloadInfo {
         name: "g-set",
-        about: "Maelstrom's g-set: at the end all nodes have every element",
+        about: "Maelstrom's g-set: every element must eventually reach all nodes",
         make: |settings| Box::new(Replicated::new(Data::GSet, settings)),
         requires: &["add", "read"],
         checkers: &[],
     },
     WorkloadInfo {
         name: "g-counter",
-        about: "Maelstrom's g-counter: at the end all nodes have the sum of all additions",
+        about: "Maelstrom's g-counter: all nodes must converge on the sum of all increments",
         make: |settings| Box::new(Replicated::new(Data::GCounter, settings)),
         requires: &["add", "read"],
         checkers: replicated::FINAL_SUM,
     },
     WorkloadInfo {
         name: "pn-counter",
-        about: "Maelstrom's pn-counter: like g-counter, with negative additions too",
+        about: "Maelstrom's pn-counter: like g-counter, but with decrements as well",
         make: |settings| Box::new(Replicated::new(Data::PnCounter, settings)),
         requires: &["add", "read"],
         checkers: &[],
     },
     WorkloadInfo {
         name: "mutex",
-        about: "all clients compete for a few locks; measures waiting time, fairness and messages",
+        about: "all clients contend for a few locks; measures waiting time, fairness and message count",
         make: |settings| Box::new(mutex::Mutex::new(settings)),
         requires: lock::REQUIRES,
         checkers: &[],
     },
     WorkloadInfo {
         name: "deadlock",
-        about: "like mutex, but clients take two locks in any order",
+        about: "like mutex, but clients acquire two locks in arbitrary order",
         make: |settings| Box::new(mutex::Mutex::with_deadlocks(settings)),
         requires: lock::REQUIRES,
         checkers: &[],
     },
     WorkloadInfo {
         name: "detection",
-        about: "failure detectors suspect crashed nodes in time, and others only with a reason",
+        about: "failure detectors must suspect crashed nodes promptly and must not suspect live nodes \
+             without cause",
         make: |settings| Box::new(detection::Detection(*settings)),
         requires: detection::REQUIRES,
         checkers: detection::CHECKERS,
     },
     WorkloadInfo {
         name: "lookup",
-        about: "keys of a distributed hash table are not lost, and move only when they must",
+        about: "a distributed hash table must not lose keys or move them unnecessarily",
         make: |settings| Box::new(lookup::Lookup(*settings)),
         requires: lookup::REQUIRES,
         checkers: lookup::CHECKERS,
     },
     WorkloadInfo {
         name: "durability",
-        about: "chains of cas; finds and counts acknowledged writes that are lost",
+        about: "chains of compare-and-set operations that detect and count lost acknowledged writes",
         make: |settings| Box::new(durability::Durability::new(settings)),
         requires: &["read", "cas"],
         checkers: durability::CHECKERS,
     },
     WorkloadInfo {
         name: "read-write",
-        about: "reads and writes, judged by what the target promises: authentic, monotonic, regular or atomic",
+        about: "reads and writes, checked against the target's declared guarantee: authentic, monotonic, \
+             regular or atomic",
         make: |settings| Box::new(read_write::ReadWrite(register::Register::new(settings))),
         requires: read_write::REQUIRES,
         checkers: read_write::CHECKERS,
     },
     WorkloadInfo {
         name: "payments",
-        about: "coins are spent twice; one payment of each is confirmed, for good",
+        about: "clients try to double-spend coins; exactly one payment per coin must be permanently \
+             confirmed",
         make: |settings| Box::new(payments::Payments(*settings)),
         requires: payments::REQUIRES,
         checkers: payments::CHECKERS,
     },
     WorkloadInfo {
         name: "word-count",
-        about: "batch jobs, whose output must be that of a sequential program",
+        about: "batch jobs whose output must match a sequential execution",
         make: |settings| Box::new(word_count::WordCount(*settings)),
         requires: word_count::REQUIRES,
         checkers: word_count::CHECKERS,
     },
     WorkloadInfo {
         name: "plain-register",
-        about: "as register, without cas",
+        about: "like register, but without compare-and-set",
         make: |settings| Box::new(register::Variant::Plain(register::Register::new(settings))),
         requires: read_write::REQUIRES,
         checkers: &[],
     },
     WorkloadInfo {
         name: "lin-kv",
-        about: "as register, with numbers as keys, as in Maelstrom",
+        about: "like register, but with numeric keys, as in Maelstrom",
         make: |settings| Box::new(register::Variant::LinKv(register::Register::new(settings))),
         requires: register::REQUIRES,
         checkers: &[],
@@ -368,28 +381,29 @@ pub static ALL: &[WorkloadInfo] = &[
     },
     WorkloadInfo {
         name: "list-append",
-        about: "transactions that append to lists and read them; they must keep their isolation level",
+        about: "transactions that read and append to lists, checked against the claimed isolation level",
         make: |settings| Box::new(Transactions::new(Pattern::ListAppend, *settings)),
         requires: transactions::REQUIRES,
         checkers: transactions::CHECKERS,
     },
     WorkloadInfo {
         name: "rw-register",
-        about: "transactions that write unique values and read them",
+        about: "transactions that read registers and write unique values to them",
         make: |settings| Box::new(Transactions::new(Pattern::RwRegister, *settings)),
         requires: transactions::REQUIRES,
         checkers: &[],
     },
     WorkloadInfo {
         name: "mini-transactions",
-        about: "short transactions that read each key before they write it, so that no search is needed",
+        about: "short transactions that read each key before writing it, so the checker does not have to \
+             search",
         make: |settings| Box::new(Transactions::new(Pattern::Mini, *settings)),
         requires: transactions::REQUIRES,
         checkers: &[],
     },
     WorkloadInfo {
         name: "long-fork",
-        about: "single writes, and reads of groups of keys, which must agree on their order",
+        about: "single-key writes and multi-key reads; all reads must agree on the order of the writes",
         make: |settings| Box::new(Transactions::new(Pattern::LongFork, *settings)),
         requires: transactions::REQUIRES,
         checkers: &[],
@@ -403,14 +417,14 @@ pub static ALL: &[WorkloadInfo] = &[
     },
     WorkloadInfo {
         name: "txn-list-append",
-        about: "list-append, by Maelstrom's name",
+        about: "Maelstrom's name for list-append",
         make: |settings| Box::new(Transactions::new(Pattern::ListAppend, *settings)),
         requires: transactions::REQUIRES,
         checkers: &[],
     },
     WorkloadInfo {
         name: "txn-rw-register",
-        about: "rw-register, by Maelstrom's name",
+        about: "Maelstrom's name for rw-register",
         make: |settings| Box::new(Transactions::new(Pattern::RwRegister, *settings)),
         requires: transactions::REQUIRES,
         checkers: &[],
@@ -424,24 +438,25 @@ pub static ALL: &[WorkloadInfo] = &[
     },
     WorkloadInfo {
         name: "scan",
-        about: "scans of ranges while keys are written and deleted; the store must be a linearizable ordered map",
+        about: "range scans concurrent with writes and deletes; the store must be a linearizable ordered \
+             map",
         make: |settings| Box::new(scan::Scans::new(settings)),
         requires: scan::REQUIRES,
         checkers: &[],
     },
     WorkloadInfo {
         name: "txn-scan",
-        about: "transactions that read a range of keys and insert a key; finds phantoms",
+        about: "transactions that read a key range and insert a key; detects phantoms",
         make: |settings| Box::new(Transactions::new(Pattern::Scan, *settings)),
         requires: transactions::SCAN_REQUIRES,
         checkers: &[],
     },
 ];
 
-/// The sections that workloads add to the report of a run, in the order in which it shows them.
+/// The sections that workloads add to a run's report, in display order.
 pub static SECTIONS: &[Section] = &[sensors::rounds::SECTION];
 
-/// The workload with this name.
+/// Looks up a workload by name.
 pub fn find(name: &str) -> Option<&'static WorkloadInfo> {
     ALL.iter().find(|workload| workload.name == name)
 }

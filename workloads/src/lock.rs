@@ -1,7 +1,7 @@
-//! Locks with fencing tokens: a client that acquired a lock releases it with the token it got.
+//! Locks with fencing tokens: a client acquires a lock and releases it with the token that it received.
 //!
-//! A lock is lost when its session ends, so a client may lose it before it releases it. But tokens must increase with
-//! every holder, and a client that released a lock successfully must have held it until then.
+//! A lock is lost when its session ends, which can happen before the client releases it. However, tokens must
+//! increase with every holder, and a client that releases a lock successfully must have held it until then.
 
 use std::time::Duration;
 
@@ -19,14 +19,14 @@ use crate::shared::settings::{MIN_TIMEOUT, is_gone, lenient_stats, request_key, 
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = LockRequest::TYPES;
 
-/// The generators and checkers of the workload `lock`.
+/// The `lock` workload.
 pub struct Lock {
     settings: WorkloadSettings,
     keys: Keys,
 }
 
 impl Lock {
-    /// A workload with these settings: one lock for every two clients, because waiting clients time out.
+    /// Creates the workload, with one lock for every two clients because waiting clients time out.
     pub fn new(settings: &WorkloadSettings) -> Self {
         let locks = (settings.threads as u64).div_ceil(2).max(1);
         Self { settings: *settings, keys: Keys::new(locks, 300, settings) }

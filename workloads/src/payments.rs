@@ -29,17 +29,17 @@ const CONFIRM_NS: u64 = 9_000_000_000;
 pub(crate) static CHECKERS: &[CheckerInfo] = &[
     CheckerInfo {
         name: "no-double-spend",
-        about: "a coin is never confirmed for two receivers",
+        about: "a coin is never confirmed for two different recipients",
         make: |_| Box::new(NoDoubleSpend),
     },
     CheckerInfo {
         name: "ledger-grows",
-        about: "in the end every coin that was spent is confirmed",
+        about: "every spent coin is eventually confirmed",
         make: |_| Box::new(LedgerGrows),
     },
 ];
 
-/// The generators and checkers of the workload `payments`.
+/// The `payments` workload.
 pub struct Payments(pub WorkloadSettings);
 
 fn ledger() -> Op {
@@ -129,7 +129,8 @@ impl Checker for NoDoubleSpend {
                 let (other, earlier) = *first.entry(coin).or_insert((to, read));
                 if other != to && reported.insert(coin) {
                     findings.broken("double-spend", || {
-                        message!("coin {coin} was spent twice: {} confirmed it for receiver {other}, and {} for receiver {to}", node_of(earlier), node_of(read)).with([wrong(read)])
+                        message!("coin {coin} was spent twice: {} confirmed it for recipient {other}, and \
+                             {} for recipient {to}", node_of(earlier), node_of(read)).with([wrong(read)])
                     });
                 }
             }
@@ -167,13 +168,14 @@ impl Checker for LedgerGrows {
                 .find(|pay| payment(&pay.input).is_some_and(|(coin, _)| !coins.contains_key(&coin)))
             {
                 findings.broken("never-confirmed", || {
-                    message!("{} accepted a payment with coin {}{}, but {} had not confirmed any{}; each must get into the ledger", node_of(lost), &lost.input[0], events(lost), node_of(read), events(read)).with([wrong(read)])
+                    message!("{} accepted a payment with coin {}{}, but {} had not confirmed any payment \
+                         with that coin{}; every spent coin must reach the ledger", node_of(lost), &lost.input[0], events(lost), node_of(read), events(read)).with([wrong(read)])
                 });
             }
         }
         if last.is_empty() {
             findings.unknown("nothing", || {
-                "the ledger was not read long enough after the last payment".to_owned()
+                "no ledger read occurred long enough after the last payment".to_owned()
             });
         }
         findings.conclude()
@@ -193,13 +195,13 @@ impl Checker for LedgerGrows {
             Metric::quality("growth", "confirmed blocks", Unit::PerSecond, height / seconds),
             Metric::cost(
                 "reorganisations",
-                "reorganisations per node and minute",
+                "reorganisations per node per minute",
                 Unit::Count,
                 depths().count() as f64 * 60.0 / seconds / f64::from(run.nodes),
             ),
             Metric::cost(
                 "deepest",
-                "blocks given up in the deepest one",
+                "maximum reorganisation depth",
                 Unit::Count,
                 depths().fold(0.0, f64::max),
             ),

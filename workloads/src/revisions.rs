@@ -1,10 +1,12 @@
-//! Watches of a store with revisions: clients put and delete a few keys, and watch them for a moment now and then.
+//! Watches on a store with revisions: clients put and delete a few keys and occasionally open a short-lived
+//! watch on them.
 //!
-//! Most watches resume where the last one of their client ended, often at another node. Together they cover the whole
-//! history, and each must first catch up and then follow the present. The others watch one key from a recent revision,
-//! or begin now. The checker `watch` has the guarantees.
+//! Most watches resume where the client's previous watch ended, often on a different node. Together they
+//! cover the whole history, and each must catch up before streaming live changes. The rest watch a single key
+//! from a recent revision, or start at the current revision. See the `watch` checker for the guarantees.
 //!
-//! Compactions and requests for progress are in workloads of their own, so that a bug in one of them hides no other.
+//! Compactions and progress requests have separate workloads, so that a bug in one feature does not mask
+//! another.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,8 +1,8 @@
-//! Scans of ranges, while keys are written and deleted. The store must be a linearizable ordered map.
+//! Range scans concurrent with writes and deletes. The store must be a linearizable ordered map.
 //!
-//! A scan connects all keys of its range, so they cannot be checked alone. Each operation therefore stays in one small
-//! [group of keys](crate::shared::ranges), which is the object of the history. Only a few groups are in use at a time, and they
-//! are soon replaced by new ones.
+//! A scan couples all keys in its range, so they cannot be checked independently. Each operation is therefore
+//! confined to one small [group of keys](crate::shared::ranges), which the history treats as a single object.
+//! Only a few groups are active at a time, and they are retired quickly.
 
 use ordalia_checker::{Checker, models};
 use ordalia_generator::generators::ClientGenerator;
@@ -28,10 +28,11 @@ const ACTIVE_KEYS: u64 = 4 * GROUP_KEYS;
 /// The approximate number of operations after which a group is replaced.
 const GROUP_OPERATIONS: u64 = 120;
 
-/// The most clients for each group in use. The time of a check grows exponentially with the concurrent writes of a group.
+/// The maximum number of clients per active group. Checking time is exponential in a group's concurrent
+/// writes.
 const CLIENTS_PER_GROUP: u64 = 4;
 
-/// The generators and checkers of the workload `scan`.
+/// The generators and checkers for the `scan` workload.
 pub(crate) struct Scans {
     settings: WorkloadSettings,
     groups: Keys,

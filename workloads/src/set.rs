@@ -1,7 +1,8 @@
-//! `set`: Jepsen's test for lost writes, on any key-value store. Each key is written once, and read at the end.
+//! `set`: Jepsen's lost-write test, for any key-value store. Each key is written once and read at the end.
 //!
-//! Each key is read at every serving node. A write that is late is not lost, so a node that lacks a key is read again until it has
-//! caught up or has stopped making progress. That is how an eventually consistent system passes without a setting for its lag.
+//! Each key is read from every serving node. A delayed write is not a lost write, so a node that is missing a
+//! key is read again until it catches up or stops making progress. This lets an eventually consistent system
+//! pass without configuring its replication lag.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -32,11 +33,11 @@ const SETTLE_NS: u64 = 1_000_000_000;
 /// The checker of this workload.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: "lost-writes",
-    about: "a key that was written once has its value at the end, if the write was acknowledged",
+    about: "every acknowledged write to a write-once key is visible in the final reads",
     make: |_| Box::new(LostWrites),
 }];
 
-/// The generators and checkers of the workload `set`.
+/// The `set` workload.
 pub struct Set {
     settings: WorkloadSettings,
     /// The numbers of the keys whose write was acknowledged.
@@ -116,7 +117,8 @@ struct Fates<'a> {
     late: usize,
     /// The number of writes that one node has missed, and that only another node was asked for later, which had them.
     disputed: usize,
-    /// The number of writes that a final read has missed, and that no later read has answered for. They may have arrived since.
+    /// The number of writes that a final read missed and no later read accounted for. They may have arrived
+    /// since.
     unconfirmed: usize,
     /// Whether a key was asked for again after a final read had missed it. A history from elsewhere may read each key only once.
     has_second_reads: bool,
@@ -156,7 +158,8 @@ impl<'a> Fates<'a> {
                 continue;
             }
 
-            // Only answers that were asked for after the write say something about it. During the load, they may be stale.
+            // Only reads invoked after the write reveal anything about it. During the load phase, they may be
+            // stale.
             reads.retain(|read| Some(read.invoked_ns) >= write.completed_ns);
             reads.retain(|read| read.invoked_ns >= last_write_ns || !read.output.is_null());
             // A read before the replicas have settled counts only if the key has no later one.
@@ -169,8 +172,9 @@ impl<'a> Fates<'a> {
         fates
     }
 
-    /// Decides the fate of one write from the answered final reads of its key, which are in the order of their invocations.
-    /// `is_confirmed` is false if the key's last read got no response, or if the key was not read again although others were.
+    /// Determines a write's fate from its key's completed final reads, which are in invocation order.
+    /// `is_confirmed` is false if the key's last read received no response, or if other keys were reread but
+    /// this one was not.
     fn add(
         &mut self,
         write: &'a Operation,
@@ -295,8 +299,8 @@ fn describe_unread(unread: usize, acknowledged: usize, operations: &[Operation])
     let reads = operations.iter().rev().filter(|operation| operation.f == "read");
     let mut errors = reads.filter(|read| read.outcome != Outcome::Ok).filter_map(|read| read.error.as_ref());
     let cause = match errors.next() {
-        Some(error) => format!("the last error of a read was {error}"),
-        None => "the final phase has ended before their reads, and a longer --liveness gives it more time"
+        Some(error) => format!("the last read error was {error}"),
+        None => "the final phase ended before they were read; increase --liveness to allow more time"
             .to_owned(),
     };
     let writes = many(acknowledged, "acknowledged write");
@@ -342,7 +346,7 @@ impl Checker for LostWrites {
         // Of the reads with an unexpected value only the first is reported.
         if let Some(read) = unexpected.first() {
             let reason = message!(
-                "{}{} found a value whose write had failed, or that nobody wrote",
+                "{}{} found a value whose write had failed or was never attempted",
                 key_prefix(read.key.as_ref()),
                 wrong(read)
             );
@@ -352,7 +356,7 @@ impl Checker for LostWrites {
             judgement.unknown("unread", describe_unread(unread, acknowledged, &seen.operations));
         } else if unjudged > 0 || acknowledged == 0 {
             let found = format!(
-                "{} and {} without that",
+                "{} and {} that could not be checked",
                 many(acknowledged, "acknowledged write"),
                 many(unjudged, "key")
             );
@@ -361,19 +365,20 @@ impl Checker for LostWrites {
         }
         if disputed > 0 {
             let writes = many(disputed, "write");
-            let why = format!("a node has missed {writes} that another node has, and was not asked again");
+            let why = format!("a node was missing {writes} present on another node, and was not queried again");
             judgement.unknown("unread", why);
         }
         if unconfirmed > 0 {
             let writes = many(unconfirmed, "write");
             let why = format!(
-                "a final read has missed {writes}, which may be late or lost, because no later read was answered"
+                "a final read missed {writes}, which may be either delayed or lost because no later \
+                 read succeeded"
             );
             judgement.unknown("unread", why);
         }
         if judgement.valid == Verdict::Valid && late > 0 {
             let note = format!(
-                "a final read has missed {}, which the same node has shown later",
+                "a final read missed {}, which the same node returned later",
                 many(late, "write")
             );
             judgement.set(&Note { note });
@@ -558,7 +563,7 @@ mod tests {
         assert_eq!(Vec::from_iter(metrics.iter().map(|metric| metric.name.as_str())), ["unread"]);
         assert_eq!(
             describe_unread(1, 1, &history.operations),
-            "1 of 1 acknowledged write could not be read, and may be lost; the last error of a read was http-500"
+            "1 of 1 acknowledged write could not be read, and may be lost; the last read error was http-500"
         );
     }
 }

@@ -1,7 +1,7 @@
-//! Keys that are deleted and created again. Each key must be linearizable.
+//! Keys that are repeatedly deleted and recreated. Each key must be linearizable.
 //!
-//! The workload `transfer` does the same while clients ask the leader to transfer its leadership to another node. After
-//! each transfer every client first reads, so that all nodes with clients are read under the new leader.
+//! The `transfer` workload does the same while clients request leadership transfers. After each transfer,
+//! every client starts with a read, so that every node with clients is read under the new leader.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ pub(crate) const TRANSFER: &str = "transfer";
 pub(crate) const STORE_REQUIRES: &[&str] = &["read", "write", "cas", "delete"];
 pub(crate) const TRANSFER_REQUIRES: &[&str] = KvRequest::TYPES;
 
-/// The generators and checkers of the workloads `store` and `transfer`.
+/// The `store` and `transfer` workloads.
 pub struct Store {
     settings: WorkloadSettings,
     keys: Keys,
@@ -36,12 +36,12 @@ pub struct Store {
 }
 
 impl Store {
-    /// The workload `store`.
+    /// Creates the `store` workload.
     pub fn without_transfers(settings: &WorkloadSettings) -> Self {
         Self { settings: *settings, keys: Keys::new(4, 150, settings), has_transfers: false }
     }
 
-    /// The workload `transfer`.
+    /// Creates the `transfer` workload.
     pub fn with_transfers(settings: &WorkloadSettings) -> Self {
         Self { has_transfers: true, ..Self::without_transfers(settings) }
     }

@@ -10,7 +10,7 @@ use crate::shared::settings::{lenient_stats, with_general};
 
 const GENERATE: Op = Op { f: "generate", key: None, value: Value::Null };
 
-/// The generators and checkers of the workload `unique-ids`.
+/// The `unique-ids` workload.
 pub struct UniqueIds(pub WorkloadSettings);
 
 impl Workload for UniqueIds {

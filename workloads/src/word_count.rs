@@ -1,6 +1,6 @@
-//! `word-count`: clients run batch jobs, whose output must be that of a sequential program.
+//! `word-count`: clients run batch jobs whose output must match a sequential execution.
 //!
-//! Source of the property: Dean and Ghemawat, *MapReduce*, OSDI 2004, §3.3.
+//! Source: Dean and Ghemawat, *MapReduce*, OSDI 2004, §3.3.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -27,11 +27,11 @@ const DEFAULT_RATE: f64 = 20.0;
 /// The checker of this workload.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: "sequential-output",
-    about: "the output of a job is that of a sequential program",
+    about: "each job's output matches a sequential execution",
     make: |_| Box::new(SequentialOutput),
 }];
 
-/// The generators and checkers of the workload `word-count`.
+/// The `word-count` workload.
 pub struct WordCount(pub WorkloadSettings);
 
 impl WordCount {
@@ -103,7 +103,7 @@ impl Checker for SequentialOutput {
         }
         for (job, why) in jobs.filter_map(|job| Some((job, difference(job)?))) {
             findings.broken("wrong-output", || {
-                message!("{} {}; its output must be that of a sequential run", wrong(job), why)
+                message!("{} {}; its output must match a sequential execution", wrong(job), why)
             });
         }
         findings.conclude()
@@ -120,12 +120,12 @@ fn difference(job: &Operation) -> Option<Message> {
             Some(count) if line[1] == count => {}
             Some(count) => {
                 return Some(message!(
-                    "counted {} of the word {}, but there are {count}",
+                    "counted {} occurrences of the word {}, but there are {count}",
                     found(&line[1]),
                     show(&line[0])
                 ));
             }
-            None => return Some(message!("has a line too many for the word {}", show(&line[0]))),
+            None => return Some(message!("has an extra line for the word {}", show(&line[0]))),
         }
     }
     expected.keys().next().map(|word| message!("has no line for the word {word:?}"))

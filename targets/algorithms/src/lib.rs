@@ -1,4 +1,5 @@
-//! Textbook algorithms as targets. Each has a directory with a README that names its paper, its claims and its planted bugs.
+//! Textbook algorithms as targets. Each has a directory with a README that lists its paper, claims and
+//! planted bugs.
 
 pub mod block_store;
 pub mod byzantine_register;

@@ -1,30 +1,30 @@
-//! The defects of the service that can be planted, in addition to those of the Raft core. Commands carry them, so that
-//! all nodes apply a command in the same way.
+//! The bugs that can be planted in the service, in addition to the Raft core's. Each command carries the
+//! planted bugs, so that all nodes apply it in the same way.
 
 ordalia_node::bugs! {
     LostWatch = "lost-watch",
-        "watch events are discarded once they were sent, whether or not the client received them";
+        "watch events are discarded once sent, whether or not the client received them";
     EphemeralLeak = "ephemeral-leak",
-        "a leader that ends a session removes only the ephemeral nodes that were created in its own term";
+        "a leader that expires a session removes only the ephemeral nodes created during its own term";
     EarlyExpiry = "early-expiry",
-        "a new leader does not restart the time-outs of the sessions";
+        "a new leader does not reset the session timeouts";
     // The defect is only visible with local reads and without agents: reads through the leader are always fresh, and an
     // agent may use two members.
     StaleSync = "stale-sync",
-        "sync is answered by the local node from its applied state",
+        "a node serves sync locally from its applied state",
         with "reads" = "local", with "ensemble" = "9";
     DoubleCreate = "double-create",
-        "each node remembers only its own numbered writes, so that another node applies a retry again";
+        "each node deduplicates only its own writes, so a retry through another node is applied twice";
     VersionIgnored = "version-ignored",
-        "a set within a multi does not compare versions";
+        "a set within a multi skips its version check";
     HalfMulti = "half-multi",
-        "a multi that is refused keeps the writes before the refused one";
+        "a rejected multi does not roll back its earlier writes";
     SequenceReused = "sequence-reused",
-        "the number of a sequential node is computed from the number of its siblings";
+        "a sequential node's number is derived from its sibling count";
     OldOwner = "old-owner",
-        "a session that ends also removes nodes that were removed and created again by others";
+        "ending a session also removes nodes that other clients have since deleted and recreated";
     WatchRemoved = "watch-removed",
-        "a persistent watch ends when its node is removed";
+        "a persistent watch is dropped when its node is removed";
     WatchReplaced = "watch-replaced",
-        "a one-shot watch replaces the persistent watch that its session has on the node";
+        "a one-shot watch replaces the session's persistent watch on the same node";
 }

@@ -7,23 +7,23 @@ use ordalia_node::{Group, NodeConfig, NodeId, StartError};
 
 use crate::options;
 
-/// The members of the ensemble.
+/// Returns the members of the ensemble.
 ///
 /// # Errors
-/// Fails if the option `ensemble` is not a valid number of nodes.
+/// Fails if the `ensemble` option is not a valid number of nodes.
 pub fn members(config: &NodeConfig) -> Result<Vec<NodeId>, StartError> {
     Ok(options::members(&config.nodes, options::ensemble(&config.options)?).to_vec())
 }
 
-/// The nodes with which a node communicates: a member with all, any other node only with members.
+/// Returns a node's peers. Members communicate with all nodes, and other nodes only with members.
 pub fn neighbours(config: &NodeConfig) -> Vec<NodeId> {
     let members = members(config).unwrap_or_else(|_| config.nodes.clone());
     let is_member = members.contains(&config.id);
     config.peers().filter(|peer| is_member || members.contains(peer)).collect()
 }
 
-/// The groups of the cluster: the ensemble, and the other nodes under the name `others`. Either the ensemble or the
-/// others accept clients; without other nodes the ensemble always does.
+/// Returns the cluster's node groups: the ensemble, and the remaining nodes under the name `others`. Only one
+/// group serves clients, and it is always the ensemble if there are no other nodes.
 pub fn groups(
     nodes: u16,
     options: &BTreeMap<String, String>,
@@ -43,10 +43,10 @@ pub fn groups(
     groups
 }
 
-/// Checks that there are nodes outside of the ensemble, for a target that needs them.
+/// Checks that there are nodes outside the ensemble, for targets that require them.
 ///
 /// # Errors
-/// Fails if all nodes are members of the ensemble. The message names the expected number of nodes.
+/// Fails if all nodes are ensemble members. The message specifies the expected number of nodes.
 pub fn check_others(nodes: u16, options: &BTreeMap<String, String>, other: &str) -> Result<(), String> {
     let ensemble = options::ensemble(options).unwrap_or(3);
     if u64::from(nodes) > ensemble {

@@ -1,14 +1,16 @@
-//! A coordination service like ZooKeeper, on the Raft core that several targets share.
+//! A ZooKeeper-like coordination service, built on the shared Raft core.
 //!
-//! The first nodes of the cluster are the *ensemble*: each has the whole [`tree`], with its sessions and watches, as a
-//! replicated state machine. The other nodes are *agents*: they accept clients and send requests to the ensemble.
-//! [`Ensemble`] is one member, which any node can [`embed`]. [`Coordination`] is the node of the harness, a member or
-//! an agent. A [`client`] has sessions with the ensemble, and [`recipes`] are built on sessions: locks, elections,
-//! barriers.
+//! The first nodes in the cluster form the *ensemble*, which runs the whole [`tree`], including its sessions
+//! and watches, as a replicated state machine. The remaining nodes are *agents*, which serve clients by
+//! sending requests to the ensemble. [`Ensemble`] is a single member, which any node can [`embed`].
+//! [`Coordination`] is the Ordalia node, which acts as either a member or an agent. A [`client`] maintains
+//! sessions with the ensemble, and [`recipes`] such as locks, elections and barriers are built on those
+//! sessions.
 //!
-//! Source: Hunt, Konar, Junqueira and Reed, *ZooKeeper: Wait-free coordination for Internet-scale systems*, USENIX ATC
-//! 2010. Differences: every member answers reads linearizably, except with local reads; watches survive when a session
-//! switches to another member; heartbeats are not written to the log.
+//! Source: Hunt, Konar, Junqueira and Reed, *ZooKeeper: Wait-free coordination for Internet-scale systems*,
+//! USENIX ATC 2010. Differences from the paper: every member serves linearizable reads unless local reads are
+//! enabled; watches survive when a session moves to another member; and heartbeats are not written to the
+//! log.
 
 pub mod agent;
 pub mod bugs;

@@ -11,7 +11,7 @@ use crate::{Answer, Request, Tree};
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", content = "of", rename_all = "snake_case")]
 pub enum Message {
-    /// A message of Raft, between members.
+    /// A Raft message between members.
     Raft(ordalia_raft::message::Message<Tree>),
     /// A request to a member.
     Ask {
@@ -20,39 +20,40 @@ pub enum Message {
         /// The request to execute.
         request: CoordinationRequest,
     },
-    /// A member's answer to [`Ask`](Self::Ask).
+    /// A member's response to [`Ask`](Self::Ask).
     Answer {
         /// The request's number.
         id: u64,
-        /// The answer, or an error.
+        /// The response or error.
         result: Result<CoordinationAnswer, Refusal>,
     },
-    /// A request of the sender's client, forwarded to a member.
+    /// A client request that the sender forwards to a member.
     Relay {
         /// The request's number.
         id: u64,
         /// The client's request.
         request: Request,
-        /// The incarnation of the member that may execute it, if it is a write. Another one answers with
-        /// [`Incarnation`](Self::Incarnation), because it does not know whether a copy was executed before its start.
+        /// For a write, the member incarnation that may execute it. Any other incarnation responds with
+        /// [`Incarnation`](Self::Incarnation), because it cannot tell whether a copy was executed before it
+        /// started.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         incarnation: Option<u64>,
     },
-    /// A member's answer to a relayed write that was not meant for its incarnation.
+    /// A member's response to a relayed write that was addressed to a different incarnation.
     Incarnation {
         /// The request's number.
         id: u64,
-        /// The member's present incarnation.
+        /// The member's current incarnation.
         incarnation: u64,
     },
-    /// A member's answer to [`Relay`](Self::Relay).
+    /// A member's response to [`Relay`](Self::Relay).
     Relayed {
         /// The request's number.
         id: u64,
-        /// The answer, or an error.
+        /// The response or error.
         result: Result<Answer, Refusal>,
     },
-    /// Watch events that a member pushes. The message may be lost; then the answer to a heartbeat repeats the events.
+    /// Watch events pushed by a member. If this message is lost, a heartbeat response redelivers the events.
     Events {
         /// The session whose watches fired.
         session: SessionNumber,

@@ -1,4 +1,4 @@
-//! The service as a node of the harness.
+//! The service as an Ordalia node.
 
 use std::collections::BTreeMap;
 use std::convert::identity;
@@ -13,7 +13,7 @@ use crate::agent::{self, Agent};
 use crate::ensemble::{self, Ensemble};
 use crate::{Answer, Message, Request, embed, options, points};
 
-/// One node: a member of the ensemble, or an agent.
+/// A coordination service node: either an ensemble member or an agent.
 #[derive(Debug)]
 pub struct Coordination {
     part: Part,
@@ -28,14 +28,14 @@ enum Part {
 /// The timers of a node, which is a member of the ensemble or an agent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// A timer of a member of the ensemble.
+    /// An ensemble member's timer.
     Member(ensemble::Timer),
-    /// A timer of an agent.
+    /// An agent's timer.
     Agent(agent::Timer),
 }
 
 impl Coordination {
-    /// The member of the ensemble, if this node is one.
+    /// Returns the ensemble member, if this node is one.
     pub fn member(&self) -> Option<&Ensemble> {
         match &self.part {
             Part::Member(member) => Some(member),
@@ -60,7 +60,7 @@ impl Node for Coordination {
 
     const INFO: NodeInfo = NodeInfo {
         name: "coordination",
-        about: "a coordination service like ZooKeeper: a tree with sessions and watches, replicated by Raft",
+        about: "a ZooKeeper-like coordination service: a tree with sessions and watches, replicated by Raft",
         supports: options::SUPPORTS,
         options: options::INFO,
         bugs: options::BUGS,
@@ -97,7 +97,7 @@ impl Node for Coordination {
         ("lease-kept", &["transfer"]),
     ];
     const CLAIMS: &[Claim] = &[
-        Claim::new("linearizable", "the nodes of the tree are linearizable")
+        Claim::new("linearizable", "each tree node is linearizable")
             .tested_by("versions")
             .fails_with("--reads local", "partition", "local reads"),
         Claim::new("linearizable", "a lock has one holder, and its tokens increase").tested_by("mutex"),

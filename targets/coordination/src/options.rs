@@ -16,14 +16,15 @@ const ENSEMBLE: OptionInfo = OptionInfo {
     ..OptionInfo::new(
         "ensemble",
         "3",
-        "how many nodes replicate the tree; the others are agents, which accept the clients",
+        "the number of nodes that replicate the tree; the rest are agents, which serve clients",
     )
 };
 
-/// All options: the core's and the service's own. Heartbeats are reads, so sessions expire if the leader admits too few.
+/// The options of both the Raft core and the service. Heartbeats are reads, so sessions expire if the leader
+/// admits too few reads.
 pub const INFO: &[OptionInfo] = joined!(ordalia_raft::options::INFO_FOR_TIMELY_READS, &[ENSEMBLE]);
 
-/// All defects: the core's and the service's own.
+/// The bugs that can be planted in the Raft core or the service.
 pub const BUGS: &[BugInfo] = joined!(ordalia_raft::bugs::INFO, bugs::INFO);
 
 /// The types of request that a member of the ensemble supports.
@@ -33,23 +34,23 @@ pub const MEMBERS_SUPPORT: &[&str] =
 /// The types of request that the service supports; recipes need an agent.
 pub const SUPPORTS: &[&str] = joined!(MEMBERS_SUPPORT, RecipeRequest::TYPES);
 
-/// The members of the ensemble: the first `ensemble` nodes.
+/// Returns the ensemble's members, which are the first `ensemble` nodes.
 pub fn members(nodes: &[NodeId], ensemble: u64) -> &[NodeId] {
     usize::try_from(ensemble).ok().and_then(|count| nodes.get(..count)).unwrap_or(nodes)
 }
 
-/// The number of members.
+/// Returns the ensemble size.
 ///
 /// # Errors
-/// Fails if the value of the option `ensemble` is not a positive number.
+/// Fails if the `ensemble` option is not a positive number.
 pub fn ensemble(options: &BTreeMap<String, String>) -> Result<u64, StartError> {
     ENSEMBLE.read_number(options, 1..)
 }
 
-/// Reads the service's options and defects, and the core's, among those of a target.
+/// Parses the options and planted bugs for the service and the Raft core from a node's configuration.
 ///
 /// # Errors
-/// Fails if a value is invalid. The message names the expected values.
+/// Fails if a value is invalid. The message lists the expected values.
 pub fn parse(config: &NodeConfig) -> Result<Settings, StartError> {
     Ok(Settings { core: ordalia_raft::options::parse(config)?, bugs: Bugs::among(&config.bugs) })
 }

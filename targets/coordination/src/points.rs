@@ -1,4 +1,4 @@
-//! The coverage points of this code, which some run must reach, in the terms of Antithesis's SDK.
+//! This crate's coverage points. As in the Antithesis SDK, each must be reached by at least one run.
 
 use ordalia_node::joined;
 
@@ -20,7 +20,7 @@ const MEMBERS: &[&str] = &[
 /// The coverage points in the agents.
 const AGENTS: &[&str] = &["an agent turned to another member"];
 
-/// The coverage points of a member of the ensemble, including those of the Raft core.
+/// An ensemble member's coverage points, including the Raft core's.
 pub const OF_MEMBERS: &[&str] = joined!(ordalia_raft::POINTS, MEMBERS);
 
 /// All coverage points of the service.

@@ -1,4 +1,4 @@
-//! Requests of clients and their answers, from four vocabularies.
+//! Client requests and responses, combining four vocabularies.
 
 use ordalia_node::{Body, BodyError};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
@@ -21,22 +21,22 @@ pub enum Request {
     Recipe(RecipeRequest),
 }
 
-/// The answer to a client's request.
+/// The response to a client's request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum Answer {
-    /// The answer to a [`Request::Kv`].
+    /// The response to a [`Request::Kv`].
     Kv(KvAnswer),
-    /// The answer to a [`Request::Leader`].
+    /// The response to a [`Request::Leader`].
     Leader(LeaderAnswer),
-    /// The answer to a [`Request::Coordination`].
+    /// The response to a [`Request::Coordination`].
     Coordination(CoordinationAnswer),
-    /// The answer to a [`Request::Recipe`].
+    /// The response to a [`Request::Recipe`].
     Recipe(RecipeAnswer),
 }
 
 impl Request {
-    /// Whether the request changes nothing, so that it can be sent to several members.
+    /// Returns whether the request is read-only and can therefore be sent to several members.
     pub fn is_read_only(&self) -> bool {
         match self {
             Self::Kv(request) => matches!(request, KvRequest::Read { .. }),

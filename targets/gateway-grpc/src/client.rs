@@ -1,4 +1,4 @@
-//! The client of real runs.
+//! The gRPC client used with real processes.
 
 use std::net::SocketAddr;
 use std::time::Duration;

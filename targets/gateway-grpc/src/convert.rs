@@ -1,4 +1,4 @@
-//! Converts between the types of the node and those of `gateway.proto`. Errors say what was expected.
+//! Converts between the node's types and the `gateway.proto` types. Errors describe what was expected.
 
 use ordalia_algorithms::gateway::Message;
 use ordalia_algorithms::state_machine::{Command, CommandId, Outcome};
@@ -56,7 +56,8 @@ pub(crate) fn kv_request(request: proto::Request) -> Result<KvRequest, String> {
         },
         Operation::Delete => KvRequest::Delete { key },
         Operation::Unspecified => return Err(
-            "operation: expected READ, WRITE, CAS or DELETE; is the client made from another gateway.proto?"
+            "operation: expected READ, WRITE, CAS or DELETE; was the client generated from a different \
+             gateway.proto?"
                 .to_owned(),
         ),
     })
@@ -132,7 +133,7 @@ pub(crate) fn peer_body(message: proto::PeerMessage) -> Result<String, String> {
     let name = |id: Option<proto::Id>| {
         id.and_then(|id| Some(CommandId(node(id.gateway)?, id.number))).ok_or("expected an id")
     };
-    let message = match message.kind.ok_or("expected one of the kinds of PeerMessage")? {
+    let message = match message.kind.ok_or("expected a known PeerMessage kind")? {
         Kind::WriteRequest(it) => Message::WriteRequest(Command {
             id: name(it.id)?,
             oldest: it.oldest,

@@ -1,13 +1,16 @@
-//! gRPC for the real processes of the target `gateway`, with the interfaces of `proto/gateway.proto`.
+//! The gRPC transport for running the `gateway` target as real processes, as defined in
+//! `proto/gateway.proto`.
 //!
-//! A node does no I/O, and its host speaks only lines. So each process has a *sidecar* thread that translates:
+//! Nodes perform no I/O, and their host only supports a line-based protocol, so each process runs a *sidecar*
+//! thread that translates:
 //!
 //! ```text
 //! client ────────────────────────── gRPC Call ──────────▶ sidecar ── lines ──▶ node
 //! node ── lines ──▶ sidecar ── gRPC Link ──▶ proxy ──▶ sidecar ── lines ──▶ node
 //! ```
 //!
-//! The proxies see a stream of HTTP/2. They can cut, delay and throttle it, but cannot lose or reorder single messages.
+//! The proxies see an HTTP/2 stream. They can cut, delay and throttle it, but cannot drop or reorder
+//! individual messages.
 
 mod client;
 mod convert;
@@ -30,7 +33,7 @@ use tokio::runtime::Runtime;
 
 /// The usual port of gRPC. Each node has it on a loopback address of its own.
 const PORT: u16 = 50_051;
-/// The most bytes of a message between nodes.
+/// The maximum size of a message between nodes, in bytes.
 const LONGEST_MESSAGE: usize = 32 << 20;
 
 /// How clients and peers reach a node.
@@ -41,8 +44,8 @@ fn grpc_address(listen: SocketAddr) -> SocketAddr {
     (ordalia_runner::placement::own_address(listen), PORT).into()
 }
 
-/// Runs a node with its sidecar, until the node ends. Its log has its gRPC address. The addresses of its peers must be
-/// such addresses too, or those of proxies to them.
+/// Runs a node and its sidecar until the node exits. The node logs its gRPC address. Peer addresses must also
+/// be gRPC addresses, or proxies for them.
 ///
 /// # Errors
 /// Fails if the node or the sidecar cannot start, or if the node fails.

@@ -1,4 +1,4 @@
-//! The sending end of a link: each connection of the node becomes one call of `Link`.
+//! The sending end of a link. Each of the node's connections becomes one `Link` call.
 
 use std::error::Error;
 use std::net::SocketAddr;
@@ -13,7 +13,7 @@ use crate::proto::node_client::NodeClient;
 
 pub(crate) struct Link {
     pub from: NodeId,
-    /// The gRPC address of the peer, or that of the proxy to it.
+    /// The gRPC address of the peer or its proxy.
     pub to: SocketAddr,
     pub token: String,
 }
@@ -31,7 +31,7 @@ impl Link {
     pub async fn serve(self, listener: TcpListener) {
         while let Ok((stream, _)) = listener.accept().await {
             if let Err(error) = self.carry(stream).await {
-                tracing::debug!(to = %self.to, %error, "a gRPC link has ended");
+                tracing::debug!(to = %self.to, %error, "a gRPC link closed");
             }
         }
     }

@@ -18,7 +18,7 @@ use crate::{LONGEST_MESSAGE, convert, proto};
 
 /// Longer than a gateway holds a request.
 const TIMEOUT: Duration = Duration::from_secs(5);
-/// The most bytes of the request of a client: a cas of two values of 1 MB fits.
+/// The maximum client request size, in bytes: enough for a cas with two 1 MB values.
 const LONGEST_REQUEST: usize = 3 << 20;
 
 struct Sidecar {
@@ -34,7 +34,7 @@ pub(crate) async fn serve(listener: TcpListener, settings: HostSettings) {
         .serve_with_incoming(service, TcpIncoming::from(listener).with_nodelay(Some(true)))
         .await
     {
-        tracing::error!(%error, "the gRPC server has ended");
+        tracing::error!(%error, "the gRPC server exited");
     }
 }
 
@@ -78,11 +78,11 @@ impl Node for Sidecar {
         let field = |name| request.metadata().get(name).and_then(|value| value.to_str().ok());
         if field("token") != Some(&self.settings.token) {
             return Err(Status::permission_denied(
-                "only nodes may send this: the token of the run is missing",
+                "only nodes may send this request: the run token is missing",
             ));
         }
         let from = field("from").and_then(|from| from.parse::<NodeId>().ok());
-        let from = from.ok_or_else(|| Status::invalid_argument("expected the metadata from"))?;
+        let from = from.ok_or_else(|| Status::invalid_argument("expected the `from` metadata key"))?;
         let head = peer_head(from, self.settings.config.id, &self.settings.token);
         let mut messages = request.into_inner();
         let mut node = TcpStream::connect(self.settings.listen).await?;

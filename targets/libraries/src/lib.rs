@@ -1,8 +1,10 @@
-//! Consensus libraries of others as targets. They do no I/O themselves, so they run unchanged in the simulator too.
+//! Third-party consensus libraries as targets. They perform no I/O, so they also run unmodified in the
+//! simulator.
 //!
-//! A [`Library`] only orders commands. [`Embedded`] adds the key-value store and its clients.
+//! A [`Library`] only orders commands. [`Embedded`] adds the key-value store and client handling.
 //!
-//! Left out: snapshots, so the logs grow; membership changes; fast reads, so each read is a command.
+//! Not implemented: snapshots (the logs grow without bound), membership changes, and fast reads (every read
+//! goes through the log).
 
 mod omni_paxos;
 mod raft_rs;
@@ -20,19 +22,19 @@ use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-/// The target `raft-rs`.
+/// The `raft-rs` target.
 pub type RaftRs = Embedded<raft_rs::Core>;
-/// The target `omnipaxos`.
+/// The `omnipaxos` target.
 pub type OmniPaxos = Embedded<omni_paxos::Core>;
 
 /// The interval of the ticks by which the libraries measure time.
 const TICK: Duration = Duration::from_millis(25);
 
-/// The adapter of a library.
+/// An adapter for a consensus library.
 pub trait Library: Sized + 'static {
     /// A message between the nodes of the library.
     type Message: Clone + Debug + Send + Serialize + DeserializeOwned + 'static;
-    /// A change of the library's storage.
+    /// A change to the library's storage.
     type Change: Clone + Debug + Send + Serialize + DeserializeOwned + 'static;
     /// The name of the target.
     const NAME: &str;
@@ -41,12 +43,12 @@ pub trait Library: Sized + 'static {
     /// The options of the target.
     const OPTIONS: &[OptionInfo] = &[];
 
-    /// Starts the library with the storage that results from these changes.
+    /// Starts the library, rebuilding its storage from `changes`.
     ///
     /// # Errors
-    /// Fails if the library refuses the configuration or the storage.
+    /// Fails if the library rejects the configuration or the storage.
     fn start(config: &NodeConfig, incarnation: u64, changes: Vec<Self::Change>) -> Result<Self, StartError>;
-    /// Lets one tick pass.
+    /// Advances the library's clock by one tick.
     fn tick(&mut self, env: &mut Env);
     /// Passes a peer's message to the library.
     fn receive(&mut self, from: NodeId, message: Self::Message);
@@ -54,7 +56,7 @@ pub trait Library: Sized + 'static {
     fn propose(&mut self, command: Command);
     /// Stores and sends what the library has produced, and returns the next entries of the log.
     fn drain(&mut self, out: &mut Effects<Embedded<Self>>) -> Vec<Option<Command>>;
-    /// The library's current term, and the leader that it knows.
+    /// Returns the library's current term and known leader.
     fn leader(&self) -> (u64, Option<NodeId>);
 }
 
@@ -67,11 +69,11 @@ pub enum Record<C> {
     Changed(C),
 }
 
-/// The timer that lets one tick of the library pass.
+/// The timer that advances the library by one tick.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Tick;
 
-/// A node with a library.
+/// A node that embeds a consensus library.
 pub struct Embedded<L> {
     id: NodeId,
     library: L,
@@ -162,7 +164,7 @@ impl<L: Library> Node for Embedded<L> {
     }
 
     fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
-        ordalia_node::at_least(2, nodes, "there is nothing to replicate")
+        ordalia_node::at_least(2, nodes, "replication requires more than one node")
     }
 
     fn sizes() -> &'static [u16] {

@@ -1,7 +1,7 @@
-//! The crate `raft` of TiKV, with pre-vote and check-quorum.
+//! An adapter for TiKV's `raft` crate, with pre-vote and check-quorum enabled.
 //!
-//! It draws its election time-outs from the random numbers of its thread. The adapter overwrites them before each tick, so
-//! that a seed repeats a test.
+//! The library samples its election timeouts from the thread-local RNG. The adapter overwrites them before
+//! each tick, so that a seed reproduces a test.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use crate::{Library, RaftRs, Record, node};
 
 const ELECTION_TICKS: usize = 12;
 
-/// An entry of the log: its index, its term and its command.
+/// A log entry: its index, term and command.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Entry(u64, u64, Option<Arc<Command>>);
 
@@ -40,7 +40,8 @@ fn bytes(command: &Command) -> Vec<u8> {
     serde_json::to_vec(command).unwrap_or_default()
 }
 
-/// A message of the library. As JSON it has the fields that are used without snapshots and transfers.
+/// A library message. Its JSON form omits the fields that are used only for snapshots and leadership
+/// transfers.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(from = "Fields", into = "Fields")]
 pub struct Message(Box<eraftpb::Message>);
@@ -103,11 +104,11 @@ impl From<Fields> for Message {
     }
 }
 
-/// New entries, and the term, the vote and the commit index after them.
+/// New entries, with the resulting term, vote and commit index.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Change(Vec<Entry>, [u64; 3]);
 
-/// The adapter of the library raft-rs.
+/// The adapter for the raft-rs library.
 pub struct Core {
     raw: RawNode<MemStorage>,
     election_ticks: usize,
@@ -117,7 +118,7 @@ impl Library for Core {
     type Message = Message;
     type Change = Change;
     const NAME: &str = "raft-rs";
-    const ABOUT: &str = "a key-value store on the crate raft 0.7 of TiKV";
+    const ABOUT: &str = "a key-value store built on TiKV's raft 0.7 crate";
 
     fn start(config: &NodeConfig, _: u64, changes: Vec<Change>) -> Result<Self, StartError> {
         let corrupt = |error: raft::Error| StartError::Corrupt(error.to_string());

@@ -1,4 +1,4 @@
-//! The state machine: a key-value store, Maelstrom's `lin-kv` with a delete and scans.
+//! The key-value state machine: Maelstrom's `lin-kv`, extended with deletes and scans.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -14,7 +14,7 @@ use crate::Answer;
 use crate::scan::RangeQuery;
 use crate::txn::Proposal;
 
-/// A command, which changes the state. On the wire and on disk it is one letter with its arguments.
+/// A command that modifies the state. It is serialized as a single letter followed by its arguments.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// Sets a key.
@@ -31,7 +31,7 @@ pub enum Command {
     Txn(Box<Proposal>),
 }
 
-/// A query, which only reads. On the wire it is a key, or the object of a scan.
+/// A read-only query. It is serialized as either a key or a scan object.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum Query {
@@ -65,7 +65,7 @@ pub enum Response {
     /// The key has this value instead of the expected one.
     #[serde(rename = "m")]
     Mismatch(Value),
-    /// The steps of a transaction, with what they have read.
+    /// A committed transaction's steps, with their read values filled in.
     #[serde(rename = "t")]
     Committed(Vec<MicroOp>),
     /// A transaction had no effect.
@@ -74,11 +74,11 @@ pub enum Response {
 }
 
 impl Response {
-    /// The answer to the client.
+    /// Converts this result into the client's response.
     ///
     /// # Errors
-    /// Fails with `TxnConflict`, `KeyDoesNotExist` or `PreconditionFailed` if the command had no effect. These errors are
-    /// definite.
+    /// Fails with `TxnConflict`, `KeyDoesNotExist` or `PreconditionFailed` if the command had no effect.
+    /// These errors are definite.
     pub fn into_answer(self) -> Result<Answer, Refusal> {
         match self {
             Response::Value(value) => Ok(Answer::Kv(KvAnswer::ReadOk { value })),

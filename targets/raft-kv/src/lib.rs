@@ -1,8 +1,8 @@
-//! A key-value store replicated by Raft, as a node without I/O.
+//! A key-value store replicated by Raft, implemented as an I/O-free node.
 //!
-//! [`ordalia_raft`] is the consensus protocol, [`kv`] the state machine, and [`RaftKv`] makes them a
-//! [`Node`](ordalia_node::Node) of the harness. Options and defects are those of the protocol:
-//! [`ordalia_raft::options`], [`ordalia_raft::bugs`], and those of [`txn`] and [`scan`].
+//! [`ordalia_raft`] is the consensus protocol, [`kv`] is the state machine, and [`RaftKv`] combines them into
+//! an Ordalia [`Node`](ordalia_node::Node). Options and planted bugs are defined in
+//! [`ordalia_raft::options`], [`ordalia_raft::bugs`], [`txn`] and [`scan`].
 
 pub mod kv;
 mod node;

@@ -1,4 +1,4 @@
-//! Raft and the key-value store as a node of the harness.
+//! Combines Raft and the key-value store into an Ordalia node.
 
 use std::collections::BTreeMap;
 use std::convert::identity;
@@ -29,7 +29,7 @@ pub struct RaftKv {
 }
 
 impl RaftKv {
-    /// The protocol's state, for tests and checks of its invariants.
+    /// Returns the protocol state, for tests and invariant checks.
     pub fn raft(&self) -> &Raft<Kv> {
         &self.raft
     }
@@ -197,7 +197,7 @@ fn bounded(command: Command) -> Result<Op<Kv>, Refusal> {
     Ok(Op::Command(command))
 }
 
-/// The protocol's outcome as an answer of the store.
+/// Converts the protocol's outcome into the store's response.
 fn reply(out: &mut Effects<RaftKv>, ticket: Ticket, result: Result<Outcome<Response>, Refusal>) {
     let result = result.and_then(|outcome| match outcome {
         Outcome::Response(response) => response.into_answer(),

@@ -1,4 +1,4 @@
-//! Requests of clients and their answers: to the store, about the leader, and for membership changes.
+//! Client requests and responses for store operations, leader queries and membership changes.
 
 use ordalia_node::{Body, BodyError, Reconfigure, joined};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
@@ -13,33 +13,33 @@ use serde::{Deserialize, Serialize};
 pub enum Request {
     /// A request to the key-value store.
     Kv(KvRequest),
-    /// A scan of a range of keys.
+    /// A range scan.
     Scan(Scan),
     /// A transaction.
     Txn(Txn),
     /// A request about the leader of the cluster.
     Leader(LeaderRequest),
-    /// A request to change the members.
+    /// A membership change request.
     Reconfigure(Reconfigure),
 }
 
-/// The answer to a client's request.
+/// The response to a client's request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
 pub enum Answer {
-    /// The answer to a [`Request::Kv`].
+    /// The response to a [`Request::Kv`].
     Kv(KvAnswer),
-    /// The answer to a [`Request::Scan`].
+    /// The response to a [`Request::Scan`].
     Scan(ScanOk),
-    /// The answer to a [`Request::Txn`].
+    /// The response to a [`Request::Txn`].
     Txn(TxnOk),
-    /// The answer to a [`Request::Leader`].
+    /// The response to a [`Request::Leader`].
     Leader(LeaderAnswer),
-    /// The answer to a [`Request::Reconfigure`].
+    /// The response to a [`Request::Reconfigure`].
     Reconfigure(ReconfigureOk),
 }
 
-/// The requested members are committed.
+/// Confirms that the requested membership is committed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "type", rename = "reconfigure_ok")]
 pub struct ReconfigureOk {}

@@ -1,4 +1,5 @@
-//! Scans of ranges of keys. A scan is a query, so it is as fresh as a read of one key, and it sees one state.
+//! Range scans. A scan is a query, so it is as fresh as a single-key read and observes a single consistent
+//! state.
 
 use std::collections::BTreeMap;
 
@@ -7,13 +8,14 @@ use ordalia_vocabulary::scan::{Row, Scan};
 use serde::{Deserialize, Serialize};
 
 ordalia_node::bugs! {
-    TornScan = "torn-scan", "the node that is asked reads the first rows of a scan at once, and the leader reads the others later";
+    TornScan = "torn-scan", "the contacted node reads the first rows of a scan immediately, and the leader reads the rest \
+         later";
 }
 
 /// The number of rows that are read too early with the bug `torn-scan`.
 const FIRST_PAGE: usize = 2;
 
-/// A scan on its way to the state machine.
+/// A range scan, as submitted to the state machine.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RangeQuery {
     /// The rows that were read already. There are none without a planted bug.

@@ -1,16 +1,16 @@
 //! Optimistic transactions (Kung and Robinson 1981).
 //!
-//! The node that is asked takes a *snapshot* of the keys from its own state, which may lag. The transaction goes through the
-//! log with it, and is validated there.
+//! The node that receives a transaction takes a *snapshot* of its keys from local state, which may lag. The
+//! transaction and its snapshot then go through the log and are validated when applied.
 //!
-//! | `--isolation` | if a key that it writes has changed | reads | one that only reads |
+//! | `--isolation` | on a write conflict | reads see | a read-only transaction |
 //! |---|---|---|---|
-//! | `strict-serializable` | it aborts | the current state | goes through the log |
-//! | `serializable` | it aborts | the current state | is answered from the snapshot |
-//! | `repeatable-read` | it aborts | the current state, but a range lacks the keys that are new since the snapshot | the same |
-//! | `snapshot-isolation` | it aborts | the snapshot | the same |
-//! | `read-committed` | it writes anyway | the snapshot, until it has written that key | the same |
-//! | `read-uncommitted` | it aborts | the snapshot | also sees the last writes that its node has proposed |
+//! | `strict-serializable` | aborts | the current state | goes through the log |
+//! | `serializable` | aborts | the current state | is served from the snapshot |
+//! | `repeatable-read` | aborts | the current state, but ranges omit keys created since the snapshot | is served from the snapshot |
+//! | `snapshot-isolation` | aborts | the snapshot | is served from the snapshot |
+//! | `read-committed` | writes anyway | the snapshot, until the transaction writes that key | is served from the snapshot |
+//! | `read-uncommitted` | aborts | the snapshot | also sees the latest writes that its node has proposed |
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -30,16 +30,16 @@ const ISOLATIONS: &[&str] = &[
     "read-committed",
     "read-uncommitted",
 ];
-const ISOLATION: OptionInfo = OptionInfo::one_of(txn::ISOLATION, ISOLATIONS, "the isolation of transactions");
+const ISOLATION: OptionInfo = OptionInfo::one_of(txn::ISOLATION, ISOLATIONS, "the transaction isolation level");
 pub(crate) const OPTIONS: &[OptionInfo] = &[ISOLATION];
 
 ordalia_node::bugs! {
-    LostUpdate = "lost-update", "a transaction commits although a key that it has read and written has changed";
-    DirtyRead = "dirty-read", "a transaction sees writes that are only proposed";
+    LostUpdate = "lost-update", "a transaction commits even though a key that it read and wrote was modified concurrently";
+    DirtyRead = "dirty-read", "a transaction sees writes that have been proposed but not committed";
     WriteSkew = "write-skew", "only the keys that a transaction writes are validated";
-    StaleSnapshot = "stale-snapshot", "a transaction that only reads is answered by a node that may lag";
+    StaleSnapshot = "stale-snapshot", "a read-only transaction is served by a node that may be lagging";
     HalfCommit = "half-commit", "only the first key that a transaction writes is stored";
-    Phantom = "phantom", "a transaction commits although a key was inserted into a range that it has read";
+    Phantom = "phantom", "a transaction commits even though a key was inserted into a range that it read";
 }
 
 type Values = BTreeMap<Key, Value>;
@@ -94,7 +94,7 @@ impl Proposer {
         }
     }
 
-    /// The proposal for the log, or else the response at once.
+    /// Returns either a proposal for the log or an immediate response.
     pub fn begin(&mut self, steps: Vec<MicroOp>, state: &Values) -> Result<Proposal, Response> {
         let mut snapshot = current(&steps, state);
         if steps.iter().any(MicroOp::writes) {

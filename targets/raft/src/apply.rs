@@ -1,4 +1,4 @@
-//! Applying committed entries, and answering their clients.
+//! Applies committed entries and responds to their clients.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,12 +12,13 @@ use crate::role::Role;
 use crate::session::Sessions;
 use crate::{Cx, Raft, StateMachine};
 
-/// Answers by node and incarnation, so that each node gets one message.
+/// Responses grouped by node and incarnation, so that each node receives one message.
 type AnswersByNode<R> = BTreeMap<(NodeId, u64), Vec<(u64, Outcome<R>)>>;
 
 impl<S: StateMachine> Raft<S> {
-    /// Applies entries up to the commit index. The leader answers the nodes that forwarded the commands. A node also
-    /// answers its own clients when it applies their commands itself; the first of the two answers counts.
+    /// Applies entries up to the commit index. The leader responds to the nodes that forwarded the commands.
+    /// A node also responds to its own clients when it applies their commands; whichever response comes first
+    /// wins.
     pub(crate) fn apply_committed(&mut self, cx: &mut Cx<'_, S>) {
         let mut answers = BTreeMap::new();
         while self.applied_index < self.commit_index {

@@ -1,12 +1,13 @@
-//! The defects of the core that can be planted.
+//! The bugs that can be planted in the Raft core.
 
 ordalia_node::bugs! {
     AckBeforeCommit = "ack-before-commit",
-        "the leader applies and answers once a command is in its own log, before a majority has it";
+        "the leader applies and acknowledges a command before a majority has stored it";
     StaleRead = "stale-read",
-        "the leader answers reads without confirming that it still leads (and without CheckQuorum)";
+        "the leader serves reads without confirming its leadership (and CheckQuorum is disabled)";
     ForgetVote = "forget-vote",
-        "term and vote are not persisted, a voter forgets its vote, and there is no leader stickiness";
+        "the term and vote are not persisted, voters forget their votes, and leader stickiness is \
+         disabled";
     ForgetLog = "forget-log",
         "entries are acknowledged before they are durable";
     AnyVote = "any-vote",
@@ -14,33 +15,35 @@ ordalia_node::bugs! {
     QuorumOfAlive = "quorum-of-alive",
         "the majority is computed from the recently active nodes, not from the whole cluster";
     CommitOldTerm = "commit-old-term",
-        "a new leader commits entries of older terms by counting replicas (Figure 8), and appends no no-op";
+        "a new leader skips its no-op and commits entries from earlier terms by counting replicas \
+         (Figure 8)";
     TruncateAlways = "truncate-always",
         "followers truncate their log after the leader's entries, even without a conflict";
     ApplyTwice = "apply-twice",
         "retried commands are applied again";
     SnapshotOffByOne = "snapshot-off-by-one",
-        "a snapshot claims to cover one entry more than it does, and that entry is never applied";
+        "a snapshot claims to cover one more entry than it does, so that entry is never applied";
     IgnoreTerm = "ignore-term",
-        "entries of a deposed leader are accepted, even by newer leaders (and there is no CheckQuorum)";
+        "entries from a deposed leader are accepted, even by newer leaders (and CheckQuorum is disabled)";
     LeaseForever = "lease-forever",
-        "a read lease never expires, and there is no CheckQuorum (with --reads lease)", with "reads" = "lease";
+        "read leases never expire, and CheckQuorum is disabled (with --reads lease)", with "reads" = "lease";
     LostSession = "lost-session",
-        "snapshots do not include the client sessions, so that a retried command is applied again";
+        "snapshots omit the client sessions, so a retried command is applied twice";
     NoNoopRead = "no-noop-read",
-        "a new leader serves reads before an entry of its own term is committed";
+        "a new leader serves reads before committing an entry from its own term";
     LeaseKept = "lease-kept",
         "a leader keeps its lease when it transfers its leadership (with --reads lease)", with "reads" = "lease";
 }
 
-/// The defects of membership changes. Only a target that accepts such changes declares them.
+/// The bugs that can be planted in membership changes. Only targets that support membership changes declare
+/// them.
 pub mod membership {
     ordalia_node::bugs! {
         ChangeBeforeCommit = "change-before-commit",
-            "a new leader changes the members before an entry of its own term is committed";
+            "a new leader changes the membership before committing an entry from its own term";
         OverlappingChanges = "overlapping-changes",
-            "a leader adds or removes the next server before the last configuration is committed";
+            "a leader adds or removes a server before the previous configuration is committed";
         ForgetMembers = "forget-members",
-            "a restarted node takes the members from its command line, not from its log and snapshot";
+            "a restarted node reads the membership from its command line instead of its log and snapshot";
     }
 }

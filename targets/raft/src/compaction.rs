@@ -1,9 +1,9 @@
 //! Log compaction: taking and installing snapshots (§7).
 //!
-//! After a number of applied entries a node stores the state machine and the client sessions, and removes the entries
-//! that they cover. It keeps the last few of these, so that a follower that lags a little gets entries and not the
-//! whole state. A follower that lags further gets the snapshot in chunks, one at a time; after a loss the leader
-//! continues from the last chunk that arrived.
+//! After applying a set number of entries, a node snapshots the state machine and client sessions and removes
+//! the entries that the snapshot covers. It retains the last few, so that a slightly lagging follower can
+//! catch up without a full snapshot. A follower that lags further receives the snapshot one chunk at a time;
+//! if a chunk is lost, the leader resumes from the last one that arrived.
 
 use std::sync::Arc;
 
@@ -225,7 +225,7 @@ impl<S: StateMachine> Raft<S> {
         self.complete_from_sessions(cx);
     }
 
-    /// Answers the clients of this node whose commands are covered by an installed snapshot.
+    /// Responds to this node's clients whose commands are covered by an installed snapshot.
     fn complete_from_sessions(&mut self, cx: &mut Cx<'_, S>) {
         let responses = self.sessions.responses(self.gateway.session()).to_vec();
         cx.sometimes("clients were answered from an installed snapshot", !responses.is_empty());

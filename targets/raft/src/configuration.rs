@@ -1,21 +1,21 @@
-//! Configurations: which nodes vote, and so what a majority is (thesis §4.1).
+//! Configurations determine which nodes vote, and therefore what constitutes a majority (thesis §4.1).
 //!
-//! A configuration is an entry of the log. A node uses the latest one in its log, committed or not, and returns to the one
-//! before if that entry is removed. Until the first such entry, all nodes vote.
+//! A configuration is a log entry. A node uses the latest one in its log, committed or not, and reverts to
+//! the previous one if that entry is removed. All nodes vote until the first such entry.
 
 use std::collections::BTreeSet;
 
 use ordalia_node::NodeId;
 use serde::{Deserialize, Serialize};
 
-/// The members of the cluster from an index of the log on.
+/// The cluster's membership, effective from a given log index.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Configuration {
-    /// The index of its entry. A snapshot that covers the entry keeps it.
+    /// The index of the configuration's log entry, which is preserved when a snapshot covers the entry.
     pub index: u64,
-    /// The number of the requested change of which this is a step.
+    /// The number of the membership change request that this configuration is a step towards.
     pub number: u64,
-    /// The nodes that vote, and whose logs count for a commit. There is at least one.
+    /// The nodes that vote and count towards commit quorums. Never empty.
     pub voters: BTreeSet<NodeId>,
 }
 

@@ -1,4 +1,4 @@
-//! The context of a step of the protocol: clock, random numbers and effects.
+//! The context for one protocol step: the clock, RNG and effects.
 
 use std::time::Duration;
 
@@ -9,8 +9,8 @@ use crate::message::{Message, Outcome};
 use crate::record::Record;
 use crate::{Raft, StateMachine, Timer};
 
-/// The effects of the core, which a target's node takes over with [`Effects::embed`]. A request that this node refused
-/// itself is answered with an error, any other with the leader's outcome.
+/// The core's effects, which a target's node adopts with [`Effects::embed`]. A request rejected locally
+/// receives an error; any other receives the leader's outcome.
 impl<S: StateMachine> Emits for Raft<S> {
     type Message = Message<S>;
     type Record = Record<S::Command>;
@@ -25,7 +25,7 @@ pub struct Cx<'a, S: StateMachine> {
 }
 
 impl<'a, S: StateMachine> Cx<'a, S> {
-    /// The context of one step.
+    /// Creates the context for one step.
     pub fn new(env: &'a mut Env, out: &'a mut Effects<Raft<S>>) -> Self {
         Self { env, out }
     }

@@ -1,4 +1,4 @@
-//! The start of a node, and the way of each event to the part of the protocol that handles it.
+//! Node startup, and dispatch of each event to the part of the protocol that handles it.
 
 use ordalia_node::{NodeId, Recovered, StartError};
 

@@ -1,10 +1,11 @@
 //! Elections (§5.2, §5.4.1).
 //!
-//! After an election time-out a node first asks whether it would win (PreVote, thesis §9.6). This does not change its
-//! term, so a partitioned node does not disrupt the cluster when it reconnects. For the same reason voters reject a
-//! candidate if they have heard from a leader within the shortest election time-out (leader stickiness), unless the
-//! leader requested the election itself (thesis §4.2.3, §3.10). Leases depend on this too. A leader that has no contact
-//! with a majority for the longest election time-out steps down (CheckQuorum, thesis §6.2).
+//! After an election timeout, a node first checks whether it would win (PreVote, thesis §9.6). This does not
+//! change its term, so a partitioned node does not disrupt the cluster when it reconnects. For the same
+//! reason, voters reject a candidate if they have heard from a leader within the minimum election timeout
+//! (leader stickiness), unless the leader itself requested the election (thesis §4.2.3, §3.10). Leases also
+//! depend on this. A leader steps down if it loses contact with a majority for the maximum election timeout
+//! (CheckQuorum, thesis §6.2).
 
 use std::collections::BTreeSet;
 
@@ -31,7 +32,7 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Resets the election time-out. Its length is random, so that nodes rarely become candidates at the same time.
+    /// Resets the election timeout. It is randomized so that nodes rarely become candidates at the same time.
     pub(crate) fn reset_election(&mut self, cx: &mut Cx<'_, S>) {
         let after = cx.sample_timeout(self.settings.election_timeout);
         self.election_deadline = cx.now() + after;
@@ -136,8 +137,8 @@ impl<S: StateMachine> Raft<S> {
             self.become_follower(vote.term, None, cx);
         }
 
-        // A node votes for at most one candidate per term, but it repeats its vote if the same candidate asks again.
-        // The check of the candidate's log ensures that the winner has all committed entries.
+        // A node votes for at most one candidate per term, but grants its vote again if the same candidate
+        // retries. Checking the candidate's log ensures that the winner has all committed entries.
         let can_vote = self.voted_for.is_none_or(|voted| voted == from);
         let granted = can_vote && is_up_to_date;
         cx.sometimes("a vote was refused because the candidate's log was behind", !is_up_to_date);
@@ -212,8 +213,8 @@ impl<S: StateMachine> Raft<S> {
 
         cx.out.set_timer(Timer::Heartbeat, self.settings.heartbeat());
 
-        // The no-op announces the new leader and lets it commit the entries of earlier terms. After it come the
-        // unanswered requests of its own clients.
+        // The no-op announces the new leader and lets it commit entries from earlier terms. Pending requests
+        // from its own clients follow.
         self.append_noop(cx);
         self.resend_all(cx);
     }
@@ -242,7 +243,7 @@ impl<S: StateMachine> Raft<S> {
         self.leader = leader;
         self.reset_election(cx);
 
-        // The previous leader may never answer the pending requests of the clients, so the new leader gets them too.
+        // The previous leader may never respond to pending client requests, so resend them to the new leader.
         if has_new_leader {
             self.resend_all(cx);
         }

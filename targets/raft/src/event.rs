@@ -8,23 +8,24 @@ use crate::{Configuration, StateMachine};
 /// The timers of a Raft node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// The election time-out.
+    /// The election timeout.
     Election,
     /// The leader's next round of heartbeats.
     Heartbeat,
-    /// Checks the unanswered client requests.
+    /// Checks the pending client requests.
     Gateway,
 }
 
-/// An input of the protocol.
+/// An input to the protocol.
 #[derive(Clone, Debug)]
 pub enum Event<S: StateMachine> {
     /// A peer's message.
     Message(NodeId, Message<S>),
     /// A client's request.
     Request(Ticket, Op<S>),
-    /// A command of the node itself, without a client. Only a leader accepts it, and not during a leadership transfer;
-    /// otherwise it is dropped. It is never retried: the state machine shows whether it took effect.
+    /// A command issued by the node itself rather than a client. It is dropped unless the node is the leader
+    /// and no leadership transfer is in progress. It is never retried; inspect the state machine to see
+    /// whether it took effect.
     Own(S::Command),
     /// A timer fired.
     Timer(Timer),
@@ -43,6 +44,7 @@ pub(crate) enum Action {
     UpdateLearners,
     /// Appends a configuration.
     Append(Configuration),
-    /// Answers the requests if the change is complete, and steps down if the leader is no member any more.
+    /// Responds to the requests if the change is complete, and steps down if the leader is no longer a
+    /// member.
     Conclude,
 }

@@ -17,10 +17,11 @@ pub const TRIGGERS: &[Trigger] = &[
     },
 ];
 
-/// The fault model of the core in a target with these options. `known` are all options that the target declares.
+/// Returns the core's fault model for a target with these options. `known` lists all options that the target
+/// declares.
 ///
-/// Raft is safe under all message and clock faults (§5.4), except for reads under a lease, which assume that clocks run
-/// at about the same rate (§6.4.1 of Ongaro's dissertation).
+/// Raft is safe under all message and clock faults (§5.4), except for lease reads, which assume that clocks
+/// run at about the same rate (§6.4.1 of Ongaro's dissertation).
 pub fn fault_model(options: &BTreeMap<String, String>, known: &[OptionInfo]) -> FaultModel {
     let value = |name: &str| {
         let default = known.iter().find(|info| info.name == name).map(|info| info.default);

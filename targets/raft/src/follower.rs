@@ -136,7 +136,7 @@ impl<S: StateMachine> Raft<S> {
         let round = heartbeat.round;
         cx.out.send(from, Message::HeartbeatResponse(HeartbeatResponse { term, round }));
 
-        // Only the entries up to the match index are known to be equal to those of the leader.
+        // Only entries up to the match index are known to match the leader's.
         self.learn_commit(heartbeat.commit.min(heartbeat.match_index), cx);
     }
 

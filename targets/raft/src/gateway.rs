@@ -1,11 +1,12 @@
-//! Client requests, accepted by any node.
+//! Client requests, which any node accepts.
 //!
-//! The node that gets a request gives it a number, forwards it to the leader, and answers the client itself. It sends
-//! the request again, *with the same number*, when there is a new leader or when no answer arrives. So a command may be
-//! in the log more than once; the session in the replicated state makes sure that it is applied once.
+//! The receiving node assigns the request a sequence number, forwards it to the leader, and responds to the
+//! client itself. It retries *with the same number* when the leader changes or no response arrives. A command
+//! may therefore appear in the log more than once, but the replicated session state ensures that it is
+//! applied only once.
 //!
-//! A request that was never sent to a leader fails with a definite error. One that was sent fails after a time-out,
-//! with an unknown outcome.
+//! A request that was never sent to a leader fails with a definite error. A request that was sent is
+//! indeterminate when it times out.
 
 use ordalia_node::{ErrorCode, NodeId, Refusal, Ticket, Time};
 
@@ -16,7 +17,7 @@ use crate::settings::{GATEWAY_TICK, NO_LEADER_TIMEOUT, REQUEST_TIMEOUT, RETRY_AF
 use crate::{Cx, Raft, Reads, StateMachine, Timer};
 
 impl<S: StateMachine> Gateway<S> {
-    /// Answers a request, if it is still unanswered.
+    /// Responds to a request if it is still pending.
     pub fn complete(&mut self, seq: u64, outcome: Outcome<S::Response>, cx: &mut Cx<'_, S>) {
         if let Some(pending) = self.forget(seq) {
             if let (Op::Command(_), Outcome::Response(_)) = (&pending.op, &outcome) {
@@ -64,8 +65,9 @@ impl<S: StateMachine> Raft<S> {
         self.submit(seq, cx);
     }
 
-    /// A command of the node itself. It has a number in the node's session like any other command, but no client waits
-    /// for it. `oldest` must not exceed its number, or the session would discard the command as already answered.
+    /// Handles a command issued by the node itself. It is numbered in the node's session like any other, but
+    /// no client waits for it. `oldest` must not exceed its number, or the session would discard it as
+    /// already completed.
     pub(crate) fn on_own(&mut self, command: S::Command, cx: &mut Cx<'_, S>) {
         if !self.is_leader() || self.is_transferring() {
             return;
@@ -150,7 +152,7 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Sends all unanswered requests to a new leader.
+    /// Resends all pending requests to a new leader.
     pub(crate) fn resend_all(&mut self, cx: &mut Cx<'_, S>) {
         let unanswered: Vec<u64> = self.gateway.pending.keys().copied().collect();
         for seq in unanswered {

@@ -1,32 +1,33 @@
-//! Raft for any state machine. It does no I/O itself.
+//! An I/O-free Raft implementation for any state machine.
 //!
-//! A cluster of nodes agrees on a log of commands. Time is divided into *terms*. In each term a majority elects at most
-//! one *leader*, which appends commands to its log and replicates the log to the others. An entry that a majority holds
-//! durably is *committed*: every later leader has it, so every node may apply it. "§" refers to the extended paper
-//! (Ongaro and Ousterhout, *In Search of an Understandable Consensus Algorithm*), "thesis" to Ongaro's dissertation
-//! (*Consensus: Bridging Theory and Practice*).
+//! A cluster of nodes agrees on a log of commands. Time is divided into *terms*. In each term, a majority
+//! elects at most one *leader*, which appends commands to its log and replicates them to the other nodes. An
+//! entry that is durable on a majority is *committed*: every later leader has it, so every node may apply it.
+//! "§" refers to the extended paper (Ongaro and Ousterhout, *In Search of an Understandable Consensus
+//! Algorithm*), and "thesis" to Ongaro's dissertation (*Consensus: Bridging Theory and Practice*).
 //!
-//! | module | part | source |
+//! | module | responsibility | source |
 //! |---|---|---|
 //! | `election` | pre-vote, votes, terms, CheckQuorum | §5.2, §5.4.1; thesis §6.2, §9.6 |
-//! | `replication` | the leader's side of the log | §5.3, §5.4.2, §8; thesis §10.2 |
-//! | `follower` | the follower's side | §5.3 |
-//! | `reads` | reads without a log entry (ReadIndex, leases) | thesis §6.4 |
+//! | `replication` | log replication on the leader | §5.3, §5.4.2, §8; thesis §10.2 |
+//! | `follower` | log replication on the follower | §5.3 |
+//! | `reads` | reads that bypass the log (ReadIndex, leases) | thesis §6.4 |
 //! | `compaction` | taking and installing snapshots | §7; thesis §5 |
 //! | `transfer` | leadership transfer | thesis §3.10 |
-//! | `configuration`, `quorum`, `membership` | membership changes, one server at a time, with learners | thesis chapter 4 |
+//! | `configuration`, `quorum`, `membership` | single-server membership changes, with learners | thesis chapter 4 |
 //! | `session`, `gateway`, `pending` | exactly-once requests, accepted by any node | thesis §6.3 |
-//! | `invariants` | what Raft guarantees, and what leaders and clients rely on | Figures 2 and 3 |
-//! | `rules` | what each step of a node must do, checked by a monitor | Figures 2, 4 and 13 |
+//! | `invariants` | Raft's guarantees, and the assumptions that leaders and clients rely on | Figures 2 and 3 |
+//! | `rules` | the rules for each node step, checked by a monitor | Figures 2, 4 and 13 |
 //!
-//! The order of effects is part of the protocol. A message that reveals a term, a vote or an entry comes after the
-//! record that stores it. The leader sends AppendEntries before its own write, so that all nodes write at the same time
-//! (thesis §10.2.1).
+//! The order of effects is part of the protocol. A message that reveals a term, vote or entry is emitted
+//! after the record that persists it. The leader sends AppendEntries before its own disk write, so that all
+//! nodes write in parallel (thesis §10.2.1).
 //!
-//! Left out: joint consensus (§6), leases with measured clock drift, witnesses, and batching by time
-//! (batches form because the number of unanswered messages is limited).
+//! Not implemented: joint consensus (§6), leases with measured clock drift, witnesses, and time-based
+//! batching (batches form naturally because the number of in-flight messages is limited).
 //!
-//! Defects can be planted with [`bugs`]. Each is a small branch where a real implementation would have the defect.
+//! See [`bugs`] for the bugs that can be planted. Each is a small branch at the point where a real
+//! implementation would have the bug.
 
 mod apply;
 pub mod bugs;
@@ -82,7 +83,7 @@ use rules::Monitor;
 pub use session::Sessions;
 pub use settings::{MAX_COMMAND_BYTES, Reads, Settings};
 
-/// One node of the cluster.
+/// A Raft node.
 #[derive(Debug)]
 pub struct Raft<S: StateMachine> {
     id: NodeId,
@@ -115,87 +116,89 @@ pub struct Raft<S: StateMachine> {
 }
 
 impl<S: StateMachine> Raft<S> {
-    /// The current term.
+    /// Returns the current term.
     pub fn term(&self) -> u64 {
         self.term
     }
 
-    /// The candidate that this node voted for in the current term, if it has voted.
+    /// Returns the candidate that this node voted for in the current term, if any.
     pub fn voted_for(&self) -> Option<NodeId> {
         self.voted_for
     }
 
-    /// The role: `follower`, `pre-candidate`, `candidate` or `leader`.
+    /// Returns the node's role: `follower`, `pre-candidate`, `candidate` or `leader`.
     pub fn role_name(&self) -> &'static str {
         self.role.name()
     }
 
-    /// A random number that is new after each start of this node.
+    /// Returns a random number that is regenerated each time this node starts.
     pub fn incarnation(&self) -> u64 {
         self.gateway.session().incarnation
     }
 
-    /// Whether this node believes that it is the leader.
+    /// Returns whether this node believes that it is the leader.
     pub fn is_leader(&self) -> bool {
         matches!(self.role, Role::Leader(_))
     }
 
-    /// The leader that this node believes in.
+    /// Returns the current leader, as far as this node knows.
     pub fn leader(&self) -> Option<NodeId> {
         self.leader
     }
 
-    /// The node's copy of the replicated log.
+    /// Returns the node's copy of the replicated log.
     pub fn log(&self) -> &Log<S::Command> {
         &self.log
     }
 
-    /// The highest index known to be committed.
+    /// Returns the highest index known to be committed.
     pub fn commit_index(&self) -> u64 {
         self.commit_index
     }
 
-    /// The highest index applied to the state machine.
+    /// Returns the highest index applied to the state machine.
     pub fn applied_index(&self) -> u64 {
         self.applied_index
     }
 
-    /// The last index that the snapshot covers.
+    /// Returns the last index that the snapshot covers.
     pub fn snapshot_index(&self) -> u64 {
         self.snapshot.index
     }
 
-    /// The state machine, with the entries that this node has applied.
+    /// Returns this node's state machine.
     pub fn machine(&self) -> &S {
         &self.machine
     }
 
-    /// The state machine, to change the parts of it that are not replicated. Only commands may change the replicated
-    /// state.
+    /// Returns the state machine so that its non-replicated parts can be modified. Only commands may change
+    /// the replicated state.
     pub fn machine_mut(&mut self) -> &mut S {
         &mut self.machine
     }
 
-    /// The response to a command that this node applied, as long as its client may need it.
+    /// Returns the response to an applied command, for as long as its client may need it.
     pub fn response_to(&self, proposal: &Proposal<S::Command>) -> Option<&S::Response> {
         let responses = self.sessions.responses(proposal.session);
         let position = responses.binary_search_by_key(&proposal.seq, |(seq, _)| *seq).ok()?;
         responses.get(position).map(|(_, response)| response)
     }
 
-    /// Takes the reads that this node served as the leader since the last call: a majority confirmed its leadership
-    /// after the read arrived, or the lease was valid. Empty unless [`StateMachine::REPORTS_READS`]. A read that was
-    /// forwarded twice may appear twice. Reads answered under [`Reads::Local`] are not included.
+    /// Takes the reads that this node has served as leader since the last call, either under a valid lease or
+    /// after a majority confirmed its leadership following the read's arrival. The result is empty unless
+    /// [`StateMachine::REPORTS_READS`] is set. A read that was forwarded twice may appear twice. Reads served
+    /// under [`Reads::Local`] are not included.
     pub fn take_served(&mut self) -> Vec<S::Query> {
         std::mem::take(&mut self.served)
     }
 
-    /// The settings with which the node was started.
+    /// Returns the settings that the node was started with.
     pub fn settings(&self) -> &Settings {
         &self.settings
     }
 
-    /// The status, to which a target may add fields. It has the `members` only if they are not all nodes.
+    /// Returns the node's status, to which a target may add fields. `members` is included only if some nodes
+    /// are not members.
     pub fn status(&self) -> Status {
         let voted_for = self.voted_for.map_or(Value::Null, |node| Value::from(node.to_string()));
         let fields = [
@@ -213,7 +216,7 @@ impl<S: StateMachine> Raft<S> {
         Status { fields, ..self.brief_status() }
     }
 
-    /// The role, term and leader of this member.
+    /// Returns this member's role, term and leader.
     pub fn brief_status(&self) -> Status {
         Status { term: Some(self.term), leader: self.leader, ..Status::new(self.role_name()) }
     }

@@ -1,4 +1,4 @@
-//! The log in memory: the entries after a base, up to which the log is compacted.
+//! The in-memory log, which holds the entries after the compaction point (the base).
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -18,32 +18,32 @@ pub struct Log<C> {
 }
 
 impl<C> Log<C> {
-    /// A log without entries.
+    /// Creates an empty log.
     pub fn new(base_index: u64, base_term: u64) -> Self {
         Self { base_index, base_term, entries: VecDeque::new(), configurations: Vec::new() }
     }
 
-    /// The index before the first entry that is still in the log.
+    /// Returns the index just before the first entry still in the log.
     pub fn base_index(&self) -> u64 {
         self.base_index
     }
 
-    /// The term of the entry at the base.
+    /// Returns the term at the base index.
     pub fn base_term(&self) -> u64 {
         self.base_term
     }
 
-    /// The index of the last entry, or the base.
+    /// Returns the last entry's index, or the base index if the log is empty.
     pub fn last_index(&self) -> u64 {
         self.base_index + self.entries.len() as u64
     }
 
-    /// The term of the last entry, or of the base.
+    /// Returns the last entry's term, or the base term if the log is empty.
     pub fn last_term(&self) -> u64 {
         self.entries.back().map_or(self.base_term, |entry| entry.term)
     }
 
-    /// The term at an index; `None` below the base and after the end.
+    /// Returns the term at `index`, or `None` if it is before the base or past the end.
     pub fn term(&self, index: u64) -> Option<u64> {
         if index == self.base_index {
             return Some(self.base_term);
@@ -51,13 +51,13 @@ impl<C> Log<C> {
         self.get(index).map(|entry| entry.term)
     }
 
-    /// The entry at an index, if the log holds it.
+    /// Returns the entry at `index`, if the log contains it.
     pub fn get(&self, index: u64) -> Option<&Arc<Entry<C>>> {
         let position = index.checked_sub(self.base_index)?.checked_sub(1)?;
         self.entries.get(usize::try_from(position).ok()?)
     }
 
-    /// The latest configuration, committed or not. Without one, all nodes are members.
+    /// Returns the latest configuration, committed or not. `None` means that all nodes are members.
     pub fn configuration(&self) -> Option<&Configuration> {
         self.configurations.last()
     }
@@ -121,7 +121,7 @@ impl<C> Log<C> {
         taken
     }
 
-    /// The entries after an index, in order.
+    /// Iterates over the entries after `index`.
     pub fn after(&self, index: u64) -> impl Iterator<Item = &Arc<Entry<C>>> {
         let skip = usize::try_from(index.saturating_sub(self.base_index)).unwrap_or(usize::MAX);
         self.entries.range(skip.min(self.entries.len())..)
@@ -137,14 +137,14 @@ impl<C> Log<C> {
         self.restore_configuration(index, self.configuration_at(index).cloned());
     }
 
-    /// The first index in the log whose entry has the same term as the entry at `index`.
+    /// Returns the first index whose entry has the same term as the entry at `index`.
     pub fn first_of_term_at(&self, index: u64) -> u64 {
         let Some(term) = self.term(index) else { return index };
         let before = self.entries.partition_point(|entry| entry.term < term) as u64;
         (self.base_index + before + 1).min(index)
     }
 
-    /// The last index of a term, if the log has an entry of this term.
+    /// Returns the index of the last entry from `term`, if the log contains one.
     pub fn last_of_term(&self, term: u64) -> Option<u64> {
         let upto = self.entries.partition_point(|entry| entry.term <= term) as u64;
         let index = self.base_index + upto;

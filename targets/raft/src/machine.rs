@@ -6,8 +6,8 @@ use std::fmt::Debug;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// A deterministic state machine: the same commands in the same order give the same states and responses. It has no
-/// clock and no randomness.
+/// A deterministic state machine: the same commands in the same order produce the same states and responses.
+/// It must not use clocks or randomness.
 pub trait StateMachine: Clone + Debug + Default + PartialEq + 'static {
     /// A command, which changes the state and goes through the log.
     type Command: Clone + Debug + Send + Sync + Serialize + DeserializeOwned + 'static;
@@ -24,26 +24,26 @@ pub trait StateMachine: Clone + Debug + Default + PartialEq + 'static {
     /// Applies a command.
     fn apply(&mut self, command: &Self::Command) -> Self::Response;
 
-    /// Answers a query.
+    /// Executes a query.
     fn query(&self, query: &Self::Query) -> Self::Response;
 
-    /// Whether the leader must answer this query even under [`Reads::Local`](crate::Reads::Local).
+    /// Returns whether the leader must serve this query even under [`Reads::Local`](crate::Reads::Local).
     fn needs_leader(_query: &Self::Query) -> bool {
         false
     }
 
-    /// Takes a snapshot. It is serialized at once, so it can borrow the state.
+    /// Takes a snapshot. It is serialized immediately, so it can borrow the state.
     fn snapshot(&self) -> Cow<'_, Self::Snapshot>;
 
     /// Restores a snapshot.
     fn restore(snapshot: Self::Snapshot) -> Self;
 
-    /// A number that depends on the replicated state and is known at once, such as the number of keys. The simulator
-    /// compares it after every step, and the whole state only rarely. 0 means that there is none.
+    /// Returns a cheap summary of the replicated state, such as the number of keys, or 0 if there is none.
+    /// The simulator compares fingerprints after every step, and full states only occasionally.
     fn fingerprint(&self) -> u64 {
         0
     }
 
-    /// The approximate size of a command in bytes; it limits the length of messages.
+    /// Returns a command's approximate size in bytes, which is used to limit message sizes.
     fn weight(command: &Self::Command) -> usize;
 }

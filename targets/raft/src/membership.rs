@@ -1,19 +1,23 @@
-//! Membership changes, one server at a time (thesis chapter 4).
+//! Single-server membership changes (thesis chapter 4).
 //!
-//! A request names the members that are wanted. The leader moves towards them with one [configuration](Configuration)
-//! after the other. Each differs from the one before by one server, so that their majorities overlap. It appends the next
-//! one only when the last one is committed (§4.1), and when it has committed an entry of its own term. The thesis lacks
-//! the second condition (Ongaro, *bug in single-server membership changes*, raft-dev, July 2015): without it, two leaders
-//! can each build on the same configuration, and the two results need not overlap.
+//! A request specifies the desired membership, and the leader moves towards it one
+//! [configuration](Configuration) at a time. Consecutive configurations differ by one server, so their
+//! majorities overlap. The leader appends the next configuration only after committing both the previous one
+//! (§4.1) and an entry from its own term. The thesis omits the second condition (Ongaro, *bug in
+//! single-server membership changes*, raft-dev, July 2015). Without it, two leaders can each extend the same
+//! configuration, and the resulting majorities need not overlap.
 //!
-//! Servers are added before others are removed (§4.4), and first catch up as learners, which get the log but do not count
-//! (§4.2.1). A leader removes itself last. It leads without counting itself until that is committed (§4.2.2). Any other
-//! server gets no more messages from the moment of its removal, so it does not learn of it. Its elections fail at the
-//! pre-vote, because of leader stickiness and because its log is behind (§4.2.3).
+//! Servers are added before any are removed (§4.4). They first catch up as learners, which receive the log
+//! but do not count towards quorums (§4.2.1). A leader removes itself last, and remains leader without
+//! counting itself until the removal is committed (§4.2.2). Any other server stops receiving messages as soon
+//! as it is removed, so it never learns of its removal. Its elections fail at the pre-vote stage, because of
+//! leader stickiness and because its log is behind (§4.2.3).
 //!
-//! Only the leader knows the wanted members and the learners. The next leader continues when it gets the request again.
+//! Only the leader knows the desired membership and the learners. A new leader resumes the change when the
+//! request is retried.
 //!
-//! Left out: joint consensus (§4.3), and giving up on a slow learner. A newer request replaces one that is stuck.
+//! Not implemented: joint consensus (§4.3) and giving up on a slow learner. A newer request replaces one that
+//! is stuck.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -161,8 +165,8 @@ impl<S: StateMachine> Raft<S> {
         Some(voters)
     }
 
-    /// Returns the standing that a peer should have now. A learner whose round of catching up took an election time-out
-    /// or more gets another round.
+    /// Returns the standing that a peer should have now. A learner whose catch-up round took an election
+    /// timeout or longer gets another round.
     fn standing(&self, leader: &Leader<S>, peer: NodeId, progress: &Progress, now: Time) -> Standing {
         let is_wanted = leader.change.as_ref().is_some_and(|change| change.members.contains(&peer));
         let is_slow =
@@ -204,7 +208,7 @@ impl<S: StateMachine> Raft<S> {
         );
         self.appended = Some(configuration.clone());
         self.append_own(Entry { configuration: Some(Box::new(configuration)), ..Entry::noop(self.term) }, cx);
-        // The heartbeats that were answered so far may be a majority now.
+        // The heartbeats acknowledged so far may now form a majority.
         self.confirm_rounds(cx);
     }
 

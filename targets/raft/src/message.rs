@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Configuration, StateMachine};
 
-/// One entry of the log. Its index is its position.
+/// A log entry. Its index is implied by its position.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry<C> {
     /// The term of the leader that appended the entry.
@@ -19,13 +19,13 @@ pub struct Entry<C> {
     /// The command; `None` in a configuration, and in the no-op with which a leader begins its term (§8).
     #[serde(rename = "p", default = "none", skip_serializing_if = "Option::is_none")]
     pub proposal: Option<Proposal<C>>,
-    /// The members from this entry on, if it changes them (thesis §4.1).
+    /// The new membership, if this entry changes it (thesis §4.1).
     #[serde(rename = "m", default, skip_serializing_if = "Option::is_none")]
     pub configuration: Option<Box<Configuration>>,
 }
 
 impl<C> Entry<C> {
-    /// An entry without a command and without a configuration.
+    /// Creates an entry with neither a command nor a configuration.
     pub const fn noop(term: u64) -> Self {
         Self { term, proposal: None, configuration: None }
     }
@@ -48,19 +48,21 @@ fn none<T>() -> Option<T> {
     None
 }
 
-/// The session of a command: the node that got it from a client, and the node's incarnation. A restart begins a new
-/// session, because the node has forgotten its requests.
+/// Identifies a command's session by the node that received it from the client and that node's incarnation. A
+/// restart begins a new session, because the node forgets its requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct SessionId {
     /// The node's number.
     #[serde(rename = "n")]
     pub node: u16,
-    /// A random number drawn at the node's start; 53 bits, which every JSON parser represents exactly.
+    /// A random number generated when the node starts. It has 53 bits, so every JSON parser represents it
+    /// exactly.
     #[serde(rename = "l")]
     pub incarnation: u64,
 }
 
-/// A command with its identity. Thanks to the identity it is applied once, however often it is sent (thesis §6.3).
+/// A command with a unique identifier, which ensures that it is applied only once however often it is retried
+/// (thesis §6.3).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Proposal<C> {
     /// The session that proposed the command.
@@ -69,7 +71,7 @@ pub struct Proposal<C> {
     /// The number of the command in its session.
     #[serde(rename = "s")]
     pub seq: u64,
-    /// The lowest number in the session that is still unanswered; responses below it can be discarded.
+    /// The session's lowest pending sequence number. Responses to earlier commands can be discarded.
     #[serde(rename = "o")]
     pub oldest: u64,
     /// The command for the state machine.
@@ -89,7 +91,7 @@ pub enum Message<S: StateMachine> {
     AppendEntries(AppendEntries<S::Command>),
     /// The response to an AppendEntries, and to the last chunk of a snapshot.
     AppendResponse(AppendResponse),
-    /// Keeps followers from starting an election; the responses confirm that the sender still leads.
+    /// Keeps followers from starting an election. The responses confirm that the sender is still the leader.
     Heartbeat(Heartbeat),
     /// The response to a heartbeat.
     HeartbeatResponse(HeartbeatResponse),
@@ -97,16 +99,17 @@ pub enum Message<S: StateMachine> {
     InstallSnapshot(InstallSnapshot),
     /// The response to a chunk of a snapshot.
     InstallResponse(InstallResponse),
-    /// The leader asks the receiver to start an election at once (thesis §3.10).
+    /// The leader asks the receiver to start an election immediately (thesis §3.10).
     TimeoutNow(TimeoutNow),
     /// A client's request, forwarded to the leader.
     Forward(Forward<S>),
-    /// The leader's answers to forwarded requests.
+    /// The leader's responses to forwarded requests.
     Answers(Answers<S::Response>),
 }
 
 impl<S: StateMachine> Message<S> {
-    /// Why the message is sent. Heartbeats count as maintenance, also those that confirm reads.
+    /// Returns the message's purpose. All heartbeats are classified as maintenance, including those that
+    /// confirm reads.
     pub fn purpose(&self) -> Purpose {
         match self {
             Self::RequestVote(_) | Self::VoteResponse(_) | Self::TimeoutNow(_) => Purpose::Election,
@@ -141,7 +144,8 @@ pub struct RequestVote {
     pub term: u64,
     /// Whether this is a PreVote.
     pub pre: bool,
-    /// Whether the leader requested this election (leadership transfer). Then leader stickiness does not apply.
+    /// Whether the leader requested this election as part of a leadership transfer, which overrides leader
+    /// stickiness.
     pub transfer: bool,
     /// The index of the candidate's last entry.
     pub last_index: u64,
@@ -184,7 +188,8 @@ pub struct AppendEntries<C> {
 pub struct AppendResponse {
     /// The follower's term.
     pub term: u64,
-    /// Up to which index the logs match and the follower's is durable, or why the entries were rejected.
+    /// The index up to which the follower's log matches and is durable, or the reason for rejecting the
+    /// entries.
     #[serde(rename = "r")]
     pub result: AppendResult,
 }
@@ -210,12 +215,12 @@ pub enum AppendResult {
     Stale,
 }
 
-/// A heartbeat of the leader.
+/// A heartbeat from the leader.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Heartbeat {
     /// The leader's term.
     pub term: u64,
-    /// The number of the leader's round of heartbeats.
+    /// The leader's heartbeat round number.
     pub round: u64,
     /// The highest index up to which the follower's log is known to match the leader's.
     pub match_index: u64,
@@ -260,7 +265,7 @@ pub struct InstallResponse {
     pub offset: usize,
 }
 
-/// Requests an election at once, to transfer leadership.
+/// Requests an immediate election to transfer leadership.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct TimeoutNow {
     /// The leader's term.
@@ -275,7 +280,7 @@ pub struct Forward<S: StateMachine> {
     pub incarnation: u64,
     /// The request's number in the session.
     pub seq: u64,
-    /// The sender's lowest unanswered command.
+    /// The sequence number of the sender's oldest pending command.
     pub oldest: u64,
     /// The request. Boxed, because it can be much larger than all other messages.
     pub op: Box<Op<S>>,
@@ -294,12 +299,12 @@ pub enum Op<S: StateMachine> {
     /// Transfers leadership.
     #[serde(rename = "t")]
     Transfer(Option<NodeId>),
-    /// Changes the members.
+    /// Changes the membership.
     #[serde(rename = "m")]
     Reconfigure(Reconfigure),
 }
 
-/// The leader's answers to forwarded requests.
+/// The leader's responses to forwarded requests.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Answers<R> {
     /// The receiver's incarnation that sent the requests.
@@ -318,10 +323,10 @@ pub enum Outcome<R> {
     /// The leader has started the transfer.
     #[serde(rename = "t")]
     Transferring,
-    /// The requested members are committed.
+    /// The requested membership is committed.
     #[serde(rename = "m")]
     Reconfigured,
-    /// The request was refused.
+    /// The request was rejected.
     #[serde(rename = "no")]
     Refused(Refusal),
 }

@@ -1,4 +1,4 @@
-//! The options of the core, which each target declares among its own.
+//! The Raft core's options, which each target declares alongside its own.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ const READS: OptionInfo = OptionInfo {
     ..OptionInfo::new(
         "reads",
         Reads::ReadIndex.name(),
-        "how reads are served; local is not linearizable, on purpose",
+        "how reads are served; local reads are deliberately not linearizable",
     )
 };
 const ELECTION_TIMEOUT: OptionInfo = OptionInfo {
@@ -22,51 +22,52 @@ const ELECTION_TIMEOUT: OptionInfo = OptionInfo {
     ..OptionInfo::new(
         "election-timeout-ms",
         "300",
-        "the shortest election time-out; the longest is twice that, the heartbeat interval a sixth",
+        "the minimum election timeout; the maximum is twice this value, and the heartbeat interval is \
+         one sixth of it",
     )
 };
 const SNAPSHOT_EVERY: OptionInfo = OptionInfo {
     draw: Some(Draw::LogUniform(3, 300)),
     extremes: &["2", "3", "8"],
-    ..OptionInfo::new("snapshot-every", "1000", "entries applied between two snapshots")
+    ..OptionInfo::new("snapshot-every", "1000", "the number of entries applied between snapshots")
 };
 const CATCH_UP: OptionInfo = OptionInfo {
     draw: Some(Draw::OneOf(&["0", "1", "10"])),
     ..OptionInfo::new(
         "snapshot-catchup-entries",
         "100",
-        "entries covered by a snapshot that stay in the log, at most --snapshot-every",
+        "the number of snapshotted entries to retain in the log, capped at --snapshot-every",
     )
 };
 const CHUNK: OptionInfo = OptionInfo {
     draw: Some(Draw::LogUniform(256, 4096)),
-    ..OptionInfo::new("snapshot-chunk-bytes", "65536", "the largest chunk of a snapshot in one message")
+    ..OptionInfo::new("snapshot-chunk-bytes", "65536", "the maximum size of a snapshot chunk")
 };
 // With less than this the followers cannot keep up with the load on slow links.
 const MAX_ENTRIES: OptionInfo = OptionInfo {
     draw: Some(Draw::LogUniform(32, 256)),
     extremes: &["1", "2", "4"],
-    ..OptionInfo::new("max-append-entries", "512", "the maximum of entries in one AppendEntries")
+    ..OptionInfo::new("max-append-entries", "512", "the maximum number of entries per AppendEntries message")
 };
 const MAX_BYTES: OptionInfo = OptionInfo {
     draw: Some(Draw::LogUniform(16_384, 65_536)),
-    ..OptionInfo::new("max-append-bytes", "1048576", "the maximum size of the entries in one AppendEntries")
+    ..OptionInfo::new("max-append-bytes", "1048576", "the maximum total size of the entries in an AppendEntries message")
 };
 const MAX_IN_FLIGHT: OptionInfo = OptionInfo {
     draw: Some(Draw::OneOf(&["1", "8"])),
-    ..OptionInfo::new("max-inflight-appends", "2", "the maximum of unanswered AppendEntries per follower")
+    ..OptionInfo::new("max-inflight-appends", "2", "the maximum number of in-flight AppendEntries messages per follower")
 };
 const MAX_REQUESTS: OptionInfo = OptionInfo {
     draw: Some(Draw::LogUniform(64, 1024)),
     ..OptionInfo::new(
         "max-requests",
         "20000",
-        "the maximum of unanswered client requests per node; more are refused",
+        "the maximum number of pending client requests per node; further requests are rejected",
     )
 };
 const MAX_READS: OptionInfo = OptionInfo {
     draw: Some(Draw::LogUniform(4, 128)),
-    ..OptionInfo::new("max-reads", "50000", "the maximum of reads that wait on the leader; more are retried")
+    ..OptionInfo::new("max-reads", "50000", "the maximum number of reads queued on the leader; further reads are retried")
 };
 const RULES: OptionInfo = OptionInfo {
     values: &["on", "off"],
@@ -89,17 +90,18 @@ const COMMON: &[OptionInfo] = &[
     MAX_REQUESTS,
 ];
 
-/// The options of the core on the command line.
+/// The Raft core's command-line options.
 pub const INFO: &[OptionInfo] = ordalia_node::joined!(COMMON, &[MAX_READS, RULES]);
 
-/// The same options for a service whose guarantees need its reads to be served in time. No seed draws a small `max-reads`.
+/// A variant of [`INFO`] for services whose guarantees depend on timely reads. Randomization never selects a
+/// small `max-reads`.
 pub const INFO_FOR_TIMELY_READS: &[OptionInfo] =
     ordalia_node::joined!(COMMON, &[OptionInfo { draw: None, ..MAX_READS }, RULES]);
 
-/// Reads the core's options, and its bugs, among those of a target.
+/// Parses the Raft core's options and planted bugs from a node's configuration.
 ///
 /// # Errors
-/// Fails if a value is invalid. The message names the expected values.
+/// Fails if a value is invalid. The message lists the expected values.
 pub fn parse(config: &NodeConfig) -> Result<Settings, StartError> {
     let options = &config.options;
     let snapshot_every = SNAPSHOT_EVERY.read_number(options, 1..)?;

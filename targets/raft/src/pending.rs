@@ -1,4 +1,4 @@
-//! The requests of a node's clients that have no answer yet.
+//! A node's pending client requests.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,13 +7,13 @@ use ordalia_node::{NodeId, Ticket, Time};
 use crate::StateMachine;
 use crate::message::{Op, SessionId};
 
-/// The unanswered requests of this node's clients.
+/// Pending requests from this node's clients.
 #[derive(Debug)]
 pub(crate) struct Gateway<S: StateMachine> {
     pub session: SessionId,
     pub last_seq: u64,
     pub pending: BTreeMap<u64, Pending<S>>,
-    /// The numbers of the unanswered requests that are commands.
+    /// The sequence numbers of the pending commands.
     pub commands: BTreeSet<u64>,
     /// The last command whose client got the state machine's response, for the invariants; 0 if there is none.
     pub acknowledged: u64,
@@ -56,7 +56,8 @@ impl<S: StateMachine> Gateway<S> {
         self.acknowledged
     }
 
-    /// The unanswered requests, for the rules: the number of each, and the term in which a leader last got it.
+    /// Returns the pending requests for the rules monitor, each with its number and the term in which it was
+    /// last sent to a leader.
     pub fn unanswered(&self) -> impl DoubleEndedIterator<Item = (u64, &Op<S>, Option<u64>)> {
         self.pending.iter().map(|(seq, pending)| (*seq, &pending.op, pending.sent.map(|sent| sent.term)))
     }
@@ -75,7 +76,7 @@ impl<S: StateMachine> Gateway<S> {
         self.last_seq
     }
 
-    /// The lowest command that is still unanswered.
+    /// Returns the sequence number of the oldest pending command.
     pub fn oldest(&self) -> u64 {
         self.commands.first().copied().unwrap_or(self.last_seq + 1)
     }

@@ -1,4 +1,4 @@
-//! The coverage points of this code, which some run must reach, in the terms of Antithesis's SDK.
+//! This crate's coverage points. As in the Antithesis SDK, each must be reached by at least one run.
 
 /// The messages of [`Env::reachable`](ordalia_node::Env::reachable) and
 /// [`Env::sometimes`](ordalia_node::Env::sometimes) in the core, for

@@ -33,12 +33,13 @@ pub(crate) enum Standing {
     Outside,
 }
 
-/// An unanswered AppendEntries or InstallSnapshot.
+/// An unacknowledged AppendEntries or InstallSnapshot.
 #[derive(Clone, Copy, Debug)]
 struct InFlight {
     last_index: u64,
-    /// The leader's last round of heartbeats before this message. If a later round is answered first, this message or
-    /// its response was lost, because links keep the order. (If they do not, the message is only sent twice.)
+    /// The leader's last heartbeat round before this message. If a later round is acknowledged first, this
+    /// message or its response was lost, because links preserve order. (If they do not, the message is merely
+    /// sent twice.)
     round: u64,
 }
 
@@ -52,9 +53,9 @@ pub(crate) struct Progress {
     pub next_index: u64,
     pub mode: Mode,
     in_flight: VecDeque<InFlight>,
-    /// The maximum of unanswered AppendEntries.
+    /// The maximum number of unacknowledged AppendEntries messages.
     max_in_flight: usize,
-    /// The last round of heartbeats that the follower has answered.
+    /// The last heartbeat round that the follower acknowledged.
     pub acked_round: u64,
     /// When the follower's last response of this term arrived.
     pub last_contact: Time,
@@ -87,7 +88,7 @@ impl Progress {
         matches!(self.standing, Standing::Learner { goal, since } if self.match_index >= goal && self.last_contact >= since)
     }
 
-    /// Whether another message may be sent before a response arrives.
+    /// Returns whether another message may be sent before a response arrives.
     pub fn has_room(&self) -> bool {
         match self.mode {
             _ if self.is_outside() => false,
@@ -104,7 +105,7 @@ impl Progress {
         }
     }
 
-    /// The follower acknowledged the log up to `match_index`.
+    /// Records that the follower acknowledged the log up to `match_index`.
     pub fn acked(&mut self, match_index: u64) {
         // Responses can arrive late, so the indices only move forward.
         self.match_index = self.match_index.max(match_index);
@@ -125,7 +126,7 @@ impl Progress {
         }
     }
 
-    /// The follower has received this many bytes of the snapshot.
+    /// Records that the follower has received `held` bytes of the snapshot.
     pub fn received(&mut self, held: usize) {
         if let Mode::Snapshot { offset, .. } = &mut self.mode {
             *offset = held;
@@ -133,7 +134,7 @@ impl Progress {
         }
     }
 
-    /// Whether a conflict at `prev_index` is still relevant, and not a late response.
+    /// Returns whether a conflict at `prev_index` is still relevant, as opposed to a late response.
     pub fn is_current_conflict(&self, prev_index: u64) -> bool {
         match self.mode {
             // Only the response to the latest probe counts.
@@ -157,8 +158,8 @@ impl Progress {
         self.in_flight.clear();
     }
 
-    /// A round of heartbeats was answered. Messages that were sent before it and are still unanswered are lost; they
-    /// will be sent again.
+    /// Records an acknowledged heartbeat round. Earlier messages that are still unacknowledged are considered
+    /// lost and will be retransmitted.
     pub fn answered_round(&mut self, round: u64) {
         self.acked_round = self.acked_round.max(round);
         if self.in_flight.front().is_some_and(|sent| sent.round < round) {

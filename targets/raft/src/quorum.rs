@@ -8,7 +8,7 @@ use crate::bugs::Bug;
 use crate::{Cx, Raft, StateMachine};
 
 impl<S: StateMachine> Raft<S> {
-    /// The members in the latest configuration of this node.
+    /// Returns the members in this node's latest configuration.
     pub fn voters(&self) -> BTreeSet<NodeId> {
         match self.log.configuration() {
             Some(configuration) => configuration.voters.clone(),

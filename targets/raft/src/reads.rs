@@ -1,13 +1,13 @@
-//! Reads without a log entry: ReadIndex and leases (thesis §6.4).
+//! Reads that bypass the log: ReadIndex and leases (thesis §6.4).
 //!
-//! A read waits until a majority has answered a round of heartbeats that the leader sent after the read arrived. Then
-//! no later leader can have committed anything before the read arrived, and the leader answers from its applied state.
-//! One round serves all reads that waited when it was sent. Only one round runs for reads at a time, so under load each
-//! round serves more reads. A new leader first commits an entry of its own term, because before that it does not know
-//! which entries are committed.
+//! A read waits until a majority acknowledges a heartbeat round sent after the read arrived. This proves that
+//! no later leader committed anything before the read arrived, so the leader can serve it from its applied
+//! state. One round serves all reads that were waiting when it was sent. Only one such round is in flight at
+//! a time, so batches grow under load. A new leader first commits an entry from its own term, because until
+//! then it does not know which entries are committed.
 //!
-//! With a lease the last confirmed round stays valid for a while: the voters that answered it do not vote for another
-//! node until the shortest election time-out has passed.
+//! With leases, the last confirmed round remains valid for a while, because the voters that acknowledged it
+//! will not vote for another node until the minimum election timeout has elapsed.
 
 use crate::bugs::Bug;
 use crate::message::{Answers, Message, Outcome};
@@ -58,13 +58,14 @@ impl<S: StateMachine> Raft<S> {
         self.settings.reads == Reads::Lease && is_recent && !is_void
     }
 
-    /// Updates the last round that a majority has answered.
+    /// Updates the last round acknowledged by a majority.
     pub(crate) fn confirm_rounds(&mut self, cx: &mut Cx<'_, S>) {
         let quorum = self.quorum(cx);
         let is_voter = self.is_voter(self.id);
         let Role::Leader(leader) = &mut self.role else { return };
 
-        // Find the latest round that a majority has answered. There is nothing to do if it was confirmed before.
+        // Find the latest round acknowledged by a majority. There is nothing to do if it is already
+        // confirmed.
         let own_round = is_voter.then_some(leader.round);
         let round = majority_of(leader, own_round, quorum, |progress| progress.acked_round);
         let Some(sent) = sent_at(&mut leader.rounds, round) else { return };
@@ -81,7 +82,7 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Answers the reads whose round is confirmed.
+    /// Serves the reads whose round is confirmed.
     pub(crate) fn serve_reads(&mut self, cx: &mut Cx<'_, S>) {
         let bugs = self.settings.bugs;
         let Role::Leader(leader) = &mut self.role else { return };
@@ -113,7 +114,7 @@ impl<S: StateMachine> Raft<S> {
             !is_ready
         });
 
-        // Answer them from the applied state.
+        // Serve them from the applied state.
         for Waiting { requester, query, number, .. } in served {
             self.read_counts.served = self.read_counts.served.max(number);
             let response = self.machine.query(&query);
@@ -124,7 +125,7 @@ impl<S: StateMachine> Raft<S> {
         }
     }
 
-    /// Answers a request, directly or through the node that forwarded it.
+    /// Responds to a request, directly or through the node that forwarded it.
     pub(crate) fn answer(&mut self, requester: Requester, outcome: Outcome<S::Response>, cx: &mut Cx<'_, S>) {
         if requester.node == self.id {
             return self.gateway.complete(requester.seq, outcome, cx);

@@ -10,7 +10,7 @@ use crate::message::Entry;
 use crate::session::Sessions;
 use crate::{Configuration, StateMachine};
 
-/// A record of durable storage.
+/// A record in durable storage.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Record<C> {
     /// The current term, and the vote in it.
@@ -19,7 +19,7 @@ pub enum Record<C> {
         /// The current term.
         #[serde(rename = "t")]
         term: u64,
-        /// The candidate that got the node's vote in this term; `None` if it has not voted.
+        /// The candidate that the node voted for in this term, if any.
         #[serde(rename = "v")]
         vote: Option<NodeId>,
     },
@@ -33,7 +33,7 @@ pub enum Record<C> {
         #[serde(rename = "t")]
         term: u64,
     },
-    /// Entries from an index on. They replace all earlier entries from there on.
+    /// Entries starting at a given index, which replace any existing entries from that index onwards.
     #[serde(rename = "e")]
     Entries {
         /// The index of the first entry.

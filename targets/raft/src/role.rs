@@ -36,7 +36,7 @@ impl<S: StateMachine> Role<S> {
 /// The volatile state of a leader, which it discards when it steps down.
 #[derive(Debug)]
 pub(crate) struct Leader<S: StateMachine> {
-    /// All other nodes, also those that are no members.
+    /// All other nodes, including non-members.
     pub peers: BTreeMap<NodeId, Progress>,
     /// The index of the no-op, the first entry of the term. Until it is committed, the leader does not know which
     /// entries are committed.
@@ -45,7 +45,7 @@ pub(crate) struct Leader<S: StateMachine> {
     pub round: u64,
     /// The rounds that a majority has not confirmed yet, and when they were sent.
     pub rounds: VecDeque<(u64, Time)>,
-    /// The last round that a majority answered, and when it was sent.
+    /// The last round that a majority acknowledged, and when it was sent.
     pub confirmed: Option<(u64, Time)>,
     /// Reads that wait for a round.
     pub reads: VecDeque<Waiting<S::Query>>,
@@ -76,7 +76,7 @@ impl<S: StateMachine> Leader<S> {
     }
 }
 
-/// The node and the request to answer.
+/// The node and request to respond to.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Requester {
     pub node: NodeId,
@@ -95,8 +95,8 @@ pub(crate) struct Waiting<Q> {
     pub number: u64,
 }
 
-/// Counters for the invariants: how many reads this node has received as the leader, and the highest number among
-/// the reads that it has answered.
+/// Counters for the invariants: how many reads this node has received as leader, and the highest read number
+/// that it has served.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ReadCounts {
     pub arrived: u64,

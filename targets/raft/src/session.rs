@@ -19,11 +19,12 @@ struct Session<R> {
     responses: Vec<(u64, R)>,
 }
 
-/// All sessions.
+/// The table of client sessions.
 ///
-/// Their number is limited. A new session evicts the least recently used one, in log order, so all nodes evict the
-/// same. If the node of an evicted session then retried a command, the command would be applied twice. A session is one
-/// incarnation of one node, so this needs more than `MAX_SESSIONS` restarts during one unanswered request.
+/// The table is bounded. A new session evicts the least recently used one in log order, so all nodes evict
+/// the same session. If an evicted session's node later retried a command, the command would be applied
+/// twice. Each session is one incarnation of one node, so this would require more than `MAX_SESSIONS`
+/// restarts while a single request is pending.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Sessions<R> {
     sessions: BTreeMap<SessionId, Session<R>>,
@@ -78,7 +79,7 @@ impl<R: Clone> Sessions<R> {
         })
     }
 
-    /// The responses kept for a session.
+    /// Returns the responses retained for a session.
     pub fn responses(&self, id: SessionId) -> &[(u64, R)] {
         self.sessions.get(&id).map_or(&[], |session| &session.responses)
     }

@@ -8,9 +8,9 @@ ordalia_node::named! {
     /// How reads are served.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum Reads {
-        /// The leader serves reads after a round of heartbeats has confirmed that it still leads (thesis §6.4).
+        /// The leader serves reads after a heartbeat round has confirmed its leadership (thesis §6.4).
         ReadIndex = "read-index",
-        /// The leader serves reads at once, while its lease is valid (thesis §6.4.1).
+        /// The leader serves reads immediately while its lease is valid (thesis §6.4.1).
         Lease = "lease",
         /// Any node serves reads from its applied state, which is not linearizable. Queries that need the leader are
         /// still served as with `ReadIndex`.
@@ -18,35 +18,36 @@ ordalia_node::named! {
     }
 }
 
-/// The settings of a node, the same on all nodes.
+/// A node's settings, which are identical across the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
-    /// The shortest election time-out; the longest is twice as long.
+    /// The minimum election timeout. The maximum is twice this value.
     pub election_timeout: Duration,
-    /// Entries applied between two snapshots.
+    /// The number of entries applied between snapshots.
     pub snapshot_every: u64,
-    /// Entries covered by a snapshot that stay in the log, for followers that lag a little.
+    /// The number of snapshotted entries to retain in the log for slightly lagging followers.
     pub retained: u64,
-    /// The largest chunk of a snapshot in one message, in bytes.
+    /// The maximum size of a snapshot chunk, in bytes.
     pub chunk_bytes: usize,
-    /// The maximum of entries in one AppendEntries.
+    /// The maximum number of entries per AppendEntries message.
     pub max_entries: usize,
     /// The maximum size of the entries in one AppendEntries, in bytes; a single entry may exceed it.
     pub max_bytes: usize,
-    /// The maximum of unacknowledged AppendEntries per follower. It is small by default so that under load entries are
-    /// sent in batches: fsyncs and system calls limit a busy cluster, and more messages cause more of them.
+    /// The maximum number of in-flight AppendEntries messages per follower. The default is small so that
+    /// entries are batched under load: a busy cluster is limited by fsyncs and system calls, both of which
+    /// increase with the message count.
     pub max_in_flight: usize,
-    /// The maximum of unanswered client requests per node; more are refused.
+    /// The maximum number of pending client requests per node. Further requests are rejected.
     pub max_requests: usize,
-    /// The maximum of reads that wait on the leader; more must be retried.
+    /// The maximum number of reads queued on the leader. Further reads must be retried.
     pub max_reads: usize,
     /// How reads are served.
     pub reads: Reads,
     /// Whether the node checks its own steps, if assertions are recorded.
     pub checks_rules: bool,
-    /// The planted defects.
+    /// The planted bugs.
     pub bugs: Bugs,
-    /// The planted defects of membership changes.
+    /// The planted membership change bugs.
     pub membership_bugs: membership::Bugs,
 }
 
@@ -71,36 +72,38 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// The longest election time-out. A leader without contact with a majority for this time steps down.
+    /// Returns the maximum election timeout. A leader steps down after losing contact with a majority for
+    /// this long.
     pub fn longest_timeout(&self) -> Duration {
         self.election_timeout * 2
     }
 
-    /// The time between two rounds of heartbeats.
+    /// Returns the heartbeat interval.
     pub fn heartbeat(&self) -> Duration {
         self.election_timeout / 6
     }
 
-    /// The length of a lease, from when the confirmed round was sent. Voters refuse to vote for the whole shortest
-    /// election time-out; the difference, a quarter, allows for clock drift.
+    /// Returns the lease duration, measured from when the confirmed round was sent. Voters withhold their
+    /// votes for the full minimum election timeout, and the lease is a quarter shorter to allow for clock
+    /// drift.
     pub fn lease(&self) -> Duration {
         self.election_timeout * 3 / 4
     }
 }
 
-/// A message whose term is further ahead of the node's own is rejected. Otherwise a single one with the highest term
-/// would end all elections, because no term follows it. A correct peer is never so far ahead: each election adds one,
-/// so even with the shortest time-outs this takes weeks of nothing but elections.
+/// A message whose term exceeds the node's by more than this is rejected. Otherwise a single message with the
+/// maximum term would prevent all further elections. A correct peer is never this far ahead: each election
+/// adds one, so even with the shortest timeouts it would take weeks of continuous elections.
 pub(crate) const MAX_TERM_STEP: u64 = 1 << 32;
 /// About the size of an entry without its command, in bytes.
 pub(crate) const ENTRY_BYTES: usize = 64;
-/// The largest command accepted from a client, in bytes.
+/// The maximum size of a client command, in bytes.
 pub const MAX_COMMAND_BYTES: usize = 1 << 20;
 /// The maximum of client sessions in the replicated state.
 pub(crate) const MAX_SESSIONS: usize = 256;
-/// The interval at which a node checks its unanswered requests.
+/// The interval at which a node checks its pending requests.
 pub(crate) const GATEWAY_TICK: Duration = Duration::from_millis(50);
-/// The time after which an unanswered request is sent to the leader again.
+/// The time after which a pending request is resent to the leader.
 pub(crate) const RETRY_AFTER: Duration = Duration::from_millis(300);
 /// The time after which a request that was never sent to a leader is refused.
 pub(crate) const NO_LEADER_TIMEOUT: Duration = Duration::from_secs(1);

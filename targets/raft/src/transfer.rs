@@ -1,9 +1,9 @@
 //! Leadership transfer (thesis §3.10).
 //!
-//! The leader accepts no more commands, brings the target's log up to date, and sends it TimeoutNow. The target then
-//! starts an election at once. If it does not become leader within an election time-out, the old leader continues. The
-//! leader does not use its lease for the rest of the term: leader stickiness does not apply to this election, and the
-//! TimeoutNow may arrive at any time.
+//! The leader stops accepting commands, brings the target's log up to date, and sends it TimeoutNow, which
+//! makes the target start an election immediately. If the target does not become leader within an election
+//! timeout, the old leader resumes. It does not use its lease for the rest of the term, because leader
+//! stickiness does not apply to this election and the TimeoutNow may arrive at any time.
 
 use ordalia_node::{ErrorCode, NodeId, Refusal, Time};
 

@@ -1,30 +1,32 @@
-//! Sensors that measure in rounds, synchronised by a barrier in a coordination service.
+//! Sensors that take measurements in rounds, synchronized by a barrier in a coordination service.
 //!
-//! The first nodes of the cluster are the *ensemble* of the service ([`ordalia_coordination`]), the others are
-//! *sensors*. In each round every sensor measures, writes its measurement as an ephemeral node, and waits at the
-//! barrier. The sensors elect a leader. It reads the measurements, posts their mean to an HTTP address, and opens the
-//! barrier. Then every sensor increments a shared counter. The sampling period and the address can be changed at run
-//! time.
+//! The first nodes in the cluster form the service's *ensemble* ([`ordalia_coordination`]), and the rest are
+//! *sensors*. In each round, every sensor takes a measurement, writes it to an ephemeral node, and waits at
+//! the barrier. The sensors elect a leader, which reads the measurements, posts their mean to an HTTP
+//! endpoint, and opens the barrier. Every sensor then increments a shared counter. The sampling period and
+//! the URL can be changed at run time.
 //!
 //! ```text
 //! /sensors/nN          ephemeral: the live sensors        /election/c-…   ephemeral, sequential: the candidates
-//! /leader              {epoch, sensor}; its version fences the writes of a leader
-//! /current             the number of the current round    /counter        the sum of all passes
+//! /leader              {epoch, sensor}; its version fences the leader's writes
+//! /current             the current round number           /counter        the total number of passes
 //! /rounds/R            {expected}                         /rounds/R/m-nN  ephemeral: a measurement
-//! /rounds/R/mean       {mean, values, expected, id}       /rounds/R/p-nN  marks that nN's pass is counted
+//! /rounds/R/mean       {mean, values, expected, id}       /rounds/R/p-nN  marks nN's pass as counted
 //! /rounds/R/released   {values}: the barrier is open      /config/NAME    sampling_period_ms, api_url
 //! ```
 //!
 //! Design:
-//! - One `multi` releases a round and opens the next one, so both happen together.
-//! - Every write of a leader includes a check of `/leader`'s version, which every new leader increments. Posts cannot
-//!   be fenced. Instead the API records each `id` (the round) once, and the mean is stored before it is posted, so that
-//!   a new leader posts the same mean.
-//! - A round waits for the sensors that were alive when it opened, until each has written or its session has ended.
-//! - A pass is counted in one `multi` with a mark, so that it is counted once even if the session ends.
+//! - A single `multi` atomically releases a round and opens the next.
+//! - Every leader write checks `/leader`'s version, which each new leader increments. Posts cannot be fenced.
+//!   Instead, the API records each `id` (the round) once, and the mean is stored before it is posted, so a
+//!   new leader posts the same mean.
+//! - A round waits until every sensor that was alive when it opened has either written a measurement or lost
+//!   its session.
+//! - The counter is incremented in the same `multi` that creates a marker node, so each pass is counted once
+//!   even if the session ends.
 //!
-//! Left out: a database behind the API. A pass is not counted if the sensor's process ends first, or if its session is
-//! lost for so long that the round has been removed.
+//! Limitations: there is no database behind the API. A pass is not counted if the sensor's process exits
+//! first, or if its session is lost for so long that the round has been removed.
 
 pub mod bugs;
 mod leader;

@@ -1,4 +1,4 @@
-//! The node of the harness: a member of the ensemble, or a sensor.
+//! The Ordalia node, which acts as either an ensemble member or a sensor.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::identity;
@@ -13,7 +13,7 @@ use crate::options;
 use crate::sensor::{self, Sensor};
 use crate::sink::Sink;
 
-/// A node of the target: a member of the ensemble, or a sensor.
+/// A node in the `sensor-barrier` target: either an ensemble member or a sensor.
 #[derive(Debug)]
 pub struct SensorBarrier {
     part: Part,
@@ -28,9 +28,9 @@ enum Part {
 /// The timers of a node, which is a member of the ensemble or a sensor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// A timer of a member of the ensemble.
+    /// An ensemble member's timer.
     Member(ensemble::Timer),
-    /// A timer of a sensor.
+    /// A sensor's timer.
     Sensor(sensor::Timer),
 }
 
@@ -51,7 +51,7 @@ impl SensorBarrier {
     }
 }
 
-/// Adds the effects of a sensor, which has neither records nor replies, to those of its node.
+/// Merges a sensor's effects, which include no records or replies, into its node's effects.
 fn embed_sensor(part: &mut sensor::Out, out: &mut Effects<SensorBarrier>) {
     out.embed(part, identity, |record| match record {}, Timer::Sensor, |_, _, _| {});
 }
@@ -65,14 +65,15 @@ impl Node for SensorBarrier {
 
     const INFO: NodeInfo = NodeInfo {
         name: "sensor-barrier",
-        about: "sensors that measure in rounds, with a leader and a barrier in a coordination service",
+        about: "sensors that take measurements in rounds, using a coordination service for leader \
+             election and a barrier",
         supports: ordalia_coordination::options::MEMBERS_SUPPORT,
         options: options::INFO,
         bugs: options::BUGS,
     };
     const CLAIMS: &[Claim] = &[
         Claim::new("barrier-safety", "no sensor passes the barrier before its round is released"),
-        Claim::new("means", "the mean of each round is recorded once"),
+        Claim::new("means", "each round's mean is recorded once"),
     ];
     const WORKLOADS: &[&str] = &["sensors"];
     const POINTS: &[&str] = ordalia_coordination::points::OF_MEMBERS;

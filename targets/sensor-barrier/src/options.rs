@@ -19,13 +19,13 @@ const SESSION_TIMEOUT: OptionInfo = OptionInfo {
     ..OptionInfo::new(
         "session-timeout-ms",
         "2000",
-        "after this time without a heartbeat the ensemble ends a sensor's session",
+        "how long the ensemble waits for a heartbeat before expiring a sensor's session",
     )
 };
 const SINK: OptionInfo = OptionInfo::one_of(
     "sink",
     &["memory", "redis"],
-    "where the API stores the means; redis needs real processes",
+    "where the API stores the means; redis requires real processes",
 );
 
 const SAMPLING_PERIOD: OptionInfo = OptionInfo {
@@ -33,7 +33,7 @@ const SAMPLING_PERIOD: OptionInfo = OptionInfo {
     ..OptionInfo::new(
         "sampling-period-ms",
         "300",
-        "how long a measurement takes, until /config/sampling_period_ms says otherwise",
+        "how long a measurement takes, unless overridden by /config/sampling_period_ms",
     )
 };
 /// How the API fails.
@@ -43,34 +43,34 @@ pub(crate) const API: OptionInfo = OptionInfo {
     ..OptionInfo::new(
         "api",
         "ok",
-        "how the API fails at times: slow answers, status 500, or broken connections",
+        "the API's intermittent failure mode: slow responses, status 500, or broken connections",
     )
 };
 
-/// All options: the service's and the sensors' own.
+/// The options of both the coordination service and the sensors.
 pub const INFO: &[OptionInfo] =
     joined!(ordalia_coordination::options::INFO, &[SESSION_TIMEOUT, SAMPLING_PERIOD, API, SINK]);
 
-/// All defects: the sensors' own and those of the service that are visible here.
+/// The sensor bugs, plus the coordination service bugs that affect the sensors.
 pub const BUGS: &[BugInfo] = joined!(bugs::INFO, bugs::SERVICE);
 
 /// The settings of a sensor.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Settings {
-    /// The session's time-out.
+    /// The session timeout.
     pub session_timeout: Duration,
     /// The default sampling period, in milliseconds.
     pub period_ms: u64,
     /// The default address of the API.
     pub api_url: String,
-    /// The planted defects.
+    /// The planted bugs.
     pub bugs: Bugs,
 }
 
-/// Reads the options of a sensor.
+/// Parses a sensor's options.
 ///
 /// # Errors
-/// Fails if a value is invalid. The message names the expected values.
+/// Fails if a value is invalid. The message lists the expected values.
 pub fn sensor(config: &NodeConfig) -> Result<Settings, StartError> {
     let options = &config.options;
     let ms = |option: OptionInfo, bounds: RangeInclusive<u64>| {

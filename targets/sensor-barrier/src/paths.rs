@@ -18,40 +18,40 @@ pub const COUNTER: &str = "/counter";
 /// The path under which the settings are stored.
 pub const CONFIG: &str = "/config";
 
-/// The path of one round.
+/// Returns a round's path.
 pub fn round(number: u64) -> String {
     format!("{ROUNDS}/{number}")
 }
 
-/// The path of one sensor's measurement in a round.
+/// Returns the path of a sensor's measurement in a round.
 pub fn measurement(number: u64, sensor: &str) -> String {
     format!("{ROUNDS}/{number}/{MEASURED}{sensor}")
 }
 
-/// The prefix of the names of measurements.
+/// The name prefix for measurement nodes.
 pub const MEASURED: &str = "m-";
 
-/// The mark that a sensor's pass is counted.
+/// Returns the path of the node that marks a sensor's pass as counted.
 pub fn pass(number: u64, sensor: &str) -> String {
     format!("{ROUNDS}/{number}/p-{sensor}")
 }
 
-/// The path of a round's mean.
+/// Returns the path of a round's mean.
 pub fn mean(number: u64) -> String {
     format!("{ROUNDS}/{number}/mean")
 }
 
-/// The node that exists once the round's barrier is open.
+/// Returns the path of the node that exists once the round's barrier is open.
 pub fn released(number: u64) -> String {
     format!("{ROUNDS}/{number}/released")
 }
 
-/// The path of one setting.
+/// Returns a setting's path.
 pub fn config(name: &str) -> String {
     format!("{CONFIG}/{name}")
 }
 
-/// Whether this is a node's name. Other names among the sensors are ignored.
+/// Returns whether `name` is a cluster node's name. Other names in the sensor list are ignored.
 pub fn is_sensor(name: &str) -> bool {
     name.parse::<NodeId>().is_ok()
 }

@@ -1,4 +1,5 @@
-//! ZooKeeper and Redis as services of a Compose file. The sensors stay on this machine, because their events need its clock.
+//! Runs ZooKeeper and Redis as Compose services. The sensors stay on the host, because their events use its
+//! clock.
 
 use std::net::{SocketAddr, SocketAddrV4};
 use std::path::Path;
@@ -32,13 +33,14 @@ impl Containers {
         let servers = Vec::from_iter(project.settings.nodes.iter().filter_map(server));
         if servers.len() != usize::from(WithZookeeper::SERVERS) {
             return Err(wrong(&format!(
-                "{} nodes, which are the servers of ZooKeeper",
+                "{} nodes to act as the ZooKeeper servers",
                 WithZookeeper::SERVERS
             )));
         }
         if project.keeps_data {
             return Err(wrong(
-                "only volumes that end with the run; the sensors would find the rounds of an earlier one",
+                "only volumes that are removed after the run; otherwise the sensors would see rounds \
+                 from an earlier run",
             ));
         }
         let sink = has_sink

@@ -1,5 +1,5 @@
-//! One of this project's own targets with ZooKeeper as its ensemble: the first nodes are ZooKeeper servers instead of
-//! members of our own ensemble, with a [`bridge`](crate::bridge) in front of them. The other nodes are the usual ones.
+//! Runs a built-in target with ZooKeeper as its ensemble. The first nodes are ZooKeeper servers behind a
+//! [`bridge`](crate::bridge), in place of the built-in ensemble members. The other nodes are unchanged.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -39,11 +39,12 @@ impl WithZookeeper {
     /// The number of servers, which are the first nodes of the cluster.
     pub const SERVERS: u16 = 3;
 
-    /// Creates the target, if ZooKeeper is installed or the option `ensemble` names a Compose file. `own` is the target with its own ensemble of
-    /// [`WithZookeeper::SERVERS`] nodes; `settings` are the settings for the record of a run.
+    /// Creates the target, provided that ZooKeeper is installed or the `ensemble` option specifies a Compose
+    /// file. `own` is the target with its built-in ensemble of [`WithZookeeper::SERVERS`] nodes, and
+    /// `settings` is stored in the run record.
     ///
     /// # Errors
-    /// Fails if ZooKeeper is not installed. The error says what is missing.
+    /// Fails if ZooKeeper is not installed. The error describes what is missing.
     pub fn installed(own: Box<dyn Target>, settings: TargetSettings) -> Result<Self, String> {
         let file = settings.options.get("ensemble").filter(|ensemble| TestPlan::is_compose_file(ensemble));
         let has_sink = settings.options.get("sink").is_some_and(|sink| sink == "redis");

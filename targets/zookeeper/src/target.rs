@@ -37,9 +37,9 @@ impl Zookeeper {
     /// Fails if ZooKeeper is not installed. The error says what is missing.
     pub fn installed() -> Result<Self, String> {
         let java = installed_program("java")
-            .ok_or("ZooKeeper needs java, which is not installed (Debian: default-jre-headless)")?;
+            .ok_or("ZooKeeper requires java, which is not installed (Debian: default-jre-headless)")?;
         if !Path::new(ARCHIVE).is_file() {
-            return Err(format!("ZooKeeper is not installed: there is no {ARCHIVE} (Debian: zookeeper)"));
+            return Err(format!("ZooKeeper is not installed: cannot find {ARCHIVE} (Debian: zookeeper)"));
         }
         Ok(Self { java, listeners: Listeners::default() })
     }
@@ -83,7 +83,7 @@ impl Zookeeper {
     ) -> Async<'_, Result<NodeReport, String>> {
         Box::pin(async move {
             let report = timeout(within, report(server)).await;
-            let status = report.map_err(|_| format!("no answer within {within:?}"))??;
+            let status = report.map_err(|_| format!("no response within {within:?}"))??;
             Ok(NodeReport { pid: self.listeners.process(server), fsyncs: None, status })
         })
     }
@@ -123,7 +123,7 @@ impl Zookeeper {
 /// The status of a server. The error is for people.
 pub(crate) async fn report(server: SocketAddrV4) -> Result<Status, String> {
     let text = four_letters(server, "srvr").await.map_err(|error| error.to_string())?;
-    read_status(&text).ok_or_else(|| format!("it does not serve requests: {:?}", text.trim()))
+    read_status(&text).ok_or_else(|| format!("the server is not serving requests: {:?}", text.trim()))
 }
 
 /// Sends a four-letter command to a server (ZooKeeper Administrator's Guide, "The Four Letter Words").

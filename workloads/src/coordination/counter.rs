@@ -15,7 +15,7 @@ use crate::shared::settings::{request_key, with_general};
 /// The percentage of reads.
 const READS: u32 = 30;
 
-/// The generators and checkers of the workload `counter`.
+/// The `counter` workload.
 pub struct Counter {
     settings: WorkloadSettings,
     keys: Keys,

@@ -1,4 +1,4 @@
-//! Workloads for a coordination service such as ZooKeeper: for its tree of nodes, and for the recipes built on it.
+//! Workloads that test the node tree of a ZooKeeper-like coordination service and the recipes built on it.
 
 pub(crate) mod counter;
 pub(crate) mod election;

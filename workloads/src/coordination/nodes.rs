@@ -1,8 +1,8 @@
-//! Nodes of a tree that are created, removed and created again. Each node must be linearizable.
+//! Tree nodes that are created, deleted and recreated. Each node must be linearizable.
 //!
-//! Some nodes are ephemeral. Their clients close the sessions later, when another client may have removed the node and
-//! created it again: then the new node must stay. Some nodes are replaced in a `multi`. Half of these are refused after
-//! their writes, and must leave nothing behind.
+//! Some nodes are ephemeral. By the time the owner closes its session, another client may have deleted and
+//! recreated the node, in which case the new node must survive. Some nodes are replaced in a `multi`. Half of
+//! these requests are rejected after their writes and must be rolled back completely.
 
 use std::collections::VecDeque;
 
@@ -19,7 +19,7 @@ use crate::shared::keys::{Draws, Keys, key};
 use crate::shared::settings::{SESSION_TIMEOUT_MS, key_text, reads_value, with_general};
 use crate::shared::translated::{Translated, Translation};
 
-/// The generators and checkers of the workload `nodes`.
+/// The `nodes` workload.
 pub struct Nodes {
     settings: WorkloadSettings,
     keys: Keys,

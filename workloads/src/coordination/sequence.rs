@@ -1,7 +1,7 @@
-//! Sequential nodes that are created and removed. Their numbers never repeat and never go back, and a list has exactly
-//! the nodes that are there.
+//! Sequential nodes that are created and deleted. Sequence numbers must strictly increase, and a listing must
+//! contain exactly the nodes that exist.
 //!
-//! Most nodes are removed soon, the newest first, so that no node is left with the last number.
+//! Most nodes are deleted quickly, newest first, so that no remaining node carries the latest number.
 
 use std::collections::HashSet;
 
@@ -17,7 +17,7 @@ use crate::shared::keys::{Draws, Keys, keyed};
 use crate::shared::settings::{has_elements, key_text, with_general};
 use crate::shared::translated::{Translated, Translation};
 
-/// The generators and checkers of the workload `sequence`.
+/// The `sequence` workload.
 pub struct Sequence {
     settings: WorkloadSettings,
     keys: Keys,

@@ -1,8 +1,9 @@
-//! Random requests of all kinds on a few paths of a tree, so that they meet in every order: nodes with and without
-//! children, watches of all kinds on one path, sessions that end, repeated writes, and requests that must be refused.
+//! Random requests of every type, concentrated on a few tree paths so that they interleave in every order.
+//! They cover nodes with and without children, every kind of watch on the same path, session closure, retried
+//! writes, and requests that must be rejected.
 //!
-//! The history shows only that a version of a node has one value, which was written to it. The workload is meant for
-//! targets whose invariants or assertions check each command.
+//! The checker verifies only that each version of a node has a single value, which was written to that node.
+//! The workload is intended for targets whose invariants or assertions check each command.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -28,10 +29,11 @@ const PATHS: &[&str] = &["/a", "/ab", "/b", "/a/x", "/a/y", "/a/x/z", "/b/x", "/
 /// Paths with which most requests are refused.
 const ODD_PATHS: &[&str] = &["/", "/a/", "a", "/none/x"];
 
-/// The generators and checkers of the workload `tree`.
+/// The `tree` workload.
 pub struct Tree(pub WorkloadSettings);
 
-/// Generates the operations of one thread. The value of an operation is its request, and then its answer.
+/// Generates one thread's operations. An operation's value is its request on invocation and its response on
+/// completion.
 struct Client {
     rng: ChaCha8Rng,
     /// The last session that the client opened, which may have ended.
@@ -210,7 +212,7 @@ impl Checker for OneValue {
             let is_here = |to: &&str| path.as_str().is_some_and(|path| path.starts_with(to));
             if !value.is_null() && !written.get(value).is_some_and(|paths| paths.iter().any(is_here)) {
                 let why = message!(
-                    "{} returned {}, which nobody wrote to {}",
+                    "{} returned {}, which was never written to {}",
                     wrong(read),
                     found(value),
                     show(path)

@@ -1,8 +1,9 @@
-//! Registers with versions: nodes of the tree that are read, set, and set at a given version.
+//! Versioned registers: tree nodes that are read, set unconditionally, and set at an expected version.
 //!
-//! A cas uses the version that its thread saw last, so it mostly succeeds unless another thread wrote in between. Every
-//! second cas is sent in a `multi`, which must compare versions in the same way. Half of these first write and then
-//! compare, so a refusal comes half-way, and must leave nothing behind.
+//! A compare-and-set uses the last version that its thread saw, so it usually succeeds unless another thread
+//! wrote in between. Every other compare-and-set is sent in a `multi`, which must compare versions in the
+//! same way. Half of these write before they compare, so a rejection occurs partway through and must be
+//! rolled back completely.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +23,7 @@ use crate::shared::settings::{key_text, reads_value, with_general};
 const READS: u32 = 40;
 const WRITES: u32 = 30;
 
-/// The generators and checkers of the workload `versions`.
+/// The `versions` workload.
 pub struct Versions {
     settings: WorkloadSettings,
     keys: Keys,

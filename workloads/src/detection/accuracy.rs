@@ -1,8 +1,9 @@
-//! `accuracy`: a node that runs is not suspected without a reason.
+//! `accuracy`: a live node is not suspected without cause.
 //!
-//! Source: Chandra and Toueg 1996, §2.3. For a *perfect* detector, the only reason is a recent crash of that node
-//! (strong accuracy). For an *eventually perfect* one, it is also a recent pause of that node, or a fault of links
-//! (eventual strong accuracy). A pause of the observer is never a reason: a detector can notice that it has not run.
+//! Source: Chandra and Toueg 1996, §2.3. A *perfect* detector may suspect a node only if it recently crashed
+//! (strong accuracy). An *eventually perfect* detector may also suspect it after a recent pause of that node
+//! or a network fault (eventual strong accuracy). A pause of the observer never justifies a suspicion,
+//! because a detector can tell that it has not been running.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,7 +32,7 @@ impl Checker for Accuracy {
         let outages = Outages::new(seen.events);
         let queries = queries(&seen.operations);
         let mut monitored = monitored(&queries);
-        // A node that answers is monitored, even if nobody ever trusts it.
+        // A node that responds is monitored, even if it is never trusted.
         for query in &queries {
             monitored.entry(query.observer).or_insert(query.completed_ns);
         }
@@ -51,7 +52,7 @@ impl Checker for Accuracy {
             }
         }
         if queries.is_empty() {
-            findings.unknown("nothing", || "no failure detector answered".to_owned());
+            findings.unknown("nothing", || "no failure detector responded".to_owned());
         }
         findings.conclude()
     }
@@ -85,6 +86,6 @@ fn sentence(query: &Query<'_>, node: &str, from_ns: u64) -> Message {
         true => "a perfect detector suspects only crashed nodes",
         false => "it was not paused and the links had no faults, so it must be trusted",
     };
-    message!("at {at} {observer} suspected {node}, which has been up since {since} or longer; {why}")
+    message!("at {at} {observer} suspected {node}, which had been up since at least {since}; {why}")
         .with([wrong(query.operation), wording::node(node)])
 }

@@ -1,10 +1,12 @@
-//! `completeness`: a crashed node is suspected by all nodes, within the time that their detectors promise.
+//! `completeness`: every node suspects a crashed node within its detector's advertised detection time.
 //!
-//! Source: *strong completeness* in Chandra and Toueg, *Unreliable Failure Detectors for Reliable Distributed Systems*,
-//! JACM 43(2), 1996, §2.3. A finite history cannot violate "eventually", so the detector names a bound.
+//! Source: *strong completeness* in Chandra and Toueg, *Unreliable Failure Detectors for Reliable Distributed
+//! Systems*, JACM 43(2), 1996, §2.3. A finite history cannot violate "eventually", so the detector declares a
+//! bound.
 //!
-//! An answer is judged only if nothing but kills and pauses of other nodes happened within that bound. A restarted observer
-//! trusts everybody at first, and a delayed heartbeat may arrive after the crash of its sender.
+//! A response is checked only if the only faults within that bound were kills and pauses of other nodes. A
+//! restarted observer initially trusts every node, and a delayed heartbeat may arrive after its sender has
+//! crashed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -62,7 +64,7 @@ impl Checker for Completeness {
             }
         }
         if queries.is_empty() {
-            findings.unknown("nothing", || "no failure detector answered".to_owned());
+            findings.unknown("nothing", || "no failure detector responded".to_owned());
         }
         findings.set(&KillsJudged { kills_judged: judged.len() });
         findings.conclude()
@@ -72,11 +74,11 @@ impl Checker for Completeness {
     fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
         let judgement = self.check(run.history, &Budget::default());
         let judged = judgement.get::<KillsJudged>().unwrap_or_default().kills_judged as f64;
-        vec![Metric::quality("kills_judged", "kills long enough to judge completeness", Unit::Count, judged)]
+        vec![Metric::quality("kills_judged", "outages long enough to check completeness", Unit::Count, judged)]
     }
 }
 
-/// The kills that this answer must show.
+/// Returns the kills that this response must reflect.
 fn overdue<'a>(
     query: &Query<'_>,
     outages: &'a Outages,
@@ -105,5 +107,6 @@ fn sentence(query: &Query<'_>, node: &str, kill: &FaultWindow) -> Message {
     let within = duration(query.within_ns);
     let since = duration(query.invoked_ns - kill.start_ns);
     message!(
-        "at {at} {observer} still trusted {node}, which was killed {since} before; it must suspect a crashed node within {within}").with([wrong(query.operation), wording::node(node), wording::at(kill.start_ns)])
+        "at {at} {observer} still trusted {node}, which was killed {since} earlier; it must suspect a \
+         crashed node within {within}").with([wrong(query.operation), wording::node(node), wording::at(kill.start_ns)])
 }

@@ -1,7 +1,7 @@
-//! `detection`: clients keep asking the failure detector of their node which nodes it trusts.
+//! `detection`: clients repeatedly query their node's failure detector for the nodes that it trusts.
 //!
-//! The checkers compare the answers with the faults, which are the truth. They know only what the clients saw, so
-//! times are as exact as the interval between two answers of one node.
+//! The checkers compare the responses with the injected faults, which serve as ground truth. They rely on
+//! client observations, so their time resolution is the interval between consecutive responses from a node.
 
 mod accuracy;
 mod completeness;
@@ -22,7 +22,7 @@ use crate::shared::settings::with_general;
 pub(crate) const REQUIRES: &[&str] = DetectionRequest::TYPES;
 /// The only operation.
 const QUERY: &str = "trusted";
-/// Operations per second, unless a rate is given. It is low because each answer lists all nodes.
+/// The default rate, in operations per second. It is low because each response lists all nodes.
 const DEFAULT_RATE: f64 = 200.0;
 /// The number of final queries of each thread, one a second. Larger clusters get more time to correct their mistakes.
 const FINAL_QUERIES: (u64, u64) = (7, 20);
@@ -31,17 +31,17 @@ const FINAL_QUERIES: (u64, u64) = (7, 20);
 pub(crate) static CHECKERS: &[CheckerInfo] = &[
     CheckerInfo {
         name: "completeness",
-        about: "every failure detector suspects a crashed node within the time that it promises",
+        about: "every failure detector suspects a crashed node within its advertised detection time",
         make: |_| Box::new(completeness::Completeness),
     },
     CheckerInfo {
         name: "accuracy",
-        about: "no failure detector suspects a node that runs, unless a recent fault explains it",
+        about: "no failure detector suspects a live node unless a recent fault justifies the suspicion",
         make: |_| Box::new(accuracy::Accuracy),
     },
 ];
 
-/// The generators and checkers of the workload `detection`.
+/// The `detection` workload.
 pub struct Detection(pub WorkloadSettings);
 
 fn queries() -> impl Generator {

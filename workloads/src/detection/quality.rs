@@ -1,8 +1,9 @@
-//! How fast a failure detector is, and how often it errs.
+//! Measures a failure detector's speed and error rate.
 //!
-//! Source: Chen, Toueg, Aguilera, *On the Quality of Service of Failure Detectors*, IEEE ToC 51(5), 2002, §2. A paused
-//! or partitioned node has not crashed, so it is a mistake to suspect it. A kill that ends before it is detected has no
-//! detection time, so read that time together with the share of the crashes that were detected.
+//! Source: Chen, Toueg, Aguilera, *On the Quality of Service of Failure Detectors*, IEEE ToC 51(5), 2002, §2.
+//! A paused or partitioned node has not crashed, so suspecting it is a mistake. A crash has no detection time
+//! if the node restarts before it is detected, so interpret the detection time alongside the fraction of
+//! crashes detected.
 
 use std::collections::BTreeMap;
 
@@ -63,7 +64,7 @@ pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
         Metric::quality("detected", "crashes detected before the restart", Unit::Fraction, detected),
         Metric::cost(
             "false_suspicions",
-            "false suspicions per pair of nodes and minute",
+            "false suspicions per node pair per minute",
             Unit::Count,
             f64::from(totals.mistakes) / pair_minutes,
         ),
@@ -74,7 +75,7 @@ pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
 }
 
 impl Totals {
-    /// Counts what an answer says of a node, and returns the new belief.
+    /// Tallies what a response reports about a node, and returns the new belief.
     fn add(&mut self, before: Belief, query: &Query<'_>, node: &str, outages: &Outages) -> Belief {
         let now_ns = query.completed_ns;
         let is_trusted = query.trusts(node);

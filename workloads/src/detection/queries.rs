@@ -1,4 +1,4 @@
-//! The answers of the failure detectors in a history.
+//! The failure detector responses in a history.
 
 use std::collections::BTreeMap;
 
@@ -9,10 +9,10 @@ use crate::shared::outages::Outages;
 /// Messages and writes that a fault has delayed are still under way for this time after its end.
 const LINGER_NS: u64 = 2_000_000_000;
 
-/// One answer of a failure detector.
+/// A single failure detector response.
 pub(super) struct Query<'a> {
     pub operation: &'a Operation,
-    /// The node that answered.
+    /// The node that responded.
     pub observer: &'a str,
     /// The nodes that the observer did not suspect, sorted.
     pub trusted: Vec<&'a str>,
@@ -23,7 +23,7 @@ pub(super) struct Query<'a> {
     pub is_perfect: bool,
 }
 
-/// The answers, in order of invocation.
+/// Returns the responses in invocation order.
 pub(super) fn queries(operations: &[Operation]) -> Vec<Query<'_>> {
     operations
         .iter()
@@ -63,16 +63,16 @@ impl<'a> Query<'a> {
         self.trusted.binary_search(&node).is_ok()
     }
 
-    /// Whether a fault had effects between a time and this answer. Faults of clocks never count, because promises are
-    /// about the true time.
+    /// Returns whether `fault` had any effect between `from_ns` and this response. Clock faults are ignored,
+    /// because the guarantees are stated in real time.
     pub fn is_affected(&self, fault: &FaultWindow, from_ns: u64) -> bool {
         let lingers = fault.has(FaultEffect::Lingers);
         fault.effects != [FaultEffect::MovesClock]
             && fault.overlaps(from_ns.saturating_sub(if lingers { LINGER_NS } else { 0 }), self.completed_ns)
     }
 
-    /// The start of the time that can explain a suspicion. A node that stands still keeps what it believes, so time
-    /// counts only while no node does.
+    /// Returns the start of the window in which a fault can justify a suspicion. A stalled node retains its
+    /// beliefs, so time is counted only while no node is stalled.
     pub fn remembers_from(&self, outages: &Outages) -> u64 {
         let memory_ns = self.within_ns.saturating_mul(2);
         let mut from_ns = self.invoked_ns.saturating_sub(memory_ns);

@@ -221,9 +221,9 @@ impl Checker for JobEffects {
         judgement.detail("accepted", fates.accepted);
         for (kind, what) in [
             (LOST, "disappeared without taking effect"),
-            (MISSING, "did not take effect within the time that --liveness allows"),
+            (MISSING, "did not take effect within the --liveness limit"),
             (STUCK, "stayed pending for longer than --liveness allows"),
-            (LOST_EFFECT, "took effect, but a node lacks that effect at the end"),
+            (LOST_EFFECT, "took effect, but the effect is missing from a node's final read"),
             (DUPLICATED, "took effect more than once"),
         ] {
             let Some(cases) = fates.anomalies.get(kind) else { continue };
@@ -233,7 +233,7 @@ impl Checker for JobEffects {
             if kind != DUPLICATED && waited_ns < self.min_wait_ns {
                 let jobs = many(cases.len(), "job");
                 let why = format!(
-                    "{jobs} may only be late, because the reads ended {} after the last submission",
+                    "{jobs} may simply be delayed, because the reads ended {} after the last submission",
                     time(waited_ns)
                 );
                 judgement.unknown("still-arriving", why);

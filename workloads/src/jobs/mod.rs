@@ -1,10 +1,10 @@
 //! `jobs`: clients submit numbered jobs, and each accepted job must eventually take effect.
 //!
-//! A job's effect is to append its number to the list of its batch. Clients read these lists without changing them, so a timeout
-//! of a read can neither hide a loss nor be mistaken for one.
+//! A job's effect is to append its number to its batch's list. Reading these lists does not modify them, so a
+//! read timeout can neither hide a loss nor be mistaken for one.
 //!
-//! A broker accepts jobs much faster than workers run them. So the load follows the workers: it keeps them busy with a short
-//! backlog, which the final phase then waits for.
+//! A broker accepts jobs much faster than workers can run them, so the load is paced to the workers. It
+//! maintains a short backlog to keep them busy, and the final phase waits for that backlog to drain.
 
 mod checker;
 

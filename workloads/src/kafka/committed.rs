@@ -1,10 +1,12 @@
-//! `committed-offsets`: a consumer that resumes from the listed offsets skips no message.
+//! `committed-offsets`: a consumer that resumes from the listed offsets does not skip messages.
 //!
-//! Source: the description of `commit_offsets` in Maelstrom's `kafka` workload. Maelstrom itself does not check it.
+//! Source: the description of `commit_offsets` in Maelstrom's `kafka` workload. Maelstrom itself does not
+//! check this property.
 //!
-//! A commit of offset n says that the messages up to n are processed. So a listing may return n, or the position after it.
-//! It may also return less, because nothing demands that it is recent: a consumer then only processes messages again. It
-//! must not return more, because the consumer would never see the messages in between.
+//! Committing offset n declares that the messages up to n have been processed, so a listing may return n or
+//! the following position. Listings need not be fresh, so a lower offset is also allowed: the consumer merely
+//! reprocesses some messages. A higher offset is a violation, because the consumer would never see the
+//! messages in between.
 
 use std::collections::BTreeMap;
 
@@ -74,7 +76,7 @@ impl Checker for CommittedOffsets {
                 listing.input.as_array().into_iter().flatten().filter_map(|key| logs.get(key.as_str()?));
             asked += keys.filter(|log| log.acknowledged.is_some_and(|at| at < listing.invoke_index)).count();
 
-            // Note the offset 0 for each requested log first, because the answer may omit a log.
+            // Start by recording offset 0 for each requested log, because the response may omit some.
             for key in listing.input.as_array().into_iter().flatten().filter_map(Value::as_str) {
                 listed.entry(key.to_owned()).or_default().note(listing, 0);
             }
@@ -100,14 +102,16 @@ impl Checker for CommittedOffsets {
         let is_stuck = stuck >= ENOUGH_LOGS && 2 * stuck > logs.values().filter(|log| log.is_busy()).count();
         if shown > 0 && is_stuck {
             findings.unknown("never-advanced", || {
-                format!("the listed offsets of {stuck} logs never followed their later commits, so commits may be lost")
+                format!("the listed offsets of {stuck} logs never advanced after later commits, so commits \
+                     may be lost")
             });
         }
         let behind = logs.iter().filter(|(key, log)| log.is_behind(listed.get(*key))).count();
         if shown > 0 && !is_stuck && behind >= ENOUGH_LOGS {
             findings.unknown("stopped-advancing", || {
                 format!(
-                    "no listing of {behind} logs reached any of their last commits, so commits may be lost"
+                    "the listed offsets of {behind} logs never reached any of their latest commits, so \
+                     commits may be lost"
                 )
             });
         }
@@ -221,12 +225,12 @@ impl<'a> Log<'a> {
         let skipped = self.messages.range(unprocessed..).next().filter(|(offset, _)| **offset < listed);
         let harm = skipped.map(|(offset, witness)| {
             message!(
-                "; a consumer that resumes there skips offset {offset}, which {} shows",
+                "; a consumer that resumes there skips offset {offset}, which was observed by {}",
                 describe(witness)
             )
         });
         match highest {
-            None => harm.map(|harm| message!("no offset of this log was committed{}", harm)),
+            None => harm.map(|harm| message!("no offset was committed for this log{}", harm)),
             Some((committed, _)) if listed <= committed || self.follows(committed, listed) => None,
             Some((committed, commit)) => Some(message!(
                 "the highest committed offset was {}, from {}{}",

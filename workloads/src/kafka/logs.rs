@@ -1,4 +1,5 @@
-//! Which logs the clients use. Logs are numbered, and a window of them moves on with the number of operations.
+//! Selects the logs that clients use. Logs are numbered, and the window of active logs advances with the
+//! operation count.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -33,13 +34,13 @@ impl Logs {
         }
     }
 
-    /// The logs that the operation with this number may use.
+    /// Returns the logs that the given operation may use.
     pub fn in_use_at(&self, operation: u64) -> Range<u64> {
         let oldest = operation / self.operations_per_key;
         oldest..oldest + self.keys
     }
 
-    /// A number that no other operation has, and the logs that the operation may use.
+    /// Returns a unique operation number and the logs that the operation may use.
     pub fn next_operation(&mut self) -> (u64, Range<u64>) {
         let number = self.operations;
         self.operations += 1;

@@ -1,11 +1,11 @@
-//! `kafka`, as defined by Maelstrom: clients append messages to logs, poll them, and commit how far they have read.
+//! Maelstrom's `kafka` workload: clients append messages to logs, poll them, and commit their offsets.
 //!
 //! | operation | argument | result |
 //! |---|---|---|
 //! | `send` | the message | its offset |
-//! | `poll` | the first offset of each key | `[offset, message]` pairs of each key |
-//! | `commit_offsets` | the last polled offset of each key | the same |
-//! | `list_committed_offsets` | keys | offsets; the client goes on from there, like a new consumer |
+//! | `poll` | the starting offset for each key | `[offset, message]` pairs for each key |
+//! | `commit_offsets` | the last polled offset for each key | the same offsets |
+//! | `list_committed_offsets` | keys | offsets, from which the client resumes like a new consumer |
 
 mod committed;
 mod logs;
@@ -39,7 +39,7 @@ const LIST: &str = "list_committed_offsets";
 /// The checker that only this workload has.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: committed::NAME,
-    about: "the listed offset of a log is never beyond what was committed, so a new consumer skips no message",
+    about: "a log's listed offset never runs ahead of its commits, so a new consumer does not skip messages",
     make: |_| Box::new(CommittedOffsets),
 }];
 
@@ -56,7 +56,7 @@ enum Answer {
     ListCommittedOffsetsOk { offsets: Offsets },
 }
 
-/// The generators and checkers of the workload `kafka`.
+/// The `kafka` workload.
 pub struct Kafka {
     settings: WorkloadSettings,
     /// The offsets of the acknowledged messages of each log.

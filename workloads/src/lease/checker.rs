@@ -1,17 +1,20 @@
-//! `time-to-live`: a lease lasts for its time to live after each grant and keep-alive, and then ends for good.
+//! `time-to-live`: a lease lasts for its TTL after each grant or keep-alive and then expires permanently.
 //!
-//! Source: Gray and Cheriton, *Leases*, SOSP 1989, and the guarantees of etcd's API. Without this property a holder acts
-//! on a lease that others already take for free, or the lease of a crashed holder blocks everybody.
+//! Source: Gray and Cheriton, *Leases*, SOSP 1989, and etcd's API guarantees. If this property is violated, a
+//! holder acts on a lease that others consider expired, or a crashed holder's lease blocks everyone else.
 //!
-//! Assumptions: each key is a lease. It has one `grant`, whose value is the time to live in milliseconds, and any number of
-//! `keep-alive`. A `read` is linearizable, and completes with whether the lease exists.
+//! Assumptions: each key is a lease with one `grant`, whose value is the TTL in milliseconds, and any number
+//! of `keep-alive` operations. A `read` is linearizable and returns whether the lease exists.
 //!
-//! - No read misses a lease before its time is over, and no keep-alive is told that it has ended. That time is counted from the
-//!   *invocation* of a successful grant or keep-alive, because the holder knows no more. It is not checked while a fault moves a clock.
-//! - No read shows a lease after another one has missed it.
-//! - No read shows a lease long after its time. A new leader may begin that time anew, so only time without faults counts.
+//! - No read or keep-alive finds a lease expired before its TTL has elapsed. The TTL is measured from the
+//!   *invocation* of a successful grant or keep-alive, because that is all the holder can rely on. This rule
+//!   is not checked during clock faults.
+//! - No read finds a lease after another read has found it expired.
+//! - No read finds a lease long after its TTL has elapsed. A new leader may restart the TTL, so only
+//!   fault-free time is counted.
 //!
-//! The verdict is unknown unless some lease was seen to outlast its first time to live, and some lease was seen to end.
+//! The verdict is unknown unless at least one lease was observed to outlive its initial TTL and at least one
+//! was observed to expire.
 
 use std::time::Duration;
 
@@ -76,7 +79,7 @@ impl<'a> Granted<'a> {
         nanos(Duration::from_millis(self.ttl_ms))
     }
 
-    /// The operations that begin the time to live anew, or try to.
+    /// Returns the operations that reset the time to live, or attempt to.
     fn renewals(&self) -> impl Iterator<Item = &'a Operation> {
         self.of
             .operations
@@ -124,7 +127,8 @@ impl<'a> Granted<'a> {
                 let when = at(done_ns(miss));
                 let promised = begun(renewal);
                 message!(
-                    "{}{} missed the lease at {}, although a {f} begun {} promised it for {ttl_ms} ms",
+                    "{}{} did not find the lease at {}, although a {f} invoked {} guaranteed it for \
+                     {ttl_ms} ms",
                     of,
                     what,
                     when,
@@ -140,7 +144,7 @@ impl<'a> Granted<'a> {
         let what = || wrong(read);
         if let Some(missed) = self.missed.filter(|missed| done_ns(missed) < read.invoked_ns) {
             return findings.broken("returned", || {
-                message!("{}{} showed the lease, which a read had missed {}", of(), what(), ended(missed))
+                message!("{}{} found the lease, although a read had reported it expired {}", of(), what(), ended(missed))
             });
         }
         let possible = self.renewals().filter(|operation| operation.outcome != Outcome::Fail);
@@ -151,7 +155,7 @@ impl<'a> Granted<'a> {
                 let f = &last.f;
                 let ttl_ms = self.ttl_ms;
                 message!(
-                    "{}{} showed a lease of {ttl_ms} ms at {}, long after its last {f} {}",
+                    "{}{} found a {ttl_ms} ms lease at {}, long after its last {f} {}",
                     of(),
                     what(),
                     at(read.invoked_ns),
@@ -181,11 +185,11 @@ impl Checker for TimeToLive {
         }
         if kept == 0 {
             findings.unknown("none-kept", || {
-                "no lease was seen to be kept alive beyond its first time to live".to_owned()
+                "no lease was observed to outlive its initial TTL".to_owned()
             });
         }
         if over == 0 {
-            findings.unknown("none-ended", || "no lease was seen to end".to_owned());
+            findings.unknown("none-ended", || "no lease was observed to expire".to_owned());
         }
         findings.detail("kept", kept);
         findings.detail("ended", over);

@@ -1,4 +1,5 @@
-//! Leases with a time to live: each client keeps one alive, lets others end, and reads whether they exist, also after their end.
+//! Leases with a TTL: each client keeps one lease alive, lets others expire, and reads them both before and
+//! after expiry.
 
 mod checker;
 
@@ -23,14 +24,14 @@ pub(crate) const REQUIRES: &[&str] = LeaseRequest::TYPES;
 /// The checker of the workload.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: checker::NAME,
-    about: "a lease lasts for its time to live after each grant and keep-alive, and then ends for good",
+    about: "a lease lasts for its TTL after each grant or keep-alive and then expires permanently",
     make: |_| Box::new(checker::TimeToLive),
 }];
 
 /// The time to live of all leases. It is the shortest that etcd grants with its default election timeout.
 const TTL_MS: u64 = 2_000;
 
-/// The generators and checkers of the workload `lease`.
+/// The `lease` workload.
 pub struct Lease(pub WorkloadSettings);
 
 /// Generates the operations of one thread.

@@ -1,7 +1,8 @@
-//! `minimal-movement`: a key moves only from a node that leaves, or to a node that joins.
+//! `minimal-movement`: a key moves only when its old owner leaves or its new owner joins.
 //!
-//! Source: *monotonicity* in Karger et al., *Consistent Hashing and Random Trees*, STOC 1997, §4.1. A kill is a leave,
-//! and a restart is a join. Without this property, one node more or less moves almost all keys.
+//! Source: *monotonicity* in Karger et al., *Consistent Hashing and Random Trees*, STOC 1997, §4.1. A kill is
+//! treated as a leave and a restart as a join. Without this property, adding or removing a single node moves
+//! almost all keys.
 
 use ordalia_checker::wording::{OfKey, at, by_key, describe, key_prefix, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Measured, Metric, Unit, View, message};
@@ -13,7 +14,7 @@ use crate::shared::outages::Outages;
 
 pub(super) struct MinimalMovement;
 
-/// The answers about a key, each with the owner that it names.
+/// Returns the responses for a key, each with the owner that it reports.
 fn owners<'a>(of: &OfKey<'a>) -> Vec<(&'a Operation, &'a str)> {
     let answered = of.operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
     answered.filter_map(|operation| Some((*operation, operation.output["owner"].as_str()?))).collect()
@@ -71,10 +72,11 @@ impl Checker for MinimalMovement {
     }
 }
 
-/// Of the answers while exactly one node is down, the share that names another owner than the last answer.
+/// Returns the fraction of responses, while exactly one node is down, that report a different owner from the
+/// last response.
 fn moved(run: &Measured<'_>) -> f64 {
-    /// The time after a crash by which the other nodes have noticed it. Until then, requests for the keys that move are not
-    /// answered.
+    /// How long the other nodes take to detect a crash. Until then, requests for the keys that move are not
+    /// served.
     const NOTICED_NS: u64 = 600_000_000;
     let outages = Outages::new(&run.history.events);
     let is_one_down =

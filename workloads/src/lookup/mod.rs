@@ -1,7 +1,7 @@
-//! `lookup`: clients insert new keys into a distributed hash table, and look up earlier ones.
+//! `lookup`: clients insert new keys into a distributed hash table and look up existing ones.
 //!
-//! Each answer names the owner of the key, and the hops on the way there. When the table has had time to repair itself,
-//! all keys are looked up once more.
+//! Each response contains the key's owner and the number of hops taken to reach it. Once the table has had
+//! time to repair itself, every key is looked up again.
 
 mod minimal_movement;
 mod no_lost_key;
@@ -31,17 +31,17 @@ const REPAIR_NS: u64 = REPAIR_MS * 1_000_000;
 pub(crate) static CHECKERS: &[CheckerInfo] = &[
     CheckerInfo {
         name: "no-lost-key",
-        about: "a lookup finds an inserted key with its value, unless the table is being repaired",
+        about: "a lookup returns the value of any inserted key, except while the table is being repaired",
         make: |_| Box::new(no_lost_key::NoLostKey),
     },
     CheckerInfo {
         name: "minimal-movement",
-        about: "a key moves only from a node that leaves, or to a node that joins",
+        about: "a key moves only when its old owner leaves or its new owner joins",
         make: |_| Box::new(minimal_movement::MinimalMovement),
     },
 ];
 
-/// The generators and checkers of the workload `lookup`.
+/// The `lookup` workload.
 pub struct Lookup(pub WorkloadSettings);
 
 impl Workload for Lookup {

@@ -46,7 +46,7 @@ impl Checker for NoLostKey {
                 // A value that was found must be the inserted one, with or without faults.
                 if !value.is_null() && insert.is_none_or(|insert| insert.input != *value) {
                     findings.broken("made-up", || {
-                        message!("{} returned {}, which nobody inserted", start(), found(value))
+                        message!("{} returned {}, which was never inserted", start(), found(value))
                     });
                 }
 
@@ -68,7 +68,7 @@ impl Checker for NoLostKey {
             }
         }
         if judged == 0 {
-            findings.unknown("nothing", || "no inserted key was looked up in a repaired table".to_owned());
+            findings.unknown("nothing", || "no inserted key was looked up after the table had been repaired".to_owned());
         }
         findings.detail("lookups_judged", judged);
         findings.conclude()

@@ -1,7 +1,9 @@
-//! `fairness`: measures how long clients wait for a lock, and in which order they get it. It is never invalid.
+//! `fairness`: measures how long clients wait for a lock and the order in which they acquire it. The verdict
+//! is never invalid.
 //!
-//! An acquire is *overtaken* if one for the same lock began later and succeeded earlier. The fairness is Jain's index
-//! (Jain, Chiu, Hawe, DEC-TR-301, 1984) of the mean waiting times at the nodes: 100 % if they are equal.
+//! An acquire is *overtaken* if another acquire of the same lock starts later and succeeds earlier. Fairness
+//! is Jain's index (Jain, Chiu, Hawe, DEC-TR-301, 1984) of the per-node mean waiting times, which is 100 % if
+//! they are equal.
 
 use std::collections::BTreeMap;
 

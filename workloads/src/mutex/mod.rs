@@ -1,7 +1,7 @@
-//! `mutex` and `deadlock`: all clients compete for a few locks, and work for some milliseconds while they hold one.
+//! `mutex` and `deadlock`: all clients contend for a few locks and hold each for a few milliseconds.
 //!
-//! In `mutex` one client is slow now and then, so that leases run out. In `deadlock` a client often takes a second lock
-//! while it holds the first, in any order.
+//! In `mutex`, one client is occasionally slow enough for its lease to expire. In `deadlock`, clients often
+//! acquire a second lock while holding the first, in arbitrary order.
 
 mod fairness;
 
@@ -32,7 +32,7 @@ const ABANDONED_NS: u64 = 4_000_000_000;
 const LOCKS: u64 = 2;
 const MAX_LOCKS: u64 = 8;
 
-/// The workload. Its requests are those of [`Lock`].
+/// The `mutex` and `deadlock` workloads, which use the same requests as [`Lock`].
 pub struct Mutex {
     settings: WorkloadSettings,
     takes_two: bool,
@@ -40,12 +40,12 @@ pub struct Mutex {
 }
 
 impl Mutex {
-    /// The workload `mutex`.
+    /// Creates the `mutex` workload.
     pub fn new(settings: &WorkloadSettings) -> Self {
         Self { settings: *settings, takes_two: false, lock: Lock::new(settings) }
     }
 
-    /// The workload `deadlock`.
+    /// Creates the `deadlock` workload.
     pub fn with_deadlocks(settings: &WorkloadSettings) -> Self {
         Self { takes_two: true, ..Self::new(settings) }
     }
@@ -153,7 +153,7 @@ impl Workload for Mutex {
         }))
     }
 
-    /// Takes the first lock twice, so that even a run that was never available has enough answers.
+    /// Acquires the first lock twice, so that even a run that was never available has enough responses.
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
         Box::new(generators::then(generators::sleep(ABANDONED_NS), lock::take_each([0, 0].into_iter())))
     }

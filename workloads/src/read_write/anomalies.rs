@@ -1,7 +1,7 @@
-//! The anomalies of registers whose values are written once.
+//! Anomalies in registers with unique written values.
 //!
-//! Source: Lamport, *On Interprocess Communication*, 1986, part II. A value is *older* than another if its write had
-//! completed before that of the other began. Concurrent writes may take effect in any order.
+//! Source: Lamport, *On Interprocess Communication*, 1986, part II. A value is *older* than another if its
+//! write completed before the other's write started. Concurrent writes may take effect in any order.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -84,7 +84,7 @@ fn anomalies<'a>(of: &OfKey<'a>, guarantee: Guarantee) -> Vec<Anomaly<'a>> {
 fn sentence((read, witness): Anomaly<'_>) -> Message {
     let start = message!("{}{} returned {}", key_prefix(read.key.as_ref()), wrong(read), found(value(read)));
     match witness {
-        None => message!("{}, which nobody had written", start),
+        None => message!("{}, which had never been written", start),
         Some(witness) => message!(
             "{}, although the earlier {} had the newer value {}",
             start,
@@ -121,12 +121,12 @@ impl Checker for Promised {
         let weak_keys: HashSet<_> = reads.filter(is_weak).map(|read| &read.key).collect();
         let promised: Vec<Operation> =
             seen.operations.iter().filter(|operation| !weak_keys.contains(&operation.key)).cloned().collect();
-        // The answer that a key is absent names no guarantee.
+        // A not-found response specifies no guarantee.
         if !weak_keys.is_empty()
             && !promised.iter().any(|operation| is_read(operation) && !operation.output[1].is_null())
         {
             let mut judgement = Judgement::new(Verdict::Valid);
-            judgement.detail("not_checked", "the target does not promise it");
+            judgement.detail("not_checked", "the target does not make this guarantee");
             return judgement;
         }
         if self.0 == Guarantee::Atomic {
@@ -149,7 +149,7 @@ impl Checker for Promised {
 
     fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
         let (name, title) = match self.0 {
-            Guarantee::Authentic => ("fabricated", "reads of values that nobody wrote"),
+            Guarantee::Authentic => ("fabricated", "reads of values never written"),
             Guarantee::Regular => ("stale", "stale reads"),
             Guarantee::Atomic => ("inverted", "reads older than an earlier read"),
             Guarantee::Monotonic => return super::balance::metrics(run),

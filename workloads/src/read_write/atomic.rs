@@ -1,4 +1,5 @@
-//! Checks `atomic` while the history grows: linearizability, as long as the reads promise it.
+//! Incrementally checks `atomic`, which requires linearizability for as long as the reads declare that
+//! guarantee.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
@@ -25,7 +26,7 @@ pub(super) static LINEARIZABLE: LazyLock<Translated> = LazyLock::new(|| Translat
 pub(super) struct OnlineAtomic {
     /// `None` once a read has promised less. Then the whole history is judged at its end.
     inner: Option<Box<dyn OnlineChecker>>,
-    /// All keys, each with whether a read has promised that it is atomic. The answer that a key is absent promises nothing.
+    /// Maps each key to whether a read has claimed that it is atomic. A not-found response makes no claim.
     keys: HashMap<Option<Value>, bool>,
     completed: u64,
     budget: Budget,
@@ -80,7 +81,7 @@ impl OnlineChecker for OnlineAtomic {
         let checker = Promised(Guarantee::Atomic);
         let Some(history) = reread(&Vec::from_iter(keys.into_keys())) else {
             let mut judgement = Judgement::new(Verdict::Unknown);
-            judgement.unknown("unread", "the history could not be read again, to be checked as a whole");
+            judgement.unknown("unread", "cannot reread the history to check it as a whole");
             return (judgement.with_property(checker.name()), Vec::new());
         };
         (checker.check(&history, &budget), Vec::new())

@@ -1,4 +1,4 @@
-//! How a load balancer spreads the reads, if their answers name the replicas that served them.
+//! Measures how a load balancer distributes reads, if the responses identify the replicas that served them.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -40,10 +40,10 @@ pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
     vec![
         Metric::cost(
             "load_factor",
-            "load of the busiest replica over the mean",
+            "peak-to-mean replica load",
             Unit::Count,
             f64::from(busiest) / average,
         ),
-        Metric::cost("moved", "reads that move while one node is down", Unit::Fraction, mean(moved)),
+        Metric::cost("moved", "reads rerouted while one node is down", Unit::Fraction, mean(moved)),
     ]
 }

@@ -1,6 +1,7 @@
-//! `read-write`: registers without cas, each judged by what the target promises.
+//! `read-write`: registers without compare-and-set, checked against the target's declared guarantee.
 //!
-//! An answer names its [`Guarantee`]; one that names none is atomic. Anomalies that it does not rule out are counted.
+//! Each response declares its [`Guarantee`], which defaults to atomic. Anomalies that the guarantee permits
+//! are only counted.
 
 mod anomalies;
 mod atomic;
@@ -30,22 +31,25 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[
     },
     CheckerInfo {
         name: "monotonic-at-node",
-        about: "a node never returns less than it has read or written, if the target promises this",
+        about: "a node never returns a value older than one it has already read or written, if the target \
+             guarantees this",
         make: |_| Box::new(Promised(Guarantee::Monotonic)),
     },
     CheckerInfo {
         name: "regular",
-        about: "no read returns a value that was overwritten before it began, if the target promises this",
+        about: "a read never returns a value that was overwritten before the read started, if the target \
+             guarantees this",
         make: |_| Box::new(Promised(Guarantee::Regular)),
     },
     CheckerInfo {
         name: "atomic",
-        about: "reads and writes are linearizable, if the target promises this",
+        about: "reads and writes are linearizable, if the target guarantees this",
         make: |_| Box::new(Promised(Guarantee::Atomic)),
     },
 ];
 
-/// The workload. Its operations are those of [`Register`], with a read for each cas.
+/// The `read-write` workload. It generates the same operations as [`Register`], with a read in place of each
+/// compare-and-set.
 pub struct ReadWrite(pub Register);
 
 impl Workload for ReadWrite {
@@ -53,7 +57,7 @@ impl Workload for ReadWrite {
         Variant::Plain(self.0).load()
     }
 
-    /// A write comes first, because some stores answer reads although they can never write again.
+    /// Starts with a write, because some stores still serve reads when they can no longer write.
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
         let write = |number: u64| Op { f: "write", key: Some("final".into()), value: number.into() };
         Box::new(generators::until_ok(generators::delay(RETRY_NS, generators::ops((0..).map(write)))))

@@ -1,11 +1,12 @@
-//! Many independent registers with read, write and cas. Each key must be linearizable.
+//! Many independent registers with read, write and compare-and-set. Each key must be linearizable.
 //!
-//! Only a few keys are in use at a time. After some hundreds of operations a key is replaced by a new one. So the
-//! history of a key stays short, and checking stays fast however long the test runs. Every value is written to a key
-//! only once, so a read identifies the write that it saw, and a stale read is found.
+//! Only a few keys are active at a time, and each is retired after a few hundred operations. This keeps
+//! per-key histories short and checking fast, however long the test runs. Each value is written to a key only
+//! once, so a read identifies the write that it observed, which exposes stale reads.
 //!
-//! On such a hot key, the next write soon hides a lost one. So a share of the writes can go to write-once keys, which only the
-//! final reads touch again. One history then shows lost writes, stale reads and duplicated writes.
+//! On such hot keys, a lost write is quickly masked by the next write. A fraction of the writes can therefore
+//! go to write-once keys, which are not accessed again until the final reads. A single history can then
+//! reveal lost writes, stale reads and duplicated writes.
 
 mod plan;
 mod variants;
@@ -27,7 +28,7 @@ use crate::shared::settings::{read_of_changed_key, reads_value, request_key, wit
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = &["read", "write", "cas"];
 
-/// The generators and checkers of the workload `register`.
+/// The `register` workload.
 #[derive(Clone, Copy, Debug)]
 pub struct Register {
     settings: WorkloadSettings,

@@ -1,4 +1,4 @@
-//! The operations of the load, in order.
+//! The sequence of operations in the load phase.
 
 use std::collections::BTreeSet;
 

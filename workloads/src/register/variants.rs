@@ -1,5 +1,5 @@
-//! `register` for targets that need something else: `plain-register` has no cas, and the keys of Maelstrom's `lin-kv` are
-//! numbers.
+//! Variants of `register`: `plain-register` omits compare-and-set, and Maelstrom's `lin-kv` uses numeric
+//! keys.
 
 use ordalia_checker::{Checker, ClaimInfo};
 use ordalia_generator::{Agreement, Completion, Generator, Op, Reply, Workload, generators};
@@ -11,7 +11,7 @@ use super::{REQUIRES, Register};
 use crate::shared::claims;
 use crate::shared::settings::{key_text, lenient_stats, read_of_changed_key, reads_value, with_general};
 
-/// A variant of the workload `register`.
+/// A variant of the `register` workload.
 #[derive(Clone, Copy, Debug)]
 pub enum Variant {
     /// The register workload with a read instead of each cas.
@@ -56,7 +56,7 @@ impl Workload for Variant {
 
     fn request(&self, op: &Op, process: u64) -> Body {
         let mut request = json!(self.register().request(op, process));
-        // Overwrite the key with that of the operation, which is a number for `lin-kv`.
+        // Use the operation's key instead, which is a number for `lin-kv`.
         request["key"] = json!(op.key);
         Body::new(&request)
     }

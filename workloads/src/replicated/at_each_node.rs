@@ -1,4 +1,4 @@
-//! `set-full` for the copy at each node.
+//! Applies `set-full` to each node's replica.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -58,7 +58,7 @@ impl Checker for AtEachNode {
         for finding in &mut judgement.findings {
             // The keys are nodes here.
             if let Some(Value::String(name)) = finding.facts.key.take() {
-                let view = message!("in the view of {}: ", wording::node(&name));
+                let view = message!("as seen by {}: ", wording::node(&name));
                 finding.message.splice(..1, view.parts);
             }
         }

@@ -1,11 +1,12 @@
-//! `causal-order`: no node delivers a message before one that its sender had delivered before it.
+//! `causal-order`: a node delivers a message only after every message that the sender had already delivered.
 //!
-//! Source: Birman, Schiper, Stephenson, *Lightweight Causal and Atomic Group Multicast*, ACM TOCS 9(3), 1991, §4.
+//! Source: Birman, Schiper, Stephenson, *Lightweight Causal and Atomic Group Multicast*, ACM TOCS 9(3), 1991,
+//! §4.
 //!
-//! Assumes: a `read` lists the messages in the order of their delivery, and a node delivers its own message when it
-//! sends it. So the list of the sender shows what happened before a message. That order is judged in the last read of
-//! each node. And every read that has a message must have all that a read at its sender had returned before it.
-//! Without this property, a reply can be seen before its question.
+//! Assumptions: a `read` lists messages in delivery order, and a node delivers its own message when it sends
+//! it, so the sender's list reveals a message's causal predecessors. That order is checked in each node's
+//! last read. In addition, any read that contains a message must contain everything that reads on its sender
+//! had returned before it was sent. Without this property, a reply can be seen before the original message.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -47,16 +48,18 @@ let read = cited(read).with(read.map(wrong));
             }
         }
         if lists.is_empty() || senders.is_empty() {
-            findings.unknown("nothing", || "expected broadcasts and reads with their nodes".to_owned());
+            findings.unknown("nothing", || "expected broadcasts and reads that specify their node".to_owned());
         }
         findings.conclude()
     }
 }
 
-/// Checks in each read the last message of each sender, whose causes include those of its earlier ones.
+/// Checks each sender's last message in every read. Its causes subsume the causes of that sender's earlier
+/// messages.
 ///
-/// The causes of a message are what the last read at its sender returned before the broadcast. A read that has the message
-/// but lacks one of them is reported as `cause-missing`. The operations are visited in order of invocation.
+/// A message's causes are whatever the last read on its sender returned before the broadcast. A read that
+/// contains the message but lacks a cause is reported as `cause-missing`. Operations are visited in
+/// invocation order.
 fn check_causes(seen: &View<'_>, findings: &mut Findings) {
     let outages = Outages::new(seen.events);
     let mut last_reads: BTreeMap<&str, (&Operation, &[Value])> = BTreeMap::new();

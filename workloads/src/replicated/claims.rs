@@ -1,4 +1,5 @@
-//! The claims of replicated data. By default only the final reads count; the stronger claims judge all reads too.
+//! The claims for replicated data. By default only the final reads are checked; the stronger claims check
+//! every read.
 
 use ordalia_checker::properties::SetFull;
 use ordalia_checker::{Checker, ClaimInfo, models};

@@ -1,8 +1,8 @@
-//! `final-sum`: at the end all nodes have the same counter, and it is the sum of what was added.
+//! `final-sum`: all nodes converge on the same counter value, which equals the sum of all additions.
 //!
-//! Source: the checker of Maelstrom's `pn-counter`. The sum has all acknowledged additions, and any of those with an
-//! unknown outcome. Earlier reads are not judged, because a node may not have heard of any addition yet. If a history
-//! does not name the nodes, each process stands for one.
+//! Source: Maelstrom's `pn-counter` checker. The sum includes all acknowledged additions and any subset of
+//! the indeterminate ones. Only the final reads are checked, because earlier in the run a node may not have
+//! received any additions yet. If the history does not specify nodes, each process is treated as a node.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,7 +37,8 @@ impl Checker for FinalSum {
         let sums = possible_sums(deltas(seen, Outcome::Ok), deltas(seen, Outcome::Info));
         let (Some(sums), Some((first, agreed))) = (sums, last.first_key_value()) else {
             let why =
-                "expected final reads 5 s after the last addition, and few additions with an unknown outcome";
+                "expected final reads 5 s after the last addition, and only a few indeterminate \
+                 additions";
             findings.unknown("nothing", || why.to_owned());
             return findings.conclude();
         };
@@ -47,12 +48,14 @@ impl Checker for FinalSum {
             if !counted(value).is_some_and(|value| sums.contains(&value)) {
                 findings.broken("wrong-sum", || {
                     let read = events(read).with([wrong(read), found(value)]);
-                    message!("at the end the counter of {node} is {value}, but the additions give {}; each must count exactly once{}", text(&sums), read)
+                    message!("the final counter value on {node} is {value}, but the additions total {}; \
+                         each must be applied exactly once{}", text(&sums), read)
                 });
             } else if counted(value) != counted(agreed_value) {
                 findings.broken("diverged", || {
                     let nodes = [read, agreed].into_iter().filter_map(|read| read.node.as_deref()).map(wording::node);
-                    message!("at the end the counter of {node} is {value} and that of {first} is {agreed_value}; all copies must converge").with(nodes).with([found(value), expected(agreed_value)])
+                    message!("the final counter value is {value} on {node} but {agreed_value} on {first}; \
+                         all replicas must converge").with(nodes).with([found(value), expected(agreed_value)])
                 });
             }
         }

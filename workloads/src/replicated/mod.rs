@@ -1,9 +1,9 @@
-//! Workloads for data that every node has a copy of: Maelstrom's `broadcast`, `g-set`, `g-counter` and `pn-counter`,
-//! and `causal`, which is `broadcast` with a check of the order.
+//! Workloads for fully replicated data: Maelstrom's `broadcast`, `g-set`, `g-counter` and `pn-counter`, plus
+//! `causal`, which adds an ordering check to `broadcast`.
 //!
-//! Clients update and read the copy of their node. When all faults are healed and some seconds have passed, every
-//! node is read until it has all acknowledged updates. Before any broadcast, each node receives its
-//! neighbours in a grid.
+//! Clients update and read their node's replica. A few seconds after all faults are healed, every node is
+//! read until it returns all acknowledged updates. Before the first broadcast, each node is sent its
+//! neighbours in a grid topology.
 
 mod acknowledged;
 mod at_each_node;
@@ -42,29 +42,29 @@ const CONVERGE_NS: u64 = 5_000_000_000;
 /// The checker of `causal`.
 pub(crate) static CAUSAL_ORDER: &[CheckerInfo] = &[CheckerInfo {
     name: "causal-order",
-    about: "no node delivers a message before one that its sender had delivered before it",
+    about: "a node delivers a message only after every message that the sender had already delivered",
     make: |_| Box::new(CausalOrder),
 }];
 
 /// The checker of the counters.
 pub(crate) static FINAL_SUM: &[CheckerInfo] = &[CheckerInfo {
     name: "final-sum",
-    about: "at the end all nodes have the same counter, and it is the sum of what was added",
+    about: "all nodes converge on the same counter value, which equals the sum of all additions",
     make: |_| Box::new(FinalSum),
 }];
 
-/// What the nodes replicate.
+/// The data type that the nodes replicate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Data {
     /// Messages, in any order.
     Broadcast,
     /// Messages, in causal order.
     Causal,
-    /// A set that only grows.
+    /// A grow-only set.
     GSet,
-    /// A counter that only grows.
+    /// A grow-only counter.
     GCounter,
-    /// A counter that goes up and down.
+    /// A counter that supports increments and decrements.
     PnCounter,
 }
 
@@ -93,7 +93,7 @@ impl Data {
     }
 }
 
-/// The generators and checkers of the workloads for replicated data, one for each kind of [`Data`].
+/// The replicated data workloads, one for each kind of [`Data`].
 pub struct Replicated {
     data: Data,
     settings: WorkloadSettings,

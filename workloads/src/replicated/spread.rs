@@ -1,4 +1,4 @@
-//! How fast updates reach all nodes, and with how many messages.
+//! Measures how quickly updates reach all nodes and how many messages they require.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +23,7 @@ pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
     vec![
         Metric::cost("rounds", "rounds until all nodes have an update", Unit::Count, spread_ms / round_ms),
         Metric::cost("spread_ms", "time until all nodes have an update", Unit::Milliseconds, spread_ms),
-        Metric::cost("spread_messages", "messages per node in that time", Unit::Count, messages),
+        Metric::cost("spread_messages", "messages per node to spread an update", Unit::Count, messages),
     ]
 }
 

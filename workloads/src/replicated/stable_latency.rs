@@ -1,9 +1,12 @@
-//! The stable latency of an element: how long after it was known to exist a read on any node could still miss it.
+//! An element's stable latency is how long a read on any node could still miss it after it was known to
+//! exist.
 //!
-//! Source: `:stable-latencies` of Jepsen's `checker/set-full`, which Maelstrom applies to the reads of all nodes together.
+//! Source: `:stable-latencies` in Jepsen's `checker/set-full`, which Maelstrom applies to the combined reads
+//! of all nodes.
 //!
-//! An element is *known* when its update is acknowledged or a read returns it, whichever is first. Its latency ends with
-//! the invocation of the last read without it. An element that the very last read lacks is not stable, and has none.
+//! An element is *known* once its update is acknowledged or a read returns it. Its latency ends at the
+//! invocation of the last read that misses it. An element missing from the very last read is not stable and
+//! has no stable latency.
 
 use std::collections::HashMap;
 

@@ -1,10 +1,10 @@
-//! The state of the barrier in a few words, for the live view.
+//! A one-line summary of the barrier's state, for the live view.
 
 use ordalia_history::Value;
 use ordalia_history::verdict::text::duration;
 use ordalia_node::Status;
 
-/// Returns a text such as `round 12, 3 of 4 sensors wait, last wait 66 ms`, or `None` until a sensor knows a round.
+/// Returns a text such as `round 12, 3 of 4 sensors waiting, last wait 66 ms`, or `None` until a sensor knows a round.
 pub(super) fn headline(statuses: &[&Status]) -> Option<String> {
     let mut sensors = 0;
     let mut waiting = 0;
@@ -20,7 +20,7 @@ pub(super) fn headline(statuses: &[&Status]) -> Option<String> {
         // The sensor that came first to the barrier has waited longest.
         wait_ms = wait_ms.max(number("last_wait_ms"));
     }
-    let mut text = format!("round {}, {waiting} of {sensors} sensors wait", round?);
+    let mut text = format!("round {}, {waiting} of {sensors} sensors waiting", round?);
     if let Some(wait_ms) = wait_ms {
         text += &format!(", last wait {}", duration(wait_ms.saturating_mul(1_000_000)));
     }
@@ -37,6 +37,6 @@ mod tests {
             Status::new("sensor").with("round", round).with("state", state).with("last_wait_ms", wait_ms)
         };
         let statuses = [&Status::new("leader"), &sensor(11, "waiting", 250), &sensor(12, "measuring", 3)];
-        assert_eq!(headline(&statuses).unwrap(), "round 12, 1 of 2 sensors wait, last wait 250 ms");
+        assert_eq!(headline(&statuses).unwrap(), "round 12, 1 of 2 sensors waiting, last wait 250 ms");
     }
 }

@@ -1,4 +1,5 @@
-//! The load: concurrent clients read the counter and the configuration, and now and then one of them changes a setting.
+//! The load phase: concurrent clients read the counter and the configuration, and occasionally change a
+//! setting.
 
 use ordalia_generator::{Context, Generator, Next, Op};
 use ordalia_history::{Event, Value};
@@ -7,7 +8,7 @@ use rand_chacha::ChaCha8Rng;
 
 use super::plan::{ADDRESS, PERIOD, Plan};
 
-/// Separates the random numbers of the mix from those of the changes.
+/// Gives the mix and the changes separate random streams.
 const MIX_SEED: u64 = 0x7265_6164;
 
 /// An endless generator without a pace.

@@ -1,8 +1,9 @@
-//! Sensors at a barrier. The sensors themselves are under test, and their node events are in the history. Concurrent clients
-//! change the configuration from time to time, and read it and the counter of the passes. That must be linearizable.
+//! Sensors that synchronize at a barrier. The sensors themselves are under test, and their node events are
+//! recorded in the history. Concurrent clients occasionally change the configuration, and read both the
+//! configuration and the pass counter. These operations must be linearizable.
 //!
-//! Most sampling periods are short. Some are longer than the session timeout, so that a sensor that sends no heartbeats
-//! while it samples loses its session. Some values are malformed, and no sensor may use them.
+//! Most sampling periods are short, but some exceed the session timeout, so a sensor that sends no heartbeats
+//! while sampling loses its session. Some values are malformed, and no sensor may apply them.
 
 pub mod checkers;
 mod headline;
@@ -41,7 +42,7 @@ const ROUND: Duration = Duration::from_secs(10);
 /// The minimum number of rounds for a verdict. It is low because frequent faults leave time for few rounds.
 const MIN_ROUNDS: usize = 3;
 
-/// The generators and checkers of the workload `sensors`.
+/// The `sensors` workload.
 #[derive(Clone, Copy, Debug)]
 pub struct Sensors(pub WorkloadSettings);
 

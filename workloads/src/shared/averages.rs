@@ -1,4 +1,4 @@
-//! Averages for metrics. Without any value they are not a number, and then the metric is left out.
+//! Averages for metrics. The average of no values is NaN, in which case the metric is omitted.
 
 /// The arithmetic mean. Of booleans, it is the share of those that are true.
 pub(crate) fn mean<T: Into<f64>>(values: impl IntoIterator<Item = T>) -> f64 {

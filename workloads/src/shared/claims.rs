@@ -1,7 +1,8 @@
-//! The claims of the built-in workloads. Each list has a claim before those that it implies.
+//! The claims supported by the built-in workloads. In each list, a claim precedes the claims that it implies.
 //!
-//! A claim is judged by the models, levels and checkers of `ordalia check`. Those that are not named here do not fit a
-//! workload, or would pass a system that loses what it has acknowledged, as `convergence` does.
+//! Claims are checked with the same models, levels and checkers as `ordalia check`. Any that are not listed
+//! here either do not fit a workload or, like `convergence`, would accept a system that loses acknowledged
+//! writes.
 
 use ordalia_checker::properties::{Guarantee, PROPERTIES, TotalQueue};
 use ordalia_checker::transactions::{Isolation, Level};
@@ -56,7 +57,7 @@ pub(crate) fn queues() -> Vec<ClaimInfo> {
     vec![
         ClaimInfo::new(
             "fifo",
-            "each value is dequeued once and in order, and a queue is never empty while it has one",
+            "each value is dequeued exactly once and in order, and a non-empty queue never appears empty",
             vec![models::FifoQueue::default().checker(), Box::new(with_model)],
         )
         .also_named(&["fifo-queue", "linearizable"])
@@ -64,14 +65,15 @@ pub(crate) fn queues() -> Vec<ClaimInfo> {
         .by_default(),
         ClaimInfo::new(
             "unordered",
-            "each value is dequeued once in any order, and a queue is never empty while it has one",
+            "each value is dequeued exactly once in any order, and a non-empty queue never appears empty",
             vec![models::UnorderedQueue::default().checker(), Box::new(with_model)],
         )
         .also_named(&["unordered-queue"])
         .implying(&["exactly-once", "at-least-once"]),
         ClaimInfo::new(
             "exactly-once",
-            "each acknowledged value is dequeued once in the end, and none is made up",
+            "each acknowledged value is eventually dequeued exactly once, and only enqueued values are \
+             returned",
             vec![Box::new(exactly_once)],
         )
         .also_named(&["total-queue"])
@@ -79,7 +81,8 @@ pub(crate) fn queues() -> Vec<ClaimInfo> {
         .implying(&["at-least-once"]),
         ClaimInfo::new(
             "at-least-once",
-            "each acknowledged value is dequeued at least once in the end, and none is made up",
+            "each acknowledged value is eventually dequeued at least once, and only enqueued values \
+             are returned",
             vec![Box::new(at_least_once)],
         )
         .also_named(&["total-queue-at-least-once"])
@@ -93,7 +96,7 @@ pub(crate) fn levels() -> Vec<ClaimInfo> {
     for (name, level) in Level::ALL {
         let implied = Level::ALL.into_iter().filter(|(_, other)| *other != level && level.implies(*other));
         let weaker: Vec<&'static str> = implied.map(|(name, _)| name).collect();
-        let about = format!("transactions are isolated at the level {name}");
+        let about = format!("transactions satisfy the {name} isolation level");
         let claim = ClaimInfo::new(name, &about, vec![Box::new(Isolation(level))]);
         let claim = claim.also_named(&level.aliases()).implying(&weaker);
         claims.push(if level == Level::STRICT { claim.by_default() } else { claim });
@@ -112,15 +115,15 @@ pub(crate) fn counters() -> Vec<ClaimInfo> {
 
 /// The claims of locks with fencing tokens.
 pub(crate) fn locks() -> Vec<ClaimInfo> {
-    let fenced = model("fenced-lock", "a lock is held until its holder releases it, and its tokens rise");
+    let fenced = model("fenced-lock", "a lock is held until its holder releases it, and fencing tokens increase");
     let lease = ClaimInfo::new(
         "lease",
-        "a lock may be lost, but it never has two holders, and its tokens rise",
+        "a lock may be lost but never has two holders, and fencing tokens increase",
         vec![Box::new(models::LeaseLock::new("acquire", "release"))],
     );
     let mut claims = Vec::from_iter(fenced.map(|claim| claim.implying(&["lease", "mutex"])));
     claims.push(lease.by_default());
-    claims.extend(model("mutex", "a lock is held until it is released; its tokens do not matter"));
+    claims.extend(model("mutex", "a lock is held until it is released; fencing tokens are not checked"));
     claims
 }
 

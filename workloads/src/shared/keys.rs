@@ -1,8 +1,8 @@
-//! Chooses the objects that the operations work on.
+//! Selects the objects that operations act on.
 //!
-//! Only a few objects are in use at a time. After some hundreds of operations they are replaced by new ones. So the
-//! history of an object stays short, and checking stays fast however long the test runs. Each thread counts its own
-//! operations, so the threads change to the new objects at about the same time.
+//! Only a few objects are active at a time, and they are retired after a few hundred operations. This keeps
+//! per-object histories short and checking fast, however long the test runs. Each thread counts its own
+//! operations, so all threads switch to new objects at about the same time.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

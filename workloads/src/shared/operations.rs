@@ -1,4 +1,4 @@
-//! Reads the fields and the times of operations, and finds the times without faults.
+//! Helpers that extract fields and timestamps from operations and find fault-free periods.
 
 use ordalia_checker::wording::{at, events};
 use ordalia_checker::{Message, message};

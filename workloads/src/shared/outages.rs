@@ -25,7 +25,7 @@ impl Outages {
         Self { all, crashes }
     }
 
-    /// The earliest fault that certainly keeps a node down at this time.
+    /// Returns the earliest fault that definitely keeps `node` down at `at_ns`.
     pub fn kill(&self, node: &str, at_ns: u64) -> Option<&FaultWindow> {
         self.crashes
             .get(node)?
@@ -33,12 +33,12 @@ impl Outages {
             .find(|fault| fault.has(FaultEffect::KeepsDown) && fault.overlaps(at_ns, at_ns))
     }
 
-    /// Whether a node may have been down at some time between these two.
+    /// Returns whether `node` may have been down at any time between `from_ns` and `to_ns`.
     pub fn may_be_down(&self, node: &str, from_ns: u64, to_ns: u64) -> bool {
         self.crashes.get(node).is_some_and(|faults| faults.iter().any(|fault| fault.overlaps(from_ns, to_ns)))
     }
 
-    /// The number of nodes that may be down at this time.
+    /// Returns the number of nodes that may be down at `at_ns`.
     pub fn down(&self, at_ns: u64) -> usize {
         self.crashes.keys().filter(|node| self.may_be_down(node, at_ns, at_ns)).count()
     }

@@ -1,8 +1,8 @@
-//! Groups of neighbouring keys, and ranges within them.
+//! Groups of adjacent keys, and ranges within them.
 //!
-//! No range leaves its group, so each group can be checked alone. The keys of group 3 are `k3a`, `k3b` and so on. They differ
-//! only in a last small letter, so they have the same order in bytes and in the collations of SQL, and no key of another group
-//! lies between them.
+//! Ranges never span groups, so each group can be checked independently. The keys in group 3 are `k3a`, `k3b`
+//! and so on. They differ only in a final lower-case letter, so byte order and SQL collations agree, and no
+//! key from another group sorts between them.
 
 use ordalia_node::Key;
 use ordalia_vocabulary::scan::Scan;
@@ -17,18 +17,20 @@ pub(crate) const GROUP_KEYS: u64 = 7;
 pub(crate) struct Group(pub u64);
 
 impl Group {
-    /// The key at a position below [`GROUP_KEYS`]. That number itself gives the end of the group.
+    /// Returns the key at a position below [`GROUP_KEYS`], or the group's end key if the position equals that
+    /// constant.
     pub fn key(self, position: u64) -> Key {
         let letter = char::from(b'a' + position.min(GROUP_KEYS) as u8);
         Key(format!("k{}{letter}", self.0))
     }
 
-    /// The range of all keys of the group.
+    /// Returns the range that covers the whole group.
     pub fn whole(self) -> Scan {
         Scan { start_key: self.key(0), end_key: self.key(GROUP_KEYS) }
     }
 
-    /// A range of at least one key. Half of the ranges are the whole group, because those see the most; the others test the bounds.
+    /// Generates a non-empty range. Half of the ranges cover the whole group, which observes the most; the
+    /// rest test the bounds.
     pub fn random_range(self, rng: &mut ChaCha8Rng) -> Scan {
         if rng.random_bool(0.5) {
             return self.whole();

@@ -34,7 +34,8 @@ pub(crate) fn is_gone(event: &Event) -> bool {
 /// six rounds of consensus.
 pub(crate) const MIN_TIMEOUT: Duration = Duration::from_millis(1_500);
 
-/// The time-out of sessions that clients open themselves: the longest one. They close them long before.
+/// The timeout for sessions that clients open themselves. It is the maximum, and clients close them long
+/// before it expires.
 pub(crate) const SESSION_TIMEOUT_MS: u64 = 600_000;
 
 /// Whether an operation is a read that returned a value, and not the null of a key that was never written.
@@ -62,7 +63,8 @@ pub(crate) fn lenient_stats() -> Stats {
     Stats { min_answered: 2, min_ok: 1, ..Stats::default() }
 }
 
-/// The checkers of a workload: its own, its statistics, and those of availability and recovery, which all workloads have.
+/// Returns a workload's own checkers and statistics, plus the availability and recovery checkers common to
+/// all workloads.
 pub(crate) fn with_general(mut own: Vec<Box<dyn Checker>>, stats: Stats) -> Vec<Box<dyn Checker>> {
     own.push(Box::new(stats));
     own.push(Box::new(Availability::default()));
@@ -73,7 +75,7 @@ pub(crate) fn with_general(mut own: Vec<Box<dyn Checker>>, stats: Stats) -> Vec<
 /// The pause between two attempts of an operation of the final phase.
 pub(crate) const RETRY_NS: u64 = 100_000_000;
 
-/// Repeats an operation until it succeeds.
+/// Retries an operation until it succeeds.
 pub(crate) fn retried(op: Op) -> impl Generator {
     generators::until_ok(generators::delay(RETRY_NS, generators::repeat(op)))
 }

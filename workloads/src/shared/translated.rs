@@ -1,7 +1,7 @@
-//! Judges a history in the words of a model.
+//! Checks a history after translating it into a model's operations.
 //!
-//! A workload names its operations as the service does, and some of them concern no object of the model. So the
-//! operations are translated first, and the others are left out.
+//! A workload uses the service's operation names, and some operations do not involve any object in the model.
+//! The relevant operations are translated, and the rest are dropped.
 
 use ordalia_checker::{Budget, Checker, History, Judgement, View, clients};
 use ordalia_history::verdict::{EvidenceFile, OnlineChecker, OnlineStatus, Reread};

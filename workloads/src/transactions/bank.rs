@@ -1,4 +1,5 @@
-//! `bank`: transfers between accounts, which begin at 0 and may go below it. Every read must sum to 0.
+//! `bank`: transfers between accounts whose balances start at 0 and may go negative. Every read must sum to
+//! 0.
 
 use ordalia_checker::transactions::Level;
 use ordalia_checker::{Checker, properties};
@@ -15,7 +16,7 @@ use crate::shared::settings::{lenient_stats, with_general};
 
 const READ: Op = Op { f: "read", key: None, value: Value::Null };
 
-/// The generators and checkers of the workload `bank`.
+/// The generators and checkers for the `bank` workload.
 pub(crate) struct Bank(pub WorkloadSettings);
 
 impl Bank {

@@ -1,9 +1,10 @@
-//! Tells a lost commit from a stale read, in `list-append`.
+//! Distinguishes a lost commit from a stale read in `list-append`.
 //!
-//! Below strict serializability, a transaction that only reads may see an old state. So a final read that lacks a committed append
-//! violates nothing, and a failover could lose commits unnoticed. A transaction that appends to a list must see its present state. So
-//! if a final read lacks a committed append, one more transaction appends a marker to that key and reads it. If the commit is missing
-//! there too, it is lost.
+//! At levels weaker than strict serializability, a read-only transaction may see an old state. A final read
+//! that misses a committed append is therefore legal, and a failover could lose commits unnoticed. However, a
+//! transaction that appends to a list must see its current state. If a final read misses a committed append,
+//! an extra transaction appends a marker to that key and reads it. If the commit is still missing, it was
+//! lost.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +19,7 @@ use super::plan::read;
 
 /// The first marker. No append of the load has such a value.
 const FIRST_MARKER: u64 = MAX_WRITES_PER_KEY + 1;
-/// The most keys that get a marker. Each of them is a proof.
+/// The maximum number of keys that receive a marker. Any one of them is sufficient proof.
 const MAX_SUSPECTS: usize = 50;
 /// How often a marker is tried.
 const MAX_ROUNDS: u64 = 5;
@@ -68,7 +69,7 @@ impl Ledger {
         if self.rounds == MAX_ROUNDS {
             return Vec::new();
         }
-        // An earlier marker may have taken effect without an answer, and a list must not get an element twice.
+        // An earlier marker may have taken effect without a response, and a list must not contain duplicates.
         let marker = FIRST_MARKER + self.rounds;
         let open = self.suspects.iter().take(MAX_SUSPECTS).filter(|(_, is_settled)| !**is_settled);
         let markers = Vec::from_iter(
@@ -129,8 +130,9 @@ impl Checker for LostCommits {
             let key = &step[1];
             let element = &step[2];
             let why = message!(
-                "the writes of at least {commits} are lost. The first: {} at {} appended {element} to key {key}, but after all faults \
-                 the list lacks it, even in {}, which appended to it too",
+                "the writes of at least {commits} were lost. The first: {} at {} appended {element} to \
+                 key {key}, but the element was missing after all faults were healed, even in {}, \
+                 which appended to the same key",
                 describe(txn),
                 at(txn.invoked_ns),
                 wrong(marker)
@@ -138,7 +140,8 @@ impl Checker for LostCommits {
             judgement.broken("lost-commit", why);
         } else if let Some((key, _)) = markers.iter().find(|(_, marker)| marker.is_none()) {
             let why = format!(
-                "the final read of key {key} lacks a committed append, and no later append to it has committed"
+                "the final read of key {key} is missing a committed append, and no later append to \
+                 that key committed"
             );
             judgement.unknown("maybe-lost", why);
         }

@@ -1,4 +1,4 @@
-//! Workloads of transactions. The checker `isolation` judges them, at the level that the target claims.
+//! Transactional workloads. The `isolation` checker checks them at the level that the target claims.
 
 mod bank;
 mod lost_commits;
@@ -38,12 +38,13 @@ const MARKER_PAUSE_NS: u64 = 500_000_000;
 pub(crate) static CHECKERS: &[CheckerInfo] = &[
     CheckerInfo {
         name: Isolation::NAME,
-        about: "transactions have no anomaly that their isolation level forbids; see --level, and --claim for runs",
+        about: "transactions exhibit no anomaly forbidden by their isolation level; see --level, or \
+             --claim when running a test",
         make: |_| Box::new(Isolation(Level::STRICT)),
     },
     CheckerInfo {
         name: LostCommits::NAME,
-        about: "at any isolation level, what a transaction has committed is still there after all faults",
+        about: "committed writes survive all faults, regardless of the isolation level",
         make: |_| Box::new(LostCommits),
     },
 ];

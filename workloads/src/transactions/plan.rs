@@ -1,4 +1,4 @@
-//! The transactions of a load. They depend only on the seed.
+//! The transactions in the load phase, which depend only on the seed.
 
 use ordalia_generator::{LoadShape, WorkloadSettings};
 use ordalia_history::Value;
@@ -10,7 +10,7 @@ use super::Pattern;
 use crate::shared::keys::rng;
 use crate::shared::ranges::{GROUP_KEYS, Group};
 
-/// The usual number of keys in use, the most steps of a transaction, and the most writes of a key.
+/// The default number of active keys, and the maximum steps per transaction and writes per key.
 const KEYS: u64 = 8;
 const LENGTH: u64 = 4;
 const WRITES: f64 = 64.0;
@@ -149,7 +149,7 @@ impl Plan {
         steps
     }
 
-    /// The transactions that read all keys that were used so far.
+    /// Returns transactions that read every key used so far.
     pub fn final_reads(&self) -> Box<dyn Iterator<Item = Vec<MicroOp>> + Send> {
         if matches!(self.pattern, Pattern::Scan) {
             return Box::new((0..self.keys.max(1)).map(Group).map(read_group));

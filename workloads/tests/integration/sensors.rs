@@ -158,7 +158,7 @@ fn a_measurement_before_the_release_of_the_previous_round_is_found() {
 fn a_sensor_that_skips_the_barrier_is_found() {
     expect_violation(
         "barrier-safety",
-        &["round 4: n2, which had measured", "without having passed"],
+        &["round 4: n2, which had measured", "without passing the barrier"],
         |events| {
             events.retain(|event| {
                 event.f != "wait" || event.value["round"] != 4 || event.value["sensor"] != "n2"
@@ -171,7 +171,7 @@ fn a_sensor_that_skips_the_barrier_is_found() {
 fn a_missing_measurement_is_found() {
     expect_violation(
         "barrier-safety",
-        &["round 4: ", "without the measurement of n3", "passed at"],
+        &["round 4: ", "without the measurement from n3", "passed at"],
         |events| {
             change(events, &["release"], 4, |value| {
                 drop(value["values"].as_object_mut().unwrap().remove("n3"))
@@ -184,7 +184,7 @@ fn a_missing_measurement_is_found() {
 fn a_missing_measurement_of_a_slow_sensor_is_found() {
     expect_violation(
         "barrier-safety",
-        &["round 4: ", "without the measurement of n3 (written at"],
+        &["round 4: ", "without the measurement from n3 (written at"],
         |events| {
             change(events, &["release"], 4, |value| {
                 drop(value["values"].as_object_mut().unwrap().remove("n3"))
@@ -232,7 +232,7 @@ fn omit_rejoined(events: &mut Vec<Event>, rejoins: u64, omitted: u64, members: &
 
 #[test]
 fn an_earlier_session_does_not_excuse_a_missing_measurement() {
-    let words = |round| [round, "without the measurement of n3"];
+    let words = |round| [round, "without the measurement from n3"];
     expect_violation("barrier-safety", &words("round 4: "), |events| {
         omit_rejoined(events, 4, 4, &["values"])
     });
@@ -252,7 +252,7 @@ fn a_sensor_that_rejoins_during_a_round_may_be_omitted_from_it() {
 
 #[test]
 fn a_mean_that_a_new_leader_does_not_post_is_found() {
-    let words = ["round 4: n2 released it", "had not tried to post its mean"];
+    let words = ["round 4: n2 released the round", "had not tried to post its mean"];
     let take_over = |events: &mut Vec<Event>| {
         events.retain(|event| event.f != "posted" || event.value["round"] != 4);
         change(events, &["release"], 4, |value| (value["sensor"], value["epoch"]) = (json!("n2"), json!(2)));
@@ -320,10 +320,10 @@ fn a_wrong_mean_is_found() {
 
 #[test]
 fn a_value_that_was_not_measured_is_found() {
-    expect_violation("means", &["round 4: the release of n1", "for n2, which measured"], |events| {
+    expect_violation("means", &["round 4: the release by n1", "for n2, which measured"], |events| {
         change(events, &["release"], 4, |value| value["values"]["n2"] = json!(1234.5));
     });
-    expect_violation("means", &["round 4: the release of n1", "for n9, which measured nothing"], |events| {
+    expect_violation("means", &["round 4: the release by n1", "for n9, which measured nothing"], |events| {
         change(events, &["release"], 4, |value| value["values"]["n9"] = json!(20.0));
     });
 }
@@ -346,7 +346,7 @@ fn a_mean_recorded_twice_or_never_is_found() {
     );
     expect_violation(
         "means",
-        &["round 4: the post of n1 was accepted", "no mean of the round was recorded"],
+        &["round 4: the post by n1 was accepted", "no mean was recorded for the round"],
         |events| {
             events.retain(|event| event.f != "posted" || event.value["round"] != 4);
         },
@@ -355,15 +355,15 @@ fn a_mean_recorded_twice_or_never_is_found() {
 
 #[test]
 fn lost_duplicated_and_missing_increments_are_found() {
-    expect_violation("passes-counted", &["a read of the counter was", "passes are lost"], |events| {
+    expect_violation("passes-counted", &["a read of the counter was", "passes were lost"], |events| {
         let read = events.iter_mut().rfind(|event| event.f == "counter_read").unwrap();
         read.value = json!(read.value.as_u64().unwrap() - 1);
     });
-    expect_violation("passes-counted", &["a read of the counter was", "more than all passes"], |events| {
+    expect_violation("passes-counted", &["a read of the counter was", "exceeds the number of passes"], |events| {
         let read = events.iter_mut().rfind(|event| event.f == "counter_read").unwrap();
         read.value = json!(read.value.as_u64().unwrap() + 1);
     });
-    expect_violation("passes-counted", &["round 4: the total of n2 was 1 ", "the same as"], |events| {
+    expect_violation("passes-counted", &["round 4: the total returned to n2 was 1 ", "the same as"], |events| {
         let at = find(events, "increment", EventType::Ok, 4, Some("n2"));
         events[at].value["total"] = json!(1);
     });
@@ -431,7 +431,7 @@ fn a_failed_increment_must_be_repeated() {
 #[test]
 fn a_pass_counted_twice_is_found() {
     // An increment of unknown outcome and then a successful one: the counter is too high by one.
-    expect_violation("passes-counted", &["more than all passes"], |events| {
+    expect_violation("passes-counted", &["exceeds the number of passes"], |events| {
         let [mut begun, mut ended] = increment(events, 4, "n2", EventType::Info);
         begun.process = Process::Node(0);
         ended.process = Process::Node(0);
@@ -450,7 +450,7 @@ fn a_pass_counted_twice_is_found() {
         }
         events.splice(at..at, [begun, ended]);
     });
-    expect_violation("passes-counted", &["round 4: the pass of n2 was counted", "and again"], |events| {
+    expect_violation("passes-counted", &["round 4: n2's pass was counted", "and again"], |events| {
         let [mut begun, mut ended] = increment(events, 4, "n2", EventType::Ok);
         begun.process = Process::Node(0);
         ended.process = Process::Node(0);
@@ -476,26 +476,26 @@ fn a_lost_increment_is_found_in_a_history_that_begins_late() {
 
 #[test]
 fn configured_values_that_are_late_malformed_wrong_or_go_back_are_found() {
-    expect_violation("configuration", &["sampling_period_ms: ", "but n2 still had"], |events| {
+    expect_violation("configuration", &["sampling_period_ms: ", "but n2 was still using"], |events| {
         events.retain(|event| {
             event.f != "configured" || event.value["sensor"] != "n2" || event.value["version"] == 0
         });
     });
-    expect_violation("configuration", &["n2 had the malformed value \"soon\" in force from"], |events| {
+    expect_violation("configuration", &["n2 applied the malformed value \"soon\" at"], |events| {
         for event in
             events.iter_mut().filter(|event| event.f == "configured" && event.value["sensor"] == "n2")
         {
             event.value["value"] = json!("soon");
         }
     });
-    expect_violation("configuration", &["sampling_period_ms: n2 had 77 in force as version"], |events| {
+    expect_violation("configuration", &["sampling_period_ms: n2 applied 77 as version"], |events| {
         for event in
             events.iter_mut().filter(|event| event.f == "configured" && event.value["sensor"] == "n2")
         {
             event.value["value"] = json!(77);
         }
     });
-    expect_violation("configuration", &["sampling_period_ms: n2 went back to version 0"], |events| {
+    expect_violation("configuration", &["sampling_period_ms: n2 reverted to version 0"], |events| {
         let last = events.iter_mut().rfind(|event| event.f == "configured" && event.value["sensor"] == "n2");
         last.unwrap().value["version"] = json!(0);
     });

@@ -1,7 +1,7 @@
 //! The output of a failure detector: the nodes that it does not suspect.
 //!
-//! On the wire this is the [recipe](crate::recipes) for the members of the group [`NODES`]. So the sessions of a
-//! coordination service can serve as a failure detector too.
+//! The wire format matches the [recipe](crate::recipes) request that lists the members of the [`NODES`]
+//! group, so a coordination service's sessions can also serve as a failure detector.
 
 use ordalia_node::{Key, NodeId};
 use serde::{Deserialize, Serialize};
@@ -25,15 +25,15 @@ impl DetectionRequest {
     pub const TYPES: &'static [&'static str] = &["members"];
 }
 
-/// The answer of a failure detector, with what it promises.
+/// A failure detector's response, including its guarantees.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "members_are")]
 pub struct Trusted {
     /// The nodes that are not suspected.
     #[serde(rename = "owners")]
     pub nodes: Vec<NodeId>,
-    /// Without other faults, a crash is detected within this number of milliseconds, and a mistake is corrected within
-    /// twice as many. If absent, 4,000.
+    /// The maximum time to detect a crash in the absence of other faults, in milliseconds. A false suspicion
+    /// is corrected within twice this time. Defaults to 4,000.
     #[serde(default = "default_ms")]
     pub within_ms: u64,
     /// Whether the detector promises never to suspect a node that has not crashed, whatever the network does.

@@ -1,4 +1,4 @@
-//! A key-value store: Maelstrom's `lin-kv`, with a delete.
+//! A key-value store: Maelstrom's `lin-kv`, extended with deletes.
 
 use ordalia_node::{Key, NodeId, Value};
 use serde::{Deserialize, Serialize};
@@ -19,7 +19,7 @@ pub enum KvRequest {
         /// The new value.
         value: Value,
     },
-    /// Sets a key's value if it is `from`. Otherwise it refuses with
+    /// Sets a key's value if it currently equals `from`. Otherwise fails with
     /// [`PreconditionFailed`](ordalia_node::ErrorCode::PreconditionFailed), or with
     /// [`KeyDoesNotExist`](ordalia_node::ErrorCode::KeyDoesNotExist) if the key does not exist.
     Cas {
@@ -27,13 +27,14 @@ pub enum KvRequest {
         key: Key,
         /// The value that the key must hold.
         from: Value,
-        /// The value that the key gets if it holds `from`.
+        /// The value to write if the key holds `from`.
         to: Value,
         /// Whether a missing key is created with the value `to`.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         create_if_not_exists: bool,
     },
-    /// Removes a key. Refuses with [`KeyDoesNotExist`](ordalia_node::ErrorCode::KeyDoesNotExist) if it does not exist.
+    /// Removes a key. Fails with [`KeyDoesNotExist`](ordalia_node::ErrorCode::KeyDoesNotExist) if it does not
+    /// exist.
     Delete {
         /// The key to remove.
         key: Key,
@@ -50,7 +51,7 @@ impl KvRequest {
     /// The request types on the wire.
     pub const TYPES: &'static [&'static str] = &["read", "write", "cas", "delete", "transfer"];
 
-    /// The key, if the request has one.
+    /// Returns the request's key, if any.
     pub fn key(&self) -> Option<&Key> {
         match self {
             Self::Read { key } | Self::Write { key, .. } | Self::Cas { key, .. } | Self::Delete { key } => {
@@ -61,7 +62,7 @@ impl KvRequest {
     }
 }
 
-/// An answer of a key-value store.
+/// A response from a key-value store.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum KvAnswer {
@@ -95,22 +96,22 @@ mod tests {
 }
 
 impl KvAnswer {
-    /// Adds a guarantee to the answer.
+    /// Attaches a guarantee to the response.
     pub fn with(self, guarantee: Guarantee) -> Qualified {
         Qualified { answer: self, guarantee, served_by: None }
     }
 }
 
-/// The writes of keys that begin with this must never be lost.
+/// Writes to keys with this prefix must never be lost.
 pub const CRITICAL: &str = "critical";
 
-/// What an answer promises. The terms for registers are from Lamport, *On Interprocess Communication*, 1986.
+/// A response's consistency guarantee. Register terms follow Lamport, *On Interprocess Communication*, 1986.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Guarantee {
     /// A read returns a value that was written. A write may be lost.
     Authentic,
-    /// Writes are durable. A read is not older than what the same node has read or written before.
+    /// Writes are durable. A read never returns an older value than the same node has already read or written.
     Monotonic,
     /// Writes are durable. A read returns the last write, or a concurrent one.
     Regular,
@@ -119,13 +120,13 @@ pub enum Guarantee {
     Atomic,
 }
 
-/// An answer that says what it promises. On the wire it is a [`KvAnswer`] with more fields.
+/// A response that declares its guarantee. It is serialized as a [`KvAnswer`] with extra fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Qualified {
-    /// The answer of the store.
+    /// The store's response.
     #[serde(flatten)]
     pub answer: KvAnswer,
-    /// The consistency that the store promises for this answer.
+    /// The consistency that the store guarantees for this response.
     #[serde(default)]
     pub guarantee: Guarantee,
     /// The replica that a load balancer chose.

@@ -18,24 +18,24 @@ impl LeaderRequest {
     pub const TYPES: &'static [&'static str] = &["cluster_leader"];
 }
 
-/// The answer of a node.
+/// A response to a [`LeaderRequest`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum LeaderAnswer {
-    /// The leader that the node knows. It may be out of date; then the epoch is an old one.
+    /// The last leader known to the node. If this information is stale, the epoch is an old one.
     ClusterLeaderOk {
         /// The node that is the leader.
         leader: NodeId,
-        /// The epoch of the leadership: a term, a view or a ballot. No epoch has two leaders.
+        /// The leader's epoch: a term, view or ballot. No epoch has two leaders.
         epoch: u64,
     },
 }
 
 impl LeaderAnswer {
-    /// The answer of a node that knows this leader.
+    /// Creates a response that reports the given leader.
     ///
     /// # Errors
-    /// Fails if `leader` is `None`: the node knows no leader at present.
+    /// Fails if `leader` is `None`, meaning that the node does not currently know of a leader.
     pub fn new(leader: Option<NodeId>, epoch: u64) -> Result<Self, Refusal> {
         let unknown = || Refusal::new(ErrorCode::TemporarilyUnavailable, "no leader is known");
         leader.map(|leader| Self::ClusterLeaderOk { leader, epoch }).ok_or_else(unknown)

@@ -1,26 +1,27 @@
-//! Leases that end unless they are kept alive, as in etcd. The workload chooses their numbers, and grants each only once.
+//! Leases that expire unless they are kept alive, as in etcd. The workload chooses the lease IDs and grants
+//! each only once.
 
 use serde::{Deserialize, Serialize};
 
-/// A request about a lease.
+/// A lease request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum LeaseRequest {
-    /// Creates a lease, and data that ends with it.
+    /// Creates a lease, along with data that expires with it.
     GrantLease {
-        /// The number of the lease, from 1 on.
+        /// The lease ID, starting at 1.
         lease: u64,
-        /// Its time to live, in milliseconds.
+        /// The lease's TTL in milliseconds.
         ttl_ms: u64,
     },
-    /// Lets the time to live begin anew. If the lease has ended, the error is `key-does-not-exist`.
+    /// Resets the lease's TTL. Fails with `key-does-not-exist` if the lease has expired.
     KeepAlive {
-        /// The number of the lease.
+        /// The lease ID.
         lease: u64,
     },
-    /// Asks whether the data of a lease is still there. The read must be linearizable.
+    /// Checks whether a lease's data still exists. The read must be linearizable.
     ReadLease {
-        /// The number of the lease.
+        /// The lease ID.
         lease: u64,
     },
 }
@@ -30,17 +31,17 @@ impl LeaseRequest {
     pub const TYPES: &'static [&'static str] = &["grant_lease", "keep_alive", "read_lease"];
 }
 
-/// The answer of a node.
+/// A response to a [`LeaseRequest`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum LeaseAnswer {
     /// The lease and its data exist.
     GrantLeaseOk,
-    /// The lease lasts for its time to live.
+    /// The lease was renewed for another TTL.
     KeepAliveOk,
     /// The result of the read.
     ReadLeaseOk {
-        /// Whether the data of the lease is there.
+        /// Whether the lease's data exists.
         exists: bool,
     },
 }

@@ -2,23 +2,24 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The node event of a reorganisation. Its value is the number of blocks that were given up.
+/// The node event that reports a reorganisation. Its value is the number of orphaned blocks.
 pub const REORGANISE: &str = "reorganise";
-/// The node event at the end of an attacker's race. Its value says whether it caught up.
+/// The node event that reports the end of an attacker's race. Its value indicates whether the attacker caught
+/// up.
 pub const RACE: &str = "race";
 
-/// A request to any node.
+/// A ledger request, which any node accepts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum LedgerRequest {
-    /// Spends a coin. Of several payments with one coin, the ledger chooses one.
+    /// Spends a coin. If several payments spend the same coin, the ledger confirms only one.
     Pay {
-        /// The number of the coin that is spent.
+        /// The ID of the coin to spend.
         coin: u64,
-        /// The number of the receiver.
+        /// The recipient's ID.
         to: u64,
     },
-    /// Reads the payments that are confirmed.
+    /// Reads the confirmed payments.
     Ledger,
 }
 
@@ -27,17 +28,17 @@ impl LedgerRequest {
     pub const TYPES: &'static [&'static str] = &["pay", "ledger"];
 }
 
-/// The answer of a node.
+/// A response to a [`LedgerRequest`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum LedgerAnswer {
-    /// This payment, or another with its coin, will be confirmed.
+    /// Either this payment or another that spends the same coin will be confirmed.
     PayOk,
-    /// What the node says will never change.
+    /// The part of the ledger that the node considers final.
     LedgerOk {
         /// The number of confirmed blocks.
         height: u64,
-        /// The coins of the confirmed blocks, each with its receiver.
+        /// The coins spent in the confirmed blocks, each with its recipient.
         payments: Vec<(u64, u64)>,
     },
 }

@@ -1,6 +1,7 @@
-//! Requests and answers that several targets and workloads share, as serde types.
+//! Serde types for the requests and responses shared by several targets and workloads.
 //!
-//! Requests of a single workload, and answers of a single target, are declared there.
+//! Requests specific to one workload and responses specific to one target are declared by that workload or
+//! target.
 
 pub mod coordination;
 pub mod detection;

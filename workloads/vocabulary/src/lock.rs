@@ -1,4 +1,5 @@
-//! Locks with fencing tokens, for targets that have no other [recipes](crate::recipes). On the wire they are the same.
+//! Locks with fencing tokens, for targets that support no other [recipes](crate::recipes). The wire format
+//! matches the lock recipe.
 
 use ordalia_node::Key;
 use serde::{Deserialize, Serialize};
@@ -14,7 +15,7 @@ pub enum LockRequest {
         /// The client that wants the lock.
         owner: String,
     },
-    /// Releases a lock. It succeeds only if the client has held the lock until now.
+    /// Releases a lock. Succeeds only if the client still holds it.
     Release {
         /// The name of the lock.
         key: Key,
@@ -30,7 +31,8 @@ impl LockRequest {
     pub const TYPES: &'static [&'static str] = &["acquire", "release"];
 }
 
-/// The answer of a node. Programs that are described by a file may name it after the request, as in Maelstrom.
+/// A response to a [`LockRequest`]. Programs defined by a target file may name the response type after the
+/// request, as in Maelstrom.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum LockAnswer {

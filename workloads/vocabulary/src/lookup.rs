@@ -1,16 +1,16 @@
-//! A distributed hash table, whose keys are written once.
+//! A distributed hash table with write-once keys.
 
 use ordalia_node::{Key, NodeId, Value};
 use serde::{Deserialize, Serialize};
 
-/// After a node has crashed or restarted, the table is repaired within this number of milliseconds.
+/// The time allowed for the table to repair itself after a node crashes or restarts, in milliseconds.
 pub const REPAIR_MS: u64 = 2_000;
 
-/// A request to any node.
+/// A hash table request, which any node accepts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum LookupRequest {
-    /// Stores a key. A key that exists keeps its value.
+    /// Stores a key. An existing key is not overwritten.
     Insert {
         /// The key to insert.
         key: Key,
@@ -29,13 +29,13 @@ impl LookupRequest {
     pub const TYPES: &'static [&'static str] = &["insert", "lookup"];
 }
 
-/// The answer to an insert or a lookup.
+/// The response to an insert or a lookup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "located")]
 pub struct Located {
     /// The node that is responsible for the key.
     pub owner: NodeId,
-    /// The number of messages on the way to the owner of the key.
+    /// The number of hops taken to reach the key's owner.
     pub hops: u32,
     /// The value of the key; null if it was not found.
     pub value: Value,

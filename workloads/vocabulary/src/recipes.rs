@@ -66,13 +66,13 @@ pub enum RecipeRequest {
         /// The element to append.
         value: Value,
     },
-    /// Removes and returns the first element of a queue. Refuses with
+    /// Removes and returns the first element of a queue. Fails with
     /// [`KeyDoesNotExist`](ordalia_node::ErrorCode::KeyDoesNotExist) if the queue is empty.
     Dequeue {
         /// The name of the queue.
         key: Key,
     },
-    /// Returns all changes that a persistent watch of this owner has reported. The first such request sets the watch.
+    /// Returns all changes reported by this owner's persistent watch. The first such request sets the watch.
     WatchLog {
         /// The key that is watched.
         key: Key,
@@ -138,11 +138,12 @@ impl RecipeRequest {
 pub struct Leadership {
     /// The name of the candidate that is the leader.
     pub owner: String,
-    /// The epoch of the leadership, which increases with every election.
+    /// The leader's epoch, which increases with every election.
     pub epoch: u64,
 }
 
-/// An agent's answer. Programs that are described by a file name it after the request, as in Maelstrom.
+/// An agent's response. Programs defined by a target file name the response type after the request, as in
+/// Maelstrom.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum RecipeAnswer {
@@ -158,10 +159,10 @@ pub enum RecipeAnswer {
     /// The candidate was elected.
     #[serde(alias = "campaign_ok")]
     Elected {
-        /// The epoch of the leadership, which increases with every election.
+        /// The leader's epoch, which increases with every election.
         epoch: u64,
     },
-    /// The owner is neither leader nor candidate any more.
+    /// The owner is no longer the leader or a candidate.
     #[serde(alias = "resign_ok")]
     Resigned,
     /// The current leader of an election.

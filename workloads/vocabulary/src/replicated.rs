@@ -1,19 +1,19 @@
-//! Data that every node has a copy of: Maelstrom's `broadcast`, `g-set`, `g-counter` and `pn-counter`.
+//! Fully replicated data: Maelstrom's `broadcast`, `g-set`, `g-counter` and `pn-counter`.
 
 use ordalia_node::Value;
 use serde::{Deserialize, Serialize};
 
-/// The node event by which each node reports that it has an update. Its key names the update, and its value is the
-/// length of a round in milliseconds, or null. Nodes report only a sample of the updates.
+/// The node event that reports receiving an update. Its key identifies the update, and its value is the round
+/// length in milliseconds, or null. Nodes report only a sample of the updates.
 pub const LEARN: &str = "learn";
 
-/// A request to any node.
+/// A request to read or update replicated data, which any node accepts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum ReplicaRequest {
     /// Suggests neighbours. A node may ignore them.
     Topology {
-        /// The names of the neighbours of each node.
+        /// Each node's neighbours, by name.
         topology: Value,
     },
     /// Sends a message to all nodes.
@@ -23,11 +23,11 @@ pub enum ReplicaRequest {
     },
     /// Adds to the set, or to the counter.
     Add(Addition),
-    /// Reads the copy of this node.
+    /// Reads this node's replica.
     Read,
 }
 
-/// What an `add` request adds.
+/// The payload of an `add` request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged, expecting = "expected an element, or a delta of at most 32 bits")]
 pub enum Addition {
@@ -48,7 +48,7 @@ impl ReplicaRequest {
     pub const TYPES: &'static [&'static str] = &["topology", "broadcast", "add", "read"];
 }
 
-/// The answer of a node.
+/// A response to a [`ReplicaRequest`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum ReplicaAnswer {
@@ -58,13 +58,13 @@ pub enum ReplicaAnswer {
     BroadcastOk,
     /// The addition will reach all nodes.
     AddOk,
-    /// The copy of this node.
+    /// The contents of this node's replica.
     ReadOk {
-        /// The list of the broadcast messages.
+        /// The list of broadcast messages.
         #[serde(default)]
         messages: Value,
-        /// The list of the elements of the set, or the value of the counter. Null if nothing was added, because then
-        /// the node does not know which one is meant.
+        /// The set's elements or the counter's value. Null if nothing has been added, because the node cannot
+        /// yet tell which data type is in use.
         #[serde(default)]
         value: Value,
     },

@@ -1,22 +1,24 @@
-//! A key-value store that numbers its changes with revisions, and whose watches can begin at any of them.
+//! A key-value store that assigns a revision to each change and supports watches starting at any revision.
 
 use ordalia_node::{Key, Value};
 use serde::{Deserialize, Serialize};
 
-/// A request to such a store.
+/// A request to a store with revisions.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum RevisionRequest {
-    /// Changes keys at one revision. If it only deletes keys that do not exist, it is refused with
-    /// [`KeyDoesNotExist`](ordalia_node::ErrorCode::KeyDoesNotExist).
+    /// Changes keys in a single revision. Fails with
+    /// [`KeyDoesNotExist`](ordalia_node::ErrorCode::KeyDoesNotExist) if the request only deletes keys that do
+    /// not exist.
     Change {
-        /// What happens to each key, with its new value. That of a delete is null.
+        /// The action and new value for each key. The value is null for a delete.
         txn: Vec<(Action, Key, Value)>,
     },
     /// Opens a watch, listens for a while, and closes it.
     WatchChanges(WatchRequest),
-    /// Discards the changes before a revision. If they are discarded already, it is refused with
-    /// [`PreconditionFailed`](ordalia_node::ErrorCode::PreconditionFailed).
+    /// Discards the changes before a revision. Fails with
+    /// [`PreconditionFailed`](ordalia_node::ErrorCode::PreconditionFailed) if they have already been
+    /// compacted.
     Compact {
         /// The first revision that is kept.
         revision: u64,
@@ -32,29 +34,29 @@ impl RevisionRequest {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Action {
-    /// Sets its value, and creates it if it does not exist.
+    /// Sets the key's value, creating the key if necessary.
     Put,
-    /// Removes it.
+    /// Removes the key.
     Delete,
 }
 
-/// What a watch is to report.
+/// The parameters of a watch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WatchRequest {
-    /// The key to watch, or the prefix of the keys.
+    /// The key or key prefix to watch.
     pub key: Key,
     /// Whether `key` is a prefix.
     pub is_prefix: bool,
-    /// The first revision to report; `None` for the next one. If it is discarded, the watch is refused with
-    /// [`PreconditionFailed`](ordalia_node::ErrorCode::PreconditionFailed).
+    /// The first revision to report, or `None` for the next revision. If the revision has been compacted, the
+    /// watch fails with [`PreconditionFailed`](ordalia_node::ErrorCode::PreconditionFailed).
     pub from: Option<u64>,
     /// How long to listen after the watch is set, in milliseconds.
     pub for_ms: u64,
-    /// Whether to ask up to which revision the watch has reported all changes.
+    /// Whether to request a progress notification.
     pub asks_progress: bool,
 }
 
-/// An answer of such a store.
+/// A response to a [`RevisionRequest`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum RevisionAnswer {
@@ -65,14 +67,14 @@ pub enum RevisionAnswer {
     },
     /// The watch was set. It may have ended early.
     WatchChangesOk {
-        /// What it has reported, in order.
+        /// The messages that the watch delivered, in order.
         responses: Vec<WatchResponse>,
     },
-    /// The changes are discarded.
+    /// The changes were discarded.
     CompactOk,
 }
 
-/// One message of a watch, in the form that the checker `watch` reads.
+/// A message from a watch, in the format that the `watch` checker reads.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum WatchResponse {
@@ -82,14 +84,14 @@ pub enum WatchResponse {
     Progress(u64),
 }
 
-/// The change of one key.
+/// A change to a single key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WatchEvent {
     /// The revision of the change.
     pub revision: u64,
-    /// The key that has changed.
+    /// The key that changed.
     pub key: Key,
-    /// What has happened to it.
+    /// Whether the key was written or deleted.
     #[serde(rename = "type")]
     pub action: Action,
     /// The new value; `None` for a delete.
@@ -98,7 +100,7 @@ pub struct WatchEvent {
     /// The value before the change, if the store reports one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub prev: Option<Value>,
-    /// Whether a put has created the key; `None` for a delete.
+    /// Whether the put created the key; `None` for a delete.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub created: Option<bool>,
 }

@@ -1,20 +1,20 @@
-//! Scans of ranges of keys, for a store that keeps its keys in order.
+//! Range scans for ordered key-value stores.
 
 use std::collections::BTreeMap;
 
 use ordalia_node::{Key, Value};
 use serde::{Deserialize, Serialize};
 
-/// A key that exists, and its value. On the wire it is a list of these two.
+/// An existing key and its value, serialized as a two-element list.
 pub type Row = (Key, Value);
 
-/// A request for all rows in a range of keys, as they are at one instant. Keys are ordered by their bytes.
+/// A request that atomically reads all rows in a key range. Keys are ordered bytewise.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "scan")]
 pub struct Scan {
     /// The first key of the range.
     pub start_key: Key,
-    /// The first key after the range. If it is not above `start_key`, the range is empty.
+    /// The exclusive end of the range. The range is empty unless this is greater than `start_key`.
     pub end_key: Key,
 }
 
@@ -22,7 +22,8 @@ impl Scan {
     /// The type of the request on the wire.
     pub const TYPE: &'static str = "scan";
 
-    /// The rows of a map that are in the range, in ascending order. A key with the value null does not exist.
+    /// Returns the rows of `map` that fall within the range, in ascending order. Keys with a null value are
+    /// treated as absent.
     pub fn rows(&self, map: &BTreeMap<Key, Value>) -> Vec<Row> {
         let mut rows = Vec::new();
         for (key, value) in map.range(self.start_key.clone()..) {
@@ -37,15 +38,15 @@ impl Scan {
     }
 }
 
-/// The answer to a [`Scan`].
+/// The response to a [`Scan`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "scan_ok")]
 pub struct ScanOk {
-    /// The rows in the range, in ascending order of their keys.
+    /// The rows in the range, in ascending key order.
     pub rows: Vec<Row>,
 }
 
-/// Rows as a list of `[key, value]`.
+/// Converts rows to a list of `[key, value]` pairs.
 pub fn listed(rows: Vec<Row>) -> Value {
     rows.into_iter().map(|(Key(key), value)| Value::Array(vec![key.into(), value])).collect()
 }

@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::scan::Scan;
 
-/// The option of a target with the isolation level that it runs at. A test without a claim is judged by that level.
+/// The name of the target option that sets the isolation level. A test without a claim is checked at that
+/// level.
 pub const ISOLATION: &str = "isolation";
 
 /// A request that runs a transaction.
@@ -21,22 +22,22 @@ impl Txn {
     pub const TYPES: &'static [&'static str] = &["txn"];
 }
 
-/// The reason for refusing a transaction with a [malformed](MicroOp::is_malformed) step.
+/// The error message for a transaction with a [malformed](MicroOp::is_malformed) step.
 pub const EXPECTED_RANGE: &str = r#"expected ["range", start, end] with two texts as the predicate of rp"#;
 
-/// The answer to a transaction that has committed. An abort is the error `txn-conflict`.
+/// The response to a committed transaction. An abort is reported as a `txn-conflict` error.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "txn_ok")]
 pub struct TxnOk {
-    /// The steps of the transaction, with what they have read; null if there is no such key.
+    /// The transaction's steps with their read values filled in. A read of a missing key returns null.
     pub txn: Vec<MicroOp>,
 }
 
-/// One step: what it does, its key, and its value.
+/// One step of a transaction: an operation, a key and a value.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MicroOp(pub Verb, pub Value, pub Value);
 
-/// What a step does.
+/// The operation that a transaction step performs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Verb {
@@ -46,21 +47,21 @@ pub enum Verb {
     W,
     /// Appends to a list.
     Append,
-    /// Reads a number, which is 0 at first, and writes the sum. Only `bank` has it; Maelstrom does not.
+    /// Adds to a number, which is initially 0. Only `bank` uses this operation; it is not part of Maelstrom.
     Add,
-    /// A predicate read. It has `["range", start, end]` in the place of the key, and returns a list of `[key, value]`. Only a
-    /// target that also supports a [`Scan`] gets it.
+    /// A predicate read, which takes `["range", start, end]` in place of the key and returns a list of `[key,
+    /// value]` pairs. It is sent only to targets that also support [`Scan`].
     Rp,
 }
 
 impl MicroOp {
-    /// The step that reads all rows in a range.
+    /// Creates a step that reads all rows in a range.
     pub fn reading(range: Scan) -> Self {
         let predicate = vec!["range".to_owned(), range.start_key.0, range.end_key.0];
         Self(Verb::Rp, predicate.into(), Value::Null)
     }
 
-    /// The range that the step reads. `None` unless it is a predicate read of a range between two texts.
+    /// Returns the range that the step reads, or `None` unless it is a predicate read with two string bounds.
     pub fn range(&self) -> Option<Scan> {
         match (self.0, self.1.as_array()?.as_slice()) {
             (Verb::Rp, [name, Value::String(start), Value::String(end)]) if name == "range" => {
@@ -70,22 +71,24 @@ impl MicroOp {
         }
     }
 
-    /// Whether the step is a predicate read that has no [range](Self::range), and so cannot be executed.
+    /// Returns whether the step is a predicate read without a valid [range](Self::range), which cannot be
+    /// executed.
     pub fn is_malformed(&self) -> bool {
         self.0 == Verb::Rp && self.range().is_none()
     }
 
-    /// The key of the step, as text.
+    /// Returns the step's key as a string.
     pub fn key(&self) -> Key {
         Key(self.1.as_str().map_or_else(|| self.1.to_string(), str::to_owned))
     }
 
-    /// Whether the step changes its key.
+    /// Returns whether the step modifies its key.
     pub fn writes(&self) -> bool {
         !matches!(self.0, Verb::R | Verb::Rp)
     }
 
-    /// Executes the step on the value of its key. A predicate read has no single key, so this does nothing for it.
+    /// Applies the step to its key's stored value. Does nothing for a predicate read, which has no single
+    /// key.
     pub fn apply(&mut self, stored: &mut Value) {
         let Self(verb, _, value) = self;
         let number = |value: &Value| value.as_i64().unwrap_or(0);

@@ -1,4 +1,4 @@
-//! A batch job: count the words of some texts.
+//! A batch job that counts the words in a set of texts.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "count_words")]
 pub struct CountWords {
-    /// The texts; white space separates their words.
+    /// The input texts, with words separated by whitespace.
     pub texts: Vec<String>,
 }
 
@@ -19,6 +19,6 @@ impl CountWords {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "count_words_ok")]
 pub struct Counts {
-    /// Each word once, with its count, in any order.
+    /// Each distinct word and its count, in any order.
     pub counts: Vec<(String, u64)>,
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-/// The name of a block: its file, its index there, and its generation stamp.
+/// A block's identifier: its file, its index within the file, and its generation stamp.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Block(pub(crate) Arc<str>, pub(crate) u32, pub(crate) u64);
 
@@ -14,7 +14,7 @@ impl std::fmt::Debug for Block {
     }
 }
 
-/// The bytes of a block, and the CRC-32 that its writer has computed.
+/// A block's contents and the CRC-32 computed by its writer.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Data(pub(crate) Arc<[u8]>, pub(crate) u32);
 
@@ -34,7 +34,7 @@ impl std::fmt::Debug for Data {
     }
 }
 
-/// One version of a file: an edit of the name node.
+/// One version of a file, as recorded in the name node's edit log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct File {
     pub(crate) name: Arc<str>,

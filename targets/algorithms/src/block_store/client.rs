@@ -1,4 +1,5 @@
-//! The client. If a node on its way has crashed, it begins again: a write with a new stamp and new pipelines.
+//! The client. If a node involved in a request crashes, the client starts over, using a new stamp and new
+//! pipelines for a write.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,7 +14,7 @@ use crate::block_store::{Block, Data, Message, Out, Timer};
 
 const RETRY: Duration = Duration::from_millis(280);
 const ATTEMPTS: u32 = 3;
-/// The most blocks of a file.
+/// The maximum number of blocks per file.
 const MAX_BLOCKS: usize = 1_024;
 
 impl DataNode {

@@ -1,4 +1,4 @@
-//! A data node. It verifies a block whenever it gives it away or reports it, and drops one that is damaged.
+//! A data node. It verifies a block whenever it serves or reports it, and drops corrupt blocks.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ pub(crate) struct DataNode {
     pub blocks: BTreeMap<Block, Data>,
     /// The blocks that the node deleted in its last step.
     pub deleted: Vec<Block>,
-    /// The requests of its clients, by the numbers of their attempts.
+    /// The pending client requests, keyed by attempt number.
     pub operations: BTreeMap<u64, Operation>,
     pub block_size: usize,
     has_bad_disk: bool,

@@ -1,4 +1,4 @@
-//! Counts the true copies of blocks.
+//! Invariants on the actual number of copies of each block.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -17,14 +17,14 @@ const ENOUGH_COPIES: InvariantInfo = InvariantInfo {
     name: "enough-copies",
     source: "Ghemawat et al. 2003, §3.1 and §4.3",
     about: "neither a commit nor a deletion leaves a block with too few copies",
-    otherwise: "fewer crashes than are tolerated destroy it",
+    otherwise: "the block can be lost after fewer crashes than the store should tolerate",
 };
 
 pub(crate) const NO_BLOCK_LOST: InvariantInfo = InvariantInfo {
     name: "no-block-lost",
     source: "Ghemawat et al. 2003, §4.3",
-    about: "in the end every block of every file has all its copies",
-    otherwise: "a file is lost, now or with the next crash",
+    about: "every block of every file is eventually fully replicated",
+    otherwise: "a file is lost, either immediately or in the next crash",
 };
 
 fn name_node(cluster: &dyn Cluster<BlockStore>) -> Option<&NameNode> {

@@ -1,26 +1,27 @@
-//! `block-store`: a file system whose files are blocks, each kept by r data nodes.
+//! `block-store`: a file system that splits files into blocks and stores each block on r data nodes.
 //!
-//! Sources: Ghemawat, Gobioff and Leung, *The Google File System*, SOSP 2003; Shvachko et al., *The Hadoop Distributed File
-//! System*, MSST 2010.
+//! Sources: Ghemawat, Gobioff and Leung, *The Google File System*, SOSP 2003; Shvachko et al., *The Hadoop
+//! Distributed File System*, MSST 2010.
 //!
 //! | file | GFS | |
 //! |---|---|---|
-//! | `name_node.rs` | §2.6, §4.3, §4.4 | the last node: a durable log of edits; it learns the locations of blocks from reports |
+//! | `name_node.rs` | §2.6, §4.3, §4.4 | runs on the last node; keeps a durable edit log and learns block locations from reports |
 //! | `data_node.rs` | §3.2, §4.5, §5.2 | pipelines, generation stamps, checksums |
-//! | `client.rs` | §2.4, §3.1 | runs in each data node |
+//! | `client.rs` | §2.4, §3.1 | runs on each data node |
 //!
-//! A write replaces a file. It gets a new *generation stamp*, sends each block down a *pipeline* of r data nodes, and
-//! commits the stamp at the name node. A read asks for the stamp, and takes only blocks that have it. So each file is an
-//! atomic register, and the requests are those of a key-value store.
+//! A write replaces a whole file. It obtains a new *generation stamp*, sends each block down a *pipeline* of
+//! r data nodes, and commits the stamp at the name node. A read fetches the current stamp and accepts only
+//! blocks that carry it. Each file is therefore an atomic register, and the store accepts key-value requests.
 //!
 //! # Assumptions
 //!
-//! Messages arrive in time. A data node that crashes loses all its blocks, as if its disk was replaced. Fewer than r nodes
-//! are down or being repaired at a time. A disk that flips bits (`--bad-disk on`) counts as one of them.
+//! Message delays are bounded. A data node that crashes loses all its blocks, as if its disk had been
+//! replaced. Fewer than r nodes are down or under repair at a time, including any node whose disk flips bits
+//! (`--bad-disk on`).
 //!
-//! # Left out
+//! # Not implemented
 //!
-//! Appends and the leases that they need, racks, directories, and a second name node.
+//! Appends and the leases that they require, racks, directories, and a second name node.
 
 mod block;
 mod client;
@@ -47,41 +48,42 @@ const TICK: Duration = Duration::from_millis(100);
 /// The largest block, in bytes: blocks are kept in memory, and sent whole.
 const LARGEST_BLOCK: u64 = 1 << 20;
 
-const REPLICAS: OptionInfo = OptionInfo::new("replicas", "3", "the number of data nodes that keep a block");
-const BLOCK_SIZE: OptionInfo = OptionInfo::new("block-size", "128", "the bytes of a block");
+const REPLICAS: OptionInfo = OptionInfo::new("replicas", "3", "the number of data nodes that store each block");
+const BLOCK_SIZE: OptionInfo = OptionInfo::new("block-size", "128", "the block size in bytes");
 const BAD_DISK: OptionInfo =
-    OptionInfo::one_of("bad-disk", &["off", "on"], "whether the disk of n1 flips a bit in some blocks");
+    OptionInfo::one_of("bad-disk", &["off", "on"], "whether n1's disk flips a bit in some blocks");
 
 ordalia_node::bugs! {
     NoChecksum = "no-checksum", "checksums are not verified", with "bad-disk" = "on";
-    AckOne = "ack-one", "the first node of a pipeline acknowledges for all";
-    StaleReplica = "stale-replica", "a data node serves a block whatever its generation stamp";
-    DeleteBeforeVerified = "delete-before-verified", "a block is deleted at its old location as soon as the copy is ordered";
+    AckOne = "ack-one", "the first node in a pipeline acknowledges a write on behalf of all replicas";
+    StaleReplica = "stale-replica", "a data node serves a block regardless of its generation stamp";
+    DeleteBeforeVerified = "delete-before-verified", "a block is deleted from its old location as soon as a copy is requested";
 }
 
-/// A message between nodes. Those of clients have the number of an attempt.
+/// A message between nodes. Client messages carry an attempt number.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", content = "content", rename_all = "snake_case")]
 pub enum Message {
-    /// To the name node: asks for a stamp and pipelines for so many blocks.
+    /// Requests a stamp and pipelines from the name node for the given number of blocks.
     Create(u64, Key, u32),
-    /// To the name node: asks for the current version.
+    /// Requests a file's current version from the name node.
     Open(u64, Key),
-    /// The answer to `Create` and `Open`: the file if it exists, and the data nodes of each block.
+    /// The response to `Create` and `Open`: the file, if it exists, and each block's data nodes.
     Located(u64, Option<File>, Vec<Vec<NodeId>>),
-    /// Stores a block, and passes it to these nodes. The last one answers the client, if there is one.
+    /// Stores a block and forwards it to the given nodes. The last node responds to the client, if there is
+    /// one.
     Put(Block, Data, Vec<NodeId>, Option<(NodeId, u64)>),
-    /// The answer to `Put`, with the index of the block.
+    /// The response to `Put`, with the block index.
     Stored(u64, u32),
     /// To the name node: all blocks are stored.
     Commit(u64, File),
-    /// The answer to `Commit`.
+    /// The response to `Commit`.
     Committed(u64),
     /// Reads a block.
     Get(u64, Block),
-    /// The answer to `Get`, with the index of the block.
+    /// The response to `Get`, with the block index.
     Got(u64, u32, Option<Data>),
-    /// To the name node: all blocks of the sender whose checksums are right.
+    /// Reports all of the sender's blocks with valid checksums to the name node.
     Report(BTreeSet<Block>),
     /// From the name node: copy a block to this node.
     Copy(Block, NodeId),
@@ -89,7 +91,7 @@ pub enum Message {
     Delete(Vec<Block>),
 }
 
-/// A record of the name node.
+/// A record in the name node's edit log.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Edit {
     /// The stamps up to this one may be in use.
@@ -136,7 +138,8 @@ impl Node for BlockStore {
 
     const INFO: NodeInfo = NodeInfo {
         name: "block-store",
-        about: "files in replicated blocks, with a name node, pipelines, generation stamps and checksums",
+        about: "a file store with replicated blocks, a name node, write pipelines, generation stamps and \
+             checksums",
         supports: &["read", "write"],
         options: &[REPLICAS, BLOCK_SIZE, BAD_DISK],
         bugs: INFO,
@@ -146,7 +149,7 @@ impl Node for BlockStore {
     const CLAIMS: &[Claim] = &[
         invariants::NO_BLOCK_LOST.claim().fails_under("kill:majority", "3 or more nodes down"),
         Claim::new("atomic", "each file is an atomic register").fails_under("byzantine", "1 Byzantine node"),
-        Claim::new("authentic", "a flipped bit is never returned").with("--bad-disk on"),
+        Claim::new("authentic", "corrupted data is never returned").with("--bad-disk on"),
     ];
 
     fn start(
@@ -185,7 +188,7 @@ impl Node for BlockStore {
         ordalia_node::at_least(
             replicas(options).map_err(|error| error.to_string())? + 1,
             nodes,
-            "the name node, and a data node for each of --replicas",
+            "the name node, plus one data node per replica (--replicas)",
         )
     }
 

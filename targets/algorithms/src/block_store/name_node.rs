@@ -1,7 +1,8 @@
-//! The name node. It stores which version each file has, but not where the blocks are: the data nodes know that best.
+//! The name node. It persists each file's version but not the block locations, for which the data nodes are
+//! authoritative.
 //!
-//! A block belongs on the r live nodes that rank highest for it (rendezvous hashing). It is copied to those that lack it,
-//! and deleted elsewhere only when all of them have reported it.
+//! A block belongs on the r live nodes that rank highest for it (rendezvous hashing). It is copied to any of
+//! those nodes that lack it, and deleted elsewhere only once all of them have reported it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! A read or a write that a client has begun.
+//! A client read or write in progress.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ pub(crate) struct Operation {
     /// The blocks to write, or those that were read.
     pub content: BTreeMap<u32, Data>,
     pub file: Option<File>,
-    /// The blocks that are not done, each with the nodes that are left to ask.
+    /// The unfinished blocks, each with the nodes that have not been tried yet.
     pub open: BTreeMap<u32, Vec<NodeId>>,
     pub attempts: u32,
 }

@@ -1,24 +1,29 @@
-//! `byzantine-register`: registers on n servers, of which f are Byzantine, without signatures and without consensus.
+//! `byzantine-register`: registers replicated on n servers, f of which are Byzantine, without signatures or
+//! consensus.
 //!
-//! Sources: Dahlia Malkhi and Michael Reiter, *Byzantine Quorum Systems*, Distributed Computing 11(4), 1998, §4, and
-//! *Secure and Scalable Replication in Phalanx*, SRDS 1998; the write-back: Attiya, Bar-Noy and Dolev, JACM 42(1), 1995.
+//! Sources: Dahlia Malkhi and Michael Reiter, *Byzantine Quorum Systems*, Distributed Computing 11(4), 1998,
+//! §4, and *Secure and Scalable Replication in Phalanx*, SRDS 1998; for write-back, Attiya, Bar-Noy and
+//! Dolev, JACM 42(1), 1995.
 //!
-//! Every operation first asks a *quorum* for its stamped values. A write then stores its value at a quorum, with a
-//! stamp above the (f+1)-th highest, which no Byzantine server can raise. A read returns the newest value that f+1 servers *vouch*
-//! for, so that one of them is correct. If there is none, it asks again.
+//! Every operation first queries a *quorum* for its timestamped values. A write then stores its value on a
+//! quorum with a timestamp above the (f+1)-th highest, which Byzantine servers cannot inflate. A read returns
+//! the newest value that f+1 servers *vouch* for, since at least one of them must be correct. If there is no
+//! such value, the read is retried.
 //!
-//! | `--method` | quorum | correct servers in two quorums | a read returns |
+//! | `--method` | quorum | correct servers shared by two quorums | a read returns |
 //! |---|---|---|---|
-//! | `vouching` | 2f+1 | 1, if n = 3f+1 | a value that was written. It may be stale: f Byzantine servers join one server that lags |
-//! | `masking` | ⌈(n+2f+1)/2⌉ | f+1 | the last value, or a concurrent one (*regular*) |
-//! | `write-back` | the same | f+1 | the same, and never an older one than an earlier read (*atomic*) |
+//! | `vouching` | 2f+1 | 1, if n = 3f+1 | a value that was written, which may be stale if f Byzantine servers side with a lagging one |
+//! | `masking` | ⌈(n+2f+1)/2⌉ | f+1 | the latest value or a concurrent one (*regular*) |
+//! | `write-back` | ⌈(n+2f+1)/2⌉ | f+1 | the same, but never an older value than an earlier read (*atomic*) |
 //!
-//! With masking quorums, a read also refuses a value if f+1 servers have newer ones. With fewer than 4f+1 servers they
-//! are still safe, but they include a Byzantine server, which can block them by silence.
+//! With masking quorums, a read also rejects a value if f+1 servers have newer ones. These quorums remain
+//! safe with fewer than 4f+1 servers, but must then include a Byzantine server, which can block progress by
+//! not responding.
 //!
 //! # Assumptions
 //!
-//! At most f servers are Byzantine; clients are not. Servers keep their disks. A read may wait while writes keep coming.
+//! At most f servers are Byzantine, and clients are correct. Servers keep their disks. A continuous stream of
+//! writes may delay a read.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -42,7 +47,7 @@ const SNAPSHOT_EVERY: u64 = 1_000;
 const METHOD: OptionInfo = OptionInfo::one_of(
     "method",
     &["vouching", "masking", "write-back"],
-    "quorums of 2f+1, masking quorums, or those with a write-back",
+    "the quorum protocol: quorums of 2f+1, masking quorums, or masking quorums with write-back",
 )
 .drawn(&["masking", "write-back"]);
 const TOLERATE: OptionInfo =
@@ -50,28 +55,28 @@ const TOLERATE: OptionInfo =
 const PROMISE: OptionInfo = OptionInfo::one_of(
     "promise",
     &["own", "regular", "atomic"],
-    "what the answers promise; more than the method's own guarantee fails",
+    "the guarantee that responses declare; declaring more than the method provides fails the test",
 );
 
 ordalia_node::bugs! {
-    AnyValue = "any-value", "a read takes the newest of f+1 answers, whether they agree or not";
+    AnyValue = "any-value", "a read returns the newest of f+1 responses, whether or not they agree";
 }
 
-/// A value with its stamp: a counter, and the number of its write to break ties.
+/// A value with its timestamp, which consists of a counter and a write ID that breaks ties.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stamped((u64, u64), Value);
 
-/// A message between a client and a server. Each has the random number of its operation.
+/// A message between a client and a server. Each carries its operation's random ID.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", content = "content", rename_all = "snake_case")]
 pub enum Message {
-    /// Asks for the value of a key.
+    /// Requests a key's value.
     Query(u64, Key),
-    /// The answer to `Query`: the value of the key with its stamp.
+    /// The response to `Query`: the key's value and timestamp.
     Value(u64, Key, Stamped),
     /// Stores a value, unless the server has a newer one.
     Store(u64, Key, Stamped),
-    /// The answer to `Store`.
+    /// The response to `Store`.
     Stored(u64),
 }
 
@@ -87,7 +92,7 @@ struct Operation {
     attempts: u32,
 }
 
-/// The node: a server, and the library of its clients.
+/// A node that runs both a server and the client library.
 #[derive(Debug)]
 pub struct ByzantineRegister {
     id: NodeId,
@@ -119,7 +124,8 @@ impl Node for ByzantineRegister {
 
     const INFO: NodeInfo = NodeInfo {
         name: "byzantine-register",
-        about: "registers on quorums of servers that may be Byzantine: authentic, regular or atomic",
+        about: "quorum-replicated registers that tolerate Byzantine servers, with authentic, regular or \
+             atomic reads",
         supports: &["read", "write"],
         options: &[METHOD, TOLERATE, PROMISE],
         bugs: INFO,
@@ -135,7 +141,7 @@ impl Node for ByzantineRegister {
             "none",
             "quorums of 2f+1",
         ),
-        Claim::new("regular", "no Byzantine node makes a read stale")
+        Claim::new("regular", "a Byzantine node cannot cause a stale read")
             .with("--method masking")
             .fails_under("byzantine", "f+1 Byzantine nodes"),
         Claim::new("atomic", "reads and writes are linearizable").with("--method write-back").fails_with(
@@ -225,7 +231,7 @@ impl Node for ByzantineRegister {
         ordalia_node::at_least(
             3 * tolerated(options).map_err(|error| error.to_string())? + 1,
             nodes,
-            "tolerating f Byzantine servers needs 3f+1 servers",
+            "tolerating f Byzantine servers requires 3f+1 servers",
         )
     }
 
@@ -338,7 +344,7 @@ impl ByzantineRegister {
         }
     }
 
-    /// The value to write or to return, if the answers are enough.
+    /// Returns the value to write or return, once there are enough responses.
     fn decide(&self, number: u64, operation: &Operation) -> Option<Stamped> {
         let mut answers: Vec<&Stamped> = operation.answers.values().collect();
         answers.sort_by_key(|stamped| std::cmp::Reverse(stamped.0));

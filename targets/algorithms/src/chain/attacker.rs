@@ -1,8 +1,8 @@
-//! An attacker that mines in secret, to take back a payment that is z blocks deep.
+//! An attacker that mines in secret to revert a payment that is z blocks deep.
 //!
-//! Source: Nakamoto 2008, §11. With the share q of all power, against p = 1 − q, it catches up with a probability of
-//! (q/p)^z. Here it begins such a *race* at every block of the honest chain, and reports how each ends. It only counts
-//! its blocks and never publishes them, so the honest nodes go on undisturbed.
+//! Source: Nakamoto 2008, §11. With a fraction q of the hash power against p = 1 − q, the attacker catches up
+//! with probability (q/p)^z. This attacker starts a *race* at every block of the honest chain and reports
+//! each outcome. It counts its blocks but never publishes them, so the honest nodes are unaffected.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ const HOPELESS: u64 = 25;
 
 #[derive(Debug)]
 pub(crate) struct Attacker {
-    /// The attacker's mining power divided by that of the honest nodes: q/p.
+    /// The ratio of attacker to honest mining power: q/p.
     odds: f64,
     deficit: u64,
     /// The height of the honest chain, and how far behind it each race is.

@@ -67,7 +67,7 @@ impl Finality {
         }
     }
 
-    /// Takes checkpoints that votes have decided, here or at a peer, once it has their blocks.
+    /// Adopts checkpoints that were decided locally or by a peer, once their blocks are available.
     pub fn adopt(&mut self, (finalized, justified): Link, ledger: &Ledger) {
         if ledger.knows(justified) && ledger.knows(finalized) {
             self.finalized = self.finalized.max(finalized);

@@ -1,4 +1,4 @@
-//! What holds for the branches that the nodes follow, and for their votes.
+//! Invariants on the nodes' branches and votes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ pub(crate) const COMMON_PREFIX: InvariantInfo = InvariantInfo {
     name: "common-prefix",
     source: "Garay, Kiayias, Leonardos 2015",
     about: "all confirmed blocks are on one chain",
-    otherwise: "a confirmed payment is taken back",
+    otherwise: "a confirmed payment is reverted",
 };
 
 pub(crate) fn common_prefix() -> Invariant<Chain> {
@@ -25,7 +25,7 @@ pub(crate) fn common_prefix() -> Invariant<Chain> {
         if let Some((block, (_, node))) =
             own.iter().zip(&confirmed).next_back().filter(|(own, (other, _))| *own != other)
         {
-            return Err(format!("{changed} confirmed another block at height {} than {node} had", block.0));
+            return Err(format!("{changed} confirmed a block at height {} that differs from the one {node} confirmed", block.0));
         }
         confirmed.extend(own.iter().skip(confirmed.len()).map(|block| (*block, changed)));
         Ok(())
@@ -35,8 +35,8 @@ pub(crate) fn common_prefix() -> Invariant<Chain> {
 const MAX_WORK: InvariantInfo = InvariantInfo {
     name: "most-work",
     source: "Nakamoto 2008, §4",
-    about: "a miner follows the branch with the most work that it knows",
-    otherwise: "many easy blocks can replace the chain",
+    about: "a miner follows the known branch with the most work",
+    otherwise: "a long run of low-difficulty blocks can replace the chain",
 };
 
 pub(crate) fn most_work() -> Invariant<Chain> {
@@ -47,7 +47,7 @@ pub(crate) fn most_work() -> Invariant<Chain> {
         match ledger.leaves.iter().rev().take(4).map(|leaf| ledger.blocks[leaf].work).find(|work| *work > own)
         {
             Some(work) => Err(format!(
-                "{changed} follows a branch with the work {own}, although it knows one with {work}"
+                "{changed} follows a branch with total work {own}, although it knows of one with {work}"
             )),
             None => Ok(()),
         }
@@ -57,7 +57,7 @@ pub(crate) fn most_work() -> Invariant<Chain> {
 const NOT_SLASHABLE: InvariantInfo = InvariantInfo {
     name: "not-slashable",
     source: "Buterin and Griffith 2017, §2",
-    about: "a node never votes twice for one height, nor around another of its votes",
+    about: "a node never votes twice at the same height or casts a vote that surrounds another of its votes",
     otherwise: "two branches can be finalized",
 };
 

@@ -1,7 +1,7 @@
-//! The tree of blocks, the branch that a node follows, and its mempool.
+//! A node's block tree, current branch and mempool.
 //!
-//! It follows the branch with the most work (Nakamoto 2008, §4). In a *reorganisation* it gives up the blocks after the
-//! fork, and their payments are open again.
+//! The node follows the branch with the most work (Nakamoto 2008, §4). In a *reorganisation*, it abandons the
+//! blocks after the fork, and their payments become pending again.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,13 +9,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::chain::{Bug, Bugs};
 
-/// The most blocks in a message.
+/// The maximum number of blocks per message.
 const BATCH: usize = 500;
 
-/// A coin and its receiver.
+/// A coin and its recipient.
 pub type Payment = (u64, u64);
 
-/// The name of a block: its height, and a random number that stands for its hash.
+/// A block's identifier: its height, and a random number that stands in for its hash.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Id(pub(crate) u64, u32);
 
@@ -75,7 +75,7 @@ impl Ledger {
         self.chain.get(id.0 as usize) == Some(&id)
     }
 
-    /// The first payment with a coin is the one that counts.
+    /// Submits a payment. Only the first payment for each coin is kept.
     pub fn offer(&mut self, (coin, to): Payment) {
         if !self.spent.contains(&coin) {
             self.mempool.entry(coin).or_insert(to);
@@ -104,7 +104,7 @@ impl Ledger {
         }
     }
 
-    /// Adds a block, if it is new and fits on a known one.
+    /// Adds a block if it is new and extends a known block.
     pub fn add(&mut self, block: Block) -> bool {
         let fits = !self.knows(block.id) && self.knows(block.parent) && block.id.0 == block.parent.0 + 1;
         if fits {
@@ -115,7 +115,8 @@ impl Ledger {
         fits
     }
 
-    /// Some blocks of its chain, the newest first and ever further apart, by which a peer finds the fork.
+    /// Returns a block locator, which a peer uses to find the fork: blocks at increasing intervals, newest
+    /// first.
     pub fn locator(&self) -> Vec<Id> {
         (0..usize::BITS).map_while(|power| self.chain.iter().nth_back((1 << power) - 1)).copied().collect()
     }
@@ -129,7 +130,8 @@ impl Ledger {
         std::iter::successors(Some(id), |id| (*id != GENESIS).then(|| self.blocks[id].parent))
     }
 
-    /// Follows the best branch that has this block, and returns how many blocks it gave up. In a tie it stays.
+    /// Switches to the best branch that contains `root` and returns the number of orphaned blocks. Ties
+    /// favour the current branch.
     pub fn choose(&mut self, root: Id) -> usize {
         let has_root =
             |leaf: &&Id| root == GENESIS || self.ancestors(**leaf).find(|id| id.0 <= root.0) == Some(root);

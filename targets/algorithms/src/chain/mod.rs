@@ -1,22 +1,24 @@
-//! `chain`: a ledger as a chain of blocks, by proof of work or by proof of stake.
+//! `chain`: a blockchain ledger that uses proof of work or proof of stake.
 //!
 //! Source: Satoshi Nakamoto, *Bitcoin: A Peer-to-Peer Electronic Cash System*, 2008, §5.
 //!
-//! Each node collects payments in its *mempool*. When it wins a lottery, it makes a block of them on the tip of its chain.
-//! Nothing is hashed: the time until a node wins is drawn from the exponential distribution that hashing would give. All
-//! nodes have the same power or stake. Two blocks at about the same time are a *fork*; `ledger.rs` chooses the branch.
+//! Each node collects payments in its *mempool*. When it wins the lottery, it appends a block of these
+//! payments to the tip of its chain. No hashing is performed: the time until a node wins is sampled from the
+//! exponential distribution that hashing would produce. All nodes have equal hash power or stake. Two nearly
+//! simultaneous blocks create a *fork*, which `ledger.rs` resolves.
 //!
-//! | `--consensus` | a payment is confirmed | assumes |
+//! | `--consensus` | a payment is confirmed | assumptions |
 //! |---|---|---|
-//! | `work` | under some further blocks; it is then very probably final | messages are much faster than blocks; most power is up |
-//! | `stake` | when two thirds of the nodes have finalized it: `finality.rs` | nothing but their disks |
+//! | `work` | once enough blocks follow it, which makes it final with high probability | messages are much faster than blocks; most hash power is online |
+//! | `stake` | once two thirds of the nodes have finalized it; see `finality.rs` | nodes keep their disks |
 //!
-//! So in a partition, each side of `work` confirms its own payments, and `stake` stops confirming. `attacker.rs` measures
-//! how often a secret chain catches up.
+//! During a partition, each side confirms its own payments under `work`, whereas confirmation stops under
+//! `stake`. `attacker.rs` measures how often a secret chain catches up.
 //!
-//! # Left out
+//! # Not implemented
 //!
-//! Signatures, fees, the adjustment of the difficulty, and Byzantine nodes: blocks and votes are believed as they come.
+//! Signatures, fees, difficulty adjustment, and tolerance of Byzantine nodes: blocks and votes are trusted
+//! without verification.
 
 mod attacker;
 mod bugs;
@@ -56,20 +58,22 @@ const CONSENSUS: OptionInfo = OptionInfo::one_of(
 const CONFIRMATIONS: OptionInfo = OptionInfo::new(
     "confirmations",
     "6",
-    "with proof of work, the blocks on top of a confirmed one; with few, a fork breaks the claims by chance",
+    "the number of blocks required on top of a block to confirm it under proof of work; if too low, a \
+     chance fork can violate the claims",
 );
 const DIFFICULTY: OptionInfo = OptionInfo::one_of(
     "difficulty",
     &["equal", "mixed"],
-    "with mixed, n1 makes blocks of three times the work, a third as often",
+    "the mining difficulty; with mixed, n1 mines blocks with three times the work at a third of the rate",
 );
 const ATTACKER: OptionInfo = OptionInfo::new(
     "attacker",
     "0",
-    "the percentage of all power that mines secret chains; they are measured and never published, so no claim fails",
+    "the percentage of total hash power that mines secret chains; these are measured but never \
+     published, so no claim is violated",
 );
 const DEFICIT: OptionInfo =
-    OptionInfo::new("deficit", "2", "how many blocks behind a secret chain begins, Nakamoto's z");
+    OptionInfo::new("deficit", "2", "how many blocks behind the honest chain a secret chain starts (Nakamoto's z)");
 
 /// A message between nodes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -77,9 +81,9 @@ const DEFICIT: OptionInfo =
 pub enum Message {
     /// Blocks, each after its parent.
     Blocks(Vec<Block>),
-    /// Asks for the chain after the first of these blocks that is in it.
+    /// Requests the blocks that follow the first listed block on the receiver's chain.
     GetBlocks(Vec<Id>),
-    /// The tip of the sender, its mempool, and its last finalized and justified checkpoints.
+    /// The sender's tip, mempool, and latest finalized and justified checkpoints.
     Inventory(Id, Vec<Payment>, Link),
     /// A finality vote.
     Vote(Link),
@@ -88,7 +92,7 @@ pub enum Message {
 /// A record on disk.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Record {
-    /// A payment of a client of this node.
+    /// A payment submitted by one of this node's clients.
     Paid(Payment),
     /// A block that the node has stored.
     Block(Block),
@@ -131,7 +135,7 @@ impl Node for Chain {
 
     const INFO: NodeInfo = NodeInfo {
         name: "chain",
-        about: "a ledger by proof of work, or by proof of stake with the finality votes of Casper FFG",
+        about: "a blockchain ledger that uses proof of work, or proof of stake with Casper FFG finality",
         supports: LedgerRequest::TYPES,
         options: &[CONSENSUS, CONFIRMATIONS, DIFFICULTY, ATTACKER, DEFICIT],
         bugs: INFO,
@@ -140,7 +144,7 @@ impl Node for Chain {
     const CLAIMS: &[Claim] = &[
         COMMON_PREFIX.claim().fails_under("partition:halves", "partitions"),
         Claim::new("no-double-spend", "no coin is spent twice").fails_under("partition:halves", "partitions"),
-        Claim::new("ledger-grows", "every payment is confirmed in the end")
+        Claim::new("ledger-grows", "every payment is eventually confirmed")
             .fails_under("byzantine", "1 Byzantine node"),
         COMMON_PREFIX.claim().with("--consensus stake"),
         Claim::new("no-double-spend", "no coin is spent twice")
@@ -230,7 +234,7 @@ impl Node for Chain {
     }
 
     fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
-        ordalia_node::at_least(3, nodes, "no node may have half of the power")
+        ordalia_node::at_least(3, nodes, "no single node may control half of the hash power")
     }
 
     fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {

@@ -1,7 +1,8 @@
-//! Consistent hashing: nodes and keys have positions on a circle, and a key belongs to the next node, its *successor*.
+//! Consistent hashing: nodes and keys are placed on a ring, and each key belongs to the next node, its
+//! *successor*.
 //!
-//! Source: Karger et al., *Consistent Hashing and Random Trees*, STOC 1997. If a node joins or leaves, only the keys
-//! between it and its predecessor move: 1/n of all, on average.
+//! Source: Karger et al., *Consistent Hashing and Random Trees*, STOC 1997. When a node joins or leaves, only
+//! the keys between it and its predecessor move, which is 1/n of the keys on average.
 
 use ordalia_node::{Key, NodeId};
 
@@ -39,7 +40,7 @@ impl Circle {
         Self(nodes)
     }
 
-    /// All nodes, starting with the owner of a position.
+    /// Iterates over all nodes, starting with the owner of the given position.
     pub fn from(&self, at: Position) -> impl DoubleEndedIterator<Item = NodeId> {
         let (before, after) = self.0.split_at(self.0.partition_point(|node| position(*node) < at));
         after.iter().chain(before).copied()

@@ -1,24 +1,27 @@
-//! `dht`: a distributed hash table. A node knows O(log n) others, and finds the owner of any key in O(log n) hops.
+//! `dht`: a distributed hash table. Each node tracks O(log n) others and finds any key's owner in O(log n)
+//! hops.
 //!
-//! Source: Ion Stoica, Robert Morris, David Karger, Frans Kaashoek, Hari Balakrishnan, *Chord: A Scalable Peer-to-peer
-//! Lookup Service for Internet Applications*, SIGCOMM 2001.
+//! Source: Ion Stoica, Robert Morris, David Karger, Frans Kaashoek, Hari Balakrishnan, *Chord: A Scalable
+//! Peer-to-peer Lookup Service for Internet Applications*, SIGCOMM 2001.
 //!
 //! | file | paper | |
 //! |---|---|---|
-//! | `circle.rs` | §4.2 | consistent hashing: a key belongs to the next node on a circle |
-//! | `routing.rs` | §4.3 | lookups along *fingers*; with `--routing flood`, as in an unstructured network |
-//! | `stabilization.rs` | §5 | how the neighbours are repaired when nodes join and leave |
-//! | `replication.rs` | §5.2 | the owner and the next r−1 nodes keep a key |
+//! | `circle.rs` | §4.2 | consistent hashing: a key belongs to the next node on a ring |
+//! | `routing.rs` | §4.3 | lookups via *fingers*, or with `--routing flood`, as in an unstructured network |
+//! | `stabilization.rs` | §5 | repairs neighbour pointers when nodes join and leave |
+//! | `replication.rs` | §5.2 | stores each key on its owner and the next r−1 nodes |
 //!
 //! # Assumptions
 //!
-//! Messages arrive in time, so silence proves a crash. Keys are only in memory: a crash is a leave, and a restart is the
-//! join of an empty node. Fewer than r nodes are down, or have joined within the last [`REPAIR_MS`].
+//! Message delays are bounded, so silence implies a crash. Keys are held only in memory: a crashed node
+//! leaves, and a restarted node joins with no data. Fewer than r nodes are down or have joined within the
+//! last [`REPAIR_MS`].
 //!
-//! # Left out
+//! # Simplifications
 //!
-//! A starting node takes its neighbours from the list of all nodes, as if none was down, not from a lookup. Each node
-//! has one position on the circle, so their shares are uneven (§6.2). Values never change.
+//! At startup, a node derives its neighbours from the full node list, assuming that all nodes are up, instead
+//! of performing a lookup. Each node has a single position on the ring, so load is uneven (§6.2). Values
+//! never change.
 
 mod circle;
 mod replication;
@@ -41,14 +44,14 @@ pub use routing::Routing;
 use serde::{Deserialize, Serialize};
 use stabilization::{Neighbours, TICK};
 
-const REPLICAS: OptionInfo = OptionInfo::new("replicas", "3", "the number of nodes that keep a key");
+const REPLICAS: OptionInfo = OptionInfo::new("replicas", "3", "the number of nodes that store each key");
 const ROUTING: OptionInfo =
-    OptionInfo::one_of("routing", &["chord", "flood"], "how the owner of a key is found").drawn(&["flood"]);
+    OptionInfo::one_of("routing", &["chord", "flood"], "how a lookup finds a key's owner").drawn(&["flood"]);
 
 ordalia_node::bugs! {
-    ModuloRing = "modulo-ring", "the owner of a key is its hash modulo the number of live nodes";
-    StaleFinger = "stale-finger", "a finger never moves to a node that has joined", with "routing" = "chord";
-    HandoffLost = "handoff-lost", "a node that joins does not get its keys from its successor";
+    ModuloRing = "modulo-ring", "keys are assigned to nodes by hash modulo the number of live nodes";
+    StaleFinger = "stale-finger", "finger tables are never updated to point to newly joined nodes", with "routing" = "chord";
+    HandoffLost = "handoff-lost", "a joining node does not receive its keys from its successor";
 }
 
 /// A message between nodes.
@@ -57,11 +60,11 @@ ordalia_node::bugs! {
 pub enum Message {
     /// To the successor: the sender may be its predecessor, and has these predecessors.
     Notify(Vec<NodeId>),
-    /// The answer to `Notify`: the predecessor and the successors of the sender.
+    /// The response to `Notify`: the sender's predecessor and successors.
     Neighbours(NodeId, Vec<NodeId>),
-    /// A message about a lookup.
+    /// A lookup routing message.
     Routing(Routing),
-    /// A message about the copies of keys.
+    /// A key replication message.
     Replication(Replication),
 }
 
@@ -70,7 +73,7 @@ pub enum Message {
 pub enum Timer {
     /// Repairs neighbours, fingers and copies.
     Tick,
-    /// The lookup with this number has no answer yet.
+    /// The given lookup has not received a response yet.
     Retry(u64),
 }
 
@@ -99,7 +102,8 @@ impl Node for Dht {
 
     const INFO: NodeInfo = NodeInfo {
         name: "dht",
-        about: "a distributed hash table: Chord, or flooding, with copies of each key on the next nodes",
+        about: "a distributed hash table that routes with Chord or flooding and replicates each key to \
+             its owner's successors",
         supports: LookupRequest::TYPES,
         options: &[REPLICAS, ROUTING],
         bugs: INFO,
@@ -108,7 +112,7 @@ impl Node for Dht {
     const NODES: u16 = 7;
     const CLAIMS: &[Claim] = &[
         Claim::new("no-lost-key", "no key is lost").fails_under("kill:minority", "3 or more nodes down"),
-        Claim::new("minimal-movement", "only the keys of a node that joins or leaves move")
+        Claim::new("minimal-movement", "a join or leave moves only that node's keys")
             .fails_under("partition", "partitions"),
         routing::FINGERS_CONVERGE.claim().fails_under("partition", "partitions"),
         Claim::new("no-lost-key", "no key is lost").with("--replicas 2").fails_with(
@@ -174,7 +178,7 @@ impl Node for Dht {
 
     fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), String> {
         let replicas = replicas(options).map_err(|error| error.to_string())?;
-        ordalia_node::at_least(replicas + 1, nodes, "there must be one more than --replicas")
+        ordalia_node::at_least(replicas + 1, nodes, "the cluster must be larger than --replicas")
     }
 
     fn sizes() -> &'static [u16] {

@@ -1,11 +1,11 @@
-//! Keeps each key on its owner and the next r−1 nodes.
+//! Replicates each key to its owner and the next r−1 nodes.
 //!
-//! Source: the local and global maintenance of DHash, in Josh Cates, *Robust and Efficient Data Management for a
-//! Distributed Hash Table*, MIT 2003, with a checksum in place of its Merkle trees.
+//! Source: DHash's local and global maintenance, in Josh Cates, *Robust and Efficient Data Management for a
+//! Distributed Hash Table*, MIT 2003, with a checksum in place of Merkle trees.
 //!
-//! A node compares the keys that it shares with its successor, and each gets what it lacks. So a new node is filled, and
-//! the copies of a crashed one are replaced. A key that a node no longer keeps is *handed off* to its predecessor, and
-//! removed only when that one has it.
+//! A node compares the keys that it shares with its successor, and the two exchange any that are missing.
+//! This populates new nodes and replaces the copies lost in a crash. A key that a node is no longer
+//! responsible for is *handed off* to its predecessor, and removed only once the predecessor has stored it.
 
 use std::collections::BTreeMap;
 
@@ -18,18 +18,19 @@ use crate::dht::{Bug, Dht, Message};
 pub(crate) type Store = BTreeMap<(Position, Key), Value>;
 type Items = Vec<((Position, Key), Value)>;
 
-/// A message about copies.
+/// A key replication message.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Replication {
     /// To the successor: the checksum of the keys from this node to the sender.
     Compare(NodeId, u32),
-    /// The answer to `Compare` if the checksums differ: the node at the start of the range, and the sender's keys in the range.
+    /// The response to `Compare` if the checksums differ: the node at the start of the range, and the
+    /// sender's keys in that range.
     Differs(NodeId, Items),
     /// To the successor: the keys that it lacks.
     Copy(Items),
     /// To the predecessor: keys that the sender no longer keeps.
     HandOff(Items),
-    /// The answer to `HandOff`: the keys that the sender has taken.
+    /// The response to `HandOff`: the keys that the sender has accepted.
     Taken(Vec<(Position, Key)>),
 }
 
@@ -109,8 +110,8 @@ impl Dht {
 const COPIES_PLACED: InvariantInfo = InvariantInfo {
     name: "copies-placed",
     source: "Stoica et al. 2001, §5.2",
-    about: "in the end a key is on its owner and the next nodes, and on no others",
-    otherwise: "it does not survive the next crashes",
+    about: "each key is eventually stored on its owner and the owner's next successors, and nowhere else",
+    otherwise: "the key may not survive further crashes",
 };
 
 pub(crate) fn copies_placed() -> Invariant<Dht> {
@@ -122,10 +123,10 @@ pub(crate) fn copies_placed() -> Invariant<Dht> {
                     cluster.node(*keeper).is_some_and(|node| !node.store.contains_key(name))
                 };
                 if let Some(keeper) = keepers().find(lacks) {
-                    return Err(format!("{keeper} should keep the key {key}, but never got it from {id}"));
+                    return Err(format!("{keeper} should store key {key}, but never received it from {id}"));
                 }
                 if keepers().all(|keeper| keeper != id) {
-                    return Err(format!("{id} never handed off the key {key}"));
+                    return Err(format!("{id} never handed off key {key}"));
                 }
             }
         }

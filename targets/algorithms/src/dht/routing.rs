@@ -26,24 +26,25 @@ const RETRY: Duration = Duration::from_millis(300);
 const ATTEMPTS: u32 = 3;
 /// The number of random neighbours for flooding.
 const DEGREE: usize = 3;
-/// The number of flooded lookups that a node remembers, and the most hops of one.
+/// The number of flooded lookups that a node remembers, and the hop limit per lookup.
 const REMEMBERED: usize = 256;
 const TIME_TO_LIVE: u32 = 16;
 
-/// A message about a lookup.
+/// A lookup routing message.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Routing {
     /// A lookup that is still looking for the owner of its key.
     Find(Lookup),
-    /// A lookup that has arrived, with the nodes that keep the key and that it has visited. The first is the owner.
+    /// A lookup that has reached the key's replicas, with the replicas visited so far. The first is the
+    /// owner.
     Serve(Lookup, Vec<NodeId>),
-    /// To the origin: the answer to the lookup with this number.
+    /// Returns the given lookup's result to its originator.
     Answer(u64, Located),
-    /// To the origin: the node for this finger.
+    /// Returns the node for the given finger to the lookup's originator.
     Finger(u8, NodeId),
 }
 
-/// A lookup on its way.
+/// An in-flight lookup.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Lookup {
     origin: NodeId,
@@ -246,8 +247,8 @@ impl Dht {
 pub(crate) const FINGERS_CONVERGE: InvariantInfo = InvariantInfo {
     name: "fingers-converge",
     source: "Stoica et al. 2001, §5.1",
-    about: "in the end all successors and fingers are right",
-    otherwise: "lookups take more hops, or end at the wrong node",
+    about: "all successor pointers and finger tables are eventually correct",
+    otherwise: "lookups take extra hops or reach the wrong node",
 };
 
 pub(crate) fn fingers_converge() -> Invariant<Dht> {

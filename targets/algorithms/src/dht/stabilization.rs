@@ -1,7 +1,8 @@
-//! Keeps the neighbours of a node right: `stabilize` and `notify` of §5.1, with the successor list of §5.2.
+//! Maintains a node's neighbours using `stabilize` and `notify` (§5.1) and a successor list (§5.2).
 //!
-//! A node keeps notifying its successor. The answer names that node's predecessor, which may be a new node between the
-//! two. A silent successor is replaced by the next in the list. The list of predecessors tells a node which keys it keeps.
+//! A node periodically notifies its successor. The response contains that node's predecessor, which may be a
+//! new node between the two. An unresponsive successor is replaced by the next in the list. The predecessor
+//! list determines which keys a node stores.
 
 use std::time::Duration;
 

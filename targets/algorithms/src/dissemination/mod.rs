@@ -1,4 +1,5 @@
-//! Algorithms that bring updates to all nodes. Both support Maelstrom's broadcast, set and counters.
+//! Algorithms that disseminate updates to all nodes. Both support Maelstrom's broadcast, set and counter
+//! workloads.
 
 pub mod causal;
 pub mod gossip;
@@ -10,13 +11,13 @@ pub use gossip::Gossip;
 use ordalia_node::{Crashes, Key, NodeEvent, NodeEventKind, NodeId, OptionInfo, Value};
 use ordalia_vocabulary::replicated::LEARN;
 
-/// The name of an update: the node where it was made, and its number there, from 1.
+/// An update's identifier: its originating node and a per-node sequence number that starts at 1.
 pub type Dot = (NodeId, u32);
 
 const STORAGE: OptionInfo = OptionInfo::one_of(
     "storage",
     &["disk", "memory"],
-    "where updates are kept; memory assumes that no node crashes",
+    "where updates are stored; memory assumes that no node crashes",
 );
 
 fn crashes(options: &BTreeMap<String, String>) -> Crashes {

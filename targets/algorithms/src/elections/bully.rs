@@ -1,61 +1,61 @@
-//! `bully`: the live node with the highest number becomes the leader.
+//! `bully`: the highest-numbered live node becomes the leader.
 //!
-//! Source: Hector Garcia-Molina, *Elections in a Distributed Computing System*, IEEE Transactions on Computers C-31(1),
-//! 1982, §III, the algorithm for synchronous systems.
+//! Source: Hector Garcia-Molina, *Elections in a Distributed Computing System*, IEEE Transactions on
+//! Computers C-31(1), 1982, §III, the algorithm for synchronous systems.
 //!
 //! # Problem
 //!
-//! Some work needs exactly one *coordinator*. If it crashes, the other nodes must agree on a new one, although they
-//! detect the crash at different times, and although more nodes may crash or restart meanwhile.
+//! Some tasks require exactly one *coordinator*. If it crashes, the remaining nodes must agree on a new one,
+//! even though they detect the crash at different times and other nodes may crash or restart in the meantime.
 //!
 //! # Assumptions
 //!
-//! - Nodes crash and restart without memory. There are no Byzantine failures.
-//! - Each message arrives within [`DELAY`], and in the order in which it was sent. None is lost.
-//! - A live node answers at once. It never pauses, and all clocks run at the same speed.
+//! - Nodes crash and restart with no state. There are no Byzantine failures.
+//! - Every message arrives in order and within [`DELAY`].
+//! - A live node responds immediately and never pauses, and all clocks run at the same rate.
 //!
-//! So a missing answer proves a crash. Partitions, lost messages, pauses and longer delays violate the assumptions: a
-//! live node then looks crashed, and there can be two coordinators.
+//! A missing response therefore implies a crash. Partitions, message loss, pauses and longer delays violate
+//! these assumptions: a live node appears to have crashed, and two coordinators can be elected.
 //!
 //! # Guarantees
 //!
-//! - At any time, all nodes that know a coordinator know the same one (assertion 1).
-//! - If no node crashes or restarts for a while, all live nodes know the highest of them (assertion 2).
+//! - At any time, all nodes that have a coordinator agree on which node it is (assertion 1).
+//! - If no node crashes or restarts for a while, all live nodes follow the highest live node (assertion 2).
 //!
-//! A coordinator does not keep its role: a higher node that restarts takes it over, even if the coordinator works
-//! correctly.
+//! Leadership is not stable: a higher node takes over when it restarts, even if the current coordinator is
+//! healthy.
 //!
 //! # Election
 //!
-//! A node starts an election when it starts, when its coordinator does not answer, and, as coordinator, when a lower
-//! node knows no coordinator:
+//! A node starts an election at startup, when its coordinator does not respond, or when it is the coordinator
+//! and finds a lower node that has none:
 //!
-//! 1. It asks all higher nodes whether they are alive. If one answers, the node waits for that one's election.
-//! 2. It halts the lower nodes, one after the other, from the highest to the lowest. A halted node forgets its
-//!    coordinator, stops its own election, and waits for the node that halted it.
-//! 3. It announces to them that it is the coordinator.
+//! 1. It checks whether any higher node is alive. If one responds, it waits for that node's election.
+//! 2. It halts the lower nodes one at a time, from highest to lowest. A halted node forgets its coordinator,
+//!    abandons its own election, and waits for the node that halted it.
+//! 3. It announces itself to the lower nodes as the coordinator.
 //!
-//! Elections are numbered in *rounds*. A halted node names the last one that it knows, and the winner takes a higher one.
-//! So a late announcement is recognised.
+//! Elections are numbered by *round*. Each halted node reports the latest round that it has seen, and the
+//! winner picks a higher one, so that stale announcements can be detected.
 //!
 //! # Correctness
 //!
-//! Suppose n5 has halted all lower nodes. None of them knows a coordinator, and from now on they accept only n5. A
-//! message that n4 sent as coordinator was sent before n4 was halted, and n3 was halted after n4; this is why the order
-//! is from the highest to the lowest. n4 cannot win another election, because n5 answers it. A higher node, n6, either
-//! had crashed when n5 asked, or has restarted since and halts n5 first.
+//! Suppose n5 has halted all lower nodes. None of them has a coordinator, and from now on they accept only
+//! n5. Any message that n4 sent as coordinator was sent before n4 was halted, and n3 was halted after n4,
+//! which is why nodes are halted from highest to lowest. n4 cannot win another election, because n5 responds
+//! to it. A higher node, n6, was down when n5 queried it, and if it has since restarted, it halts n5 first.
 //!
 //! # Cost
 //!
-//! With u higher nodes, all crashed, and with r live and d crashed lower nodes, an election takes u + 3r + 2d messages.
-//! It waits for one time-out for all higher nodes together, and for d time-outs one after the other. If all nodes
-//! detect the crash of the coordinator at the same time, they send n(n−1)/2 requests to higher nodes.
+//! With u higher nodes, all crashed, and r live and d crashed lower nodes, an election takes u + 3r + 2d
+//! messages. It waits for a single timeout for all higher nodes, followed by d consecutive timeouts. If all
+//! nodes detect the coordinator's crash simultaneously, they send n(n−1)/2 requests to higher nodes.
 //!
-//! # Left out
+//! # Simplifications
 //!
-//! The paper's coordinator also distributes work between steps 2 and 3 (*reorganization*) and at the end (*ready*).
-//! Many textbooks omit step 2; the bug `no-halt` is that version. There, the old and the new coordinator both lead until
-//! the announcement arrives.
+//! In the paper, the coordinator also distributes work between steps 2 and 3 (*reorganization*) and at the
+//! end (*ready*). Many textbooks omit step 2. The `no-halt` bug implements that version, in which the old and
+//! new coordinators are both active until the announcement arrives.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -69,7 +69,7 @@ use serde::{Deserialize, Serialize};
 
 /// The maximum delay of a message, the paper's T.
 pub const DELAY: Duration = Duration::from_millis(100);
-/// The time after which a node that has not answered counts as crashed: the delay of a request and its answer.
+/// The time after which an unresponsive node is considered crashed: one round trip.
 const ANSWER: Duration = DELAY.saturating_mul(2);
 /// The interval at which the coordinator checks the lower nodes.
 const CHECK: Duration = Duration::from_millis(25);
@@ -80,10 +80,10 @@ const ELECTION_TIMEOUT: Duration = DELAY.saturating_mul(4);
 const START: Duration = DELAY.saturating_mul(3);
 
 ordalia_node::bugs! {
-    ClaimWithoutAsking = "claim-without-asking", "the highest node leads at once, without a word to the others before";
-    NoRestart = "no-restart", "an answer ends the election for good, even if nobody announces itself";
-    LateCoordinator = "late-coordinator", "any message of a coordinator makes it the coordinator, whatever its round";
-    NoQuestion = "no-question", "a node becomes leader without asking the higher ones";
+    ClaimWithoutAsking = "claim-without-asking", "the highest node becomes leader immediately, without contacting the others first";
+    NoRestart = "no-restart", "a response ends the election permanently, even if no coordinator announces itself";
+    LateCoordinator = "late-coordinator", "a node accepts any coordinator's message, regardless of its round";
+    NoQuestion = "no-question", "a node becomes leader without querying the higher nodes";
     NoHalt = "no-halt", "a new leader does not halt the lower nodes";
     NoCheck = "no-check", "the leader never checks the other nodes";
 }
@@ -94,13 +94,13 @@ ordalia_node::bugs! {
 pub enum Message {
     /// To a higher node: asks whether it is alive.
     AreYouThere,
-    /// The answer to `AreYouThere`.
+    /// The response to `AreYouThere`.
     IAmThere,
     /// To a lower node: it must wait for the sender.
     Halt,
-    /// The answer to `Halt`.
+    /// The response to `Halt`.
     Halted {
-        /// The last round that the node knows.
+        /// The latest round that the node has seen.
         round: u64,
     },
     /// To a lower node: the sender is the coordinator.
@@ -108,12 +108,12 @@ pub enum Message {
         /// The round of the election.
         round: u64,
     },
-    /// The heartbeat, to a lower node: asks whether it knows that the sender is the coordinator.
+    /// A heartbeat that checks whether a lower node still follows the sender as coordinator.
     AreYouNormal {
         /// The round in which the sender was elected.
         round: u64,
     },
-    /// The answer to `AreYouNormal` from a node that does not know the sender as its coordinator.
+    /// The response to `AreYouNormal` from a node that does not follow the sender as coordinator.
     NotNormal,
 }
 
@@ -122,19 +122,19 @@ pub enum Message {
 enum State {
     /// The node waits for the end of another node's election.
     Waiting,
-    /// The node waits for answers of higher nodes.
+    /// The node is waiting for responses from higher nodes.
     Asking,
-    /// The node waits for the answer of this lower node to `Halt`.
+    /// The node is waiting for this lower node to respond to `Halt`.
     Halting(NodeId),
     /// The next check by this coordinator, which may be the node itself.
     Normal(NodeId),
 }
 
-/// The only timer of a node. It fires if what the node waits for does not happen in time.
+/// A node's only timer, which fires when an expected event does not occur in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Alarm;
 
-/// A node of the bully election.
+/// A node that runs the bully algorithm.
 #[derive(Debug)]
 pub struct Bully {
     id: NodeId,
@@ -157,7 +157,7 @@ impl Node for Bully {
 
     const INFO: NodeInfo = NodeInfo {
         name: "bully",
-        about: "the bully algorithm: the highest live node is the leader, if messages arrive in time",
+        about: "the bully algorithm: elects the highest-numbered live node, assuming bounded message delays",
         supports: LeaderRequest::TYPES,
         options: &[],
         bugs: INFO,
@@ -237,7 +237,7 @@ impl Node for Bully {
 }
 
 impl Bully {
-    /// The coordinator, if this node knows one.
+    /// Returns the coordinator, if known.
     pub fn coordinator(&self) -> Option<NodeId> {
         match self.state {
             State::Normal(coordinator) => Some(coordinator),
@@ -330,7 +330,7 @@ impl Bully {
             Message::Coordinator { round } if self.accepts(from, round) => {
                 env.check(EPOCHS_RISE, round > self.round, || {
                     format!(
-                        "{from} announced itself in round {round}, although {} knew round {} already",
+                        "{from} announced itself in round {round}, although {} had already seen round {}",
                         self.id, self.round
                     )
                 });
@@ -343,12 +343,12 @@ impl Bully {
             }
             Message::AreYouNormal { .. } => out.send(from, Message::NotNormal),
             Message::NotNormal if self.state == State::Normal(self.id) => self.elect(out),
-            // A late answer, or a message of a coordinator that was halted.
+            // A late response, or a message from a halted coordinator.
             _ => {}
         }
     }
 
-    /// Handles the time-out of the current state.
+    /// Handles a timeout in the current state.
     fn on_alarm(&mut self, out: &mut Effects<Self>) {
         match self.state {
             State::Asking => self.halt_below(self.id, out),
@@ -367,7 +367,7 @@ impl Bully {
 const ONE_COORDINATOR: InvariantInfo = InvariantInfo {
     name: "one-coordinator",
     source: "Garcia-Molina 1982, assertion 1",
-    about: "all nodes that know a coordinator know the same one",
+    about: "all nodes that have a coordinator agree on which node it is",
     otherwise: "two nodes act as the coordinator",
 };
 
@@ -375,7 +375,7 @@ fn one_coordinator(cluster: &dyn Cluster<Bully>, changed: NodeId) -> Result<(), 
     let Some(known) = cluster.node(changed).and_then(Bully::coordinator) else { return Ok(()) };
     let mut others = cluster.nodes().filter_map(|(id, node)| Some((id, node.coordinator()?)));
     match others.find(|(_, coordinator)| *coordinator != known) {
-        Some((id, other)) => Err(format!("{changed} knows {known} as coordinator, and {id} knows {other}")),
+        Some((id, other)) => Err(format!("{changed} follows {known} as coordinator, but {id} follows {other}")),
         None => Ok(()),
     }
 }
@@ -383,13 +383,13 @@ fn one_coordinator(cluster: &dyn Cluster<Bully>, changed: NodeId) -> Result<(), 
 const HIGHER_LEADS: InvariantInfo = InvariantInfo {
     name: "higher-leads",
     source: "Garcia-Molina 1982, §III",
-    about: "no node has a coordinator that is lower than itself",
+    about: "no node follows a coordinator with a lower number than its own",
     otherwise: "a node that should be the coordinator follows a lower one",
 };
 
 fn higher_leads(cluster: &dyn Cluster<Bully>, changed: NodeId) -> Result<(), String> {
     match cluster.node(changed).and_then(Bully::coordinator) {
-        Some(lower) if lower < changed => Err(format!("{changed} knows {lower} as coordinator")),
+        Some(lower) if lower < changed => Err(format!("{changed} follows {lower} as coordinator")),
         _ => Ok(()),
     }
 }
@@ -397,15 +397,15 @@ fn higher_leads(cluster: &dyn Cluster<Bully>, changed: NodeId) -> Result<(), Str
 const EPOCHS_RISE: InvariantInfo = InvariantInfo {
     name: "epochs-rise",
     source: "Garcia-Molina 1982, group numbers",
-    about: "each new coordinator has a higher round than the one before it",
-    otherwise: "the orders of an old coordinator cannot be told from those of a new one",
+    about: "each new coordinator has a higher round number than its predecessor",
+    otherwise: "commands from old and new coordinators are indistinguishable",
 };
 
 const ELECTION_STARTS: InvariantInfo = InvariantInfo {
     name: "election-starts",
     source: "Garcia-Molina 1982, assertion 2",
-    about: "the highest live node leads, or starts an election within 600 ms",
-    otherwise: "the nodes wait for a crashed one for ever",
+    about: "the highest live node either is the leader or starts an election within 600 ms",
+    otherwise: "the cluster waits forever for a crashed node",
 };
 
 fn election_starts() -> Invariant<Bully> {

@@ -1,38 +1,42 @@
-//! `ring`: the nodes form a ring, and the highest live one wins an election that goes round it.
+//! `ring`: the nodes form a ring, and an election that travels around it selects the highest live node.
 //!
-//! Sources: Gérard Le Lann, *Distributed Systems — Towards a Formal Approach*, IFIP Congress 1977; Ernest Chang and
-//! Rosemary Roberts, *An Improved Algorithm for Decentralized Extrema-Finding in Circular Configurations of Processes*,
-//! CACM 22(5), 1979.
+//! Sources: Gérard Le Lann, *Distributed Systems — Towards a Formal Approach*, IFIP Congress 1977; Ernest
+//! Chang and Rosemary Roberts, *An Improved Algorithm for Decentralized Extrema-Finding in Circular
+//! Configurations of Processes*, CACM 22(5), 1979.
 //!
 //! # Problem
 //!
-//! A *token* goes round the ring. It is lost when a node crashes. Then exactly one node must make a new one: the leader.
+//! A *token* circulates around the ring and is lost when a node crashes. Exactly one node, the leader, must
+//! then regenerate it.
 //!
 //! # Assumptions
 //!
-//! Nodes crash and restart without memory. Messages arrive in order, within `HOP`. So silence proves a crash.
+//! Nodes crash and restart with no state. Messages arrive in order and within `HOP`, so silence implies a
+//! crash.
 //!
 //! # Election
 //!
-//! A node that misses the token starts a new *round*, and sends a *probe* with its name to its successor.
+//! A node that times out waiting for the token starts a new *round* and sends a *probe* with its ID to its
+//! successor.
 //!
-//! - **Le Lann:** every node sends a probe, and passes on all others. When its own comes back, it knows whether it is
-//!   the highest. That takes n² probes.
-//! - **Chang–Roberts:** a node *swallows* the probe of a lower node, and sends its own instead. Only the probe of the
-//!   highest comes back. If one node starts, that takes n to 2n−1 probes. If all do, it takes 2n−1 on an ascending ring,
-//!   n(n+1)/2 on a descending one, and n·Hₙ on average.
+//! - **Le Lann:** every node sends a probe and forwards all others. When its own probe returns, it knows
+//!   whether it is the highest node. This takes n² probes.
+//! - **Chang–Roberts:** a node *swallows* a probe from a lower node and sends its own instead, so only the
+//!   highest node's probe returns. With a single initiator, this takes n to 2n−1 probes. If all nodes
+//!   initiate, it takes 2n−1 on an ascending ring, n(n+1)/2 on a descending ring, and n·Hₙ on average.
 //!
-//! The first lap of the new token announces the leader, in n more messages. A node that passes on a probe forgets its
-//! leader. The winner's probe has visited all live nodes, so no other leader is left.
+//! The new token's first lap announces the leader, which takes another n messages. A node forgets its leader
+//! when it forwards a probe. The winner's probe has visited every live node, so no other leader remains.
 //!
 //! # Repair
 //!
-//! Each node keeps asking its successor whether it is there, and skips it if it is silent. It asks the skipped nodes
-//! too, and takes the nearest that answers. A probe that was lost meanwhile is replaced by the next round.
+//! Each node periodically pings its successor and skips it if it does not respond. It also pings the skipped
+//! nodes and switches to the nearest one that responds. Any probe lost in the meantime is replaced in the
+//! next round.
 //!
-//! # Left out
+//! # Simplifications
 //!
-//! The token protects nothing here; in Le Lann's paper its holder may use a resource.
+//! The token does not protect anything here; in Le Lann's paper, its holder may use a resource.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -54,7 +58,7 @@ const SILENCE: Duration = Duration::from_millis(200);
 const ALGORITHM: OptionInfo = OptionInfo::one_of(
     "algorithm",
     &["chang-roberts", "le-lann"],
-    "whether lower probes are swallowed, or all go round",
+    "whether probes from lower nodes are discarded or every probe travels around the ring",
 )
 .drawn(&["le-lann"]);
 const RING: OptionInfo = OptionInfo::new(
@@ -65,12 +69,12 @@ const RING: OptionInfo = OptionInfo::new(
 .drawn(&["descending"]);
 
 ordalia_node::bugs! {
-    LostToken = "lost-token", "only a starting node begins an election, so a lost token is never replaced";
-    TwoTokens = "two-tokens", "a node that misses the token makes a new one without an election";
-    NoSwallow = "no-swallow", "the probes of lower nodes are passed on", with "algorithm" = "chang-roberts";
+    LostToken = "lost-token", "nodes start an election only at startup, so a lost token is never replaced";
+    TwoTokens = "two-tokens", "a node that times out waiting for the token creates a new one without an election";
+    NoSwallow = "no-swallow", "probes from lower nodes are forwarded instead of discarded", with "algorithm" = "chang-roberts";
 }
 
-/// A message to the successor, or about it.
+/// A message between neighbours on the ring.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Message {
@@ -78,40 +82,40 @@ pub enum Message {
     Probe {
         /// The round of the election.
         round: u64,
-        /// The node that sent the probe first.
+        /// The node that originated the probe.
         candidate: NodeId,
         /// For Le Lann's algorithm: whether the probe has passed a higher node.
         is_beaten: bool,
     },
     /// The token, which the leader sends around the ring.
     Token {
-        /// The round in which the token was made.
+        /// The round in which the token was created.
         round: u64,
-        /// The node that made the token.
+        /// The node that created the token.
         leader: NodeId,
-        /// How often the leader has sent the token, from 1.
+        /// The number of times the leader has sent the token, starting at 1.
         lap: u64,
     },
     /// Asks whether a node is alive.
     AreYouThere,
-    /// The answer to `AreYouThere`.
+    /// The response to `AreYouThere`.
     IAmThere,
 }
 
 /// The timers of a node in the ring.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// Neither the token nor a probe came in time.
+    /// Neither the token nor a probe arrived in time.
     Missing,
     /// The leader sends the token again.
     Lap,
     /// The node asks its successor whether it is alive.
     Check,
-    /// The successor has not answered.
+    /// The successor has not responded.
     Silence,
 }
 
-/// A node of the ring election.
+/// A node that runs the ring election algorithm.
 #[derive(Debug)]
 pub struct Ring {
     id: NodeId,
@@ -138,7 +142,7 @@ impl Node for Ring {
 
     const INFO: NodeInfo = NodeInfo {
         name: "ring",
-        about: "an election on a ring, by Chang and Roberts or by Le Lann, if messages arrive in time",
+        about: "ring-based leader election (Chang–Roberts or Le Lann), assuming bounded message delays",
         supports: LeaderRequest::TYPES,
         options: &[ALGORITHM, RING],
         bugs: INFO,
@@ -196,7 +200,7 @@ impl Node for Ring {
     }
 
     fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), String> {
-        ordalia_node::at_least(2, nodes, "one node is not a ring")?;
+        ordalia_node::at_least(2, nodes, "a single node cannot form a ring")?;
         order(NodeId::all(nodes), options).map(drop).map_err(|error| error.to_string())
     }
 
@@ -242,7 +246,7 @@ fn order(nodes: Vec<NodeId>, options: &BTreeMap<String, String>) -> Result<Vec<N
     };
     let is_ring =
         |ring: &Vec<NodeId>| ring.len() == nodes.len() && nodes.iter().all(|node| ring.contains(node));
-    let expected = format!("ascending, descending, or a ring that has each of n1 to n{} once", nodes.len());
+    let expected = format!("ascending, descending, or a list that contains each of n1 to n{} once", nodes.len());
     ring.filter(is_ring).ok_or_else(|| RING.refuse(options, &expected))
 }
 
@@ -300,7 +304,7 @@ impl Ring {
         out.set_timer(Timer::Silence, SILENCE);
     }
 
-    /// Goes on to a later round, and forgets the leader.
+    /// Advances to a later round and forgets the leader.
     fn enter(&mut self, round: u64) {
         if round > self.round {
             self.round = round;
@@ -374,7 +378,7 @@ impl Ring {
 const ONE_TOKEN: InvariantInfo = InvariantInfo {
     name: "one-token",
     source: "Le Lann 1977",
-    about: "at most one node leads and makes the token",
+    about: "at most one node is the leader and creates the token",
     otherwise: "two nodes use the resource that the token protects",
 };
 
@@ -382,7 +386,7 @@ fn one_token(cluster: &dyn Cluster<Ring>, changed: NodeId) -> Result<(), String>
     let Some(own) = cluster.node(changed).filter(|node| node.leads()) else { return Ok(()) };
     match cluster.nodes().find(|(id, node)| *id != changed && node.leads()) {
         Some((id, other)) => Err(format!(
-            "{changed} made a token in round {}, while {id} leads in round {}",
+            "{changed} created a token in round {}, while {id} is the leader of round {}",
             own.round, other.round
         )),
         None => Ok(()),
@@ -392,15 +396,15 @@ fn one_token(cluster: &dyn Cluster<Ring>, changed: NodeId) -> Result<(), String>
 const HIGHEST_WINS: InvariantInfo = InvariantInfo {
     name: "highest-wins",
     source: "Chang and Roberts 1979",
-    about: "no node wins whose probe has met a higher one",
-    otherwise: "several candidates can win one election",
+    about: "a node cannot win if its probe has reached a higher node",
+    otherwise: "several candidates can win the same election",
 };
 
 fn highest_wins(cluster: &dyn Cluster<Ring>, changed: NodeId) -> Result<(), String> {
     let Some(own) = cluster.node(changed).filter(|node| node.leads() && node.lap == 1) else { return Ok(()) };
     let has_passed = |node: &Ring| node.round == own.round && node.sent.contains(&changed);
     match cluster.nodes().find(|(id, node)| *id > changed && has_passed(node)) {
-        Some((id, _)) => Err(format!("{changed} won round {}, because {id} passed on its probe", own.round)),
+        Some((id, _)) => Err(format!("{changed} won round {} because {id} forwarded its probe", own.round)),
         None => Ok(()),
     }
 }
@@ -408,8 +412,8 @@ fn highest_wins(cluster: &dyn Cluster<Ring>, changed: NodeId) -> Result<(), Stri
 const TOKEN_RETURNS: InvariantInfo = InvariantInfo {
     name: "token-returns",
     source: "Le Lann 1977",
-    about: "a live node gets the token in time, or starts an election",
-    otherwise: "a lost token stops the ring for ever",
+    about: "a live node either receives the token in time or starts an election",
+    otherwise: "a lost token stalls the ring forever",
 };
 
 fn token_returns() -> Invariant<Ring> {
@@ -426,7 +430,7 @@ fn token_returns() -> Invariant<Ring> {
         last.insert(changed, before.filter(|(known, _)| *known == progress).unwrap_or((progress, now)));
         match before.map(|(_, since)| now - since).filter(|time| *time > node.patience() + CHECK) {
             Some(time) => {
-                Err(format!("{changed} had no token for {} ms, and started no election", time.as_millis()))
+                Err(format!("{changed} went {} ms without the token and did not start an election", time.as_millis()))
             }
             None => Ok(()),
         }

@@ -1,22 +1,23 @@
-//! `failure-detector`: each node says which others it suspects to have crashed.
+//! `failure-detector`: each node reports which peers it suspects of having crashed.
 //!
-//! Source of the terms: Tushar Chandra and Sam Toueg, *Unreliable Failure Detectors for Reliable Distributed Systems*,
-//! JACM 43(2), 1996, §2.
+//! The terminology follows Tushar Chandra and Sam Toueg, *Unreliable Failure Detectors for Reliable
+//! Distributed Systems*, JACM 43(2), 1996, §2.
 //!
-//! | `--detector` | suspects a node if | `--threshold` | messages of a node in a period |
+//! | `--detector` | suspects a node if | `--threshold` | messages per node per period |
 //! |---|---|---|---|
 //! | `hasty`, `patient` | it misses more heartbeats than the threshold | 2, 10 | n−1 |
-//! | `phi` | so long a silence has a probability below 10^−threshold; see `phi.rs` | 8 | n−1 |
-//! | `swim` | it does not refute a suspicion within so many periods; see `swim.rs` | 2 log₂ n | 2 |
+//! | `phi` | a silence this long has a probability below 10^−threshold; see `phi.rs` | 8 | n−1 |
+//! | `swim` | it does not refute a suspicion within the threshold number of periods; see `swim.rs` | 2 log₂ n | 2 |
 //!
 //! # Assumptions and guarantees
 //!
-//! Clocks run at the right speed. Then every detector is *eventually perfect*: it suspects every crashed node, and it
-//! stops making mistakes when the faults end. A crash cannot be told from a slow node or link. So a detector is *perfect*,
-//! and makes no mistakes at all, only if no message is lost or late. `--class perfect` assumes and claims that.
+//! Provided that clocks run at the correct rate, every detector is *eventually perfect*: it suspects every
+//! crashed node and stops making mistakes once faults heal. A crash is indistinguishable from a slow node or
+//! link, so a detector is *perfect* (it never makes mistakes) only if no message is lost or delayed. `--class
+//! perfect` makes that assumption and claim.
 //!
-//! A node that was paused has heard from nobody. That says nothing about the others, so detectors count only the time in
-//! which their node has run.
+//! A paused node receives no messages, which says nothing about its peers. Detectors therefore count only the
+//! time during which their own node was running.
 
 mod phi;
 mod swim;
@@ -42,24 +43,25 @@ const TICK: Duration = Duration::from_millis(50);
 const GRACE: Duration = Duration::from_millis(300);
 
 const DETECTOR: OptionInfo =
-    OptionInfo::one_of("detector", &["phi", "hasty", "patient", "swim"], "the algorithm")
+    OptionInfo::one_of("detector", &["phi", "hasty", "patient", "swim"], "the failure detection algorithm")
         .drawn(&["hasty", "patient", "swim", "swim", "swim"]);
 const THRESHOLD: OptionInfo = OptionInfo::new(
     "threshold",
     "0",
-    "missed heartbeats, phi, or periods of suspicion; 0 for the detector's usual one",
+    "the suspicion threshold, as missed heartbeats, a phi value or SWIM periods; 0 uses the detector's \
+     default",
 );
 const CLASS: OptionInfo = OptionInfo::one_of(
     "class",
     &["eventually-perfect", "perfect"],
-    "what is claimed; perfect assumes that no message is lost or late",
+    "the detector class to claim; perfect assumes that no message is lost or delayed",
 );
 
 ordalia_node::bugs! {
     PhiSign = "phi-sign", "phi has the wrong sign, so it never reaches the threshold", with "detector" = "phi";
     NoRefutation = "no-refutation", "a node does not refute a suspicion", with "detector" = "swim";
-    IncarnationReset = "incarnation-reset", "a restarted node begins with its first incarnation again", with "detector" = "swim";
-    OwnPauseCounts = "own-pause-counts", "the time for which a node was paused counts as silence of the others";
+    IncarnationReset = "incarnation-reset", "a node resets its incarnation number when it restarts", with "detector" = "swim";
+    OwnPauseCounts = "own-pause-counts", "a paused node mistakes its own pause for silence from its peers";
 }
 
 /// A message between nodes.
@@ -68,7 +70,7 @@ ordalia_node::bugs! {
 pub enum Message {
     /// The sender is alive.
     Heartbeat,
-    /// A message of SWIM.
+    /// A SWIM message.
     Swim(Packet),
 }
 
@@ -78,7 +80,7 @@ pub struct Tick;
 
 #[derive(Debug)]
 enum Detector {
-    /// The last heartbeat of each peer, and the time-out.
+    /// Each peer's last heartbeat, and the timeout.
     Heartbeat(BTreeMap<NodeId, Duration>, Duration),
     /// The heartbeats of each peer, and the threshold.
     Phi(BTreeMap<NodeId, Arrivals>, f64),
@@ -109,7 +111,7 @@ impl Node for FailureDetector {
 
     const INFO: NodeInfo = NodeInfo {
         name: "failure-detector",
-        about: "failure detectors: heartbeats with a time-out, phi-accrual, or SWIM",
+        about: "failure detectors: heartbeats with a timeout, phi-accrual, or SWIM",
         supports: DetectionRequest::TYPES,
         options: &[DETECTOR, THRESHOLD, CLASS],
         bugs: INFO,
@@ -118,7 +120,7 @@ impl Node for FailureDetector {
     const CLAIMS: &[Claim] = &[
         Claim::new("completeness", "a crashed node is suspected in time")
             .fails_under("clock:broken,kill:minority", "slow clocks"),
-        Claim::new("accuracy", "mistakes end soon after the faults")
+        Claim::new("accuracy", "false suspicions clear soon after faults heal")
             .fails_under("clock:broken", "slow clocks"),
         Claim::new("accuracy", "only crashed nodes are suspected")
             .with("--class perfect")
@@ -206,7 +208,7 @@ impl Node for FailureDetector {
     }
 
     fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
-        ordalia_node::at_least(2, nodes, "a node monitors the others")
+        ordalia_node::at_least(2, nodes, "each node needs a peer to monitor")
     }
 
     fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
@@ -222,7 +224,7 @@ impl Node for FailureDetector {
 
     fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
         let (formula, messages) = if DETECTOR.text(options) == "swim" {
-            ("2 a period without faults", 2.0)
+            ("2 per period without faults", 2.0)
         } else {
             ("n−1 a period", n - 1.0)
         };

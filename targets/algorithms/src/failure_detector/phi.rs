@@ -1,11 +1,12 @@
 //! The φ accrual failure detector.
 //!
-//! Source: Naohiro Hayashibara, Xavier Défago, Rami Yared, Takuya Katayama, *The φ Accrual Failure Detector*, SRDS
-//! 2004, §4.
+//! Source: Naohiro Hayashibara, Xavier Défago, Rami Yared, Takuya Katayama, *The φ Accrual Failure Detector*,
+//! SRDS 2004, §4.
 //!
-//! The intervals between heartbeats are taken to be normally distributed, with the mean and the deviation of the last
-//! ones. After a silence t, φ = −log₁₀ P(the next interval is longer than t). So the time-out adapts to the network. If
-//! the distribution fits, a threshold Φ is wrong with a probability of 10^−Φ. Under lost messages it does not fit.
+//! Heartbeat intervals are assumed to be normally distributed, with the mean and standard deviation of recent
+//! samples. After a silence t, φ = −log₁₀ P(the next interval is longer than t), so the timeout adapts to the
+//! network. If the distribution fits, a threshold Φ causes a false suspicion with probability 10^−Φ. It does
+//! not fit when messages are lost.
 
 use std::collections::VecDeque;
 use std::f64::consts::{LN_10, SQRT_2};
@@ -24,7 +25,7 @@ pub(crate) const PHI_ACCRUES: InvariantInfo = InvariantInfo {
     name: "phi-accrues",
     source: "Hayashibara et al. 2004, §4",
     about: "phi is never negative",
-    otherwise: "it never reaches the threshold, and no crash is detected",
+    otherwise: "phi never reaches the threshold and crashes go undetected",
 };
 
 /// The heartbeats of one peer. Intervals are in seconds.
@@ -63,7 +64,8 @@ impl Arrivals {
         if bugs.has(Bug::PhiSign) { libm::log10(later) } else { -libm::log10(later) }
     }
 
-    /// A silence after which φ has reached the threshold, because P(Z > z) < exp(−z²/2).
+    /// Returns an upper bound on the silence needed for φ to reach the threshold, using P(Z > z) <
+    /// exp(−z²/2).
     pub fn longest_silence(&self, threshold: f64) -> Duration {
         Duration::from_secs_f64(self.mean + self.deviation * (2.0 * LN_10 * threshold).sqrt())
     }

@@ -1,16 +1,19 @@
-//! SWIM: each node probes one other in a period, and what it finds out travels on the probes.
+//! SWIM: each node probes one peer per period and piggybacks membership updates on the probes.
 //!
-//! Source: Abhinandan Das, Indranil Gupta, Ashish Motivala, *SWIM: Scalable Weakly-consistent Infection-style Process
-//! Group Membership Protocol*, DSN 2002.
+//! Source: Abhinandan Das, Indranil Gupta, Ashish Motivala, *SWIM: Scalable Weakly-consistent Infection-style
+//! Process Group Membership Protocol*, DSN 2002.
 //!
-//! - §3.1: a node pings a target. Without an answer it asks a few others to ping it too, because the link may be bad.
-//! - §4.1: every message carries some recent rumours, each λ·log n times.
-//! - §4.2: a silent target is first a *suspect*, and *dead* only after a time-out. Meanwhile it can *refute* the rumour
-//!   with a higher *incarnation*. So two nodes that suspect each other both stay members.
-//! - §4.3: targets are taken in turn from a shuffled list. So each is probed within 2n−1 periods.
+//! - §3.1: a node pings a target. If there is no response, it asks a few peers to ping the target, in case
+//!   the link is faulty.
+//! - §4.1: every message carries some recent rumours, each of which is sent λ·log n times.
+//! - §4.2: an unresponsive target is first marked as *suspect*, and as *dead* only after a timeout. In the
+//!   meantime it can *refute* the rumour with a higher *incarnation*, so two nodes that suspect each other
+//!   both remain members.
+//! - §4.3: targets are chosen round-robin from a shuffled list, so each is probed within 2n−1 periods.
 //!
-//! In the paper, dead is final, and a node comes back under a new name. Here a higher incarnation overrides that too, and
-//! dead nodes are still probed. So a node rejoins after a restart or a partition. For that it stores its incarnation.
+//! In the paper, death is final and a node returns under a new name. Here, a higher incarnation also
+//! overrides death, and dead nodes are still probed, so a node can rejoin after a restart or a partition.
+//! This requires persisting the incarnation.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -41,7 +44,7 @@ enum Health {
 /// What is known of a node: its incarnation and its health. The greater one overrides the other.
 type Belief = (u64, Health);
 
-/// A message, with the rumours that travel on it.
+/// A message with its piggybacked rumours.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Packet {
     kind: Kind,
@@ -106,7 +109,7 @@ impl Swim {
         self.members[&node].1 != Health::Dead
     }
 
-    /// The worst case, in which no rumour helps.
+    /// Returns the worst-case detection time, assuming no help from rumours.
     pub fn detection_time(&self) -> Duration {
         PERIOD * 2 * self.members.len() as u32 + self.suspicion
     }
@@ -177,8 +180,8 @@ impl Swim {
         };
     }
 
-    /// Sends a packet. Each packet also has the beliefs about its two ends, so a suspect hears of the suspicion at once,
-    /// and its answer refutes it.
+    /// Sends a packet. Every packet piggybacks the beliefs about its two endpoints, so a suspect learns of
+    /// the suspicion immediately and refutes it in its response.
     fn send(&mut self, to: NodeId, kind: Kind, probe: Probe, out: &mut Out) {
         let mut newest: Vec<(&NodeId, &mut u32)> = self.recent.iter_mut().collect();
         newest.sort_by_key(|(_, left)| Reverse(**left));
@@ -196,8 +199,8 @@ impl Swim {
 const INCARNATIONS_RISE: InvariantInfo = InvariantInfo {
     name: "incarnations-rise",
     source: "Das, Gupta, Motivala 2002, §4.2",
-    about: "the incarnation of a node never falls",
-    otherwise: "old rumours override what it says, and it stays dead",
+    about: "a node's incarnation number never decreases",
+    otherwise: "stale rumours override its refutations and it remains marked as dead",
 };
 
 pub(crate) fn incarnations_rise() -> Invariant<FailureDetector> {
@@ -210,7 +213,7 @@ pub(crate) fn incarnations_rise() -> Invariant<FailureDetector> {
         let Some(Detector::Swim(swim)) = node.map(|node| &node.detector) else { return Ok(()) };
         let own = swim.members[&changed].0;
         match last.insert(changed, own).filter(|before| *before > own) {
-            Some(before) => Err(format!("{changed} restarted with incarnation {own}, after it had {before}")),
+            Some(before) => Err(format!("{changed} restarted with incarnation {own} after reaching incarnation {before}")),
             None => Ok(()),
         }
     })

@@ -40,7 +40,7 @@ pub(crate) struct Balancer {
     pub pool: Vec<NodeId>,
     turn: usize,
     pub open: BTreeMap<CommandId, NodeId>,
-    /// The number of open reads of each replica.
+    /// The number of outstanding reads per replica.
     pub gauges: BTreeMap<NodeId, usize>,
     bugs: Bugs,
 }
@@ -93,12 +93,12 @@ impl Balancer {
         circle.range(hash(key)..).chain(circle).map(|(_, node)| *node).find(|node| pool.contains(node))
     }
 
-    /// Ends a read, and returns whether `id` was an open read.
+    /// Completes a read, and returns whether `id` was outstanding.
     pub fn disconnect(&mut self, id: CommandId) -> bool {
         self.open.remove(&id).map(|node| self.gauges.entry(node).and_modify(|gauge| *gauge -= 1)).is_some()
     }
 
-    /// Ends reads that got no answer.
+    /// Abandons reads that received no response.
     pub fn give_up(&mut self, is_over: impl Fn(CommandId) -> bool) {
         if self.bugs.has(Bug::GaugeLeaks) {
             return self.open.retain(|id, _| !is_over(*id));

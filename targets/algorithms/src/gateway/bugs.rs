@@ -1,8 +1,8 @@
 //! The bugs that can be planted.
 
 ordalia_node::bugs! {
-    RetryDoubles = "retry-doubles", "a request that is sent again gets a new name";
-    StaleLeader = "stale-leader", "a gateway believes the last report, even of an older term";
-    GaugeLeaks = "gauge-leaks", "a request that gets no answer still counts as a connection";
-    Modulo = "modulo", "the follower for a key is its hash modulo their number", with "balance" = "consistent-hashing";
+    RetryDoubles = "retry-doubles", "a retried request is assigned a new ID";
+    StaleLeader = "stale-leader", "a gateway trusts the latest leader report, even if it is from an older term";
+    GaugeLeaks = "gauge-leaks", "a request that never receives a response is still counted as an open connection";
+    Modulo = "modulo", "keys are assigned to followers by hash modulo the number of followers", with "balance" = "consistent-hashing";
 }

@@ -1,20 +1,24 @@
-//! `gateway`: clients talk to gateways, which send writes to the leader of a Raft cluster and reads to its followers.
+//! `gateway`: clients connect to gateways, which send writes to a Raft cluster's leader and reads to its
+//! followers.
 //!
-//! Source of the guarantee: Douglas Terry et al., *Session Guarantees for Weakly Consistent Replicated Data*, PDIS 1994.
+//! The guarantee comes from Douglas Terry et al., *Session Guarantees for Weakly Consistent Replicated Data*,
+//! PDIS 1994.
 //!
-//! The last two nodes are gateways (`router.rs`), and the others are replicas (`replica.rs`). Each replica keeps telling
-//! the gateways who leads. During an election a gateway holds the writes. It sends each request again until there is an
-//! answer, always under the same name, so none is executed twice. `balancer.rs` chooses the follower for a read.
+//! The last two nodes are gateways (`router.rs`), and the rest are replicas (`replica.rs`). Each replica
+//! periodically reports the current leader to the gateways. A gateway holds writes during an election. It
+//! retries each request with the same ID until it receives a response, so no request is executed twice.
+//! `balancer.rs` chooses the follower for each read.
 //!
-//! A follower may lag. So each read has the highest log position that its gateway has seen, and waits for it. Reads
-//! through one gateway are therefore *monotonic*, and see its writes. They may miss a write through the other gateway, so
-//! they are not linearizable. A restarted gateway sends reads through the log until it has a position again.
+//! Because a follower may lag, each read carries the highest log position that its gateway has seen and waits
+//! for the follower to reach it. Reads through one gateway are therefore *monotonic* and observe that
+//! gateway's writes. They may miss a write made through the other gateway, so they are not linearizable. A
+//! restarted gateway sends reads through the log until it learns a position.
 //!
-//! With real processes all of this is gRPC: see the crate `ordalia-gateway-grpc`.
+//! With real processes, all communication uses gRPC; see the `ordalia-gateway-grpc` crate.
 //!
 //! # Assumptions
 //!
-//! Those of Raft: nodes crash and restart with their disks, and messages are lost and late.
+//! As in Raft, nodes crash and restart with their disks intact, and messages may be lost or delayed.
 
 mod balancer;
 mod bugs;
@@ -38,7 +42,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::state_machine::{Command, CommandId, Outcome, REQUESTS};
 
-/// The interval at which replicas report, and gateways repeat requests.
+/// The interval at which replicas report and gateways retry requests.
 const TICK: Duration = Duration::from_millis(50);
 const GATEWAYS: u16 = 2;
 
@@ -46,24 +50,24 @@ const GATEWAYS: u16 = 2;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", content = "content", rename_all = "snake_case")]
 pub enum Message {
-    /// A message of Raft, between replicas.
+    /// A Raft message between replicas.
     Raft(ordalia_raft::message::Message<Store>),
     /// To the leader: a command for the log.
     WriteRequest(Command),
-    /// To a follower: a read, not before this position.
+    /// A read that a follower may serve once it has reached the given position.
     ReadRequest(CommandId, Key, u64),
-    /// The answer to a `WriteRequest` or a `ReadRequest`, with the position of the replica.
+    /// The response to a `WriteRequest` or `ReadRequest`, with the replica's position.
     Response(CommandId, Outcome, u64),
-    /// To a gateway: the term of a replica, the leader that it knows, and its position.
+    /// Reports a replica's term, known leader and position to a gateway.
     LeaderInfo(u64, Option<NodeId>, u64),
 }
 
 /// The timers of the load balancers and the replicas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// A timer of the Raft core.
+    /// A Raft timer.
     Raft(ordalia_raft::Timer),
-    /// Reports and repeated requests are due.
+    /// Reports and retries are due.
     Tick,
 }
 
@@ -73,7 +77,7 @@ enum Role {
     Router(Box<Router>),
 }
 
-/// A node of the target `gateway`: a load balancer or a replica.
+/// A node in the `gateway` target: either a load balancer or a replica.
 #[derive(Debug)]
 pub struct Gateway(Role);
 
@@ -88,7 +92,8 @@ impl Node for Gateway {
 
     const INFO: NodeInfo = NodeInfo {
         name: "gateway",
-        about: "gRPC gateways in front of Raft: writes go to the leader, reads are balanced over the followers",
+        about: "gRPC gateways in front of Raft: writes go to the leader, and reads are balanced across \
+             the followers",
         supports: REQUESTS,
         options: &[BALANCE],
         bugs: INFO,
@@ -98,7 +103,7 @@ impl Node for Gateway {
         Claim::new("durable", "no write is lost or executed twice")
             .tested_by("durability")
             .fails_under("byzantine", "1 Byzantine node"),
-        Claim::new("monotonic-at-node", "reads through one gateway never go back")
+        Claim::new("monotonic-at-node", "reads through one gateway are monotonic")
             .tested_by("read-write")
             .fails_under("byzantine", "1 Byzantine node"),
         router::KEYS_STAY.claim().with("--balance consistent-hashing"),

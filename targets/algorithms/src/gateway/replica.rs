@@ -1,4 +1,4 @@
-//! A replica: Raft, and what the gateways ask of it.
+//! A replica, which runs Raft and serves requests from the gateways.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
@@ -12,10 +12,10 @@ use ordalia_vocabulary::kv::KvRequest;
 use crate::gateway::{Gateway, Message, Out, TICK, Timer};
 use crate::state_machine::{Command, CommandId, Machine, Outcome};
 
-/// The most reads that wait for their position.
+/// The maximum number of reads waiting for their position.
 const WAITING: usize = 256;
 
-/// The key-value store as a state machine of Raft.
+/// The key-value store as a Raft state machine.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Store(Machine);
 
@@ -55,7 +55,7 @@ impl StateMachine for Store {
 pub(crate) struct Replica {
     pub raft: Raft<Store>,
     gateways: Vec<NodeId>,
-    /// The commands that Raft has not answered, by the tickets that it got for them.
+    /// The commands pending in Raft, keyed by ticket.
     writes: BTreeMap<Ticket, CommandId>,
     tickets: u64,
     reads: VecDeque<(CommandId, Key, u64)>,
@@ -125,7 +125,7 @@ impl Replica {
         self.embed(&mut effects, out);
     }
 
-    /// A write that Raft gives up gets no answer, so the gateway sends it again.
+    /// A write that Raft abandons receives no response, so the gateway retries it.
     fn embed(&mut self, effects: &mut Effects<Raft<Store>>, out: &mut Out) {
         out.embed(effects, Message::Raft, identity, Timer::Raft, |out, ticket, result| {
             let Store(machine) = self.raft.machine();

@@ -27,7 +27,7 @@ pub(crate) struct Router {
 }
 
 impl Router {
-    /// Starts or restarts a router. Its disk holds only the number of its starts.
+    /// Starts or restarts a router. Its only durable state is a start counter.
     pub fn start(
         config: &NodeConfig,
         replicas: &[NodeId],
@@ -104,7 +104,7 @@ impl Router {
 const TERMS_RISE: InvariantInfo = InvariantInfo {
     name: "newest-leader",
     source: "Raft §5.1",
-    about: "a gateway never goes back to an older term",
+    about: "a gateway never reverts to an older term",
     otherwise: "it sends writes to a deposed leader",
 };
 
@@ -117,7 +117,7 @@ pub(crate) fn terms_rise() -> Invariant<Gateway> {
             .filter(|before| *before > router.term && cluster.is_up(changed))
         {
             Some(before) => Err(format!(
-                "{changed} knew term {before}, and then believed a report of term {}",
+                "{changed} had seen term {before} but accepted a report from term {}",
                 router.term
             )),
             None => Ok(()),
@@ -128,8 +128,8 @@ pub(crate) fn terms_rise() -> Invariant<Gateway> {
 const CONNECTIONS_COUNTED: InvariantInfo = InvariantInfo {
     name: "connections-counted",
     source: "Azar et al. 1994",
-    about: "the load that a gateway counts for a replica is the number of its open reads",
-    otherwise: "an idle replica looks busy for ever",
+    about: "a gateway's load count for a replica equals its number of outstanding reads to that replica",
+    otherwise: "an idle replica looks busy forever",
 };
 
 pub(crate) fn connections_counted() -> Invariant<Gateway> {
@@ -139,7 +139,8 @@ pub(crate) fn connections_counted() -> Invariant<Gateway> {
             match router.balancer.open.values().filter(|to| *to == replica).count() {
                 open if open == *gauge => Ok(()),
                 open => Err(format!(
-                    "{changed} counts a load of {gauge} for {replica}, but the number of open reads is {open}"
+                    "{changed} records a load of {gauge} for {replica}, but the number of outstanding \
+                     reads is {open}"
                 )),
             }
         })
@@ -149,8 +150,8 @@ pub(crate) fn connections_counted() -> Invariant<Gateway> {
 pub(crate) const KEYS_STAY: InvariantInfo = InvariantInfo {
     name: "keys-stay",
     source: "Karger et al. 1997, §4.1",
-    about: "a hashed key moves only from a follower that leaves, or to one that joins",
-    otherwise: "one failure makes all caches cold",
+    about: "a hashed key moves only when its old follower leaves or its new follower joins",
+    otherwise: "a single failure leaves every cache cold",
 };
 
 pub(crate) fn keys_stay() -> Invariant<Gateway> {

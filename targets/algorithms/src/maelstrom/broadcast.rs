@@ -1,14 +1,16 @@
-//! `broadcast`: a message that one node receives finally reaches all nodes.
+//! `broadcast`: a message received by one node eventually reaches all nodes.
 //!
-//! A node stores each new message and forwards it to its neighbours, except to the sender. Each neighbour acknowledges
-//! the messages that it has stored. Unacknowledged messages are sent again every [`RETRY`], so a message survives
-//! packet loss, partitions and restarts. Duplicates are detected by their content and ignored.
+//! A node stores each new message and forwards it to every neighbour except the sender. Each neighbour
+//! acknowledges the messages that it has stored. Unacknowledged messages are retransmitted every [`RETRY`],
+//! so a message survives packet loss, partitions and restarts. Duplicates are detected by content and
+//! ignored.
 //!
-//! Assumptions: each link delivers a message at times, and the topology is connected in both directions. Until a node
-//! gets a topology, all other nodes are its neighbours.
+//! Assumptions: each link delivers at least some messages, and the topology is strongly connected. Until a
+//! node receives a topology, it treats all other nodes as neighbours.
 //!
-//! Left out: not sending messages that the neighbours know already, as epidemic protocols do (Demers et al., *Epidemic
-//! Algorithms for Replicated Database Maintenance*, PODC 1987, §1.2: this is *direct mail* with acknowledgements).
+//! Not implemented: suppressing messages that the neighbours already know, as epidemic protocols do. This
+//! protocol is *direct mail* with acknowledgements (Demers et al., *Epidemic Algorithms for Replicated
+//! Database Maintenance*, PODC 1987, §1.2).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -41,11 +43,11 @@ pub enum Request {
         /// The message, which may be any JSON value.
         message: Value,
     },
-    /// Asks for all messages.
+    /// Reads all messages.
     Read,
 }
 
-/// The node's answer.
+/// The node's response.
 #[derive(Clone, Debug, Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {
@@ -53,7 +55,7 @@ pub enum Reply {
     TopologyOk,
     /// The message is stored and will be forwarded.
     BroadcastOk,
-    /// All messages of this node.
+    /// All messages that this node has received.
     ReadOk {
         /// The messages, in an arbitrary order.
         messages: Vec<Value>,
@@ -89,7 +91,7 @@ pub enum Record {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Retry;
 
-/// A node of Maelstrom's broadcast workload.
+/// A node that implements Maelstrom's broadcast workload.
 #[derive(Debug)]
 pub struct Broadcast {
     id: NodeId,
@@ -110,7 +112,8 @@ impl Node for Broadcast {
 
     const INFO: NodeInfo = NodeInfo {
         name: "broadcast",
-        about: "Maelstrom's broadcast: gossip along a topology, until every neighbour has acknowledged it",
+        about: "Maelstrom's broadcast: gossips each message over a topology until every neighbour \
+             acknowledges it",
         supports: &["topology", "broadcast", "read"],
         options: &[],
         bugs: INFO,

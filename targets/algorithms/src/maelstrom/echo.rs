@@ -1,4 +1,4 @@
-//! `echo`: a node that returns every request, the smallest possible target.
+//! `echo`: the smallest possible target, a node that echoes every request.
 
 use std::collections::BTreeMap;
 
@@ -18,11 +18,11 @@ pub enum Request {
     },
 }
 
-/// The node's answer.
+/// The node's response.
 #[derive(Clone, Debug, Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {
-    /// The answer to `Echo`.
+    /// The response to `Echo`.
     EchoOk {
         /// The value of the request.
         echo: Value,
@@ -42,7 +42,7 @@ impl Node for Echo {
 
     const INFO: NodeInfo = NodeInfo {
         name: "echo",
-        about: "Maelstrom's echo: each request is returned",
+        about: "Maelstrom's echo: echoes each request back to the client",
         supports: &["echo"],
         options: &[],
         bugs: &[],

@@ -1,4 +1,4 @@
-//! Small targets for workloads of Maelstrom, one file each.
+//! Small targets for Maelstrom's workloads, one per file.
 
 mod broadcast;
 mod echo;

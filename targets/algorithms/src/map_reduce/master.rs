@@ -125,7 +125,7 @@ impl Master {
         }
     }
 
-    /// The output of a map task is lost with its worker. That of a reduce task is not.
+    /// Map output is lost with its worker, but reduce output is not.
     fn redo_maps(&mut self, is_lost: impl Fn(&(Attempt, NodeId)) -> bool) {
         for task in self
             .jobs

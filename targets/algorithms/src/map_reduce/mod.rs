@@ -1,20 +1,26 @@
-//! `map-reduce`: a master has workers count words, and the result is right whichever workers fail.
+//! `map-reduce`: a master distributes a word count across workers, and the result is correct regardless of
+//! which workers fail.
 //!
-//! Source: Jeffrey Dean and Sanjay Ghemawat, *MapReduce: Simplified Data Processing on Large Clusters*, OSDI 2004, §3.
+//! Source: Jeffrey Dean and Sanjay Ghemawat, *MapReduce: Simplified Data Processing on Large Clusters*, OSDI
+//! 2004, §3.
 //!
-//! A *map task* counts one text, and keeps the result on its worker, divided into R partitions. A *reduce task* fetches one
-//! partition from all of them, and adds it up. The first node is the master (`master.rs`); the others are workers.
+//! A *map task* counts the words in one text and stores the result on its worker, split into R partitions. A
+//! *reduce task* fetches one partition from every map task and sums the counts. The first node is the master
+//! (`master.rs`), and the rest are workers.
 //!
-//! A task may run several times: as a *backup* of a slow one (§3.6), or because its output was lost with its worker (§3.3).
-//! Each run is an *attempt* with its own number, and the master commits exactly one.
+//! A task may run several times, either as a *backup* for a straggler (§3.6) or because its output was lost
+//! with its worker (§3.3). Each execution is a separately numbered *attempt*, and the master commits exactly
+//! one.
 //!
 //! # Assumptions
 //!
-//! Tasks are deterministic, and no node is Byzantine. Messages may be lost and late. If the master crashes, its jobs fail (§3.3).
+//! Tasks are deterministic, and no node is Byzantine. Messages may be lost or delayed. If the master crashes,
+//! its jobs fail (§3.3).
 //!
-//! # Left out
+//! # Simplifications
 //!
-//! Files: the input comes with the request, and the output goes with the answer. The time of a task is drawn.
+//! There are no files: the request contains the input, and the response contains the output. Task durations
+//! are sampled at random.
 
 mod master;
 mod worker;
@@ -42,16 +48,16 @@ const JOB_TIMEOUT: Duration = Duration::from_secs(5);
 const BACKUP_AFTER: OptionInfo = OptionInfo::new(
     "backup-after-ms",
     "120",
-    "the time after which a task that is not done gets another attempt",
+    "how long the master waits before starting a backup attempt of an unfinished task",
 );
 
 ordalia_node::bugs! {
-    DoubleCount = "double-count", "the output of every attempt of a map task is used";
-    ZombieCommit = "zombie-commit", "a late attempt of a reduce task commits its output too";
-    MapNotRedone = "map-not-redone", "a completed map task stays completed when its worker is lost";
+    DoubleCount = "double-count", "the output of every map attempt is counted, including duplicates";
+    ZombieCommit = "zombie-commit", "a straggling reduce attempt also commits its output";
+    MapNotRedone = "map-not-redone", "a completed map task is not re-executed when its worker is lost";
 }
 
-/// The number of one run of a task.
+/// Identifies one execution of a task.
 pub type Attempt = u64;
 /// Words with their counts.
 pub type Lines = Vec<(String, u64)>;
@@ -66,9 +72,9 @@ pub enum Message {
     Reduce(Attempt, usize, Vec<(Attempt, NodeId)>),
     /// To the master: an attempt is done. For a reduce task, the message has the output.
     Done(Attempt, Lines),
-    /// A reduce attempt asks for a partition of the output of a map attempt.
+    /// A reduce attempt requests one partition of a map attempt's output.
     Fetch(Attempt, usize, Attempt),
-    /// The answer to `Fetch`, with the lines of the partition.
+    /// The response to `Fetch`, with the partition's contents.
     Fetched(Attempt, Attempt, Lines),
     /// To the master: the sender has restarted, and no longer has the output of this attempt.
     Lost(Attempt),
@@ -81,7 +87,7 @@ pub enum Message {
 pub enum Timer {
     /// Heartbeats and new attempts are due.
     Tick,
-    /// The working time of an attempt is over.
+    /// An attempt's processing time has elapsed.
     Finish(Attempt),
 }
 
@@ -91,7 +97,7 @@ enum Role {
     Worker(Worker),
 }
 
-/// A node of MapReduce: the master or a worker.
+/// A MapReduce node: either the master or a worker.
 #[derive(Debug)]
 pub struct MapReduce(Role);
 
@@ -106,13 +112,13 @@ impl Node for MapReduce {
 
     const INFO: NodeInfo = NodeInfo {
         name: "map-reduce",
-        about: "a master and workers that count words, with backup tasks and re-execution",
+        about: "MapReduce word count with a master, workers, backup tasks and re-execution",
         supports: CountWords::TYPES,
         options: &[BACKUP_AFTER],
         bugs: INFO,
     };
     const WORKLOADS: &[&str] = &["word-count"];
-    const CLAIMS: &[Claim] = &[Claim::new("sequential-output", "the output is that of a sequential run")
+    const CLAIMS: &[Claim] = &[Claim::new("sequential-output", "the output matches a sequential execution")
         .fails_under("byzantine", "1 Byzantine node")];
 
     fn start(

@@ -1,4 +1,4 @@
-//! A worker (§3.1). It repeats nothing: whatever fails, the master begins another attempt.
+//! A worker (§3.1). Workers never retry; after any failure, the master starts a new attempt.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

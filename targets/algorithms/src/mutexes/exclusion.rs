@@ -1,4 +1,4 @@
-//! The invariants that every algorithm for mutual exclusion must keep.
+//! The invariants that every mutual exclusion algorithm must satisfy.
 
 use std::collections::BTreeMap;
 
@@ -22,7 +22,7 @@ pub(crate) fn mutual_exclusion<N: 'static>(held: Held<N>) -> Invariant<N> {
             if let Some((id, _)) = holds.find(|(id, hold)| hold.0 == key && (*id, hold.1) != (changed, token))
             {
                 return Err(format!(
-                    "{changed} gave the lock {key} to a client, while a client of {id} holds it"
+                    "{changed} granted lock {key} while a client of {id} still held it"
                 ));
             }
         }
@@ -33,8 +33,8 @@ pub(crate) fn mutual_exclusion<N: 'static>(held: Held<N>) -> Invariant<N> {
 pub(crate) const TOKENS_RISE: InvariantInfo = InvariantInfo {
     name: "tokens-rise",
     source: "Burrows 2006, §2.4",
-    about: "each holder of a lock has a higher token than the one before it",
-    otherwise: "a resource cannot refuse a former holder",
+    about: "each lock holder has a higher fencing token than the previous holder",
+    otherwise: "a resource cannot reject a former holder",
 };
 
 pub(crate) fn tokens_rise<N: 'static>(held: Held<N>) -> Invariant<N> {
@@ -45,7 +45,8 @@ pub(crate) fn tokens_rise<N: 'static>(held: Held<N>) -> Invariant<N> {
                 last.insert(key.clone(), (changed, token)).filter(|(_, last)| *last > token)
             {
                 return Err(format!(
-                    "{changed} took the lock {key} with token {token}, after {id} had it with {higher}"
+                    "{changed} acquired lock {key} with token {token} after {id} held it with token \
+                     {higher}"
                 ));
             }
         }

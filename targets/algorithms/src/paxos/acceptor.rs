@@ -1,4 +1,4 @@
-//! The acceptor (§2.2). Its promise and what it has accepted are on disk before it answers.
+//! The acceptor (§2.2). It persists its promise and accepted proposals before responding.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -17,7 +17,7 @@ pub(crate) struct Acceptor {
     /// The slots up to this one are chosen, and in the snapshot.
     pub floor: Slot,
     pub accepted: BTreeMap<Slot, Proposal>,
-    /// The acceptor's last votes since it started, the newest first, and the number of all its votes.
+    /// The acceptor's most recent votes since it started, newest first, and its total vote count.
     pub votes: VecDeque<(Slot, Ballot, Option<CommandId>)>,
     pub voted: usize,
 }

@@ -1,4 +1,4 @@
-//! The invariants of single-decree Paxos, which hold for each slot alone.
+//! The invariants of single-decree Paxos, which hold independently for each slot.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,21 +10,22 @@ use crate::state_machine::CommandId;
 const PROMISE_KEPT: InvariantInfo = InvariantInfo {
     name: "promise-kept",
     source: "Lamport 2001, P1a",
-    about: "an acceptor never goes back below its promise",
-    otherwise: "a value is chosen of which the new leader knows nothing",
+    about: "an acceptor never forgets or breaks its promise",
+    otherwise: "a value can be chosen without the new leader learning of it",
 };
 
 const PREPARED: InvariantInfo = InvariantInfo {
     name: "majority-promised",
     source: "Lamport 2001, P2c",
-    about: "phase 2 begins only after a majority has promised this ballot",
+    about: "phase 2 starts only after a majority has promised the ballot",
     otherwise: "the leader may overlook a chosen value",
 };
 
 pub(crate) const ONE_VALUE: InvariantInfo = InvariantInfo {
     name: "one-value",
     source: "Lamport 2001, P2",
-    about: "a ballot has one value for a slot, and if that is chosen, all higher ballots have it too",
+    about: "each ballot proposes one value per slot, and once a value is chosen, all higher ballots \
+         propose that value",
     otherwise: "two values are chosen",
 };
 
@@ -51,7 +52,7 @@ pub(crate) fn promises() -> Invariant<Paxos> {
         let before = promised.insert(changed, now).unwrap_or(now);
         if now < before {
             return PROMISE_KEPT.violated(format!(
-                "{changed} had promised ballot {before:?}, but its disk has only {now:?}"
+                "{changed} had promised ballot {before:?}, but its disk records only {now:?}"
             ));
         }
         if let Some((slot, ballot, _)) = seen.new_votes(node).find(|(_, ballot, _)| *ballot < before) {
@@ -64,7 +65,7 @@ pub(crate) fn promises() -> Invariant<Paxos> {
             && promises() < node.majority()
         {
             return PREPARED.violated(format!(
-                "{changed} leads in ballot {:?}, which only {} of {} nodes have promised",
+                "{changed} is the leader of ballot {:?}, which only {} of {} nodes have promised",
                 node.highest,
                 promises(),
                 cluster.size()

@@ -1,24 +1,25 @@
-//! `paxos`: Multi-Paxos with a stable leader, for a key-value store.
+//! `paxos`: a key-value store replicated by Multi-Paxos with a stable leader.
 //!
 //! Source: Leslie Lamport, *Paxos Made Simple*, ACM SIGACT News 32(4), 2001.
 //!
-//! Each *slot* of the log is one instance of single-decree Paxos, and every node has all three roles:
+//! Each log *slot* is one instance of single-decree Paxos, and every node plays all three roles:
 //!
 //! | file | paper | |
 //! |---|---|---|
 //! | `acceptor.rs` | §2.2 | promises to ignore lower *ballots*, and accepts values |
-//! | `proposer.rs` | §2.2, §3 | phase 1 once for all slots, then phase 2 for each command; no-ops for gaps |
-//! | `learner.rs` | §2.3 | executes chosen values in order; catch-up and snapshots |
-//! | `invariants.rs` | §2.1, §2.2 | what must hold for each single slot |
+//! | `proposer.rs` | §2.2, §3 | runs phase 1 once for all slots and phase 2 per command; fills gaps with no-ops |
+//! | `learner.rs` | §2.3 | executes chosen values in order; handles catch-up and snapshots |
+//! | `invariants.rs` | §2.1, §2.2 | the per-slot invariants |
 //!
 //! # Assumptions
 //!
-//! Nodes crash and restart with their disks. Messages are lost, repeated and late, but never wrong (§2.1). Safety needs
-//! nothing else. Progress needs a majority, and one proposer at a time, which random time-outs provide (§2.4).
+//! Nodes crash and restart with their disks intact. Messages may be lost, duplicated or delayed, but never
+//! corrupted (§2.1). Safety requires nothing more. Progress requires a majority and a single active proposer,
+//! which randomized timeouts provide (§2.4).
 //!
-//! # Left out
+//! # Not implemented
 //!
-//! Membership changes, batches and leases: each command, also each read, has its own slot.
+//! Membership changes, batching and leases. Every command, including a read, occupies its own slot.
 
 mod acceptor;
 mod invariants;
@@ -48,21 +49,21 @@ const ELECTION_TIMEOUT: Duration = Duration::from_millis(300);
 const PREPARE: OptionInfo = OptionInfo::one_of(
     "prepare",
     &["once", "always"],
-    "whether phase 1 runs once for a leader, or for each command as in single-decree Paxos",
+    "whether phase 1 runs once per leader, or once per command as in single-decree Paxos",
 )
 .with_extremes(&["always"]);
 const SNAPSHOT_EVERY: OptionInfo =
-    OptionInfo::new("snapshot-every", "1000", "slots between two snapshots").drawn(&["20", "100"]);
+    OptionInfo::new("snapshot-every", "1000", "the number of slots between snapshots").drawn(&["20", "100"]);
 
 ordalia_node::bugs! {
-    AcceptBelowPromise = "accept-below-promise", "an acceptor accepts a ballot below its promise";
+    AcceptBelowPromise = "accept-below-promise", "an acceptor accepts a ballot lower than the one it promised";
     ForgetPromise = "forget-promise", "a promise is sent before it is durable";
     OwnValue = "own-value", "a new leader ignores the values that the acceptors report";
-    MixedBallots = "mixed-ballots", "promises for earlier ballots count for the current one";
-    GapExecuted = "gap-executed", "the leader executes a chosen value although an earlier slot is still open";
+    MixedBallots = "mixed-ballots", "promises for earlier ballots are counted towards the current ballot";
+    GapExecuted = "gap-executed", "the leader executes a chosen value while an earlier slot is still undecided";
 }
 
-/// The number of a proposal: a round, and the proposer, so that no two have the same.
+/// A proposal number: a round, combined with the proposer's ID to make it unique.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Ballot(u64, NodeId);
 
@@ -72,9 +73,9 @@ impl std::fmt::Debug for Ballot {
     }
 }
 
-/// A position in the log, from 1.
+/// A log position, starting at 1.
 pub type Slot = u64;
-/// What is proposed for a slot; `None` is a no-op.
+/// The value proposed for a slot; `None` is a no-op.
 pub type Value = Option<Command>;
 
 /// A value for a slot in a ballot.
@@ -99,13 +100,13 @@ pub enum Message {
     Heartbeat(Ballot, Slot),
     /// The sender does not know the value after this slot.
     Missing(Slot),
-    /// The answer to `Missing`: the chosen values after a slot.
+    /// The response to `Missing`: the chosen values after a slot.
     Chosen(Slot, Vec<Value>),
-    /// The answer to `Missing` if the values are no longer in the log.
+    /// The response to `Missing` if the values are no longer in the log.
     Snapshot(Machine),
-    /// To the leader: the command of a client.
+    /// Forwards a client's command to the leader.
     Forward(Command),
-    /// The answer to `Forward`.
+    /// The response to `Forward`.
     Result(CommandId, Outcome),
 }
 
@@ -116,20 +117,20 @@ pub enum Record {
     Started(u64),
     /// The acceptor has promised this ballot.
     Promised(Ballot),
-    /// An accepted proposal, which is a promise too.
+    /// An accepted proposal, which also implies a promise.
     Accepted(Proposal),
 }
 
 /// The timers of a Paxos node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// Heartbeats and repeated messages are due.
+    /// Heartbeats and retransmissions are due.
     Tick,
-    /// No leader was heard.
+    /// The node has not heard from a leader in time.
     Election,
 }
 
-/// A node of Multi-Paxos.
+/// A Multi-Paxos node.
 #[derive(Debug)]
 pub struct Paxos {
     id: NodeId,

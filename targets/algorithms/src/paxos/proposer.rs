@@ -10,7 +10,7 @@ use ordalia_node::{Env, NodeId, Time};
 use crate::paxos::{Ballot, Bug, Message, Out, Paxos, Proposal, Slot, TICK, Value, await_leader};
 use crate::state_machine::{Command, Machine};
 
-/// The most slots that are open at a time, the paper's α, and the most commands that wait for one.
+/// The maximum number of open slots (α in the paper), and of commands waiting for a slot.
 const WINDOW: usize = 256;
 
 /// The proposer of the ballot [`Paxos::highest`].
@@ -153,7 +153,7 @@ impl Paxos {
         open.remove(&slot).map(|open| open.value)
     }
 
-    /// Sends heartbeats, and repeats proposals that have no answer.
+    /// Sends heartbeats and retransmits proposals that have received no response.
     pub(crate) fn lead(&mut self, env: &mut Env, out: &mut Out) {
         let Some(Proposer { next: Some(_), open, .. }) = &mut self.proposer else { return };
         await_leader(env, out);

@@ -1,4 +1,4 @@
-//! What a Byzantine replica does. It signs its false messages, but it has only its own keys.
+//! Byzantine replica behaviour. A Byzantine replica signs its false messages, but only with its own keys.
 
 use ordalia_node::byzantine::{Behaviour, Strategy};
 use ordalia_vocabulary::kv::KvAnswer;
@@ -8,7 +8,7 @@ use crate::pbft::votes::{Certificate, NULL, Phase, Vote};
 use crate::pbft::{Message, Pbft, ViewChange};
 
 impl Pbft {
-    /// `None` leaves the message to the harness, which drops, delays and repeats messages.
+    /// `None` leaves the message to the harness, which drops, delays and duplicates messages.
     pub(crate) fn false_messages(&self, behaviour: Behaviour, message: &Message) -> Option<Vec<Message>> {
         Some(match (behaviour.strategy, message) {
             (Strategy::Silent | Strategy::Delay | Strategy::Replay, _) => return None,

@@ -1,4 +1,5 @@
-//! The client (§4.1). It runs in the node that a client of the test talks to, and trusts that replica no more than others.
+//! The PBFT client (§4.1). It runs on the node that a test client connects to, and trusts that replica no
+//! more than any other.
 
 use ordalia_node::{NodeId, Ticket, Time};
 use ordalia_vocabulary::kv::KvRequest;

@@ -1,29 +1,32 @@
-//! `pbft`: a key-value store whose replicas agree although f of n ≥ 3f+1 are Byzantine.
+//! `pbft`: a key-value store whose replicas agree even if f of n ≥ 3f+1 are Byzantine.
 //!
 //! Source: Miguel Castro and Barbara Liskov, *Practical Byzantine Fault Tolerance*, OSDI 1999.
 //!
 //! | file | paper | |
 //! |---|---|---|
-//! | `client.rs` | §4.1 | a result counts when f+1 replicas send the same |
+//! | `client.rs` | §4.1 | accepts a result once f+1 replicas agree on it |
 //! | `normal_case.rs` | §4.2 | pre-prepare, prepare, commit |
-//! | `checkpoints.rs` | §4.3 | stable checkpoints, water marks, state transfer |
-//! | `log.rs` | §4.2, §4.3 | the slots and the checkpoints that a replica keeps |
-//! | `view_change.rs` | §4.4, §4.5.2 | a new primary, with proofs of all that may have been executed |
-//! | `votes.rs` | §5.2 | authenticators: one MAC for each replica |
-//! | `retransmission.rs` | TOCS 2002, §6.3 | a replica says what it has, and gets what it lacks |
-//! | `byzantine.rs` | | what a Byzantine replica does |
+//! | `checkpoints.rs` | §4.3 | stable checkpoints, watermarks, state transfer |
+//! | `log.rs` | §4.2, §4.3 | a replica's slots and checkpoints |
+//! | `view_change.rs` | §4.4, §4.5.2 | installs a new primary, with proofs of every request that may have been executed |
+//! | `votes.rs` | §5.2 | authenticators: one MAC per replica |
+//! | `retransmission.rs` | TOCS 2002, §6.3 | replicas report their progress and receive missing messages |
+//! | `byzantine.rs` | | Byzantine replica behaviour |
 //!
-//! Any two *quorums* of 2f+1 replicas share a correct one, which votes for one request at each sequence number of a view.
+//! Any two *quorums* of 2f+1 replicas share a correct replica, which votes for only one request per sequence
+//! number in each view.
 //!
 //! # Assumptions
 //!
-//! Fewer than a third of the nodes are ever Byzantine. All may crash: a replica stores its votes before it sends them, so a restart
-//! does not count as a fault. Messages may be lost and late. Progress needs delays below the longest time-out.
+//! Fewer than a third of the nodes are ever Byzantine. Any number may crash: a replica persists its votes
+//! before sending them, so a restart does not count as a fault. Messages may be lost or delayed. Progress
+//! requires delays shorter than the maximum timeout.
 //!
-//! # Left out
+//! # Not implemented
 //!
-//! Batches, tentative execution and fast reads (§5.1), key exchange, and proactive recovery. Proofs use authenticators,
-//! not signatures. So a replica whose MACs are right for only some replicas could stop a view change; ours do not try that.
+//! Batching, tentative execution and fast reads (§5.1), key exchange, and proactive recovery. Proofs use
+//! authenticators instead of signatures, so a replica whose MACs are valid for only some replicas could block
+//! a view change. The Byzantine replicas here do not attempt this.
 
 mod byzantine;
 mod checkpoints;
@@ -59,27 +62,28 @@ const TICK: Duration = Duration::from_millis(100);
 const VIEW_TIMEOUT: OptionInfo = OptionInfo::new(
     "view-timeout-ms",
     "300",
-    "how long a replica waits for the first primary; it doubles with each further one",
+    "how long a replica waits for the first primary; the timeout doubles with each successive view \
+     change",
 );
 
 ordalia_node::bugs! {
-    FQuorum = "f-quorum", "f+1 votes are taken for a quorum";
+    FQuorum = "f-quorum", "f+1 votes are treated as a quorum";
     NoViewProof = "no-view-proof", "the proofs in a view change are not checked";
-    DigestIgnored = "digest-ignored", "votes count whatever request they are for";
-    TimeoutConstant = "timeout-constant", "the time-out does not grow, so on a slow network no view lasts", with "view-timeout-ms" = "5";
+    DigestIgnored = "digest-ignored", "votes are counted regardless of which request they are for";
+    TimeoutConstant = "timeout-constant", "the view timeout never increases, so views keep changing on a slow network", with "view-timeout-ms" = "5";
 }
 
 /// A message between nodes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", content = "content", rename_all = "snake_case")]
 pub enum Message {
-    /// The request of a client.
+    /// A client's request.
     Request(Request),
-    /// The primary gives a request its sequence number. `None` is the null request.
+    /// The primary assigns a sequence number to a request. `None` is the null request.
     PrePrepare(Signed, Option<Request>),
     /// A prepare, a commit or a checkpoint.
     Vote(Signed),
-    /// To the client: the result at one replica.
+    /// Returns one replica's result to the client.
     Reply(CommandId, Outcome),
     /// A replica has left its view.
     ViewChange(Box<ViewChange>),
@@ -102,7 +106,7 @@ pub enum Record {
     Stable(Vec<Signed>),
     /// The replica has left all views before this one.
     Left(u64),
-    /// The newest view that has begun.
+    /// The latest view that has started.
     Began(Box<NewView>),
     /// The replica has accepted a pre-prepare.
     PrePrepared(Signed, Option<Request>),
@@ -113,13 +117,13 @@ pub enum Record {
 /// The timers of a PBFT replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// Repeats messages.
+    /// Retransmissions are due.
     Tick,
-    /// The time-out of the primary has expired, so the replica leaves the view.
+    /// The replica timed out waiting for the primary and leaves the view.
     View,
 }
 
-/// The node: a replica, and the library of its clients.
+/// A node that runs both a PBFT replica and the client library.
 #[derive(Debug)]
 pub struct Pbft {
     id: NodeId,
@@ -150,7 +154,8 @@ impl Node for Pbft {
 
     const INFO: NodeInfo = NodeInfo {
         name: "pbft",
-        about: "a key-value store replicated by PBFT, if fewer than a third of the nodes are Byzantine",
+        about: "a key-value store replicated by PBFT, assuming that fewer than a third of the nodes are \
+             Byzantine",
         supports: REQUESTS,
         options: &[VIEW_TIMEOUT],
         bugs: INFO,
@@ -227,7 +232,7 @@ impl Node for Pbft {
     }
 
     fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
-        ordalia_node::at_least(4, nodes, "tolerating f Byzantine replicas needs 3f+1 replicas")
+        ordalia_node::at_least(4, nodes, "tolerating f Byzantine replicas requires 3f+1 replicas")
     }
 
     fn sizes() -> &'static [u16] {

@@ -1,7 +1,8 @@
 //! The three phases (§4.2).
 //!
-//! A request is *prepared* with the pre-prepare and 2f prepares: no other can be at this number in this view. It is
-//! *committed* with 2f+1 commits: then every later view hears of it.
+//! A request is *prepared* after the pre-prepare and 2f prepares, at which point no other request can take
+//! its sequence number in this view. It is *committed* after 2f+1 commits, which ensures that it carries over
+//! to every later view.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,8 @@
-//! Repairs lost messages. Each replica keeps saying how far it is, and its peers answer if that does not change.
+//! Recovers from message loss. Each replica periodically reports its progress, and its peers retransmit if it
+//! stalls.
 //!
-//! Source: Castro and Liskov, *Practical Byzantine Fault Tolerance and Proactive Recovery*, ACM TOCS 20(4), 2002.
+//! Source: Castro and Liskov, *Practical Byzantine Fault Tolerance and Proactive Recovery*, ACM TOCS 20(4),
+//! 2002.
 
 use ordalia_node::NodeId;
 use serde::{Deserialize, Serialize};

@@ -13,10 +13,10 @@ use serde::{Deserialize, Serialize};
 use crate::pbft::votes::{Certificate, NULL, Phase, Request, Signed, Vote, digest};
 use crate::pbft::{Bug, Message, Out, Pbft, Record, Timer};
 
-/// The longest time-out of a view. The time-out doubles until it reaches this limit.
+/// The maximum view timeout. The timeout doubles until it reaches this limit.
 const LONGEST_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// What a replica shows when it leaves a view: the paper's C and P.
+/// The message that a replica sends when it leaves a view, containing the paper's C and P.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ViewChange {
     pub(crate) signed: Signed,
@@ -24,7 +24,7 @@ pub struct ViewChange {
     pub(crate) prepared: Vec<Certificate>,
 }
 
-/// How a view begins: the paper's V and O.
+/// The message that starts a view, containing the paper's V and O.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct NewView {
     signed: Signed,
@@ -44,7 +44,7 @@ pub(crate) struct Views {
     pub changes: BTreeMap<NodeId, ViewChange>,
     first_timeout: Duration,
     timeout: Duration,
-    /// Whether the timer runs. `None` if it must be set anew.
+    /// Whether the timer is running. `None` if it must be reset.
     is_watching: Option<bool>,
 }
 
@@ -260,7 +260,8 @@ pub(crate) fn commits_survive() -> Invariant<Pbft> {
                 cluster.nodes().find(|(_, node)| committed(node).is_some_and(|digest| digest != vote.digest))
             {
                 return Err(format!(
-                    "{changed} began view {checked} with another request at number {} than {id} has committed",
+                    "{changed} started view {checked} with a request at sequence number {} that \
+                     differs from the one {id} committed",
                     vote.sequence
                 ));
             }

@@ -62,7 +62,7 @@ impl fmt::Debug for Signed {
     }
 }
 
-/// A command, authenticated by the node of its client.
+/// A command, authenticated by its client's node.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Request(pub(crate) Arc<Command>, Signed);
 
@@ -127,13 +127,14 @@ impl Keys {
             && self.verify(signed)
     }
 
-    /// Whether so many different nodes have cast exactly this vote.
+    /// Returns whether `quorum` distinct nodes have cast exactly this vote.
     pub fn proves(&self, votes: &[Signed], vote: Vote, quorum: usize) -> bool {
         let valid = votes.iter().filter(|signed| signed.vote == vote && self.verify(signed));
         valid.map(|signed| signed.by).collect::<BTreeSet<_>>().len() >= quorum
     }
 
-    /// A quorum has a correct replica that has checked the client's MAC. So the digest is enough here.
+    /// Verifies a certificate. The digest suffices, because every quorum contains a correct replica that
+    /// checked the client's MAC.
     pub fn certifies(
         &self,
         Certificate { vote, request, votes }: &Certificate,

@@ -1,26 +1,29 @@
-//! `primary-backup`: one replica executes all commands, and sends them to the others.
+//! `primary-backup`: one replica executes all commands and sends them to the others.
 //!
-//! Sources: Peter Alsberg and John Day, *A Principle for Resilient Sharing of Distributed Resources*, ICSE 1976; Navin
-//! Budhiraja, Keith Marzullo, Fred Schneider, Sam Toueg, *The Primary-Backup Approach*, in *Distributed Systems*, 1993.
+//! Sources: Peter Alsberg and John Day, *A Principle for Resilient Sharing of Distributed Resources*, ICSE
+//! 1976; Navin Budhiraja, Keith Marzullo, Fred Schneider, Sam Toueg, *The Primary-Backup Approach*, in
+//! *Distributed Systems*, 1993.
 //!
-//! | `--replication` | the primary answers | claim |
+//! | `--replication` | the primary responds | claim |
 //! |---|---|---|
-//! | `sync` | when all backups have the command on disk | linearizable; no acknowledged write is lost |
-//! | `async` | at once; backups get the commands at the next tick | none: a promotion loses the last writes |
-//! | `hybrid` | as `sync` for keys that begin with `critical`, else as `async` | as `sync`, for those keys |
+//! | `sync` | once the command is durable on all backups | linearizable; no acknowledged write is lost |
+//! | `async` | immediately; backups receive the commands on the next tick | none: a promotion loses the most recent writes |
+//! | `hybrid` | like `sync` for keys that start with `critical`, otherwise like `async` | the same as `sync`, for those keys |
 //!
-//! The last node is the *view service* (`view_service.rs`). It names the primary and the backups in numbered *views*. In
-//! each view the primary (`primary.rs`) first sends a *checkpoint*, its state with its position in the log, and then
-//! each command. A backup (`replica.rs`) accepts only the primary of its newest view. That *fences* a deposed primary:
-//! it waits in vain for the backup that has replaced it.
+//! The last node is the *view service* (`view_service.rs`), which assigns the primary and backups in numbered
+//! *views*. In each view, the primary (`primary.rs`) first sends a *checkpoint* (its state and log position)
+//! and then each command. A backup (`replica.rs`) accepts messages only from the primary of its latest view.
+//! This *fences* a deposed primary, which never receives an acknowledgement from the backup that replaced it.
 //!
 //! # Assumptions
 //!
-//! Every node comes back with its disk. Time-outs may be wrong. While the view service is down, a crashed replica blocks.
+//! Every node restarts with its disk intact. Timeouts may fire spuriously. While the view service is down, a
+//! crashed replica blocks progress.
 //!
-//! # Left out
+//! # Simplifications
 //!
-//! The view service is not replicated. The primary keeps no log for slow backups, but sends a new checkpoint.
+//! The view service is not replicated. The primary sends slow backups a new checkpoint instead of keeping a
+//! log for them.
 
 mod primary;
 mod progress;
@@ -47,17 +50,17 @@ const TICK: Duration = Duration::from_millis(50);
 const REPLICATION: OptionInfo = OptionInfo::one_of(
     "replication",
     &["sync", "async", "hybrid"],
-    "which writes wait for the backups: all, none, or those of critical keys",
+    "which writes wait for the backups: all, none, or only writes to critical keys",
 );
 
 ordalia_node::bugs! {
-    PromoteStale = "promote-stale", "any replica may become the primary, also one that has missed commands";
-    SilentAsync = "silent-async", "the primary stops waiting for a slow backup, and does not say so";
+    PromoteStale = "promote-stale", "any replica can be promoted to primary, even one that has missed commands";
+    SilentAsync = "silent-async", "the primary silently stops waiting for a slow backup";
     OldPrimaryRejoins = "old-primary-rejoins", "a former primary keeps its own state when it becomes a backup";
-    CheckpointWithoutPosition = "checkpoint-without-position", "a checkpoint on disk does not have its position in the log";
+    CheckpointWithoutPosition = "checkpoint-without-position", "checkpoints are stored without their log position";
 }
 
-/// The assignment of the roles of primary and backup to nodes.
+/// An assignment of the primary and backup roles to nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct View {
     number: u64,
@@ -73,7 +76,7 @@ impl View {
     }
 }
 
-/// The view whose primary a state comes from, and the number of its commands.
+/// Identifies a replica's state: the view that it comes from and the number of commands executed.
 pub type Position = (u64, u64);
 
 /// A message between nodes.
@@ -82,17 +85,17 @@ pub type Position = (u64, u64);
 pub enum Message {
     /// To the view service: the position of a replica. A primary adds the backups that have its checkpoint.
     Report(Position, BTreeSet<NodeId>),
-    /// The answer to `Report`: the current view.
+    /// The response to `Report`: the current view.
     View(View),
     /// From the primary: its state.
     Checkpoint(View, Machine),
     /// From the primary: the commands after this position.
     Append(Position, Vec<Command>),
-    /// The answer to `Checkpoint` and `Append`: the position that the sender has stored.
+    /// The response to `Checkpoint` and `Append`: the position that the sender has stored.
     Stored(Position),
-    /// To the primary: the command of a client.
+    /// Forwards a client's command to the primary.
     Forward(Command),
-    /// The answer to `Forward`, and whether the primary waited for the backups.
+    /// The response to `Forward`, including whether the primary waited for the backups.
     Result(CommandId, Outcome, bool),
 }
 
@@ -119,7 +122,7 @@ enum Role {
     Service(ViewService),
 }
 
-/// A node of primary-backup replication: the view service or a replica.
+/// A primary-backup node: either the view service or a replica.
 #[derive(Debug)]
 pub struct PrimaryBackup(Role);
 
@@ -134,7 +137,8 @@ impl Node for PrimaryBackup {
 
     const INFO: NodeInfo = NodeInfo {
         name: "primary-backup",
-        about: "a key-value store with a primary, backups and a view service: synchronous, asynchronous or hybrid",
+        about: "a primary-backup key-value store with a view service and synchronous, asynchronous or \
+             hybrid replication",
         supports: REQUESTS,
         options: &[REPLICATION],
         bugs: INFO,
@@ -149,7 +153,7 @@ impl Node for PrimaryBackup {
             "kill:leader",
             "asynchronous replication",
         ),
-        Claim::new("durable", "no acknowledged write of a critical key is lost")
+        Claim::new("durable", "no acknowledged write to a critical key is lost")
             .with("--replication hybrid")
             .fails_under("byzantine,kill", "1 Byzantine node"),
         Claim { about: "a backup has a prefix of its primary's commands", ..AGREEMENT.claim() }

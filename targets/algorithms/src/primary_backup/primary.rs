@@ -1,4 +1,5 @@
-//! The work of the primary. Reads are commands too: only the backups can tell it that it is still the primary.
+//! The primary role. Reads are also replicated as commands, because only the backups can confirm that this
+//! node is still the primary.
 
 use ordalia_node::NodeId;
 
@@ -7,11 +8,11 @@ use crate::primary_backup::replica::Replica;
 use crate::primary_backup::{Bug, Message, Out};
 use crate::state_machine::Command;
 
-/// A backup that is behind and has not answered for so many ticks gets a new checkpoint.
+/// A lagging backup that has not responded for this many ticks is sent a new checkpoint.
 const PATIENCE: u32 = 3;
 
 impl Replica {
-    /// Begins the work as the primary of the current view.
+    /// Becomes the primary of the current view.
     pub fn lead(&mut self, out: &mut Out) {
         for backup in &self.view.backups {
             out.send(*backup, Message::Checkpoint(self.view.clone(), self.machine.clone()));
@@ -69,7 +70,7 @@ impl Replica {
         }
     }
 
-    /// Answers the commands that all backups have stored.
+    /// Responds to the commands that all backups have stored.
     fn release(&mut self, out: &mut Out) {
         let Some(Primary { backups, held, .. }) = &mut self.primary else { return };
         let awaited = backups

@@ -1,4 +1,4 @@
-//! What a primary knows of its backups, and what waits for them.
+//! The primary's view of its backups' progress, and the work that is waiting on them.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

@@ -1,4 +1,4 @@
-//! A replica: its disk, its clients, and its work as a backup.
+//! A replica's storage, client handling and backup role.
 
 use ordalia_node::{Input, NodeConfig, NodeId, Recovered, StartError, Status, Time};
 use ordalia_vocabulary::kv::{CRITICAL, Guarantee};
@@ -50,7 +50,7 @@ impl Replica {
                 Record::Entered(entered, number) => (view, state_view) = (entered, number),
                 Record::Executed(command) => drop(machine.apply(Some(&command))),
                 Record::Decided(..) => {
-                    return Err(StartError::Corrupt("it is that of the view service".to_owned()));
+                    return Err(StartError::Corrupt("it belongs to the view service".to_owned()));
                 }
             }
         }

@@ -1,4 +1,4 @@
-//! The requests of the clients of one node.
+//! Tracks the requests from one node's clients.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -23,7 +23,7 @@ struct Open {
     sent: Time,
 }
 
-/// The commands of a node that have no result yet.
+/// A node's pending client commands.
 #[derive(Debug)]
 pub struct Clients {
     last: CommandId,
@@ -31,12 +31,13 @@ pub struct Clients {
 }
 
 impl Clients {
-    /// `incarnation` counts the starts of the node. It must be durable before a command is sent.
+    /// Creates an empty table. `incarnation` counts the node's starts and must be durable before any command
+    /// is sent.
     pub fn new(node: NodeId, incarnation: u64) -> Self {
         Self { last: CommandId(node, incarnation.saturating_mul(NUMBERS)), open: BTreeMap::new() }
     }
 
-    /// The incarnation of the node, as it was given at the start.
+    /// Returns the incarnation that was passed at startup.
     pub fn incarnation(&self) -> u64 {
         self.last.1 / NUMBERS
     }
@@ -50,17 +51,18 @@ impl Clients {
         command
     }
 
-    /// A command that has no result yet.
+    /// Returns the given command if it is still pending.
     pub fn command(&self, id: CommandId) -> Option<&Command> {
         self.open.get(&id).map(|open| &open.command)
     }
 
-    /// Ends a command. There is a ticket only the first time, and only for a command of this node.
+    /// Completes a command. Returns its ticket only on the first call, and only if the command originated on
+    /// this node.
     pub fn close(&mut self, id: CommandId) -> Option<Ticket> {
         self.open.remove(&id).map(|open| open.ticket)
     }
 
-    /// Gives up the oldest commands, and returns those that must be sent again.
+    /// Times out the oldest commands and returns the ones that must be retried.
     pub fn overdue<E: Emits>(&mut self, now: Time, out: &mut Effects<E>) -> Vec<Command> {
         while let Some(oldest) = self.open.first_entry().filter(|open| now.since(open.get().since) >= TIMEOUT)
         {

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 /// The result of a command.
 pub type Outcome = Result<KvAnswer, Refusal>;
 
-/// The name of a command: the node that made it, and a number that this node never uses again.
+/// A command's identifier: its originating node and a number that the node never reuses.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct CommandId(pub NodeId, pub u64);
 
@@ -20,12 +20,12 @@ impl fmt::Debug for CommandId {
     }
 }
 
-/// A request of a client, which may be ordered more than once.
+/// A client's request, which may appear in the log more than once.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Command {
-    /// The identity of the command: its node and its number there.
+    /// The command's unique identifier.
     pub id: CommandId,
-    /// The node of the command no longer waits for commands with numbers below this one.
+    /// The originating node is no longer waiting for commands numbered below this value.
     pub oldest: u64,
     /// The client's request that the command executes.
     pub request: KvRequest,
@@ -44,7 +44,7 @@ struct Session {
     results: Vec<(u64, Outcome)>,
 }
 
-/// The state after some entries of the log.
+/// The key-value state machine, with a prefix of the log applied.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Machine {
     /// The number of log entries that were applied.
@@ -62,8 +62,8 @@ impl fmt::Debug for Machine {
 }
 
 impl Machine {
-    /// Executes the next entry of the log; `None` is a no-op. A repeated command changes nothing, and has the same result.
-    /// There is no result if nobody waits for it.
+    /// Executes the next log entry; `None` is a no-op. A duplicate command has no effect and returns the
+    /// original result. Returns `None` if no client is waiting for the result.
     pub fn apply(&mut self, command: Option<&Command>) -> Option<(CommandId, Outcome)> {
         self.applied += 1;
         let name = command.map_or(1, |Command { id, .. }| id.1.rotate_left(16) ^ u64::from(id.0.number()));
@@ -79,12 +79,12 @@ impl Machine {
         Some((*id, self.result(*id)?.clone()))
     }
 
-    /// Whether a command was executed, or never will be.
+    /// Returns whether a command has been executed or never will be.
     pub fn is_done(&self, id: CommandId) -> bool {
         self.sessions.get(&id.0).is_some_and(|session| id.1 < session.oldest) || self.result(id).is_some()
     }
 
-    /// The result of a command that was executed, if its node may still wait for it.
+    /// Returns an executed command's result, if its node may still be waiting for it.
     pub fn result(&self, id: CommandId) -> Option<&Outcome> {
         self.sessions
             .get(&id.0)?
@@ -122,7 +122,7 @@ impl Machine {
         Ok(answer)
     }
 
-    /// The state as it is stored in a snapshot. Equal states give equal bytes.
+    /// Serializes the state for a snapshot. Equal states produce identical bytes.
     pub fn to_bytes(&self) -> Vec<u8> {
         serde_json::to_vec(self).unwrap_or_default()
     }
@@ -150,7 +150,8 @@ pub const AGREEMENT: InvariantInfo = InvariantInfo {
     otherwise: "clients of different replicas see different data",
 };
 
-/// Checks [`AGREEMENT`]. `of` gives the machine of a node, and a number: only machines with the same one must agree.
+/// Checks [`AGREEMENT`]. `of` returns a node's state machine and a group number; only machines in the same
+/// group must agree.
 pub fn agreement<N: 'static>(of: fn(&N) -> Option<(&Machine, u64)>) -> Invariant<N> {
     let mut first = BTreeMap::new();
     Invariant::new(AGREEMENT, move |cluster: &dyn Cluster<N>, changed| {
@@ -160,7 +161,7 @@ pub fn agreement<N: 'static>(of: fn(&N) -> Option<(&Machine, u64)>) -> Invariant
         match *first.entry((group, *applied)).or_insert((*lineage, changed)) {
             (same, _) if same == *lineage => Ok(()),
             (_, other) => Err(format!(
-                "up to index {applied} of the log, {changed} has executed other commands than {other} had"
+                "{changed} and {other} executed different commands up to log index {applied}"
             )),
         }
     })

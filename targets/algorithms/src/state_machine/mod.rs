@@ -1,8 +1,9 @@
-//! What replication protocols have in common: a key-value [`Machine`] that executes each [`Command`] once, and the
-//! [`Clients`] of a node, whose commands are sent again until they have a result.
+//! Components shared by the replication protocols: a key-value [`Machine`] that executes each [`Command`]
+//! once, and [`Clients`], which retries a node's commands until they complete. A protocol only has to order
+//! the commands.
 //!
-//! Source: Fred Schneider, *Implementing Fault-Tolerant Services Using the State Machine Approach*, ACM Computing
-//! Surveys 22(4), 1990. So a protocol only has to put commands in one order.
+//! Source: Fred Schneider, *Implementing Fault-Tolerant Services Using the State Machine Approach*, ACM
+//! Computing Surveys 22(4), 1990.
 
 mod clients;
 mod machine;

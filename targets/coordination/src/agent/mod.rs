@@ -1,15 +1,17 @@
-//! An agent: a node outside of the ensemble, which accepts clients and sends requests to members.
+//! An agent is a node outside the ensemble that serves clients by sending requests to members.
 //!
-//! It executes recipes for its clients, in one session per owner and a few shared sessions for requests without an
-//! owner. Additions to a counter that wait at the same time are made together. A request fails after 2 s. The error is
-//! definite if the request changed nothing, or if it waited for a lock or leadership, which is then released; otherwise
-//! it is indefinite. A session whose owner sends no request for 3 s is closed, and the owner loses its resources.
+//! It executes recipes for its clients, using one session per owner and a few shared sessions for requests
+//! without an owner. Concurrent additions to a counter are batched. Requests time out after 2 s. The error is
+//! definite if the request changed nothing, or if it was waiting for a lock or leadership, which is then
+//! released; otherwise the outcome is indeterminate. If an owner sends no request for 3 s, its session is
+//! closed and it loses its resources.
 //!
-//! An agent that is asked for the members of the group [`NODES`] joins it under its own name, and stays in it. So the
-//! sessions serve as a failure detector for the agents.
+//! When an agent is queried for the members of the [`NODES`] group, it joins that group permanently under its
+//! own name. The sessions thus serve as a failure detector for the agents.
 //!
-//! Other requests are relayed to a member. A request that may change something is meant for only one incarnation of one member,
-//! because nobody would know whether the first copy was executed. A read is sent to the next member if no answer arrives.
+//! Other requests are relayed to a member. A request that may modify the state is addressed to a single
+//! incarnation of a single member, because no other could tell whether the first copy was executed. A read is
+//! retried on the next member if no response arrives.
 
 mod owner;
 mod owners;
@@ -28,32 +30,32 @@ use rand::RngExt;
 
 use crate::{Coordination, Message, Request};
 
-/// The interval at which the unanswered requests are checked.
+/// The interval at which pending requests are checked.
 const TICK: Duration = Duration::from_millis(100);
 /// The time after which a read is sent to the next member.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
 /// The time after which a request fails, in addition to the time that it may wait.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
-/// The maximum of unanswered requests; more are refused.
+/// The maximum number of pending requests; any more are rejected.
 const MAX_PENDING: usize = 10_000;
 
 /// The interval at which an agent confirms that it is in the group of the nodes.
 const REJOIN: Duration = Duration::from_millis(500);
-/// The ticket of the agent's own requests. No client has it, so the answers are dropped.
+/// The ticket for the agent's own requests. No client holds it, so the responses are dropped.
 const OWN: Ticket = Ticket(u64::MAX);
 
 /// The timers of an agent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// Checks the unanswered requests.
+    /// Checks the pending requests.
     Tick,
     /// Checks the owners.
     Owners,
-    /// Joins the group of the nodes again.
+    /// Rejoins the `nodes` group.
     Rejoin,
 }
 
-/// A client's request that was relayed and is unanswered.
+/// A relayed client request that is awaiting a response.
 #[derive(Debug)]
 struct Pending {
     ticket: Ticket,
@@ -66,7 +68,7 @@ struct Pending {
     incarnation: Option<u64>,
 }
 
-/// One agent.
+/// A node outside the ensemble that executes recipes and relays client requests.
 #[derive(Debug)]
 pub struct Agent {
     id: NodeId,
@@ -143,7 +145,7 @@ impl Agent {
                 pending.incarnation = Some(incarnation);
                 self.send(id, &pending, out);
             }
-            // This answers a copy of the first attempt.
+            // This is a response to a duplicate of the first attempt.
             Some(meant) if meant == incarnation => {}
             Some(_) => {
                 let why = "the member has restarted, and may have executed the request before";
@@ -252,12 +254,12 @@ impl Agent {
         self.set_tick(out);
     }
 
-    /// The number of the last watch event that a session received, if this agent has it.
+    /// Returns the number of the last watch event that a session received, if this agent owns the session.
     pub fn received(&self, session: SessionNumber) -> Option<u64> {
         self.owners.received(session)
     }
 
-    /// The status of this agent.
+    /// Returns this agent's status.
     pub fn status(&self) -> Status {
         let (pending, sessions) = self.owners.counts();
         let fields = BTreeMap::from([

@@ -1,4 +1,4 @@
-//! One owner: its session, its resources, and its unanswered requests.
+//! An owner's session, resources and pending requests.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -36,8 +36,8 @@ enum Task {
 }
 
 impl Task {
-    /// The error after the time-out: definite if the request changes nothing, or if its change can be undone before any
-    /// client saw it.
+    /// Returns the timeout error, which is definite if the request changes nothing, or if its change can be
+    /// undone before any client sees it.
     fn timeout_error(&self) -> Refusal {
         let code = match self {
             Self::Acquire(Kind::Lock | Kind::Leadership, _) | Self::Read(_) | Self::Watch(_) => {
@@ -69,7 +69,7 @@ struct PendingTask {
 #[derive(Debug)]
 struct VersionLog {
     path: String,
-    /// The request that sets the watch, until it is answered.
+    /// The request that sets the watch, while it is pending.
     call: Option<CallId>,
     versions: Vec<u64>,
 }
@@ -80,7 +80,7 @@ pub(super) struct Owner {
     pub name: String,
     pub slot: u16,
     pub session: Session,
-    /// The session's number, also after its end.
+    /// The session number, which is retained after the session ends.
     pub number: Option<SessionNumber>,
     /// When the owner's last request arrived.
     pub last_request: Time,
@@ -112,7 +112,7 @@ impl Owner {
         self.tasks.is_empty()
     }
 
-    /// When the next request reaches its time-out.
+    /// Returns when the next request times out.
     pub fn deadline(&self) -> Option<Time> {
         self.tasks.iter().map(|pending| pending.until).min()
     }
@@ -121,7 +121,7 @@ impl Owner {
         self.tasks.len()
     }
 
-    /// A request of this owner, or one without an owner.
+    /// Submits a request from this owner, or one that has no owner.
     pub fn ask(&mut self, ticket: Ticket, request: RecipeRequest, now: Time, replies: &mut Vec<ClientReply>) {
         self.last_request = now;
         let session = &mut self.session;
@@ -165,8 +165,8 @@ impl Owner {
         self.tasks.push(PendingTask { ticket, until: now + REQUEST_TIMEOUT, task });
     }
 
-    /// An owner that requests a lock or leadership again may have missed the first answer. It releases the resource and
-    /// waits again, so that tokens increase from answer to answer.
+    /// An owner that requests a lock or leadership again may have missed the first response. It releases the
+    /// resource and waits again, so that tokens increase with each response.
     fn acquire(&mut self, kind: Kind, key: Key, ticket: Ticket, now: Time, replies: &mut Vec<ClientReply>) {
         let id = (kind, key);
         let known = self.resources.get_mut(&id).filter(|resource| !resource.is_releasing);
@@ -281,7 +281,7 @@ impl Owner {
         self.wait(ticket, Task::Watch(key), now);
     }
 
-    /// Processes an event of the session. The end of the session is the last event.
+    /// Processes a session event. No events follow the end of the session.
     pub fn on(&mut self, event: &SessionEvent, replies: &mut Vec<ClientReply>) {
         if let SessionEvent::Opened { session } = event {
             self.number = Some(*session);
@@ -425,15 +425,15 @@ impl Owner {
         });
     }
 
-    /// Replies to the clients whose resources are acquired, unless the session may have ended.
+    /// Replies to the clients whose resources have been acquired, unless the session may have ended.
     ///
-    /// A session is suspended, and so not live, once its heartbeats have gone unanswered for its time-out. The ensemble may then
-    /// have given its resources to others, so the requests keep waiting.
+    /// A session is suspended, and therefore not live, once its heartbeats have gone unacknowledged for the
+    /// session timeout. The ensemble may have reassigned its resources by then, so the requests keep waiting.
     fn reply_acquired(&mut self, replies: &mut Vec<ClientReply>) {
         if !self.session.is_live() {
             return;
         }
-        // A live session always has a number. The answer to a hold names it.
+        // A live session always has a number, which is included in the response to a hold.
         let Some(number) = self.session.number() else { return };
         let resources = std::mem::take(&mut self.resources);
         self.end_tasks(replies, |task| match task {

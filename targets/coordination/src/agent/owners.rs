@@ -15,7 +15,7 @@ use crate::client::{Session, SessionEvent, SessionSettings};
 use crate::tree::path;
 use crate::{Answer, Coordination};
 
-/// The time-out of an owner's session.
+/// An owner's session timeout.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(2);
 /// A session whose owner sends no request for this time is closed.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -59,12 +59,13 @@ impl Owners {
         }
     }
 
-    /// The number of the last watch event that a session received, if it is one of these.
+    /// Returns the number of the last watch event that a session received, if it belongs to one of these
+    /// owners.
     pub fn received(&self, session: SessionNumber) -> Option<u64> {
         self.owners.values().chain(&self.closing).find_map(|owner| owner.session.received(session))
     }
 
-    /// The number of waiting requests, and of sessions.
+    /// Returns the number of waiting requests and the number of sessions.
     pub fn counts(&self) -> (usize, usize) {
         let pending = self.owners.values().map(Owner::pending).sum();
         (pending, self.owners.len() + self.closing.len())
@@ -179,7 +180,7 @@ impl Owners {
         }
     }
 
-    /// The time until the next call of [`on_tick`](Self::on_tick) is due; `None` without sessions.
+    /// Returns the time until [`on_tick`](Self::on_tick) is next due, or `None` if there are no sessions.
     pub fn until_tick(&self) -> Option<Duration> {
         let time = self.clock.now();
         let open = self.owners.values().map(|owner| {
@@ -191,8 +192,8 @@ impl Owners {
 
     /// Lets all owners process their events, and sends their messages.
     fn settle(&mut self, now: Time, out: &mut Effects<Coordination>) {
-        // The timer is set anew after each input. So it may never fire while some owners are busy, but the others must
-        // send their heartbeats too.
+        // The timer is reset after each input, so it may never fire while some owners are busy. The others
+        // must still send their heartbeats.
         for owner in self.owners.values_mut().chain(&mut self.closing) {
             owner.session.on_tick(now);
         }

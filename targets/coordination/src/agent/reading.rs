@@ -16,7 +16,7 @@ enum Wanted {
     Names(Kind),
 }
 
-/// An unanswered read request. Its result is as fresh as the ensemble's reads are.
+/// A pending read request. Its result is as fresh as the ensemble's reads.
 #[derive(Debug)]
 pub(super) struct Reading {
     wanted: Wanted,

@@ -8,7 +8,7 @@ use crate::client::{Session, SessionEvent};
 use crate::recipes::{Election, ElectionOutcome, Lock, LockOutcome, Membership, MembershipOutcome};
 
 ordalia_node::named! {
-    /// The kind of a resource, with the name of the node under which those of its kind are.
+    /// A resource kind, with the name of the parent node for resources of that kind.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
     pub(super) enum Kind {
         Lock = "locks",
@@ -19,7 +19,7 @@ ordalia_node::named! {
 }
 
 impl Kind {
-    /// The parent node for a key.
+    /// Returns the parent node's path for a key.
     pub fn directory(self, key: &Key) -> String {
         format!("/{self}/{key}")
     }
@@ -49,7 +49,7 @@ pub(super) struct Resource {
 }
 
 impl Resource {
-    /// Starts to acquire a resource.
+    /// Starts acquiring a resource.
     pub fn acquire(kind: Kind, key: &Key, owner: &str, session: &mut Session) -> Self {
         let directory = kind.directory(key);
         let name = Value::from(owner);
@@ -109,7 +109,7 @@ impl Resource {
         })
     }
 
-    /// The answer to the owner, if it has the resource.
+    /// Returns the response for the owner, if it holds the resource.
     pub fn acquired(&self, session: SessionNumber) -> Option<RecipeAnswer> {
         match &self.recipe {
             Recipe::Lock(lock) => lock.token().map(|token| RecipeAnswer::Acquired { token }),
@@ -121,7 +121,7 @@ impl Resource {
         }
     }
 
-    /// The answer to the owner after the release.
+    /// Returns the response for the owner after a release.
     pub fn released(kind: Kind) -> RecipeAnswer {
         match kind {
             Kind::Lock => RecipeAnswer::Released,

@@ -1,9 +1,9 @@
-//! The clock with which a session measures time spans.
+//! The clock that a session uses to measure durations.
 
 use ordalia_node::Time;
 
-/// A clock that never goes backwards. It advances with the node's clock and stops while that clock is set back. So if the
-/// node's clock is set back, time-outs still expire; if it is set forward, the session is suspended, which is safe.
+/// A monotonic clock. It advances with the node's clock, and stands still when that clock is set back.
+/// Timeouts therefore still expire after a backward jump; a forward jump suspends the session, which is safe.
 #[derive(Debug, Default)]
 pub(crate) struct Clock {
     read: Option<Time>,
@@ -19,7 +19,7 @@ impl Clock {
         self.read = Some(now);
     }
 
-    /// The time of this clock at the last update.
+    /// Returns the time as of the last update.
     pub fn now(&self) -> Time {
         self.own
     }

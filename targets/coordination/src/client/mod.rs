@@ -1,7 +1,7 @@
-//! A client of the ensemble, without I/O, for nodes to embed.
+//! An I/O-free ensemble client that nodes can embed.
 //!
-//! A [`Session`] is one session of the service, from its opening to its end. Its inputs are answers, watch events and
-//! the time; its outputs are messages to send and [`SessionEvent`]s to process:
+//! A [`Session`] represents one session with the service over its whole lifetime. Its inputs are responses,
+//! watch events and the current time; its outputs are messages to send and [`SessionEvent`]s to process:
 //!
 //! ```text
 //! session.on_answer(from, id, result, now);       // or on_events, or on_tick
@@ -13,17 +13,18 @@
 //! ```
 //!
 //! Guarantees:
-//! - A write is executed once, however often its message is sent: it has a number in the session, and one write is
-//!   outstanding at a time, in the order of the calls. Reads may overlap with each other and with writes.
-//! - Watch events arrive in order, each once, without gaps.
-//! - A request is sent again, to the next member, until there is an answer or the session ends. If a write is
-//!   unanswered at the end of the session, its outcome is indefinite, because a copy of it may have been executed.
-//! - [`Suspended`](SessionEvent::Suspended) comes before the ensemble can have ended the session, by the node's own clock:
-//!   the time-out counts from when the last answered heartbeat was sent. A clock that is set back cannot prolong this
-//!   time, but a slow clock can. What must be safe even then needs a fencing token.
+//! - A write is executed once, however often it is retransmitted. Writes carry a sequence number and are sent
+//!   one at a time, in call order. Reads may overlap with each other and with writes.
+//! - Watch events are delivered exactly once and in order.
+//! - A request is retried on the next member until a response arrives or the session ends. A write that is
+//!   still pending when the session ends is indeterminate, because a copy of it may have been executed.
+//! - [`Suspended`](SessionEvent::Suspended) is emitted before the ensemble can have expired the session,
+//!   according to the node's own clock: the timeout is measured from when the last acknowledged heartbeat was
+//!   sent. Setting the clock back cannot extend this period, but a slow clock can. Use a fencing token for
+//!   anything that must remain safe in that case.
 //!
-//! Left out: sessions that survive a restart of the node; monotonic reads when the member changes under `reads local`
-//! (use `sync`); and several outstanding writes.
+//! Not implemented: sessions that survive a node restart; monotonic reads across a change of member under
+//! `reads local` (use `sync`); and multiple outstanding writes.
 
 pub(crate) mod clock;
 mod request;
@@ -40,20 +41,20 @@ pub use session::Session;
 /// The settings of a session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SessionSettings {
-    /// After this time without a heartbeat the ensemble ends the session; from 200 ms to 600 s. Heartbeats are sent at
-    /// intervals of a third of it; a request that is unanswered after a sixth of it goes to the next member.
+    /// How long the session survives without a heartbeat, from 200 ms to 600 s. The heartbeat interval is a
+    /// third of this timeout, and a request is retried on the next member after a sixth of it.
     pub timeout: Duration,
-    /// The number of the first request. Choose it at random below 2^53 for each session, so that an answer to another
-    /// session or an earlier incarnation is not mistaken for one to this session.
+    /// The first request number. Choose a random value below 2^53 for each session, so that responses meant
+    /// for another session or an earlier incarnation are not mistaken for this session's.
     pub first_request: u64,
 }
 
-/// Identifies a request in a session until it is answered. It is unique among sessions if their first request numbers
-/// are random.
+/// Identifies a pending request within a session. IDs are unique across sessions if their first request
+/// numbers are random.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct CallId(pub(crate) u64);
 
-/// An event of a session.
+/// An event emitted by a session.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SessionEvent {
     /// The session is open.
@@ -61,12 +62,12 @@ pub enum SessionEvent {
         /// The number of the new session.
         session: SessionNumber,
     },
-    /// A call was answered. The code of an error says whether it is definite. Each call is answered once, at the latest
-    /// before the event for the session's end.
+    /// A call completed. If it failed, the error code indicates whether the failure is definite. Every call
+    /// completes exactly once, before the session's final event.
     Answered {
-        /// The call that is answered.
+        /// The call that completed.
         call: CallId,
-        /// The answer, or an error.
+        /// The response or error.
         result: Result<CoordinationAnswer, Refusal>,
     },
     /// A watch fired.
@@ -78,17 +79,17 @@ pub enum SessionEvent {
     /// The ensemble has ended the session: its ephemeral nodes and watches are gone. Create a new [`Session`] to
     /// continue.
     Expired,
-    /// The session has ended after a call of [`Session::close`].
+    /// The session has ended after a call to [`Session::close`].
     Closed,
 }
 
 impl SessionEvent {
-    /// Whether this is the last event of the session.
+    /// Returns whether this is the session's final event.
     pub fn is_end(&self) -> bool {
         matches!(self, Self::Expired | Self::Closed)
     }
 
-    /// The answer to this call, if the event is one.
+    /// Returns the result if this event completes the given call.
     pub fn answer_to(&self, asked: Option<CallId>) -> Option<&Result<CoordinationAnswer, Refusal>> {
         match self {
             Self::Answered { call, result } if Some(*call) == asked => Some(result),

@@ -5,7 +5,7 @@ use ordalia_vocabulary::coordination::{CoordinationRequest, SessionNumber};
 
 use super::CallId;
 
-/// A request that was sent and is unanswered.
+/// A request that has been sent and is awaiting a response.
 #[derive(Clone, Debug)]
 pub(super) struct PendingRequest {
     /// `None` for the request that closes the session.

@@ -1,4 +1,4 @@
-//! One session.
+//! The client side of a session.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -13,7 +13,7 @@ use super::request::{self, PendingRequest};
 use super::{CallId, SessionEvent, SessionSettings};
 use crate::Message;
 
-/// The maximum of unanswered open requests, or heartbeats, whose late answers are still accepted.
+/// The maximum number of pending open requests or heartbeats for which late responses are still accepted.
 const MAX_REMEMBERED: usize = 16;
 
 /// The state of a session.
@@ -25,7 +25,7 @@ enum State {
     Ended,
 }
 
-/// One session of the service. See the [module](super).
+/// A session with the coordination service. See the [module documentation](super).
 #[derive(Debug)]
 pub struct Session {
     members: Vec<NodeId>,
@@ -39,11 +39,11 @@ pub struct Session {
     last_seq: u64,
     /// When each open request was sent.
     open_requests: BTreeMap<u64, Time>,
-    /// When each unanswered heartbeat was sent.
+    /// When each unacknowledged heartbeat was sent.
     heartbeats: BTreeMap<u64, Time>,
     /// When the last open request or heartbeat was sent.
     last_heartbeat: Time,
-    /// When the last answered open request or heartbeat was sent.
+    /// When the last acknowledged open request or heartbeat was sent.
     confirmed: Time,
     is_suspended: bool,
     /// The number of the last watch event received.
@@ -57,8 +57,8 @@ pub struct Session {
 }
 
 impl Session {
-    /// A session of node `me` with these members of the ensemble; it uses one member at a time. Nothing is sent before
-    /// the first [`on_tick`](Self::on_tick).
+    /// Creates a session between node `me` and the given ensemble members, using one member at a time.
+    /// Nothing is sent until the first [`on_tick`](Self::on_tick).
     pub fn new(me: NodeId, ensemble: Vec<NodeId>, settings: &SessionSettings) -> Self {
         Self {
             // Different nodes start with different members.
@@ -84,7 +84,7 @@ impl Session {
         }
     }
 
-    /// The number of the session; `None` before it is open and after it has ended.
+    /// Returns the session number, or `None` if the session is not open yet or has ended.
     pub fn number(&self) -> Option<SessionNumber> {
         match self.state {
             State::Open(number) | State::Closing(number) => Some(number),
@@ -92,35 +92,37 @@ impl Session {
         }
     }
 
-    /// The number of the last watch event that this session received, if it has this number.
+    /// Returns the number of the last watch event received, if `session` is this session's number.
     pub fn received(&self, session: SessionNumber) -> Option<u64> {
         (self.number() == Some(session)).then_some(self.last_event)
     }
 
-    /// Whether the session is open and not suspended, as of the last input. Call [`on_tick`](Self::on_tick) first.
+    /// Returns whether the session is open and not suspended, as of the last input. Call
+    /// [`on_tick`](Self::on_tick) first.
     pub fn is_live(&self) -> bool {
         matches!(self.state, State::Open(_)) && !self.is_suspended
     }
 
-    /// The time since the last answered heartbeat was sent, by the node's clock. The ensemble does not end the session
-    /// before this reaches the time-out.
+    /// Returns the time since the last acknowledged heartbeat was sent, according to the node's clock. The
+    /// ensemble does not expire the session until this reaches the timeout.
     pub fn silence(&self) -> Duration {
         self.clock.now().since(self.confirmed)
     }
 
-    /// Whether the session has ended. Then it only accepts late answers.
+    /// Returns whether the session has ended, after which it only accepts late responses.
     pub fn is_ended(&self) -> bool {
         self.state == State::Ended
     }
 
-    /// The member that gets new requests.
+    /// Returns the member that new requests are sent to.
     pub fn member(&self) -> Option<NodeId> {
         self.members.get(self.member_index).copied()
     }
 
-    /// Makes a request, and returns its identity. The session's number and the write number are filled in. Requests
-    /// that a session makes by itself (open, heartbeat, close), and simple requests that write or wait, are refused as
-    /// malformed. A session that is closing or has ended refuses every request with a definite error.
+    /// Submits a request and returns its ID. The session number and write sequence number are filled in
+    /// automatically. Requests that the session manages itself (open, heartbeat, close), and simple API
+    /// requests that write or wait, are rejected as malformed. A session that is closing or has ended rejects
+    /// every request with a definite error.
     pub fn ask(&mut self, request: CoordinationRequest) -> CallId {
         self.last_call = self.last_call.wrapping_add(1);
         let call = CallId(self.last_call);
@@ -136,7 +138,8 @@ impl Session {
         call
     }
 
-    /// Closes the session. It has ended when the ensemble confirms this, or at once if it was not open yet.
+    /// Closes the session. It ends when the ensemble confirms the close, or immediately if it was not open
+    /// yet.
     pub fn close(&mut self) {
         match self.state {
             State::Opening => self.end(SessionEvent::Closed),
@@ -149,14 +152,15 @@ impl Session {
         }
     }
 
-    /// Whether the session waits for the answer with this number, for a caller with several sessions.
+    /// Returns whether the session is waiting for the response with this ID. Useful for callers with several
+    /// sessions.
     pub fn has_asked(&self, id: u64) -> bool {
         self.open_requests.contains_key(&id)
             || self.heartbeats.contains_key(&id)
             || self.pending_requests.contains_key(&id)
     }
 
-    /// A member's answer. True if it belongs to this session.
+    /// Handles a member's response. Returns true if it belongs to this session.
     pub fn on_answer(
         &mut self,
         from: NodeId,
@@ -181,7 +185,7 @@ impl Session {
         true
     }
 
-    /// Watch events that a member pushed. True if they belong to this session.
+    /// Handles watch events pushed by a member. Returns true if they belong to this session.
     pub fn on_events(&mut self, from: NodeId, session: SessionNumber, events: Vec<Event>, now: Time) -> bool {
         self.update_clock(now);
         if self.number() != Some(session) || !self.members.contains(&from) {
@@ -206,7 +210,7 @@ impl Session {
         }
     }
 
-    /// The time until the next call of [`on_tick`](Self::on_tick) is due, by the node's clock.
+    /// Returns the time until [`on_tick`](Self::on_tick) is next due, according to the node's clock.
     pub fn until_tick(&self) -> Duration {
         if self.state == State::Ended {
             return self.timeout;
@@ -226,7 +230,7 @@ impl Session {
         due.since(now).max(Duration::from_millis(1))
     }
 
-    /// The next event, in order. Call it after each input until it returns `None`.
+    /// Returns the next event. After each input, call this until it returns `None`.
     pub fn next_event(&mut self) -> Option<SessionEvent> {
         self.events.pop_front()
     }
@@ -271,7 +275,7 @@ impl Session {
                 self.state = State::Open(session);
                 self.confirmed = sent;
                 self.events.push_back(SessionEvent::Opened { session });
-                // The answer may have taken so long that the session has expired again.
+                // The response may have taken so long that the session has expired again.
                 self.suspend_if_over();
                 self.send_unsent();
             }
@@ -371,7 +375,7 @@ impl Session {
         self.send_unsent();
     }
 
-    /// This member could not answer: the next one is tried soon, but not at once.
+    /// Handles an unavailable member by trying the next one after a short delay.
     fn on_unavailable(&mut self, from: NodeId, id: u64) {
         let soon = self.clock.now() + self.timeout / 24;
         if let Some(pending) = self.pending_requests.get_mut(&id)
@@ -454,9 +458,9 @@ impl Session {
         }
     }
 
-    /// Ends the session. Requests that were sent may have been executed, even if their last copy was refused. A session
-    /// that is closing counts as closed, even if another answer (such as to an earlier heartbeat) reports its end
-    /// first.
+    /// Ends the session. Requests already sent may have been executed, even if their last copy was rejected.
+    /// A closing session is treated as closed, even if another response (such as to an earlier heartbeat)
+    /// reports its end first.
     fn end(&mut self, last: SessionEvent) {
         let last = match (self.state, last) {
             (State::Ended, _) => return,

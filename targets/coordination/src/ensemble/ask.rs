@@ -1,4 +1,4 @@
-//! Translates requests into commands and queries, and their responses into answers.
+//! Translates client requests into commands and queries, and their results into client responses.
 
 use ordalia_node::{ErrorCode, Key, Refusal};
 use ordalia_raft::message::Op;
@@ -28,14 +28,14 @@ pub(super) enum Plan {
     Ask(Op<Tree>, Form),
     /// Waits for a change of this path, for at most so many ms.
     AwaitChange(String, u64),
-    /// Answered from what this node knows about the leader.
+    /// Served from this node's knowledge of the leader.
     Leader,
 }
 
-/// How the response becomes an answer.
+/// How the response is converted for the requester.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Form {
-    /// The response is the answer, unchanged.
+    /// The response is returned unchanged.
     Plain,
     /// Unchanged, but only when this node has caught up.
     Sync,
@@ -211,7 +211,7 @@ fn bounded(op: Op<Tree>) -> Result<Op<Tree>, Refusal> {
     }
 }
 
-/// The response as an answer in the vocabulary of the request.
+/// Translates the response into the request's vocabulary.
 pub(super) fn answer(form: Form, reply: Reply) -> Result<Answer, Refusal> {
     let answer = reply?;
     Ok(match (form, answer) {

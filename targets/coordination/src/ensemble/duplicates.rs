@@ -1,8 +1,9 @@
 //! Detects relayed requests that the network delivers twice.
 //!
-//! Writes in a session have a number there. A relayed request has only the agent's request number, so the members
-//! remember these numbers. Otherwise a `cas` could be executed twice and fail the second time, and the agent would
-//! return whichever answer arrives first. A restart loses the numbers, so a write is meant for one incarnation of a member.
+//! Writes within a session carry a sequence number, but a relayed request has only the agent's request
+//! number, so members remember those numbers. Otherwise a `cas` could be executed twice and fail the second
+//! time, and the agent would return whichever response arrived first. The numbers are lost on restart, so
+//! each write is addressed to a single incarnation of a member.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -23,7 +24,7 @@ pub(super) struct Duplicates {
 }
 
 impl Duplicates {
-    /// Remembers a number. False if it was seen before, or is too old to tell.
+    /// Records a request number. Returns false if it was seen before or is too old to tell.
     pub fn is_first(&mut self, from: NodeId, id: u64) -> bool {
         let (seen, order) = self.of.entry(from).or_default();
         let below = self.forgotten.get(&from).and_then(|forgotten| forgotten.checked_sub(id));

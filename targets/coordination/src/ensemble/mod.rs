@@ -1,8 +1,8 @@
-//! One member of the ensemble, without I/O, for nodes to embed.
+//! An I/O-free ensemble member that nodes can embed.
 //!
-//! Every member accepts every request, of clients and of other nodes, and forwards it to the leader. The member that
-//! got a session's last heartbeat pushes watch events as soon as it applies them. This is fast but not reliable; the
-//! answer to the next heartbeat repeats the events that were lost.
+//! Any member accepts requests from clients and other nodes and forwards them to the leader. The member that
+//! received a session's last heartbeat pushes watch events as soon as it applies them. This is fast but
+//! unreliable, so the next heartbeat response redelivers any lost events.
 
 mod ask;
 mod duplicates;
@@ -41,19 +41,19 @@ const TICK: Duration = Duration::from_millis(50);
 /// How long a `sync` waits until this member has caught up.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The settings of a member, the same on all members.
+/// A member's settings, which are identical across the ensemble.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Settings {
     /// The settings of the Raft core.
     pub core: RaftSettings,
-    /// The service's own defects.
+    /// The bugs planted in the service itself.
     pub bugs: Bugs,
 }
 
-/// The timers of a member of the ensemble.
+/// An ensemble member's timers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// A timer of the Raft core.
+    /// A Raft timer.
     Raft(ordalia_raft::Timer),
     /// Checks the sessions and the waiting requests.
     Tick,
@@ -86,14 +86,14 @@ struct PushTarget {
     heartbeat: Time,
 }
 
-/// One member.
+/// A member of the ensemble.
 #[derive(Debug)]
 pub struct Ensemble {
     raft: Raft<Tree>,
     /// The effects of the core; empty between steps.
     core: Effects<Raft<Tree>>,
     bugs: Bugs,
-    /// The requests that the core has not answered yet.
+    /// The requests awaiting a response from the core.
     pending: BTreeMap<Ticket, (Requester, Form)>,
     last_ticket: u64,
     tracker: SessionTracker,
@@ -140,27 +140,27 @@ impl Ensemble {
         Ok(ensemble)
     }
 
-    /// The state of the Raft core.
+    /// Returns the Raft core's state.
     pub fn raft(&self) -> &Raft<Tree> {
         &self.raft
     }
 
-    /// The tree as this member has applied it.
+    /// Returns this member's applied copy of the tree.
     pub fn tree(&self) -> &Tree {
         self.raft.machine()
     }
 
-    /// Checks that this member tracks the time-outs of the right sessions, for the invariants.
+    /// Checks the invariant that this member tracks timeouts for the correct sessions.
     pub(crate) fn audit_sessions(&self) -> Result<(), String> {
         self.tracker.audit(self.tree(), self.raft.is_leader())
     }
 
-    /// The role, term and leader of this member.
+    /// Returns this member's role, term and leader.
     pub fn brief_status(&self) -> Status {
         self.raft.brief_status()
     }
 
-    /// The status of this member.
+    /// Returns this member's status.
     pub fn status(&self) -> Status {
         let mut status = self.raft.status();
         let tree = self.tree();
@@ -240,7 +240,7 @@ impl Ensemble {
         self.step(RaftEvent::Request(ticket, op), env, out);
     }
 
-    /// The answers that only a planted defect gives without the leader.
+    /// Returns a response that bypasses the leader, which happens only with a planted bug.
     fn short_cut(&self, request: &Request) -> Option<Reply> {
         let Request::Coordination(request) = request else { return None };
         if let CoordinationRequest::Sync {} = request {

@@ -1,10 +1,11 @@
-//! The leader's tracking of session time-outs, like ZooKeeper's `SessionTracker`.
+//! Tracks session timeouts on the leader, like ZooKeeper's `SessionTracker`.
 //!
-//! Heartbeats are reads and are not written to the log. A leader records when it got a session's last heartbeat, after
-//! it has confirmed that it still leads, and proposes to end a session after its time-out. A new leader does not know
-//! these times, so it restarts the time-out of every session. After the leader has proposed to end a session, it
-//! confirms no heartbeat of it. The client counts its time-out from when it sent the last confirmed heartbeat, so it
-//! has stopped to rely on the session before the session ends.
+//! Heartbeats are reads and are not written to the log. After confirming its leadership, the leader records
+//! when it received each session's last heartbeat, and proposes expiring the session once its timeout
+//! elapses. A new leader does not know these times, so it restarts every session's timeout. Once the leader
+//! has proposed expiring a session, it stops confirming that session's heartbeats. The client measures its
+//! timeout from when it sent the last confirmed heartbeat, so it stops relying on the session before the
+//! session expires.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -54,7 +55,7 @@ impl SessionTracker {
         self.last_reading = now;
     }
 
-    /// Sets the term in which this node leads, if it does. True if its leadership began or ended.
+    /// Sets the term in which this node is the leader, if any. Returns true if it gained or lost leadership.
     pub fn set_term(&mut self, term: Option<u64>, tree: &Tree) -> bool {
         if self.leadership.map(|(term, _)| term) == term {
             return false;
@@ -71,7 +72,7 @@ impl SessionTracker {
         self.leadership.is_some()
     }
 
-    /// The last zxid when this node became leader.
+    /// Returns the last zxid at the time this node became leader.
     pub fn leader_since(&self) -> Zxid {
         self.leadership.map_or(0, |(_, zxid)| zxid)
     }
@@ -87,7 +88,8 @@ impl SessionTracker {
         self.proposed.remove(&ended.session);
     }
 
-    /// A heartbeat was confirmed. Heartbeats of a session whose end is proposed are not.
+    /// Records a confirmed heartbeat. Heartbeats are not confirmed once the session's expiry has been
+    /// proposed.
     pub fn on_heartbeat(&mut self, session: SessionNumber) {
         if !self.proposed.contains_key(&session)
             && let Some(last_heartbeat) = self.last_heartbeat.get_mut(&session)
@@ -96,20 +98,20 @@ impl SessionTracker {
         }
     }
 
-    /// Checks that the tracker fits its tree, for the invariants.
+    /// Checks that the tracker is consistent with the tree. Used by the invariants.
     pub fn audit(&self, tree: &Tree, is_leader: bool) -> Result<(), String> {
         let proposed = self.proposed.keys();
         let closing = tree.closing();
         if !proposed.clone().eq(closing) || !is_leader && !closing.is_empty() {
             return Err(format!(
-                "expires the sessions {proposed:?}, and confirms no heartbeats of {closing:?}"
+                "is expiring sessions {proposed:?}, but rejects heartbeats from {closing:?}"
             ));
         }
         let tracked = self.is_leading().then_some(self.last_heartbeat.len());
         let alive = is_leader.then_some(tree.sessions().len());
         if tracked != alive {
             return Err(format!(
-                "has time-outs for {} of {} sessions",
+                "tracks timeouts for {} of {} sessions",
                 tracked.unwrap_or(0),
                 tree.sessions().len()
             ));
@@ -117,7 +119,7 @@ impl SessionTracker {
         Ok(())
     }
 
-    /// The sessions to expire now.
+    /// Returns the sessions that are due to expire.
     pub fn due(&mut self, tree: &Tree) -> Vec<SessionNumber> {
         if self.leadership.is_none() {
             return Vec::new();

@@ -9,7 +9,7 @@ use super::Requester;
 use crate::tree::{Changes, expired, path};
 use crate::{Answer, Tree};
 
-/// The maximum of waiting requests; more are answered at once.
+/// The maximum number of waiting requests; any more receive an immediate response.
 const MAX_WAITING: usize = 4096;
 
 /// What a request waits for.
@@ -38,7 +38,7 @@ pub(super) struct Waiting {
     last: u64,
 }
 
-/// A request that is answered.
+/// A completed request.
 pub(super) type Done = (Requester, Result<Answer, Refusal>);
 
 impl Waiting {
@@ -46,7 +46,7 @@ impl Waiting {
         self.waiters.is_empty()
     }
 
-    /// Adds a request, unless it can be answered at once.
+    /// Queues a request, unless it can be completed immediately.
     pub fn add(&mut self, requester: Requester, awaited: Awaited, until: Time, tree: &Tree) -> Option<Done> {
         if let Some(result) = ready_answer(&awaited, tree) {
             return Some((requester, result));
@@ -59,7 +59,7 @@ impl Waiting {
         None
     }
 
-    /// The requests that can be answered after these changes.
+    /// Returns the requests that can be completed after these changes.
     pub fn wake(&mut self, changes: &Changes, tree: &Tree) -> Vec<Done> {
         self.take(|waiter| match &waiter.awaited {
             Awaited::Change(path) => changed(path, changes, tree).map(Ok),
@@ -67,7 +67,7 @@ impl Waiting {
         })
     }
 
-    /// The requests that reached their time-out.
+    /// Returns the requests that have timed out.
     pub fn expire(&mut self, now: Time) -> Vec<Done> {
         self.take(|waiter| (waiter.until <= now).then(|| timeout_answer(&waiter.awaited)))
     }
@@ -89,7 +89,7 @@ fn alive(events: Vec<Event>) -> Answer {
     Answer::Coordination(CoordinationAnswer::Alive { events })
 }
 
-/// The answer from the applied state, if there is one already.
+/// Returns the response from the applied state, if it is already available.
 fn ready_answer(awaited: &Awaited, tree: &Tree) -> Option<Result<Answer, Refusal>> {
     match awaited {
         Awaited::Zxid(zxid) => {
@@ -105,7 +105,7 @@ fn ready_answer(awaited: &Awaited, tree: &Tree) -> Option<Result<Answer, Refusal
     }
 }
 
-/// The answer after the time-out.
+/// Returns the response to send on timeout.
 fn timeout_answer(awaited: &Awaited) -> Result<Answer, Refusal> {
     match awaited {
         Awaited::Zxid(_) => {

@@ -1,8 +1,8 @@
-//! What the service guarantees, beside what Raft does. "ZooKeeper" is the paper (USENIX ATC 2010).
+//! The invariants that the service adds to Raft's. "ZooKeeper" refers to the paper (USENIX ATC 2010).
 //!
-//! Replicas that applied the same commands are equal, which the invariants of the core check. So each command is looked
-//! at only once, on the first member that applied it. What it changed for good must hold afterwards, whatever commands
-//! followed in the same step.
+//! The core's invariants already check that replicas with the same applied commands are identical, so each
+//! command is examined only once, on the first member to apply it. Its permanent effects must hold
+//! afterwards, regardless of which commands followed in the same step.
 
 mod refinement;
 pub(crate) mod specification;
@@ -18,63 +18,64 @@ use crate::{Ensemble, Tree};
 const SESSION: InvariantInfo = InvariantInfo {
     name: "session-once",
     source: "ZooKeeper §2.1",
-    about: "a session that has ended never lives again",
-    otherwise: "a client relies on a session that others saw end",
+    about: "a session that has ended is never revived",
+    otherwise: "a client relies on a session that other clients consider ended",
 };
 
 const EXPIRY: InvariantInfo = InvariantInfo {
     name: "session-expiry",
     source: "ZooKeeper §4.4",
-    about: "only the leader tracks time-outs, of all sessions, and it confirms no heartbeat of one that it expires",
-    otherwise: "a session never ends, or ends while its client relies on it",
+    about: "the leader alone tracks every session's timeout, and never confirms a heartbeat for a session \
+         that it is expiring",
+    otherwise: "a session never expires, or expires while its client still relies on it",
 };
 
 const EPHEMERAL: InvariantInfo = InvariantInfo {
     name: "ephemeral-nodes",
     source: "ZooKeeper §2.1",
-    about: "the ephemeral nodes of a session go with it",
-    otherwise: "a lock is held by a client that is gone",
+    about: "a session's ephemeral nodes are removed when it ends",
+    otherwise: "a dead client keeps holding its lock",
 };
 
 const WATCHES: InvariantInfo = InvariantInfo {
     name: "session-watches",
     source: "ZooKeeper §2.1",
-    about: "the watches of a session go with it",
-    otherwise: "watches of clients that are gone fill the memory",
+    about: "a session's watches are removed when it ends",
+    otherwise: "the watches of dead clients leak memory",
 };
 
 const EVENTS: InvariantInfo = InvariantInfo {
     name: "watch-delivery",
     source: "ZooKeeper §2.1",
     about: "a watch event is kept until the client has received it",
-    otherwise: "a client never hears of a change",
+    otherwise: "a client is never notified of a change",
 };
 
 const WRITES: InvariantInfo = InvariantInfo {
     name: "exactly-once-writes",
     source: "Ongaro's dissertation §6.3",
-    about: "a session remembers the number of its last write",
-    otherwise: "a write that is sent again is executed twice",
+    about: "a session records the sequence number of its last write",
+    otherwise: "a retried write is executed twice",
 };
 
 const ZXID: InvariantInfo = InvariantInfo {
     name: "monotonic-zxid",
     source: "ZooKeeper §4.4",
-    about: "the zxid of a member grows with the commands that it applies",
-    otherwise: "a client takes an old state for a new one",
+    about: "a member's zxid increases as it applies commands",
+    otherwise: "a client mistakes an old state for a new one",
 };
 
 const VERSIONS: InvariantInfo = InvariantInfo {
     name: "monotonic-versions",
     source: "ZooKeeper §2.2",
-    about: "the versions of a node never go back as long as it exists",
+    about: "a node's version numbers never decrease while the node exists",
     otherwise: "a conditional write succeeds although the node has changed",
 };
 
 const TREE: InvariantInfo = InvariantInfo {
     name: "consistent-tree",
     source: "ZooKeeper §2.1",
-    about: "each node has its parent, and nodes, sessions and watches say the same of each other",
+    about: "every node's parent exists, and nodes, sessions and watches reference each other consistently",
     otherwise: "nodes cannot be reached or removed",
 };
 
@@ -83,8 +84,9 @@ const FIRST_AUDIT: u64 = 8;
 /// After so many commands, the versions of another node are watched.
 const PROBE_EVERY: u64 = 64;
 
-/// The invariants of nodes that are members of the ensemble, or have sessions with it; with those of the Raft core.
-/// `member` returns the member, and `received` the number of the last watch event that a session of the node received.
+/// Returns the invariants for ensemble members and their client nodes, including the Raft core's. `member`
+/// returns a node's ensemble member, and `received` returns the number of the last watch event that one of
+/// the node's sessions received.
 pub fn invariants<N: 'static>(
     member: fn(&N) -> Option<&Ensemble>,
     received: fn(&N, SessionNumber) -> Option<u64>,
@@ -149,7 +151,7 @@ impl History {
         let (applied_before, zxid_before) = std::mem::replace(&mut self.members[position], (applied, zxid));
         // After a restart a member applies its log again.
         if applied > applied_before && zxid < zxid_before {
-            return ZXID.violated(format!("{id} is at zxid {zxid}, and was at {zxid_before} before"));
+            return ZXID.violated(format!("{id} is at zxid {zxid}, but was previously at {zxid_before}"));
         }
         if applied <= self.upto {
             return Ok(());
@@ -194,12 +196,13 @@ impl History {
             Action::Open(_) => {
                 let again = tree.sessions().find(|(session, _)| self.ended.contains(session));
                 again.map_or(Ok(()), |(session, _)| {
-                    SESSION.violated(format!("session {session} is alive, and it had ended"))
+                    SESSION.violated(format!("session {session} is alive, but had already ended"))
                 })
             }
             Action::Acknowledge(session, number) if reply.is_ok() => match client_of(*session) {
                 Some((client, received)) if received < *number => EVENTS.violated(format!(
-                    "the events of session {session} up to {number} were discarded, and its client {client} has received them up to {received}"
+                    "session {session}'s events up to {number} were discarded, but its client {client} \
+                     has only received events up to {received}"
                 )),
                 _ => Ok(()),
             },
@@ -207,7 +210,8 @@ impl History {
                 let (Some(session), Some(seq)) = (writer.session, writer.seq) else { return Ok(()) };
                 match tree.last_write(session) {
                     Some(last) if last < seq => WRITES.violated(format!(
-                        "session {session} has made write {seq}, and remembers {last} as its last one"
+                        "session {session} has executed write {seq}, but records {last} as its last \
+                         write"
                     )),
                     _ => Ok(()),
                 }
@@ -225,7 +229,7 @@ impl History {
         {
             let now = versions(&now);
             let before = versions(&before);
-            return VERSIONS.violated(format!("{path} has the versions {now:?}, and had {before:?}"));
+            return VERSIONS.violated(format!("{path} has versions {now:?}, but previously had {before:?}"));
         }
         self.probe = next.and_then(|path| Some((path.to_owned(), tree.stat(path)?)));
         Ok(())
@@ -253,14 +257,14 @@ fn path_of(action: &Action) -> Option<&str> {
 
 fn check_end(session: SessionNumber, tree: &Tree) -> Result<(), Violation> {
     if tree.timeout_ms(session).is_some() {
-        return SESSION.violated(format!("session {session} is alive, and it had ended"));
+        return SESSION.violated(format!("session {session} is alive, but had already ended"));
     }
     if let Some(path) = tree.node_of(session) {
         return EPHEMERAL
-            .violated(format!("session {session} has ended, and its ephemeral node {path} exists"));
+            .violated(format!("session {session} has ended, but its ephemeral node {path} still exists"));
     }
     if let Some(path) = tree.watch_of(session) {
-        return WATCHES.violated(format!("session {session} has ended, and its watch of {path} exists"));
+        return WATCHES.violated(format!("session {session} has ended, but its watch on {path} still exists"));
     }
     Ok(())
 }

@@ -1,5 +1,5 @@
-//! The tree behaves as its [specification](super::specification) says: both get the committed commands, and their
-//! replies and states are compared.
+//! Checks that the tree refines its [specification](super::specification) by applying the committed commands
+//! to both and comparing their responses and states.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -16,8 +16,8 @@ use crate::{Ensemble, Tree};
 const INFO: InvariantInfo = InvariantInfo {
     name: "sequential-specification",
     source: "ZooKeeper §2.2",
-    about: "each command has the reply, the effect and the watch events that the API defines",
-    otherwise: "all replicas agree on a wrong state",
+    about: "each command produces the response, state change and watch events that the API specifies",
+    otherwise: "all replicas agree on an incorrect state",
 };
 
 pub(super) fn invariant<N: 'static>(member: fn(&N) -> Option<&Ensemble>) -> Invariant<N> {

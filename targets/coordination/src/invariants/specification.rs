@@ -1,5 +1,6 @@
-//! The sequential specification of the service (ZooKeeper §2.1, §2.2), written to be plain and not fast. It shares no
-//! state and no logic with the [`Tree`] except the syntax of paths, and it leaves out the limits of sessions and watches.
+//! The service's sequential specification (ZooKeeper §2.1, §2.2), written for clarity rather than speed. It
+//! shares no state or logic with the [`Tree`] apart from path syntax, and omits the limits on sessions and
+//! watches.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -185,15 +186,15 @@ impl Specification {
         }
     }
 
-    /// The number of nodes and sessions, to which the time of [`compare`](Self::compare) is proportional.
+    /// Returns the number of nodes and sessions, which determines the cost of [`compare`](Self::compare).
     pub fn size(&self) -> u64 {
         (self.nodes.len() + self.sessions.len()) as u64
     }
 
-    /// Compares all that clients can see of a tree.
+    /// Compares a tree's client-visible state with the specification.
     ///
     /// # Errors
-    /// Fails at the first difference, which the error describes.
+    /// Fails with a description of the first difference.
     pub fn compare(&self, tree: &Tree) -> Result<(), String> {
         let watched =
             |session: &Session| session.watches.iter().map(|(path, ..)| path).collect::<BTreeSet<_>>().len();
@@ -238,7 +239,7 @@ impl Session {
         same("the number of events", &tree.unacknowledged_count(number), &self.unacknowledged.len())?;
         let is_confirmed = tree.query(&Query::Heartbeat(number, self.events)).is_ok();
         same("whether heartbeats are confirmed", &is_confirmed, &!tree.closing().contains(&number))?;
-        same("the time-out", &tree.timeout_ms(number), &Some(self.timeout_ms))?;
+        same("the timeout", &tree.timeout_ms(number), &Some(self.timeout_ms))?;
         same("the range of unacknowledged events", &tree.unacknowledged(number), &ends)?;
         same("the list of events", &tree.events_after(number, 0).unwrap_or_default(), &self.unacknowledged)?;
         same("the list after the last event", &tree.events_after(number, self.events), &Some(Vec::new()))
@@ -258,7 +259,7 @@ pub(super) fn shown(value: &impl Serialize) -> String {
     serde_json::to_string(value).unwrap_or_default()
 }
 
-/// An answer as JSON, or the name of the error with which a request is refused.
+/// Formats a response as JSON, or a rejection as its error name.
 pub(super) fn outcome<T: Serialize>(result: Result<&T, ErrorCode>) -> String {
     result.map_or_else(|code| format!("the error {}", code.name()), shown)
 }

@@ -24,14 +24,14 @@ pub enum BarrierOutcome {
     Failed(Refusal),
 }
 
-/// A client that waits at a barrier, which is a node.
+/// Waits at a barrier, which is represented by a tree node.
 ///
-/// Guarantees: a client passes only if the barrier was open at some time during its wait; if the barrier opens and
-/// stays open, every waiting client passes.
+/// Guarantees: a client passes only if the barrier was open at some point during its wait. If the barrier
+/// opens and stays open, every waiting client passes.
 ///
-/// Left out: a time-out, because it would break the first guarantee; and barriers that open and close again: a client
-/// may miss that, so use each path only once. After a client has passed, its watch stays until the node changes or the
-/// session ends, so remove the nodes of old barriers.
+/// Limitations: there is no timeout, because it would break the first guarantee. A client may miss a barrier
+/// that opens and closes again, so use each path only once. After a client passes, its watch remains until
+/// the node changes or the session ends, so remove old barrier nodes.
 #[derive(Debug)]
 pub struct Barrier {
     node: Option<WatchedNode>,
@@ -39,12 +39,12 @@ pub struct Barrier {
 }
 
 impl Barrier {
-    /// Starts to wait at the barrier with this path.
+    /// Starts waiting at the barrier at `path`.
     pub fn wait(path: impl Into<String>, opens: Opens, session: &mut Session) -> Self {
         Self { node: Some(WatchedNode::new(path, View::Existence, WatchMode::Once, session)), opens }
     }
 
-    /// Processes an event of the session. Returns the outcome, once.
+    /// Processes a session event. Returns the outcome exactly once.
     pub fn on(&mut self, event: &SessionEvent, session: &mut Session) -> Option<BarrierOutcome> {
         let outcome = match (self.node.as_mut()?.on(event, session)?, self.opens) {
             (Ok(CoordinationAnswer::Existence { stat: None }), Opens::WhenAbsent) => {

@@ -1,4 +1,4 @@
-//! A configuration value that every client follows.
+//! A configuration value that every client watches.
 
 use std::fmt;
 
@@ -11,9 +11,9 @@ use crate::client::{Session, SessionEvent};
 /// The outcome of reading a new value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ConfigurationOutcome {
-    /// A new value is in force: [`Configuration::value`].
+    /// A new value has taken effect; see [`Configuration::value`].
     InForce(Stat),
-    /// The value is malformed. The old one stays in force.
+    /// The value is malformed, so the old value remains in effect.
     Malformed {
         /// The stat of the node.
         stat: Stat,
@@ -24,13 +24,13 @@ pub enum ConfigurationOutcome {
     },
 }
 
-/// A node's value, kept up to date by a persistent watch. It is read again after every change, after a suspension of
-/// the session, and in a new session.
+/// A node's value, kept up to date by a persistent watch. The value is reread after every change, after the
+/// session is suspended, and in each new session.
 ///
-/// Guarantees: the value in force is never replaced by an older one; the last value comes into force if the ensemble is
-/// available and the value is valid. While the node does not exist, the old value stays in force.
+/// Guarantees: the current value is never replaced by an older one. The latest value takes effect if it is
+/// valid and the ensemble is available. While the node does not exist, the old value remains in effect.
 ///
-/// Left out: intermediate values may be skipped, and clients do not switch at the same time.
+/// Limitations: intermediate values may be skipped, and clients do not switch simultaneously.
 pub struct Configuration<T> {
     node: WatchedNode,
     parse: fn(&Value) -> Result<T, String>,
@@ -40,7 +40,7 @@ pub struct Configuration<T> {
 }
 
 impl<T> Configuration<T> {
-    /// Starts to follow the node with this path.
+    /// Starts watching the node at the given path.
     pub fn new(
         path: impl Into<String>,
         parse: fn(&Value) -> Result<T, String>,
@@ -50,22 +50,22 @@ impl<T> Configuration<T> {
         Self { node, parse, in_force: None, read: None }
     }
 
-    /// Continues in a new session. The value stays in force until a newer one is read.
+    /// Resumes in a new session. The current value remains in effect until a newer one is read.
     pub fn renew(&mut self, session: &mut Session) {
         self.node = WatchedNode::new(self.node.path(), View::Data, WatchMode::Persistent, session);
     }
 
-    /// The value in force.
+    /// Returns the value currently in effect.
     pub fn value(&self) -> Option<&T> {
         self.in_force.as_ref().map(|(value, _)| value)
     }
 
-    /// The stat of the node when this value was read.
+    /// Returns the node's metadata as of when the current value was read.
     pub fn stat(&self) -> Option<Stat> {
         self.in_force.as_ref().map(|(_, stat)| *stat)
     }
 
-    /// Processes an event of the session. After the session's end call [`renew`](Self::renew).
+    /// Processes a session event. Call [`renew`](Self::renew) after the session ends.
     pub fn on(&mut self, event: &SessionEvent, session: &mut Session) -> Option<ConfigurationOutcome> {
         let Ok(CoordinationAnswer::Got { value, stat }) = self.node.on(event, session)? else {
             return None;

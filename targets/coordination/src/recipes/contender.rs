@@ -58,17 +58,17 @@ impl Contender {
         Self { directory, node: None, step: Step::Creating(creation), is_leaving: false }
     }
 
-    /// The zxid that created the contender's node, once it is known.
+    /// Returns the zxid that created the contender's node, once known.
     pub fn created(&self) -> Option<Zxid> {
         self.node.as_ref().map(|(_, created)| *created)
     }
 
-    /// The path of the contender's node, once it is known.
+    /// Returns the path of the contender's node, once known.
     pub fn path(&self) -> Option<String> {
         self.node.as_ref().map(|(name, _)| format!("{}/{name}", self.directory))
     }
 
-    /// Whether the contender's node is known to be the lowest.
+    /// Returns whether the contender's node is known to be the lowest.
     pub fn is_first(&self) -> bool {
         matches!(self.step, Step::First)
     }
@@ -143,11 +143,13 @@ impl Contender {
         }
     }
 
-    /// Handles the list of contenders. Returns `First` if no node is lower than the own one, `Failed` after an error, and
-    /// `None` if the contender goes on: it watches its predecessor, or checks whether its own node still exists.
+    /// Handles the list of contenders. Returns `First` if this contender's node is the lowest, `Failed` on
+    /// error, and `None` if the contender continues by watching its predecessor or checking that its own node
+    /// still exists.
     ///
-    /// The list comes from a plain read, which sets no watch and may be stale. That is enough: numbers only increase, so a list
-    /// with the own node includes all lower nodes that still exist.
+    /// The list comes from a plain read, which sets no watch and may be stale. That is sufficient: numbers
+    /// only increase, so a list that contains this contender's node includes all lower nodes that still
+    /// exist.
     fn on_list(
         &mut self,
         result: &Result<CoordinationAnswer, Refusal>,
@@ -156,7 +158,7 @@ impl Contender {
         let names = match result {
             Ok(CoordinationAnswer::Listing { names, .. }) => names,
             Ok(answer) => return Some(ContenderOutcome::Failed(unexpected(answer))),
-            // A stale answer, from before the parent node was created.
+            // A stale response from before the parent node was created.
             Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist => &Vec::new(),
             Err(refusal) => return Some(ContenderOutcome::Failed(refusal.clone())),
         };
@@ -167,8 +169,8 @@ impl Contender {
         match predecessor {
             _ if !is_listed => {
                 let path = self.path().unwrap_or_default();
-                // A read that sets a watch goes through the log, so this answer cannot be stale. The client fills
-                // in `session` when it sends the request.
+                // A read that sets a watch goes through the log, so this response cannot be stale. The client
+                // fills in `session` when it sends the request.
                 let watch = Some(WatchMode::Once);
                 let call = session.ask(CoordinationRequest::Exists { path, watch, session: None });
                 self.step = Step::Finding(call);
@@ -202,8 +204,8 @@ impl Contender {
         }
     }
 
-    /// Handles the answer about the predecessor. A predecessor may have left before its turn, so the nodes are listed again
-    /// when it is gone.
+    /// Handles the response about the predecessor. A predecessor may leave before its turn, so the nodes are
+    /// listed again once it is gone.
     fn on_predecessor(
         &mut self,
         result: &Result<CoordinationAnswer, Refusal>,

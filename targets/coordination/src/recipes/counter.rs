@@ -16,8 +16,8 @@ pub enum CounterOutcome {
         /// The new stat of the counter's node.
         stat: Stat,
     },
-    /// A step failed. With a definite code nothing was added: the value is not an integer, the sum overflows, or the
-    /// session has ended.
+    /// A step failed. A definite error means that nothing was added, because the value is not an integer, the
+    /// sum overflows, or the session has ended.
     Failed(Refusal),
 }
 
@@ -29,14 +29,14 @@ enum Step {
     Done,
 }
 
-/// One addition to a counter, which is a node with an integer value. A missing node counts as 0 and is created.
+/// Adds to a counter, which is a node with an integer value. A missing node is treated as 0 and created.
 ///
-/// It reads value and version, and sets the sum if the version is unchanged; otherwise it starts again. Guarantees: no
-/// addition is lost or executed twice, because a set with an old version is refused, and a retried set is executed once
-/// thanks to its number in the session. A stale read only costs another attempt. Of several concurrent additions one
-/// succeeds in each round, so all finish.
+/// The recipe reads the value and version, writes the sum if the version is unchanged, and retries otherwise.
+/// Guarantees: no addition is lost or executed twice, because a write with a stale version is rejected and a
+/// retried write is deduplicated by its sequence number. A stale read only costs another attempt. One of any
+/// concurrent additions succeeds in each round, so all eventually complete.
 ///
-/// Left out: fairness, and high rates of additions, for which the service is not suited.
+/// Limitations: there is no fairness guarantee, and the service is not suited to high update rates.
 #[derive(Debug)]
 pub struct Counter {
     path: String,
@@ -52,7 +52,7 @@ impl Counter {
         counter
     }
 
-    /// Processes an event of the session. Returns the outcome, once.
+    /// Processes a session event. Returns the outcome exactly once.
     pub fn on(&mut self, event: &SessionEvent, session: &mut Session) -> Option<CounterOutcome> {
         let outcome = match &mut self.step {
             Step::Reading(call) => {

@@ -8,11 +8,11 @@ use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, 
 use super::unexpected;
 use crate::client::{CallId, Session, SessionEvent};
 
-/// A node that is being created.
+/// An in-progress node creation.
 ///
-/// The node itself is created once, thanks to the number of the write. If a parent is missing, the parents are created
-/// as persistent nodes, in order, and then the node is tried again. Created parents stay even if the node fails in the
-/// end.
+/// The write's sequence number ensures that the node itself is created only once. Any missing parents are
+/// created in order as persistent nodes, and the creation is then retried. The parents remain even if the
+/// creation ultimately fails.
 #[derive(Debug)]
 pub struct Creation {
     path: String,
@@ -24,14 +24,14 @@ pub struct Creation {
 }
 
 impl Creation {
-    /// Starts to create a node.
+    /// Starts creating a node.
     pub fn new(path: impl Into<String>, value: Value, mode: CreateMode, session: &mut Session) -> Self {
         let mut creation = Self { path: path.into(), value, mode, parents: VecDeque::new(), call: None };
         creation.ask(session);
         creation
     }
 
-    /// Processes an event of the session. Returns the node's path and stat, or an error; once.
+    /// Processes a session event. Returns the node's path and metadata, or an error, exactly once.
     pub fn on(
         &mut self,
         event: &SessionEvent,

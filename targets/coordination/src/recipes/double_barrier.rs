@@ -35,15 +35,15 @@ enum Step {
     Done,
 }
 
-/// A client of a double barrier. When `size` nodes exist under the barrier's node, `ready` is created and all enter.
-/// When all these nodes are removed, all leave.
+/// A participant in a double barrier. Once `size` nodes exist under the barrier's node, `ready` is created
+/// and all clients enter. Once all of those nodes are removed, all clients leave.
 ///
-/// Guarantees: no client has entered before `size` different names existed at the same time; no client has left before
-/// every client that entered has started to leave or lost its session.
+/// Guarantees: no client enters until `size` distinct names have existed simultaneously, and no client leaves
+/// until every client that entered has started leaving or lost its session.
 ///
-/// Left out: using a barrier or a name twice. In ZooKeeper's recipe clients that leave wait for a single node; here
-/// each client removes its node at once and watches all others. This is simpler, but each removal wakes all clients, so
-/// it is meant for tens of clients.
+/// Limitations: barriers and names cannot be reused. In ZooKeeper's recipe, a leaving client waits on a
+/// single node, whereas here each client removes its node immediately and watches all the others. This is
+/// simpler, but every removal wakes all clients, so it only scales to tens of clients.
 #[derive(Debug)]
 pub struct DoubleBarrier {
     directory: String,
@@ -55,7 +55,7 @@ pub struct DoubleBarrier {
 const READY: &str = "ready";
 
 impl DoubleBarrier {
-    /// Starts to enter. The name is a component of a path, other than `ready`.
+    /// Starts entering the barrier. The name must be a path component other than `ready`.
     pub fn enter(
         directory: impl Into<String>,
         name: impl Into<String>,
@@ -69,7 +69,7 @@ impl DoubleBarrier {
         Self { directory, name, size, step: Step::Creating(creation) }
     }
 
-    /// Starts to leave. Has no effect unless the client has entered.
+    /// Starts leaving the barrier. Has no effect unless the client has entered.
     pub fn leave(&mut self, session: &mut Session) {
         if matches!(self.step, Step::Entered) {
             let path = format!("{}/{}", self.directory, self.name);
@@ -78,7 +78,7 @@ impl DoubleBarrier {
         }
     }
 
-    /// Processes an event of the session. Returns one outcome for entering and one for leaving.
+    /// Processes a session event. Returns one outcome for entering and one for leaving.
     pub fn on(&mut self, event: &SessionEvent, session: &mut Session) -> Option<DoubleBarrierOutcome> {
         let outcome = match self.step {
             Step::Creating(_) => self.on_creating(event, session),

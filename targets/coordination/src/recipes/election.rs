@@ -16,22 +16,22 @@ pub enum ElectionOutcome {
     },
     /// The candidate has resigned or withdrawn.
     Resigned,
-    /// Another client removed the candidate's node: it is neither leader nor candidate any more.
+    /// Another client removed the candidate's node, so it is no longer the leader or a candidate.
     Lost,
     /// A step failed. The candidate's node, if it exists, is removed with the session.
     Failed(Refusal),
 }
 
-/// One candidate. Each candidate has an ephemeral sequential node under the election's node; the lowest is the leader,
-/// and each other candidate watches its predecessor.
+/// A candidate in a leader election. Each candidate creates an ephemeral sequential node under the election's
+/// node. The lowest is the leader, and every other candidate watches its predecessor.
 ///
-/// Guarantees: among the candidates with live sessions at most one is elected; the epoch, which is the zxid that
-/// created the candidate's node, increases from leader to leader; if there are candidates and the ensemble is
-/// available, one is elected within a session time-out.
+/// Guarantees: at most one candidate with a live session is elected. The epoch, which is the zxid that
+/// created the candidate's node, increases with each leader. If there are candidates and the ensemble is
+/// available, one is elected within a session timeout.
 ///
-/// Left out: a leader cannot always know whether it still leads, because its session may have ended while its process
-/// was paused. So its writes must be fenced with the epoch: put them in a `multi` with a `check` of a node that each
-/// new leader sets.
+/// Limitations: a leader cannot always tell whether it is still the leader, because its session may have
+/// expired while its process was paused. Its writes must therefore be fenced with the epoch: put them in a
+/// `multi` with a `check` on a node that each new leader sets.
 #[derive(Debug)]
 pub struct Election {
     contender: Contender,
@@ -43,12 +43,12 @@ impl Election {
         Self { contender: Contender::join(directory, candidate, session) }
     }
 
-    /// The epoch while the candidate is the leader. The caller must check whether the session is alive.
+    /// Returns the epoch while the candidate is the leader. The caller must check that the session is alive.
     pub fn epoch(&self) -> Option<Zxid> {
         if self.contender.is_first() { self.contender.created() } else { None }
     }
 
-    /// The path of the candidate's node, once it is known.
+    /// Returns the path of the candidate's node, once known.
     pub fn path(&self) -> Option<String> {
         self.contender.path()
     }
@@ -58,7 +58,7 @@ impl Election {
         self.contender.leave(session);
     }
 
-    /// Processes an event of the session.
+    /// Processes a session event.
     pub fn on(&mut self, event: &SessionEvent, session: &mut Session) -> Option<ElectionOutcome> {
         Some(match self.contender.on(event, session)? {
             ContenderOutcome::First => {
@@ -71,7 +71,7 @@ impl Election {
     }
 }
 
-/// The leader's name among the children of an election's node.
+/// Returns the leader's name, given the children of an election's node.
 pub fn first(names: &[String]) -> Option<&String> {
     names.iter().filter_map(|name| Some((super::contender::number(name)?, name))).min().map(|(_, name)| name)
 }

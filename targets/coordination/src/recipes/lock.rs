@@ -16,21 +16,21 @@ pub enum LockOutcome {
     },
     /// The lock was released, or the wait was cancelled.
     Released,
-    /// Another client removed the node: the lock is neither held nor waited for any more.
+    /// Another client removed the node, so this client no longer holds or awaits the lock.
     Lost,
     /// A step failed. The node, if it exists, is removed with the session.
     Failed(Refusal),
 }
 
-/// A client that acquires a lock. Each client has an ephemeral sequential node under the lock's node; the lowest is the
-/// holder.
+/// A distributed lock. Each client creates an ephemeral sequential node under the lock's node, and the lowest
+/// holds the lock.
 ///
-/// Guarantees: among the clients with live sessions at most one holds the lock; clients get it in order of arrival; the
-/// token, which is the zxid that created the holder's node, increases from holder to holder. When the holder's session
-/// ends, the next client gets the lock. A paused holder may not notice that, so it must send its token to the protected
-/// resource, which must reject lower tokens (fencing).
+/// Guarantees: at most one client with a live session holds the lock, and clients acquire it in arrival
+/// order. The token, which is the zxid that created the holder's node, increases with each holder. When the
+/// holder's session ends, the lock passes to the next client. A paused holder may not notice, so it must send
+/// its token to the protected resource, which must reject lower tokens (fencing).
 ///
-/// Left out: reentrancy, read locks, and a time-out: call [`release`](Self::release) to stop waiting.
+/// Not implemented: reentrancy, read locks and timeouts. Call [`release`](Self::release) to stop waiting.
 #[derive(Debug)]
 pub struct Lock {
     contender: Contender,
@@ -42,7 +42,7 @@ impl Lock {
         Self { contender: Contender::join(directory, holder, session) }
     }
 
-    /// The token while the lock is held. The caller must check whether the session is alive.
+    /// Returns the token while the lock is held. The caller must check that the session is alive.
     pub fn token(&self) -> Option<Zxid> {
         if self.contender.is_first() { self.contender.created() } else { None }
     }
@@ -52,7 +52,7 @@ impl Lock {
         self.contender.leave(session);
     }
 
-    /// Processes an event of the session.
+    /// Processes a session event.
     pub fn on(&mut self, event: &SessionEvent, session: &mut Session) -> Option<LockOutcome> {
         Some(match self.contender.on(event, session)? {
             ContenderOutcome::First => {

@@ -27,13 +27,14 @@ enum Step {
     Done,
 }
 
-/// One member: an ephemeral node with its name under the group's node.
+/// A group member, represented by an ephemeral node with the member's name under the group's node.
 ///
-/// Guarantees: a member is listed from when it has joined until it leaves or its session ends. If another session still
-/// uses the name, this one waits for it; if this session uses it already, it has joined. After leaving, the name is not
-/// listed, whichever session had joined with it.
+/// Guarantees: a member is listed from the time it joins until it leaves or its session ends. If another
+/// session is still using the name, the join waits; if this session already uses it, the join succeeds. After
+/// a leave, the name is no longer listed, regardless of which session joined with it.
 ///
-/// Left out: two members with the same name in one session; if one of them leaves, both have left.
+/// Limitations: two members with the same name in one session are not distinguished, so if one leaves, both
+/// do.
 #[derive(Debug)]
 pub struct Membership {
     path: String,
@@ -50,7 +51,7 @@ impl Membership {
         Self { path, value, step: Step::Creating(creation), is_leaving: false }
     }
 
-    /// Leaves the group for a name with which another session may have joined.
+    /// Removes a name from the group, even if another session joined with it.
     pub fn leave_by_name(directory: &str, name: &str, session: &mut Session) -> Self {
         let path = format!("{directory}/{name}");
         let mut membership = Self { path, value: Value::Null, step: Step::Joined, is_leaving: false };
@@ -58,7 +59,7 @@ impl Membership {
         membership
     }
 
-    /// Whether the member is known to be in the group.
+    /// Returns whether the member is known to be in the group.
     pub fn is_joined(&self) -> bool {
         matches!(self.step, Step::Joined)
     }
@@ -79,7 +80,7 @@ impl Membership {
         }
     }
 
-    /// Processes an event of the session.
+    /// Processes a session event.
     pub fn on(&mut self, event: &SessionEvent, session: &mut Session) -> Option<MembershipOutcome> {
         let outcome = match &mut self.step {
             Step::Creating(creation) => match creation.on(event, session)? {
@@ -161,17 +162,17 @@ pub struct Members {
 }
 
 impl Members {
-    /// Starts to follow the group under this node.
+    /// Starts watching the group under `directory`.
     pub fn new(directory: impl Into<String>, session: &mut Session) -> Self {
         Self { node: WatchedNode::new(directory, View::Children, WatchMode::Once, session), names: None }
     }
 
-    /// The names in the last list, in order.
+    /// Returns the names from the latest listing, in order.
     pub fn names(&self) -> Option<&[String]> {
         self.names.as_deref()
     }
 
-    /// Processes an event of the session. Returns each list that differs from the previous one.
+    /// Processes a session event. Returns the new listing whenever it changes.
     pub fn on(
         &mut self,
         event: &SessionEvent,

@@ -1,24 +1,25 @@
-//! Recipes on top of a [`Session`](crate::client::Session): locks, elections, barriers, queues.
+//! Recipes built on a [`Session`](crate::client::Session): locks, elections, barriers and queues.
 //!
-//! The sources are ZooKeeper's page *Recipes and Solutions* and §2.4 of the paper. A recipe is a value. It starts when
-//! it is created with a session. Pass every [`SessionEvent`](crate::client::SessionEvent) of the session to its `on`, which
-//! may return an outcome. Several recipes can share a session. The documentation of each recipe states its guarantees
-//! and limits. In common:
+//! They follow ZooKeeper's *Recipes and Solutions* page and §2.4 of the paper. A recipe is a value that
+//! starts running when it is created with a session. Pass every [`SessionEvent`](crate::client::SessionEvent)
+//! to the recipe's `on` method, which may return an outcome. Several recipes can share a session. Each recipe
+//! documents its own guarantees and limitations, and the following apply to all of them:
 //!
-//! - A recipe belongs to one session. When the session ends, the recipe fails, and a new session needs a new recipe. (A
-//!   [`Configuration`] is renewed instead, and keeps its value.)
-//! - A failed step gives `Failed` with the error. Its code says whether the step certainly had no effect.
-//! - Reads that set a watch go through the log, whatever `reads` says. A recipe uses a plain read only where a stale
-//!   answer does no damage, and says why.
-//! - A watch may fire before the read that set it is answered. Then the read is repeated.
-//! - Missing parents are created.
+//! - A recipe belongs to one session and fails when that session ends, so a new session requires a new
+//!   recipe. The exception is [`Configuration`], which is renewed and keeps its value.
+//! - A failed step returns `Failed` with the error, whose code indicates whether the step definitely had no
+//!   effect.
+//! - Reads that set a watch go through the log, regardless of the `reads` option. A recipe uses a plain read
+//!   only where a stale result is harmless, and documents why.
+//! - If a watch fires before the read that set it completes, the read is retried.
+//! - Missing parents are created automatically.
 //!
 //! | recipe | file | watches |
 //! |---|---|---|
 //! | [`Lock`], with a fencing token | `lock` | the predecessor |
 //! | [`Election`], with an epoch | `election` | the predecessor |
 //! | [`Barrier`] | `barrier` | the barrier's node |
-//! | [`DoubleBarrier`] | `double_barrier` | the nodes of those who entered |
+//! | [`DoubleBarrier`] | `double_barrier` | the participants' nodes |
 //! | [`Counter`] | `counter` | nothing |
 //! | [`Configuration`] | `configuration` | the node, persistently |
 //! | [`Membership`], [`Members`] | `membership` | the group |
@@ -49,7 +50,7 @@ use ordalia_vocabulary::coordination::CoordinationAnswer;
 pub use queue::{Dequeue, DequeueOutcome, Enqueue, EnqueueOutcome};
 pub use watched_node::{View, WatchedNode};
 
-/// The error for an answer of the wrong type. The effect of the request is unknown.
+/// Returns the error for a response of the wrong type. The request is indeterminate.
 fn unexpected(answer: &CoordinationAnswer) -> Refusal {
     Refusal::new(ErrorCode::Crash, format!("unexpected answer: {answer:?}"))
 }

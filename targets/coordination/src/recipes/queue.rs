@@ -18,26 +18,26 @@ pub enum EnqueueOutcome {
         /// The path of the element's node.
         path: String,
     },
-    /// The element was not appended. If the error code is indefinite, it is unknown whether it was.
+    /// The append failed. Unless the error is definite, the element may still have been appended.
     Failed(Refusal),
 }
 
 /// Appends one element to a queue, as a persistent sequential node under the queue's node.
 ///
-/// Guarantees: the element is appended once, after all elements whose appending had finished before.
+/// Guarantees: the element is appended once, behind every element whose append had already completed.
 #[derive(Debug)]
 pub struct Enqueue {
     creation: Creation,
 }
 
 impl Enqueue {
-    /// Starts to append an element.
+    /// Starts appending an element.
     pub fn new(directory: &str, value: Value, session: &mut Session) -> Self {
         let path = format!("{directory}/{PREFIX}");
         Self { creation: Creation::new(path, value, CreateMode::Sequential, session) }
     }
 
-    /// Processes an event of the session. Returns the outcome, once.
+    /// Processes a session event. Returns the outcome exactly once.
     pub fn on(&mut self, event: &SessionEvent, session: &mut Session) -> Option<EnqueueOutcome> {
         Some(match self.creation.on(event, session)? {
             Ok((path, _)) => EnqueueOutcome::Enqueued { path },
@@ -46,14 +46,14 @@ impl Enqueue {
     }
 }
 
-/// The outcome of taking an element.
+/// The outcome of a dequeue.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DequeueOutcome {
     /// The first element, which was removed from the queue.
     Taken(Value),
     /// The queue is empty.
     Empty,
-    /// A step failed. With an indefinite code an element may have been removed; then it is lost.
+    /// A step failed. Unless the error is definite, an element may have been removed and lost.
     Failed(Refusal),
 }
 
@@ -65,13 +65,14 @@ enum Step {
     Done,
 }
 
-/// Takes the first element of a queue: reads the lowest node and removes it if its version is unchanged. If another
-/// client was faster, it tries the next node.
+/// Dequeues the first element by reading the lowest node and removing it if its version is unchanged. If
+/// another client wins the race, the recipe tries the next node.
 ///
-/// Guarantees: each element is taken at most once, and it was the first when it was removed. Stale lists and reads only
-/// cost another attempt, with one exception: the outcome `Empty` is only as fresh as the ensemble's reads are.
+/// Guarantees: each element is dequeued at most once, and only from the head of the queue. Stale listings and
+/// reads only cost another attempt, except that an `Empty` outcome is only as fresh as the ensemble's reads.
 ///
-/// Left out: waiting for an element, and returning an element to the queue if the client crashes after the removal.
+/// Not implemented: blocking until an element arrives, and requeueing an element if the client crashes after
+/// removing it.
 #[derive(Debug)]
 pub struct Dequeue {
     directory: String,
@@ -81,14 +82,14 @@ pub struct Dequeue {
 }
 
 impl Dequeue {
-    /// Starts to take the first element of the queue under this node.
+    /// Starts dequeuing from the queue under `directory`.
     pub fn new(directory: impl Into<String>, session: &mut Session) -> Self {
         let mut dequeue = Self { directory: directory.into(), names: VecDeque::new(), step: Step::Done };
         dequeue.list(session);
         dequeue
     }
 
-    /// Processes an event of the session. Returns the outcome, once.
+    /// Processes a session event. Returns the outcome exactly once.
     pub fn on(&mut self, event: &SessionEvent, session: &mut Session) -> Option<DequeueOutcome> {
         let outcome = match &mut self.step {
             Step::Listing(call) => {

@@ -5,7 +5,7 @@ use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, 
 
 use crate::client::{CallId, Session, SessionEvent};
 
-/// What is read of a node.
+/// Which aspect of a node to read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum View {
     /// The value of the node.
@@ -16,11 +16,11 @@ pub enum View {
     Children,
 }
 
-/// A node that is read, and read again after each watch event and after a suspension of the session.
+/// A node that is reread after each watch event and after the session is suspended.
 ///
-/// Guarantees: after every change there is an answer that is not older than the change. Several changes may lead to one
-/// answer, and an answer may be repeated. If the node does not exist, it returns an error for its value or children,
-/// and waits for the node.
+/// Guarantees: every change is followed by a result that is at least as recent. Several changes may be
+/// coalesced into one result, and a result may be delivered more than once. If the node does not exist,
+/// reading its value or children returns an error, and the recipe waits for the node to be created.
 #[derive(Debug)]
 pub struct WatchedNode {
     path: String,
@@ -34,8 +34,8 @@ pub struct WatchedNode {
 }
 
 impl WatchedNode {
-    /// Starts to read. A persistent watch reports every change of an existing node; a one-shot watch causes fewer
-    /// events.
+    /// Starts reading the node. A persistent watch reports every change to an existing node; a one-shot watch
+    /// generates fewer events.
     pub fn new(path: impl Into<String>, view: View, mode: WatchMode, session: &mut Session) -> Self {
         let path = path.into();
         let mut node = Self { path, view, mode, call: None, is_waiting: false, is_stale: false };
@@ -43,12 +43,12 @@ impl WatchedNode {
         node
     }
 
-    /// The path of the node.
+    /// Returns the node's path.
     pub fn path(&self) -> &str {
         &self.path
     }
 
-    /// Processes an event of the session. Returns each answer.
+    /// Processes a session event. Returns each read result.
     pub fn on(
         &mut self,
         event: &SessionEvent,

@@ -1,4 +1,4 @@
-//! What the invariants read of a tree, and its consistency as a whole.
+//! Accessors for the invariants, and a consistency check of the whole tree.
 
 use std::collections::BTreeSet;
 
@@ -52,7 +52,7 @@ impl Tree {
             let is_foreign = |path: &&String| self.stat(path).and_then(|stat| stat.owner) != Some(*number);
             if let Some(path) = session.owned.iter().find(is_foreign) {
                 return Err(format!(
-                    "session {number} will remove {path} when it ends, but has no such node"
+                    "session {number} will remove {path} when it ends, but does not own that node"
                 ));
             }
         }
@@ -63,7 +63,7 @@ impl Tree {
             ("watches", self.watches.len(), sum(|session| session.watched.len())),
         ] {
             if found != expected {
-                return Err(format!("the tree has {found} {what}, and its sessions have {expected}"));
+                return Err(format!("the tree has {found} {what}, but its sessions have {expected}"));
             }
         }
         Ok(())
@@ -73,18 +73,19 @@ impl Tree {
         if let Some((above, name)) = path::split(path)
             && !self.nodes.get(above).is_some_and(|parent| parent.children.contains(name))
         {
-            return Err(format!("{path} exists, but is no child of {above}"));
+            return Err(format!("{path} exists, but is not a child of {above}"));
         }
         let Stat { created, modified, owner, .. } = node.stat;
         if created > modified || modified > self.zxid {
             let last = self.zxid;
             return Err(format!(
-                "{path} was created by {created} and set by {modified}, the last zxid is {last}"
+                "{path} was created at zxid {created} and modified at {modified}, but the last zxid is \
+                 {last}"
             ));
         }
         match owner {
             Some(owner) if !self.sessions.get(&owner).is_some_and(|session| session.owned.contains(path)) => {
-                Err(format!("{path} is a node of session {owner}, which does not have it"))
+                Err(format!("{path} is owned by session {owner}, which has no record of it"))
             }
             _ => Ok(()),
         }
@@ -97,5 +98,5 @@ fn audit_events(number: SessionNumber, session: &Session) -> Result<(), String> 
         return Ok(());
     }
     let last = session.last_event;
-    Err(format!("the events of session {number} have a gap, or do not end with its last one, {last}"))
+    Err(format!("session {number}'s events have a gap or do not end with its last event, {last}"))
 }

@@ -16,7 +16,7 @@ pub struct Command {
     /// What the command does.
     #[serde(rename = "d")]
     pub action: Action,
-    /// The defects planted in the node that proposed the command.
+    /// The bugs planted in the node that proposed the command.
     #[serde(rename = "b", default, skip_serializing_if = "Bugs::is_empty")]
     pub bugs: Bugs,
 }
@@ -24,7 +24,7 @@ pub struct Command {
 /// What a command does.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Action {
-    /// Opens a session with this time-out in ms. Its number is the zxid of this command.
+    /// Opens a session with the given timeout in ms. The session number is this command's zxid.
     #[serde(rename = "o")]
     Open(u64),
     /// Closes a session for its client.
@@ -36,7 +36,7 @@ pub enum Action {
         /// The session that expires.
         #[serde(rename = "s")]
         session: SessionNumber,
-        /// Ephemeral nodes up to this zxid stay; 0 except with a planted defect.
+        /// Ephemeral nodes created up to this zxid are kept. Always 0 unless a bug is planted.
         #[serde(rename = "f", default)]
         leader_since: Zxid,
     },
@@ -46,7 +46,7 @@ pub enum Action {
     /// One write.
     #[serde(rename = "w")]
     Write(WriteOp, Writer),
-    /// Several writes, all or none.
+    /// Several writes, applied atomically.
     #[serde(rename = "m")]
     Multi(Vec<WriteOp>, Writer),
     /// Sets a value, and creates the missing nodes of the path.
@@ -58,20 +58,20 @@ pub enum Action {
     /// Reads a node and sets a watch.
     #[serde(rename = "l")]
     Watch {
-        /// The session that gets the events.
+        /// The session that receives the events.
         #[serde(rename = "s")]
         session: SessionNumber,
         /// The watched path.
         #[serde(rename = "p")]
         path: String,
-        /// What is read.
+        /// Which aspect of the node to read.
         #[serde(rename = "v")]
         view: View,
         /// Whether the watch fires once or persistently.
         #[serde(rename = "m")]
         mode: WatchMode,
     },
-    /// Removes a session's watches of a path.
+    /// Removes a session's watches on a path.
     #[serde(rename = "u")]
     Unwatch(SessionNumber, String),
 }
@@ -87,7 +87,7 @@ pub struct Writer {
     pub seq: Option<u64>,
 }
 
-/// What is read of a node.
+/// Which aspect of a node to read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum View {
     /// The value of the node.

@@ -1,10 +1,10 @@
-//! The replicated state: the tree of nodes, the sessions, the watches.
+//! The replicated state: the node tree, sessions and watches.
 //!
-//! A command that changes something gets the next *zxid*; a refused command gets none and changes nothing. Watches and
-//! their events are part of the state, so any member can send a client the events that it has missed. A read with a
-//! watch reads and sets the watch in one command, so no change can happen between the two.
+//! Each command that modifies the state is assigned the next *zxid*; a rejected command has no zxid and no
+//! effect. Watches and their events are part of the state, so any member can send a client the events that it
+//! missed. A read sets its watch in the same command, so no change can occur between the two.
 //!
-//! The cost of a command is logarithmic in the number of nodes, because every member applies every command.
+//! Every member applies every command, so a command's cost is kept logarithmic in the number of nodes.
 
 mod audit;
 pub mod command;
@@ -45,8 +45,9 @@ pub struct Tree {
     watches: Watches,
     /// Not replicated: the changes that this member has not processed yet.
     changes: Changes,
-    /// Not replicated: the sessions whose end this node, as the leader, has proposed. It confirms no more heartbeats of
-    /// them. Otherwise such a session could end before a time-out has passed since its last confirmed heartbeat.
+    /// Not replicated: the sessions that this node, as leader, has proposed to close. It stops acknowledging
+    /// their heartbeats; otherwise a session could end less than one timeout after its last acknowledged
+    /// heartbeat.
     closing: BTreeSet<SessionNumber>,
     /// Not replicated: the defects planted in the current command.
     bugs: Bugs,
@@ -71,37 +72,37 @@ pub(crate) fn expired(session: SessionNumber) -> Refusal {
 }
 
 impl Tree {
-    /// The last zxid.
+    /// Returns the last zxid.
     pub fn zxid(&self) -> Zxid {
         self.zxid
     }
 
-    /// The number of nodes, including the root.
+    /// Returns the number of nodes, including the root.
     pub fn node_count(&self) -> usize {
         self.nodes.len()
     }
 
-    /// The number of watched paths, summed over all sessions.
+    /// Returns the number of watched paths, summed over all sessions.
     pub fn watch_count(&self) -> usize {
         self.watches.len()
     }
 
-    /// The sessions and their time-outs in ms, in order.
+    /// Iterates over the sessions in order, with their timeouts in ms.
     pub fn sessions(&self) -> impl ExactSizeIterator<Item = (SessionNumber, u64)> {
         self.sessions.iter().map(|(session, state)| (*session, state.timeout_ms))
     }
 
-    /// A session's time-out in ms, if it is alive.
+    /// Returns a live session's timeout in ms.
     pub fn timeout_ms(&self, session: SessionNumber) -> Option<u64> {
         self.sessions.get(&session).map(|session| session.timeout_ms)
     }
 
-    /// A session's events after a number, if it is alive.
+    /// Returns a live session's events after the given event number.
     pub fn events_after(&self, session: SessionNumber, number: u64) -> Option<Vec<Event>> {
         self.sessions.get(&session).map(|session| session.events_after(number))
     }
 
-    /// The numbers of the first and the last event that a session has not acknowledged.
+    /// Returns the numbers of a session's first and last unacknowledged events.
     pub fn unacknowledged(&self, session: SessionNumber) -> Option<(u64, u64)> {
         let outbox = &self.sessions.get(&session)?.outbox;
         Some((outbox.front()?.number, outbox.back()?.number))

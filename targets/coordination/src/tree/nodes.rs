@@ -26,7 +26,7 @@ impl Node {
     }
 }
 
-/// One changed node, for watches and for the sessions that own ephemeral nodes.
+/// A change to one node, used to fire watches and update the sessions that own ephemeral nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Touched {
     /// The path of the node.
@@ -95,13 +95,14 @@ impl Nodes {
         self.map.iter()
     }
 
-    /// The node at a path.
+    /// Returns the node at `path`.
     pub fn find(&self, path: &str) -> Result<&Node, Refusal> {
         path::check(path)?;
         self.map.get(path).map_or_else(|| absent(path), Ok)
     }
 
-    /// Adds a node of a snapshot if its path and parent are valid, because the snapshot may be damaged.
+    /// Restores a node from a snapshot, provided that its path and parent are valid, since the snapshot may
+    /// be corrupt.
     pub fn restore(&mut self, path: &str, node: Node) {
         if path == "/" {
             let children = self.map.get_mut("/").map(|root| std::mem::take(&mut root.children));
@@ -169,7 +170,7 @@ impl Nodes {
         free.map_or_else(|| refuse(ErrorCode::MalformedRequest, "there are no numbers left"), Ok)
     }
 
-    /// A planted defect: the next sequential number is the number of siblings.
+    /// Implements a planted bug that uses the sibling count as the next sequence number.
     pub fn count_siblings(&mut self, beginning: &str) {
         let above = path::split(beginning).map_or("/", |(parent, _)| parent);
         if let Some(parent) = self.map.get_mut(above) {
@@ -230,7 +231,7 @@ impl Nodes {
         compare(path, version, self.find(path)?.stat.version)
     }
 
-    /// Undoes the edits of a refused command.
+    /// Rolls back a rejected command's edits.
     pub fn undo(&mut self, edits: Edits) {
         for undo in edits.undo.into_iter().rev() {
             match undo {

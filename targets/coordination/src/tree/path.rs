@@ -2,15 +2,15 @@
 
 use ordalia_node::{ErrorCode, Refusal};
 
-/// The longest path, in bytes.
+/// The maximum path length in bytes.
 pub const MAX_PATH_BYTES: usize = 4096;
-/// The longest component, in bytes.
+/// The maximum length of a path component in bytes.
 pub const MAX_COMPONENT_BYTES: usize = 255;
 
-/// Checks that a text is a valid path.
+/// Checks that a string is a valid path.
 ///
 /// # Errors
-/// Fails if the path is invalid. The message says what was expected.
+/// Fails if the path is invalid. The message describes what was expected.
 pub fn check(path: &str) -> Result<(), Refusal> {
     let wrong = |expected: &str| {
         let found: String = path.chars().take(80).collect();
@@ -35,7 +35,8 @@ pub fn check(path: &str) -> Result<(), Refusal> {
     Ok(())
 }
 
-/// The parent and the last component; `None` for the root. The path must be valid, or a prefix of a valid one.
+/// Splits a path into its parent and last component, or returns `None` for the root. The path must be valid
+/// or a prefix of a valid path.
 pub fn split(path: &str) -> Option<(&str, &str)> {
     let (parent, name) = path.rsplit_once('/')?;
     match (parent, name) {
@@ -45,7 +46,8 @@ pub fn split(path: &str) -> Option<(&str, &str)> {
     }
 }
 
-/// All paths from below the root down to a valid path, which is included.
+/// Iterates over a valid path's ancestors from the top down, excluding the root and including the path
+/// itself.
 pub fn down_to(path: &str) -> impl Iterator<Item = &str> {
     let inner = path.match_indices('/').skip(1).map(|(end, _)| &path[..end]);
     inner.chain((path != "/").then_some(path))

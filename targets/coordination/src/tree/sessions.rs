@@ -13,7 +13,7 @@ pub(crate) const MAX_SESSIONS: usize = 10_000;
 pub(crate) const MAX_WATCHES: usize = 10_000;
 /// The maximum of unacknowledged events per session; the leader expires a session with more.
 pub(crate) const MAX_OUTBOX: usize = 10_000;
-/// The shortest and the longest time-out of a session, in ms.
+/// The allowed range of session timeouts, in ms.
 pub const TIMEOUTS_MS: std::ops::RangeInclusive<u64> = 200..=600_000;
 
 /// One session.
@@ -52,7 +52,7 @@ impl Session {
         }
     }
 
-    /// The events after a number.
+    /// Returns the events after the given event number.
     pub fn events_after(&self, number: u64) -> Vec<Event> {
         let known = self.outbox.partition_point(|event| event.number <= number);
         self.outbox.iter().skip(known).cloned().collect()
@@ -66,7 +66,7 @@ impl Session {
     }
 }
 
-/// Changes of sessions and nodes that this member has not processed yet. Not replicated.
+/// Changes to sessions and nodes that this member has not processed yet. These are not replicated.
 #[derive(Clone, Debug, Default)]
 pub struct Changes {
     /// The sessions that have new events.
@@ -84,7 +84,7 @@ pub struct Changes {
 }
 
 impl Changes {
-    /// Whether there are no changes.
+    /// Returns whether there are no changes.
     pub fn is_empty(&self) -> bool {
         let Self { notified, opened, ended, touched, replaced, points: _ } = self;
         notified.is_empty() && opened.is_empty() && ended.is_empty() && touched.is_empty() && !replaced

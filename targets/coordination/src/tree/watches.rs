@@ -44,7 +44,7 @@ pub(crate) struct Watches {
 }
 
 impl Watches {
-    /// The number of pairs of session and watched path.
+    /// Returns the number of (session, watched path) pairs.
     pub fn len(&self) -> usize {
         self.count
     }
@@ -61,7 +61,7 @@ impl Watches {
         self.count += of_path.len() - before;
     }
 
-    /// Removes a session's watches of a path. True if there were any.
+    /// Removes a session's watches on a path. Returns true if there were any.
     pub fn remove(&mut self, session: SessionNumber, path: &str) -> bool {
         let Some(of_path) = self.map.get_mut(path) else { return false };
         let was_there = of_path.remove(&session).is_some();
@@ -72,7 +72,8 @@ impl Watches {
         was_there
     }
 
-    /// The sessions that get an event for a change, in order, and whether they have no watch of the path left.
+    /// Returns the sessions to notify of a change, in order, and whether each has used up its watches on the
+    /// path.
     pub fn fire(&mut self, path: &str, what: Change) -> Vec<(SessionNumber, bool)> {
         let Some(of_path) = self.map.get_mut(path) else { return Vec::new() };
         let mut notified = Vec::new();
@@ -89,13 +90,13 @@ impl Watches {
         notified
     }
 
-    /// A path that this session watches.
+    /// Returns one of the paths that this session watches.
     pub fn path_of(&self, session: SessionNumber) -> Option<&str> {
         let watched = self.map.iter().find(|(_, of_path)| of_path.contains_key(&session));
         watched.map(|(path, _)| path.as_str())
     }
 
-    /// All watches of a session and path, for a snapshot.
+    /// Returns all of a session's watches on a path, for a snapshot.
     pub fn stored(&self, session: SessionNumber, path: &str) -> Vec<(View, WatchMode)> {
         let Some(watch) = self.map.get(path).and_then(|of_path| of_path.get(&session)) else {
             return Vec::new();

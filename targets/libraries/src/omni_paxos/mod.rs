@@ -1,11 +1,13 @@
-//! The crate `omnipaxos` (Ng, Haridi and Carbone, *Omni-Paxos*, EuroSys 2023).
+//! An adapter for the `omnipaxos` crate (Ng, Haridi and Carbone, *Omni-Paxos*, EuroSys 2023).
 //!
-//! It assumes *sessions* like those of TCP: messages arrive once and in order, and it is told when a session has broken.
-//! So the adapter numbers the messages, drops those that are late, and reports each gap as a new session. A restart
-//! ends all sessions of a node, so it also drops the messages that were sent to an earlier incarnation.
+//! The library assumes TCP-like *sessions*: messages arrive once and in order, and it is notified when a
+//! session breaks. The adapter therefore numbers messages, drops late ones, and reports each gap as a new
+//! session. A restart ends all of a node's sessions, so the adapter also drops messages addressed to an
+//! earlier incarnation.
 //!
-//! In version 0.2.4, a node that has promised a higher ballot than that of a stable leader never follows that leader, and
-//! never replaces it. The adapter works around this: after a time outside, the node begins an election.
+//! In version 0.2.4, a node that has promised a higher ballot than a stable leader's never follows or
+//! replaces that leader. As a workaround, the adapter starts an election once a node has been stranded in
+//! this way for a while.
 
 mod storage;
 
@@ -25,7 +27,7 @@ use crate::{Library, OmniPaxos, Record, node};
 const REJOIN: OptionInfo = OptionInfo::one_of(
     "rejoin",
     &["on", "off"],
-    "whether a node that the library leaves outside begins an election",
+    "whether a node starts an election when the library leaves it unable to follow the leader",
 );
 /// The number of ticks after which a node that the library leaves outside begins an election.
 const PATIENCE: u32 = 80;
@@ -33,7 +35,7 @@ const PATIENCE: u32 = 80;
 /// A follower that has ignored so many `Prepare`s of its leader in a row has been forgotten by it.
 const MAX_IGNORED: u32 = 8;
 
-/// A message of the library in a session.
+/// A library message within a session.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "omnipaxos")]
 pub struct Message {
@@ -45,7 +47,7 @@ pub struct Message {
     receiver_incarnation: u64,
 }
 
-/// The adapter of the library omnipaxos.
+/// The adapter for the omnipaxos library.
 pub struct Core {
     paxos: omnipaxos::OmniPaxos<Entry, Storage>,
     journal: Journal,
@@ -72,7 +74,8 @@ impl Core {
         reply.happy && reply.leader < self.paxos.get_promise()
     }
 
-    /// Counts a message. Returns whether the leader keeps waiting for a promise that this follower will not repeat.
+    /// Counts a message. Returns whether the leader is still waiting for a promise that this follower will
+    /// not resend.
     fn is_forgotten(&mut self, message: &messages::Message<Entry>) -> bool {
         let messages::Message::SequencePaxos(PaxosMessage { msg, .. }) = message else { return false };
         match msg {
@@ -94,7 +97,7 @@ impl Library for Core {
     type Message = Message;
     type Change = Vec<Change>;
     const NAME: &str = "omnipaxos";
-    const ABOUT: &str = "a key-value store on the crate omnipaxos 0.2";
+    const ABOUT: &str = "a key-value store built on the omnipaxos 0.2 crate";
     const OPTIONS: &[OptionInfo] = &[REJOIN];
 
     fn start(config: &NodeConfig, incarnation: u64, changes: Vec<Vec<Change>>) -> Result<Self, StartError> {

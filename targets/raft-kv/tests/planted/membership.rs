@@ -94,7 +94,7 @@ fn a_removal_is_effective_only_if_the_cluster_confirms_it() {
 #[test]
 fn a_run_is_unknown_if_a_damaged_node_cannot_join_again() {
     let (run, verdict) = remove_n3_during(Some(Disk { targets: nodes(&[3]), fault: DiskFault::Flip }.into()));
-    let expected = "the cluster did not confirm that all nodes are members again (change 2)";
+    let expected = "the cluster did not confirm that all nodes had rejoined (membership change 2)";
     assert!(run.info.ended_early.unwrap().starts_with(expected));
     assert_eq!(verdict.valid, Verdict::Unknown);
 }

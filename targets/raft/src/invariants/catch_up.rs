@@ -1,5 +1,5 @@
-//! Without faults, every member applies what is committed (§5.3). Clients do not notice a follower that stays behind, as
-//! long as a majority works.
+//! In the absence of faults, every member applies all committed entries (§5.3). Clients cannot detect a
+//! follower that never catches up, as long as a majority is healthy.
 
 use std::collections::BTreeMap;
 
@@ -10,8 +10,8 @@ use crate::{Raft, StateMachine};
 const INFO: InvariantInfo = InvariantInfo {
     name: "followers-catch-up",
     source: "Raft §5.3",
-    about: "once all faults are healed, every member applies all entries that the leader had",
-    otherwise: "the cluster tolerates fewer failures than its size promises",
+    about: "once all faults are healed, every member catches up and applies the leader's entries",
+    otherwise: "the cluster tolerates fewer failures than its size implies",
 };
 
 /// A member that has come further in so many checks is not stuck. With small batches on slow links it may need minutes.
@@ -20,7 +20,7 @@ const ADVANCES: u32 = 50;
 pub(super) fn invariant<N: 'static, S: StateMachine>(
     raft: impl Fn(&N) -> Option<&Raft<S>> + 'static,
 ) -> Invariant<N> {
-    // The term of the leader and its last index, when it was first seen. Nodes may go on to propose commands.
+    // The leader's term and last index when it was first seen. Nodes may keep proposing commands.
     let mut goal = (0, 0);
     // For each member, the furthest that it has come, and how often that has changed.
     let mut progress = BTreeMap::new();
@@ -44,7 +44,7 @@ pub(super) fn invariant<N: 'static, S: StateMachine>(
         members().find(|member| reached(member) < goal.1 && !is_slow(member)).map_or(Ok(()), |behind| {
             let node = behind.id;
             let applied = behind.applied_index;
-            Err(format!("{node} has applied {applied} of the {} entries of {}", goal.1, leader.id))
+            Err(format!("{node} has applied {applied} of the {} entries on {}", goal.1, leader.id))
         })
     })
 }

@@ -1,4 +1,4 @@
-//! The committed entries, as the nodes showed them.
+//! The committed entries, as observed on the nodes.
 
 use ordalia_node::NodeId;
 
@@ -24,18 +24,18 @@ pub(super) struct Shown {
 }
 
 impl Committed {
-    /// The last index that is known to be committed.
+    /// Returns the last index known to be committed.
     pub fn last(&self) -> u64 {
         self.terms.len() as u64
     }
 
-    /// The term of a committed entry, if it is known.
+    /// Returns a committed entry's term, if known.
     pub fn term(&self, index: u64) -> Option<u64> {
         let position = usize::try_from(index.checked_sub(1)?).ok()?;
         self.terms.get(position).copied().filter(|term| *term > 0)
     }
 
-    /// The node that first showed the entry at this index as committed.
+    /// Returns the node on which this index was first observed as committed.
     pub fn shown(&self, index: u64) -> Option<Shown> {
         let after = self.shown.partition_point(|shown| shown.from <= index);
         self.shown.get(after.checked_sub(1)?).copied()

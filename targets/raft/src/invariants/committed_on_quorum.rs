@@ -1,5 +1,5 @@
-//! An entry is committed when a majority has it on disk (§5.3). The majority is that of the real cluster, or of a
-//! current configuration, and the disks are the real ones, whatever the leader believes.
+//! An entry is committed when a majority has it on disk (§5.3). The check uses a majority of the actual
+//! cluster or of a current configuration, and the actual disk contents, whatever the leader believes.
 
 use ordalia_node::{InvariantInfo, NodeId, Violation};
 
@@ -12,18 +12,18 @@ use crate::message::SessionId;
 pub(super) const COMMITTED: InvariantInfo = InvariantInfo {
     name: "committed-on-quorum",
     source: "Raft §5.3",
-    about: "a majority of the cluster has every committed entry on disk",
+    about: "every committed entry is durable on a majority of the cluster",
     otherwise: "the next leader may not have the entry",
 };
 
 pub(super) const ACKNOWLEDGED: InvariantInfo = InvariantInfo {
     name: "acknowledged-on-quorum",
     source: "Raft §5.3",
-    about: "a majority of the cluster has a command on disk before its client gets the response",
-    otherwise: "a write that succeeded is lost with a few nodes",
+    about: "a command is durable on a majority of the cluster before it is acknowledged to the client",
+    otherwise: "losing a few nodes can lose an acknowledged write",
 };
 
-/// Checks the commit index of this node, if it is higher than any other so far, and the last command that it answered.
+/// Checks this node's commit index, if it is the highest so far, and the last command that it responded to.
 pub(super) fn check<S: StateMachine>(
     step: &Step<'_, S>,
     committed: &Committed,
@@ -40,7 +40,8 @@ pub(super) fn check<S: StateMachine>(
         let index = now.commit;
         let members = step.raft.voter_count();
         return COMMITTED.violated(format!(
-            "{node} committed the entry of term {term} at index {index}, which of {members} nodes only {on} have on disk"
+            "{node} committed an entry from term {term} at index {index}, but it is durable only on \
+             {on} out of {members} nodes"
         ));
     }
     if now.acknowledged == before.acknowledged || now.acknowledged == 0 {
@@ -51,7 +52,7 @@ pub(super) fn check<S: StateMachine>(
     if is_safe(step, committed, entries, Identity(Some((session, seq)))) {
         return Ok(());
     }
-    ACKNOWLEDGED.violated(format!("{node} answered its command {seq}, which no majority has on disk"))
+    ACKNOWLEDGED.violated(format!("{node} acknowledged its command {seq}, which is not durable on a majority"))
 }
 
 /// Whether a majority has a command. It may be in the log more than once, because it is sent again with the same number.
@@ -61,11 +62,11 @@ fn is_safe<S: StateMachine>(
     entries: &Entries,
     command: Identity,
 ) -> bool {
-    // The copies that are known may be those of a deposed leader.
+    // The known copies may come from a deposed leader.
     if committed.has_unseen {
         return true;
     }
-    // An answer follows its commit closely, so the search is short.
+    // A response closely follows its commit, so the search is short.
     let mut uncommitted = (committed.last() + 1..=entries.last())
         .flat_map(|index| entries.terms_of(index, command).map(move |term| (index, term)))
         .peekable();

@@ -1,5 +1,6 @@
-//! Which configuration a node uses (thesis §4.1). Majorities overlap only if each node takes the latest one in its log: also
-//! after a restart, after entries were removed, and when only a snapshot is left of the entry.
+//! Checks which configuration a node uses (thesis §4.1). Majorities overlap only if each node uses the latest
+//! configuration in its log, including after a restart, after truncation, and after the entry is compacted
+//! into a snapshot.
 
 use std::collections::BTreeMap;
 
@@ -14,14 +15,15 @@ pub(super) const LATEST: InvariantInfo = InvariantInfo {
     name: "latest-configuration",
     source: "Ongaro's dissertation §4.1, §5.1",
     about: "a node uses the latest configuration in its log or its snapshot, committed or not",
-    otherwise: "it is elected by servers that were removed, while the members have another leader",
+    otherwise: "removed servers can elect it while the current members follow another leader",
 };
 
 pub(super) const ONE_CHANGE: InvariantInfo = InvariantInfo {
     name: "one-change-at-a-time",
     source: "Ongaro's dissertation §4.1",
-    about: "a leader appends a configuration only when the one before is on the disks of a majority of its members",
-    otherwise: "the majorities of the configurations in use do not overlap",
+    about: "a leader appends a configuration only after the previous one is durable on a majority of its \
+         members",
+    otherwise: "majorities of the active configurations may not overlap",
 };
 
 /// All configurations that were in any log, by index and term of their entries.
@@ -29,7 +31,8 @@ pub(super) const ONE_CHANGE: InvariantInfo = InvariantInfo {
 pub(super) struct Configurations(BTreeMap<(u64, u64), Configuration>);
 
 impl Configurations {
-    /// Adds those among the new entries of a node. They are read from the entries, whatever the node has made of them.
+    /// Records the configurations among a node's new entries. They are read directly from the log, regardless
+    /// of how the node interpreted them.
     pub fn add_new<S: StateMachine>(&mut self, raft: &Raft<S>, before: &Seen, now: &Seen) {
         let known = now.unchanged_since(before, &raft.log);
         for (entry, index) in raft.log.after(known).zip(known + 1..) {
@@ -39,8 +42,8 @@ impl Configurations {
         }
     }
 
-    /// The configurations under which a leader may commit now: the last committed one, and all that may follow it. `None`
-    /// stands for the first one, in which all nodes are members.
+    /// Returns the configurations under which a leader may currently commit: the last committed one and any
+    /// that may follow it. `None` represents the initial configuration, in which all nodes are members.
     pub fn current(&self, committed: &Committed) -> impl Iterator<Item = Option<&Configuration>> {
         let last = self.0.keys().rfind(|(index, term)| committed.term(*index) == Some(*term));
         let later = self.0.range(last.copied().unwrap_or_default()..);
@@ -81,7 +84,7 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>, committed: &Committed) 
     }
 }
 
-/// `term` is that of the entry of the earlier configuration.
+/// `term` is the term of the earlier configuration entry.
 fn check_earlier<S: StateMachine>(
     step: &Step<'_, S>,
     latest: &Configuration,
@@ -96,7 +99,8 @@ fn check_earlier<S: StateMachine>(
     let old = names(&earlier.voters);
     let index = earlier.index;
     ONE_CHANGE.violated(format!(
-        "{node} changed the members from {old} to {new}, but no majority of the former has their entry {index} on disk"
+        "{node} changed the membership from {old} to {new} before the old configuration (entry \
+         {index}) was durable on a majority of its members"
     ))
 }
 
@@ -119,5 +123,5 @@ fn check_latest<S: StateMachine>(
     let node = step.id;
     let used = describe(used);
     let latest = describe(latest);
-    LATEST.violated(format!("{node} takes {used} for the members, but by its log they are {latest}"))
+    LATEST.violated(format!("{node} treats {used} as the members, but its log specifies {latest}"))
 }

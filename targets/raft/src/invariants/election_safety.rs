@@ -11,7 +11,7 @@ use crate::StateMachine;
 pub(super) const INFO: InvariantInfo = InvariantInfo {
     name: "election-safety",
     source: "Raft §5.2",
-    about: "at most one leader is elected in a term",
+    about: "at most one leader is elected per term",
     otherwise: "two leaders write different entries with the same index and term",
 };
 

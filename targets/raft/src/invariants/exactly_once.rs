@@ -9,8 +9,8 @@ use crate::StateMachine;
 pub(super) const INFO: InvariantInfo = InvariantInfo {
     name: "exactly-once",
     source: "Ongaro's dissertation §6.3",
-    about: "a node remembers the response to a command until the client no longer waits for it",
-    otherwise: "a command that is sent again is applied twice",
+    about: "a node retains a command's response for as long as the client is waiting for it",
+    otherwise: "a retried command is applied twice",
 };
 
 /// How many of the last applied entries are checked. A later command can remove the response to an earlier one.
@@ -29,7 +29,8 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation
             let seq = proposal.seq;
             let client = proposal.session.node;
             return INFO.violated(format!(
-                "{node} applied command {seq} of n{client} at index {index}, and does not know its response"
+                "{node} applied command {seq} from n{client} at index {index}, but did not retain its \
+                 response"
             ));
         }
     }

@@ -1,4 +1,4 @@
-//! What never changes in a log: the entries of a leader, as long as it leads (Figure 3), and committed entries.
+//! Committed entries never change, and neither do a node's entries while it is the leader (Figure 3).
 
 use ordalia_node::{InvariantInfo, Violation};
 
@@ -16,7 +16,7 @@ pub(super) const LEADER: InvariantInfo = InvariantInfo {
 pub(super) const COMMITTED: InvariantInfo = InvariantInfo {
     name: "committed-immutable",
     source: "Raft §5.4",
-    about: "a node never loses or replaces an entry that it has committed, not even in a crash",
+    about: "a node never loses or replaces a committed entry, even across a crash",
     otherwise: "an acknowledged command is lost",
 };
 
@@ -31,14 +31,14 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>, committed: &Committed) 
     let now = &step.now;
     let log = &step.raft.log;
     let found =
-        |index| log.term(index).map_or("nothing".to_owned(), |term| format!("an entry of term {term}"));
+        |index| log.term(index).map_or("nothing".to_owned(), |term| format!("an entry from term {term}"));
     let kept = before.commit;
     let term = committed.term(before.commit);
     if kept > now.base && term.is_some() && log.term(kept) != term {
         let has = found(kept);
         let term = term.unwrap_or_default();
         return COMMITTED.violated(format!(
-            "{node} has {has} at index {kept}, where it had committed an entry of term {term}"
+            "{node} has {has} at index {kept}, where it had committed an entry from term {term}"
         ));
     }
     let led = before.is_leader && now.is_leader && before.term == now.term && !step.restarted();
@@ -47,7 +47,8 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>, committed: &Committed) 
         let term = before.last_term;
         let has = found(before.last);
         return LEADER.violated(format!(
-            "{node} still leads, but has {has} at index {index}, where it had an entry of term {term}"
+            "{node} is still the leader, but has {has} at index {index}, where it had an entry from \
+             term {term}"
         ));
     }
     Ok(())

@@ -11,7 +11,7 @@ use crate::{Raft, StateMachine};
 pub(super) const INFO: InvariantInfo = InvariantInfo {
     name: "leader-completeness",
     source: "Raft §5.4",
-    about: "the leaders of all later terms have every committed entry",
+    about: "every committed entry is present in the logs of all later leaders",
     otherwise: "acknowledged commands are lost",
 };
 
@@ -49,10 +49,11 @@ fn compare<S: StateMachine>(
     if index < raft.log.base_index() || shown.in_term >= raft.term || found == Some(term) {
         return Ok(());
     }
-    let has = found.map_or("nothing".to_owned(), |found| format!("an entry of term {found}"));
+    let has = found.map_or("nothing".to_owned(), |found| format!("an entry from term {found}"));
     let own_term = raft.term;
     let by = shown.by;
     INFO.violated(format!(
-        "{leader}, the leader of term {own_term}, has {has} at index {index}, where {by} committed an entry of term {term}"
+        "{leader}, the leader of term {own_term}, has {has} at index {index}, where {by} committed an \
+         entry from term {term}"
     ))
 }

@@ -13,8 +13,8 @@ use crate::message::{Entry, SessionId};
 pub(super) const INFO: InvariantInfo = InvariantInfo {
     name: "log-matching",
     source: "Raft §5.3",
-    about: "logs with an entry of the same index and term are identical up to it",
-    otherwise: "a follower that acknowledges an entry has other entries before it than the leader",
+    about: "if two logs contain an entry with the same index and term, they are identical up to that entry",
+    otherwise: "a follower can acknowledge an entry while its earlier entries differ from the leader's",
 };
 
 /// The identity of an entry's command: session and number. `None` for a no-op or a configuration.
@@ -30,7 +30,7 @@ impl Identity {
 impl fmt::Display for Identity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0 {
-            Some((session, seq)) => write!(f, "command {seq} of n{}", session.node),
+            Some((session, seq)) => write!(f, "command {seq} from n{}", session.node),
             None => f.write_str("a no-op"),
         }
     }
@@ -56,12 +56,12 @@ pub(super) struct Entries {
 }
 
 impl Entries {
-    /// The last index of any log so far.
+    /// Returns the highest index seen in any log.
     pub fn last(&self) -> u64 {
         self.first.len() as u64
     }
 
-    /// The terms of the entries with this command at an index.
+    /// Returns the terms of the entries that contain this command at `index`.
     pub fn terms_of(&self, index: u64, command: Identity) -> impl Iterator<Item = u64> {
         let position = usize::try_from(index).ok().and_then(|index| index.checked_sub(1));
         let first = position.and_then(|position| self.first.get(position)).and_then(Option::as_ref);
@@ -109,7 +109,8 @@ fn compare(index: u64, new: &Known, first: &Known) -> Result<(), Violation> {
         let found = first.after_term;
         let same = if other == *node { "it had before".to_owned() } else { other.to_string() };
         return INFO.violated(format!(
-            "at index {index} of term {term}, {node} has the same entry as {same}, but the entry before it is of term {after_term} and not of term {found}"
+            "at index {index} of term {term}, {node} has the same entry as {same}, but the preceding \
+             entry is from term {after_term} instead of term {found}"
         ));
     }
     Ok(())

@@ -1,4 +1,4 @@
-//! What a leader believes of the log of a follower is true (Figure 2, matchIndex). Leaders commit by these beliefs.
+//! A leader's match index for each follower is accurate (Figure 2, matchIndex). Leaders rely on it to commit.
 
 use ordalia_node::{InvariantInfo, Violation};
 
@@ -9,8 +9,8 @@ use crate::role::Role;
 pub(super) const INFO: InvariantInfo = InvariantInfo {
     name: "match-index",
     source: "Raft, Figure 2",
-    about: "a follower has the log on disk up to the match index that its leader has for it",
-    otherwise: "the leader counts copies that do not exist",
+    about: "a follower's log is durable up to the match index that the leader records for it",
+    otherwise: "the leader counts replicas that do not exist",
 };
 
 pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation> {
@@ -26,7 +26,7 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation
             let believed = progress.match_index;
             let last = follower.last;
             return INFO.violated(format!(
-                "{node} believes that the log of {peer} matches up to {believed}, but it ends at {last}"
+                "{node} believes that {peer}'s log matches up to {believed}, but that log ends at {last}"
             ));
         }
     }

@@ -1,10 +1,10 @@
-//! What Raft guarantees, one property or group of them in each file: those of Figure 3, those that follow from them, and what leaders
-//! and clients rely on.
+//! Raft's invariants, with one property or group of properties per file. They cover Figure 3, its
+//! corollaries, and the assumptions that leaders and clients rely on.
 //!
-//! The simulator checks them after every step of a node. Most steps change nothing that matters, which shows by a few
-//! numbers ([`Seen`]). Otherwise each check looks only at what is new since the last one, and compares it with what all
-//! nodes have shown so far. Only durable state counts: an entry that a crashed leader had not made durable was never
-//! acknowledged.
+//! The simulator checks them after every node step. Most steps change nothing relevant, which is detected by
+//! comparing a few numbers ([`Seen`]). Otherwise, each check compares only what has changed with everything
+//! observed on all nodes so far. Only durable state is considered, because an entry that a crashed leader had
+//! not persisted was never acknowledged.
 
 mod catch_up;
 mod committed;
@@ -55,7 +55,7 @@ const INFOS: &[InvariantInfo] = &[
     configurations::ONE_CHANGE,
 ];
 
-/// The invariants of a node that is a Raft member or contains one; `raft` returns the member.
+/// Returns the invariants for a node that is or contains a Raft member. `raft` returns the member.
 pub fn invariants<N: 'static, S: StateMachine>(
     raft: impl Fn(&N) -> Option<&Raft<S>> + Copy + 'static,
 ) -> Vec<Invariant<N>> {

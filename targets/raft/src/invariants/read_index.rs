@@ -1,5 +1,5 @@
-//! A leader answers a read when a majority has answered a message that it sent after the read arrived (thesis §6.4). So no
-//! other leader can have committed anything before the read arrived that the answer does not show.
+//! A leader serves a read once a majority has acknowledged a message sent after the read arrived (thesis
+//! §6.4). The result therefore reflects everything that any leader committed before the read arrived.
 
 use ordalia_node::{InvariantInfo, Violation};
 
@@ -9,8 +9,8 @@ use crate::StateMachine;
 pub(super) const INFO: InvariantInfo = InvariantInfo {
     name: "read-index",
     source: "Ongaro's dissertation §6.4",
-    about: "the answer to a read shows everything that was committed before the read arrived",
-    otherwise: "a deposed leader answers with old values",
+    about: "a read reflects every entry that was committed before the read arrived",
+    otherwise: "a deposed leader serves stale reads",
 };
 
 /// The reads of one node. Only one at a time is followed.
@@ -18,12 +18,12 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
 pub(super) struct Reads {
     /// The last index that was committed anywhere when this node was last checked.
     committed: u64,
-    /// A read that is not answered yet: its number, and what was committed before it arrived.
+    /// A pending read: its number, and what was committed before it arrived.
     followed: Option<(u64, u64)>,
 }
 
 impl Reads {
-    /// Notes what is committed now, and returns what was at the last check of this node.
+    /// Records the current commit index and returns its value at this node's previous check.
     pub fn note_committed(&mut self, committed: u64) -> u64 {
         std::mem::replace(&mut self.committed, committed)
     }
@@ -53,7 +53,7 @@ pub(super) fn check<S: StateMachine>(
         return Ok(());
     }
     INFO.violated(format!(
-        "{} answered a read with its state at index {}, but entries up to {floor} were committed before",
+        "{} served a read from its state at index {}, but entries up to {floor} were already committed",
         step.id, now.applied
     ))
 }

@@ -9,8 +9,8 @@ use crate::{Raft, StateMachine};
 pub(super) const INFO: InvariantInfo = InvariantInfo {
     name: "replica-consistency",
     source: "Raft §2",
-    about: "state machines that applied the same entries are equal",
-    otherwise: "the result of a read depends on which node is the leader, or on its restarts",
+    about: "state machines that have applied the same entries are identical",
+    otherwise: "the result of a read depends on which node is the leader or whether it has restarted",
 };
 
 /// The first applied index at which whole states are compared without a reason. Each later one is twice as high.

@@ -11,7 +11,7 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
     name: "state-machine-safety",
     source: "Raft §5.4.3",
     about: "no two nodes apply different entries at the same index",
-    otherwise: "the replicas differ, and the result of a read depends on which node is the leader",
+    otherwise: "the replicas diverge, and the result of a read depends on which node is the leader",
 };
 
 /// Checks the entries that this node committed since its last check, and remembers them.
@@ -31,7 +31,8 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>, committed: &mut Committ
             let node = step.id;
             let by = shown.by;
             return INFO.violated(format!(
-                "{node} applied an entry of term {term} at index {index}, but {by} applied one of term {found}"
+                "{node} applied an entry from term {term} at index {index}, but {by} applied one from \
+                 term {found}"
             ));
         }
     }

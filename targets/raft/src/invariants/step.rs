@@ -25,9 +25,9 @@ pub(super) struct Seen {
     pub last_term: u64,
     /// The sum of the leader's match indices. It changes when one of them does.
     pub matched: u64,
-    /// The last command of the node's clients that got the response of the state machine.
+    /// The last command from this node's clients that received a state machine response.
     pub acknowledged: u64,
-    /// How many reads it got as the leader, and the last one that it answered.
+    /// The number of reads received as leader, and the last one served.
     pub reads_arrived: u64,
     pub read_served: u64,
 }
@@ -56,19 +56,19 @@ impl Seen {
         }
     }
 
-    /// An index up to which the log is as it was at an earlier check. It is not before the base.
+    /// Returns an index, no lower than the base, up to which the log is unchanged since an earlier check.
     pub fn unchanged_since<C>(&self, before: &Self, log: &Log<C>) -> u64 {
         match log.term(before.last) {
             // After a restart everything is read from the disk again.
             _ if before.incarnation != self.incarnation => self.base,
             Some(term) if term == before.last_term => before.last,
-            // Only entries after the commit index can conflict with those of a new leader.
+            // Only entries after the commit index can conflict with a new leader's.
             _ => before.commit.max(self.base),
         }
     }
 
-    /// Whether its disk holds an entry that is committed, or is to be. If its log has a later term there, a leader that
-    /// had the entry wrote it (Leader Completeness).
+    /// Returns whether the node's disk holds an entry that is or will be committed. If its log has a later
+    /// term there, it was written by a leader that had the entry (Leader Completeness).
     pub fn holds(&self, index: u64, term: u64) -> bool {
         self.last >= index && self.last_term >= term
     }
@@ -88,36 +88,38 @@ pub(super) struct Step<'a, S: StateMachine> {
 }
 
 impl<S: StateMachine> Step<'_, S> {
-    /// Whether the node crashed or started since its last check. Then only its durable state is the same.
+    /// Returns whether the node crashed or started since its last check, in which case only its durable state
+    /// carries over.
     pub fn restarted(&self) -> bool {
         self.before.incarnation != self.now.incarnation
     }
 
-    /// Whether the node became the leader of a term in this step.
+    /// Returns whether the node became leader in this step.
     pub fn is_elected(&self) -> bool {
         let led = self.before.is_leader && self.before.term == self.now.term && !self.restarted();
         self.now.is_leader && !led
     }
 
-    /// Whether the step changed the node's log.
+    /// Returns whether the step changed the node's log.
     pub fn log_changed(&self) -> bool {
         self.restarted() || (self.before.last, self.before.last_term) != (self.now.last, self.now.last_term)
     }
 
-    /// The nodes whose disks hold an entry.
+    /// Returns the nodes whose disks hold an entry.
     pub fn holders(&self, index: u64, term: u64) -> impl Iterator<Item = NodeId> {
         let holders = (1..).zip(self.nodes).filter(move |(_, node)| node.holds(index, term));
         holders.map(|(number, _)| NodeId::new(number))
     }
 
-    /// Whether a majority of the members of a configuration has an entry on disk.
+    /// Returns whether an entry is durable on a majority of a configuration's members.
     pub fn is_on_majority_of(&self, configuration: &Configuration, index: u64, term: u64) -> bool {
         let voters = &configuration.voters;
         self.holders(index, term).filter(|node| voters.contains(node)).count() > voters.len() / 2
     }
 
-    /// Whether a majority of a current configuration has an entry on disk that is not known to be committed. This node
-    /// may have only heard of the commit, and be several configurations behind.
+    /// Returns whether an entry not yet known to be committed is durable on a majority of a current
+    /// configuration. This node may have learned of the commit second-hand and be several configurations
+    /// behind.
     pub fn is_on_quorum(&self, index: u64, term: u64, committed: &Committed) -> bool {
         // Between two checks a leader may append a configuration, commit under it, and then compact or lose its entry.
         let later = self.raft.appended.as_ref().filter(|configuration| configuration.index > index);

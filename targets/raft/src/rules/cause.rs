@@ -37,7 +37,7 @@ pub(super) enum Cause {
     ForwardedChange,
     /// An action of the leader for a membership change.
     Change,
-    /// A request of the node's own client, or an answer for one.
+    /// A request from, or a response to, one of the node's own clients.
     Client,
 }
 
@@ -68,7 +68,7 @@ pub(super) struct Chunk {
 }
 
 impl Cause {
-    /// The cause of the step for this work of the node `id`, and its sender.
+    /// Returns the sender and cause of the step in which node `id` handles this input.
     pub fn new<S: StateMachine>(
         work: &Work<S>,
         id: NodeId,
@@ -123,7 +123,7 @@ impl Cause {
         }
     }
 
-    /// The term of a leader's request.
+    /// Returns the term, if the cause is a leader's request.
     pub fn leader_term(&self) -> Option<u64> {
         match self {
             Self::Append(Append { term, .. })
@@ -133,7 +133,7 @@ impl Cause {
         }
     }
 
-    /// The term of a follower's response.
+    /// Returns the term, if the cause is a follower's response.
     pub fn follower_term(&self) -> Option<u64> {
         match self {
             Self::AppendResponse { response: AppendResponse { term, .. }, .. }
@@ -143,18 +143,18 @@ impl Cause {
         }
     }
 
-    /// For a sentence: `a heartbeat of term 3 from n2`.
+    /// Describes the cause for use in a sentence, such as `a heartbeat for term 3 from n2`.
     pub fn describe(&self, from: NodeId) -> String {
         let (what, term) = match self {
             Self::Timer(timer) => return format!("its {timer:?} timer").to_lowercase(),
             Self::ForwardedCommand { .. } => return format!("a command from {from}"),
             Self::ForwardedRead => return format!("a read from {from}"),
-            Self::ForwardedTransfer(_) => return format!("a request for a transfer from {from}"),
-            Self::ForwardedChange => return format!("a request for a membership change from {from}"),
+            Self::ForwardedTransfer(_) => return format!("a leadership transfer request from {from}"),
+            Self::ForwardedChange => return format!("a membership change request from {from}"),
             Self::Change => return "a membership change".to_owned(),
             Self::Client => return "a client's request".to_owned(),
             Self::RequestVote(vote) => (if vote.pre { "a PreVote" } else { "a RequestVote" }, vote.term),
-            Self::VoteResponse(vote) if !vote.granted => ("a refused vote", vote.term),
+            Self::VoteResponse(vote) if !vote.granted => ("a denied vote", vote.term),
             Self::VoteResponse(vote) => (if vote.pre { "a pre-vote" } else { "a vote" }, vote.term),
             Self::Append(append) => ("an AppendEntries", append.term),
             Self::AppendResponse { response, .. } => ("an AppendEntries response", response.term),
@@ -164,7 +164,7 @@ impl Cause {
             Self::InstallResponse(response) => ("an InstallSnapshot response", response.term),
             Self::TimeoutNow { term } => ("a TimeoutNow", *term),
         };
-        format!("{what} of term {term} from {from}")
+        format!("{what} for term {term} from {from}")
     }
 }
 

@@ -1,5 +1,5 @@
-//! The way of a client's request to the leader and back. Retries hide a request that is dropped on this way, so clients
-//! see only that the cluster is slow.
+//! Rules for routing a client's request to the leader and back. Retries mask a dropped request, so clients
+//! would only see a slow cluster.
 
 use ordalia_node::{InvariantInfo, Violation};
 
@@ -11,8 +11,9 @@ use crate::{StateMachine, Timer};
 pub(super) const INFO: InvariantInfo = InvariantInfo {
     name: "client-requests",
     source: "Raft §8",
-    about: "requests go to each new leader at once, it appends the commands, and applied commands are answered",
-    otherwise: "clients wait for their time-outs",
+    about: "requests are forwarded to a new leader immediately, and commands are appended and then \
+         acknowledged once applied",
+    otherwise: "clients wait until they time out",
 };
 
 pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation> {
@@ -40,7 +41,7 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation
         ensure!(
             INFO,
             !raft.sessions.knows(raft.gateway.session(), seq),
-            "did not answer its applied command {seq}"
+            "did not respond to its applied command {seq}"
         );
     }
     Ok(())

@@ -9,7 +9,7 @@ use crate::{Record, StateMachine};
 pub(super) const INFO: InvariantInfo = InvariantInfo {
     name: "persist-before-send",
     source: "Raft, Figure 2",
-    about: "term, vote and log are on stable storage before a node responds",
+    about: "the term, vote and log are written to stable storage before a node responds",
     otherwise: "a node breaks its promises after a crash",
 };
 
@@ -71,14 +71,14 @@ impl Disk {
                 ensure!(
                     INFO,
                     self.hard == (request.term, Some(id)),
-                    "asked for votes before it stored its own"
+                    "requested votes before storing its own"
                 );
             }
             Message::VoteResponse(vote) if vote.granted && !vote.pre => {
-                ensure!(INFO, self.hard == (vote.term, Some(to)), "sent its vote before it stored it");
+                ensure!(INFO, self.hard == (vote.term, Some(to)), "sent its vote before storing it");
             }
             Message::AppendResponse(AppendResponse { result: AppendResult::Match(index), .. }) => {
-                ensure!(INFO, self.end.0 >= *index, "acknowledged entry {index} before it stored it");
+                ensure!(INFO, self.end.0 >= *index, "acknowledged entry {index} before storing it");
             }
             _ => {}
         }

@@ -1,4 +1,4 @@
-//! Terms, votes, roles and the election time-out.
+//! Rules for terms, votes, roles and the election timeout.
 
 use std::collections::BTreeSet;
 
@@ -14,29 +14,31 @@ use crate::{StateMachine, Timer};
 pub(super) const TERMS: InvariantInfo = InvariantInfo {
     name: "stale-terms",
     source: "Raft §5.1",
-    about: "a message of an older term changes nothing, and such a request is rejected",
-    otherwise: "a deposed leader still changes logs",
+    about: "messages from an older term have no effect, and requests from an older term are rejected",
+    otherwise: "a deposed leader can still modify logs",
 };
 
 pub(super) const VOTES: InvariantInfo = InvariantInfo {
     name: "vote-rule",
     source: "Raft §5.2, §5.4.1; Ongaro's dissertation §4.2.3",
-    about: "a node without a leader votes for the first candidate of a term whose log is up to date, and for no other",
-    otherwise: "the wrong candidate wins, or none",
+    about: "a node without a leader votes only for the first candidate in a term whose log is up to date",
+    otherwise: "the wrong candidate wins, or no candidate does",
 };
 
 pub(super) const ROLES: InvariantInfo = InvariantInfo {
     name: "role-transitions",
     source: "Raft, Figure 4; Ongaro's dissertation §4.2.2, §6.2, §9.6",
-    about: "roles change with higher terms, time-outs, the votes of a majority, its silence and removals, and only then",
-    otherwise: "a node leads without a majority, or a healthy leader is deposed",
+    about: "a node changes role exactly when it sees a higher term, times out, wins or loses contact with \
+         a majority, or is removed",
+    otherwise: "a node acts as leader without a majority, or a healthy leader is deposed",
 };
 
 pub(super) const TIMEOUT: InvariantInfo = InvariantInfo {
     name: "election-timeout",
     source: "Raft §5.2",
-    about: "the election timer runs, and starts again with each message of the leader, vote and election",
-    otherwise: "elections disturb a healthy leader, or never begin",
+    about: "the election timer keeps running and is reset by each leader message, granted vote and new \
+         election",
+    otherwise: "elections either disrupt a healthy leader or never start",
 };
 
 /// What a node must know of elections.
@@ -92,7 +94,7 @@ impl Election {
         let objections = [
             (self.has_leader(step, request), "it has a leader"),
             (request.term < before.term, "that term is over"),
-            (request.term == before.term && !is_free, "it has no vote left in that term"),
+            (request.term == before.term && !is_free, "it cannot vote again in that term"),
             (
                 (request.last_term, request.last_index) < (before.last_term, before.last),
                 "its own log is newer",
@@ -105,11 +107,11 @@ impl Election {
             Some((_, objection)) if response.granted => {
                 VOTES.violated(format!("granted it, although {objection}"))
             }
-            None if !response.granted => VOTES.violated("refused it without a reason"),
+            None if !response.granted => VOTES.violated("denied it for no reason"),
             _ => {
                 let term = if response.granted { request.term } else { step.after.term };
                 let is_right = (response.term, response.pre) == (term, request.pre);
-                ensure!(VOTES, is_right, "responded for another election, of term {}", response.term);
+                ensure!(VOTES, is_right, "responded for a different election, in term {}", response.term);
                 Ok(response.granted)
             }
         }
@@ -221,9 +223,9 @@ fn check_standing<S: StateMachine>(
     let expected = transition.unwrap_or((before.role, before.term, before.leader));
     let found = (after.role, after.term, after.leader);
     let text = |(role, term, leader): Standing| format!("{role} in term {term} (leader: {})", name(leader));
-    ensure!(ROLES, found == expected, "is {} now, not {}", text(found), text(expected));
+    ensure!(ROLES, found == expected, "is now {}, not {}", text(found), text(expected));
     if after.term > before.term && after.role == Follower && !matches!(step.cause, Cause::RequestVote(_)) {
-        ensure!(VOTES, after.vote.is_none(), "kept its vote of the old term");
+        ensure!(VOTES, after.vote.is_none(), "kept its vote from the old term");
     }
     let Some((role @ (PreCandidate | Candidate), ..)) = transition else { return Ok(()) };
     let request = RequestVote {
@@ -239,7 +241,8 @@ fn check_standing<S: StateMachine>(
     ensure!(
         ROLES,
         asked.map(|(to, _)| to).eq(voters),
-        "did not ask exactly the other members for their vote in term {}, with its last index {} of term {}",
+        "did not request votes from exactly the other members in term {}, with last index {} and last \
+         term {}",
         request.term,
         request.last_index,
         request.last_term

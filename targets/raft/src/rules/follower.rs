@@ -1,4 +1,4 @@
-//! The receiver of AppendEntries and heartbeats.
+//! Rules for receiving AppendEntries and heartbeats.
 
 use ordalia_node::{InvariantInfo, Violation};
 
@@ -10,8 +10,9 @@ use crate::message::{AppendResult, Heartbeat, Message};
 pub(super) const INFO: InvariantInfo = InvariantInfo {
     name: "append-rule",
     source: "Raft §5.3",
-    about: "a follower takes the entries that fit its log, removes only conflicts, and commits what is known to match",
-    otherwise: "its log differs from what the leader counts on",
+    about: "a follower accepts entries that match its log, removes only conflicting entries, and commits \
+         only entries known to match",
+    otherwise: "its log differs from what the leader assumes",
 };
 
 pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation> {
@@ -46,7 +47,7 @@ fn check_conflict<S: StateMachine>(step: &Step<'_, S>, prev_index: u64) -> Resul
     ensure!(
         INFO,
         step.append_result() == Some(expected),
-        "did not report the conflict from {conflict_index} on"
+        "did not report the conflict starting at {conflict_index}"
     );
     check_indices(step, step.before.last, 0)
 }

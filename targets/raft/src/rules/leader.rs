@@ -1,4 +1,4 @@
-//! What a leader has heard from its followers, what it may commit, and its heartbeats.
+//! Rules for commits and heartbeats, based on the responses that a leader has received.
 
 use std::collections::VecDeque;
 
@@ -15,14 +15,15 @@ use crate::{StateMachine, Timer};
 pub(super) const COMMIT: InvariantInfo = InvariantInfo {
     name: "commit-rule",
     source: "Raft §5.4.2",
-    about: "a leader commits exactly up to the last entry of its own term that a majority has acknowledged",
-    otherwise: "a later leader overwrites committed entries, or clients wait in vain",
+    about: "a leader commits exactly up to the last entry from its own term that a majority has \
+         acknowledged",
+    otherwise: "a later leader overwrites committed entries, or clients time out",
 };
 
 pub(super) const HEARTBEATS: InvariantInfo = InvariantInfo {
     name: "heartbeats",
     source: "Raft §5.2",
-    about: "a leader sends heartbeats to all followers at regular times",
+    about: "a leader sends heartbeats to all followers at regular intervals",
     otherwise: "followers depose a healthy leader",
 };
 
@@ -42,7 +43,7 @@ pub(super) struct Leadership {
 }
 
 impl Leadership {
-    /// The account of a node that was elected in this step.
+    /// Creates the monitor state for a node that was elected in this step.
     pub fn new<S: StateMachine>(step: &Step<'_, S>) -> Self {
         let peer = |id: &NodeId| Peer { id: *id, matched: 0, round: 0, contact: step.now, chunk: None };
         let mut peers: Vec<Peer> = step.raft.peers.iter().map(peer).collect();
@@ -52,7 +53,7 @@ impl Leadership {
         Self { peers, first: step.before.last + 1, rounds, unconfirmed, reads, transfer, members }
     }
 
-    /// CheckQuorum: whether a majority has responded within the longest election time-out.
+    /// Returns whether a majority has responded within the maximum election timeout (CheckQuorum).
     pub fn has_contact<S: StateMachine>(&self, step: &Step<'_, S>) -> bool {
         self.majority(step, |peer| peer.is_reachable(step))
     }
@@ -88,12 +89,12 @@ impl Leadership {
         let last = step.after.last;
         let is_acknowledged = |index| index <= last && self.majority(step, |peer| peer.matched >= index);
         if commit > step.before.commit {
-            ensure!(COMMIT, commit >= self.first, "committed entry {commit}, which is of an older term");
+            ensure!(COMMIT, commit >= self.first, "committed entry {commit}, which is from an older term");
             ensure!(COMMIT, is_acknowledged(commit), "committed entry {commit} without a majority");
             ensure!(COMMIT, step.raft.applied_index >= commit, "has not applied entry {commit}");
         }
         let next = self.first.max(commit + 1);
-        ensure!(COMMIT, !is_acknowledged(next), "did not commit entry {next}, which a majority has");
+        ensure!(COMMIT, !is_acknowledged(next), "did not commit entry {next}, which a majority has stored");
         Ok(())
     }
 
@@ -107,7 +108,7 @@ impl Leadership {
         if is_due || step.before.role != RoleKind::Leader {
             ensure!(HEARTBEATS, step.sets(Timer::Heartbeat), "did not set its heartbeat timer");
         }
-        ensure!(HEARTBEATS, !is_due || round > self.rounds.sent, "sent no new round of heartbeats");
+        ensure!(HEARTBEATS, !is_due || round > self.rounds.sent, "did not send a new round of heartbeats");
         while self.rounds.sent < round {
             self.rounds.sent += 1;
             self.unconfirmed.push_back(step.now);

@@ -1,4 +1,4 @@
-//! When a leader may append a configuration, and when it may answer a request for a change.
+//! Rules for when a leader may append a configuration and acknowledge a membership change.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,16 +15,18 @@ use crate::role::Leader;
 
 pub(super) const CHANGE: InvariantInfo = InvariantInfo {
     name: "change-rule",
-    source: "Ongaro's dissertation §4.1, with its correction of July 2015",
-    about: "a leader adds or removes one server, after it has committed the last configuration and an entry of its term",
-    otherwise: "two majorities without a common server each elect a leader",
+    source: "Ongaro's dissertation §4.1, as corrected in July 2015",
+    about: "a leader adds or removes one server at a time, after committing the previous configuration \
+         and an entry from its own term",
+    otherwise: "two disjoint majorities can each elect a leader",
 };
 
 pub(super) const LEARNERS: InvariantInfo = InvariantInfo {
     name: "learner-rule",
     source: "Ongaro's dissertation §4.2.1",
-    about: "a leader counts exactly the members of its latest configuration, and a server catches up before it is one",
-    otherwise: "a minority commits, or the cluster waits for a server without the log",
+    about: "a leader's quorums use exactly its latest configuration, and a server catches up before it \
+         becomes a member",
+    otherwise: "a minority can commit, or the cluster stalls while a new server catches up",
 };
 
 /// The members and the learners of a leader.
@@ -38,13 +40,13 @@ pub(super) struct Members {
 }
 
 impl Members {
-    /// The account of a node that was elected in this step.
+    /// Creates the monitor state for a node that was elected in this step.
     pub fn new<S: StateMachine>(step: &Step<'_, S>) -> Self {
         let number = step.raft.log.configuration().map_or(0, |configuration| configuration.number);
         Self { voters: step.raft.voters(), number, learners: BTreeMap::new() }
     }
 
-    /// `first` is the index of the first entry of the term.
+    /// Checks the membership rules. `first` is the index of the term's first entry.
     pub fn check<S: StateMachine>(
         &mut self,
         step: &Step<'_, S>,
@@ -77,13 +79,13 @@ impl Members {
         let members = names(&new.voters);
         for (holds, objection) in [
             // `before.configuration` is the log index of the previous configuration.
-            (before.commit >= before.configuration, "before the last configuration was committed"),
-            (before.commit >= first, "before it had committed an entry of its term"),
+            (before.commit >= before.configuration, "before the previous configuration was committed"),
+            (before.commit >= first, "before committing an entry from its own term"),
             (self.voters.symmetric_difference(&new.voters).count() <= 1, "by more than one server at once"),
             // A requested change can take several configurations, which all have its number.
-            (new.number >= self.number, "for a change that is superseded"),
+            (new.number >= self.number, "for a superseded change"),
         ] {
-            ensure!(CHANGE, holds, "changed the members to {members} {objection}");
+            ensure!(CHANGE, holds, "changed the membership to {members} {objection}");
         }
         Ok(())
     }
@@ -110,7 +112,7 @@ impl Members {
             ensure!(
                 LEARNERS,
                 is_counted == self.voters.contains(peer),
-                "is wrong about whether {peer} votes"
+                "has an incorrect voter status for {peer}"
             );
             if matches!(progress.standing, Standing::Learner { .. }) {
                 self.learners.entry(*peer).or_insert(step.after.last);
@@ -122,7 +124,8 @@ impl Members {
     }
 }
 
-/// A change is answered only when its last configuration is committed, also by a leader that steps down.
+/// A change is acknowledged only once its final configuration is committed, even by a leader that is stepping
+/// down.
 pub(super) fn check_answers<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation> {
     if !matches!(step.cause, Cause::Change) {
         return Ok(());
@@ -135,7 +138,7 @@ pub(super) fn check_answers<S: StateMachine>(step: &Step<'_, S>) -> Result<(), V
         _ => false,
     });
     let is_committed = step.after.commit >= step.after.configuration;
-    ensure!(CHANGE, !is_answered || is_committed, "answered it before its configuration was committed");
+    ensure!(CHANGE, !is_answered || is_committed, "responded before the configuration was committed");
     Ok(())
 }
 
@@ -220,14 +223,14 @@ mod tests {
 
     #[test]
     fn a_change_waits_for_an_entry_of_the_term() {
-        assert_breaks(Tested::elected().append(1, &[1, 2]), CHANGE, "an entry of its term");
+        assert_breaks(Tested::elected().append(1, &[1, 2]), CHANGE, "an entry from its own term");
     }
 
     #[test]
     fn a_change_waits_for_the_one_before() {
         let mut tested = Tested::without_n3();
         tested.append(6, &[1, 2]).unwrap();
-        assert_breaks(tested.append(7, &[1]), CHANGE, "the last configuration was committed");
+        assert_breaks(tested.append(7, &[1]), CHANGE, "the previous configuration was committed");
     }
 
     #[test]
@@ -237,7 +240,7 @@ mod tests {
 
     #[test]
     fn an_older_change_does_not_follow_a_newer_one() {
-        assert_breaks(Tested::without_n3().append(4, &[1]), CHANGE, "is superseded");
+        assert_breaks(Tested::without_n3().append(4, &[1]), CHANGE, "a superseded change");
     }
 
     #[test]
@@ -245,7 +248,7 @@ mod tests {
         let mut tested = Tested::without_n3();
         tested.request(6, &[1, 2]);
         tested.append(6, &[1, 2]).unwrap();
-        assert_breaks(tested.step(Work::Action(Action::Conclude)), CHANGE, "its configuration was committed");
+        assert_breaks(tested.step(Work::Action(Action::Conclude)), CHANGE, "the configuration was committed");
     }
 
     #[test]

@@ -1,9 +1,10 @@
-//! The rules for servers (Figure 2, and the extensions of the dissertation), checked at each step of one node.
+//! The rules for servers (Figure 2 and the dissertation's extensions), checked at every step of a node.
 //!
-//! An [invariant](crate::invariants) fails when harm is done, and that often needs several faults in a certain order. A
-//! rule fails at the step that makes the harm possible: a vote of an old term is counted, or a read is confirmed by an
-//! older heartbeat. The monitor keeps its own account of what the node received, sent and stored, so it does not depend
-//! on what the node believes. It needs no other node, so it works in real processes too.
+//! An [invariant](crate::invariants) fails only once damage is done, which often requires several faults in a
+//! particular order. A rule fails at the step that makes the damage possible, such as counting a vote from an
+//! old term or confirming a read with an older heartbeat. The monitor independently tracks what the node
+//! received, sent and stored, so it does not depend on the node's own state. It needs no access to other
+//! nodes, so it also works with real processes.
 
 /// Fails with a violation of the rule unless the condition holds. The text continues a sentence about the node.
 macro_rules! ensure {
@@ -67,7 +68,7 @@ pub(crate) struct Monitor {
 }
 
 impl Monitor {
-    /// The monitor of a node that has just started.
+    /// Creates the monitor for a node that has just started.
     pub fn new<S: StateMachine>(raft: &Raft<S>, now: Time) -> Self {
         let state = State::new(raft);
         let election = election::Election::new(now);

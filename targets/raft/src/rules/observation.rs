@@ -1,4 +1,4 @@
-//! Runs one step of a node under the eyes of its monitor.
+//! Runs one node step under the monitor.
 
 use ordalia_node::{Effect, Violation};
 
@@ -9,10 +9,10 @@ use crate::event::Work;
 use crate::{Cx, Raft, StateMachine};
 
 impl Monitor {
-    /// Lets the node do one step, and checks what it did.
+    /// Runs one node step and checks it against the rules.
     ///
     /// # Errors
-    /// Fails if the node broke a rule. After that, the monitor's account no longer matches the node.
+    /// Fails if the node broke a rule, after which the monitor's state no longer matches the node's.
     pub fn step<S: StateMachine>(
         &mut self,
         raft: &mut Raft<S>,

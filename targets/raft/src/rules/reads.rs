@@ -1,4 +1,4 @@
-//! When a leader may answer a read, and when it must.
+//! Rules for when a leader may and must serve a read.
 
 use std::collections::VecDeque;
 
@@ -12,8 +12,9 @@ use crate::role::Leader;
 pub(super) const INFO: InvariantInfo = InvariantInfo {
     name: "read-confirmation",
     source: "Ongaro's dissertation §6.4",
-    about: "a read is answered once a majority has confirmed a heartbeat sent after it arrived, or under a valid lease",
-    otherwise: "a deposed leader answers with old values, or reads wait in vain",
+    about: "a read is served under a valid lease, or once a majority acknowledges a heartbeat sent after \
+         the read arrived",
+    otherwise: "a deposed leader serves stale reads, or reads time out",
 };
 
 /// The rounds of heartbeats of a term.
@@ -26,7 +27,7 @@ pub(super) struct Rounds {
     pub confirmed_sent_at: Option<Time>,
 }
 
-/// What the answers to reads depend on in one step.
+/// The state on which read responses depend in one step.
 pub(super) struct Basis {
     pub before: Rounds,
     pub after: Rounds,
@@ -47,7 +48,7 @@ impl Basis {
     }
 }
 
-/// The unanswered reads: the number of each, and the first round that can confirm it.
+/// The pending reads, each with its number and the first round that can confirm it.
 #[derive(Debug, Default)]
 pub(super) struct Reads(VecDeque<(u64, u64)>);
 
@@ -71,15 +72,15 @@ impl Reads {
             ensure!(
                 INFO,
                 self.0.iter().all(|(number, _)| *number != last),
-                "answered a read that still waits"
+                "served a read that is still queued"
             );
         }
         check_sharing(step, leader, basis)?;
         let Some(oldest) = leader.reads.front() else { return Ok(()) };
         let is_ready = basis.knows_commits && oldest.round <= basis.after.confirmed;
-        ensure!(INFO, !is_ready, "did not answer a read that is confirmed");
+        ensure!(INFO, !is_ready, "did not serve a confirmed read");
         if basis.after.confirmed > basis.before.confirmed {
-            ensure!(INFO, oldest.round <= basis.after.sent, "sent no heartbeats for the reads that wait");
+            ensure!(INFO, oldest.round <= basis.after.sent, "sent no heartbeats for the queued reads");
         }
         Ok(())
     }
@@ -97,7 +98,7 @@ impl Reads {
             INFO,
             is_taken == has_room,
             "{} it with {waiting} waiting",
-            if is_taken { "took" } else { "dropped" }
+            if is_taken { "accepted" } else { "dropped" }
         );
         if is_taken && basis.has_lease(step) && leader.transfer.is_none() {
             ensure!(INFO, !basis.knows_commits || leader.reads.len() <= waiting, "did not use its lease");
@@ -119,8 +120,8 @@ impl Reads {
             needed = if waits { needed } else { needed.max(*round) };
             waits
         });
-        ensure!(INFO, needed <= basis.after.confirmed, "answered a read that no majority has confirmed");
-        ensure!(INFO, basis.knows_commits, "answered a read before it had committed an entry of its term");
+        ensure!(INFO, needed <= basis.after.confirmed, "served a read without confirmation from a majority");
+        ensure!(INFO, basis.knows_commits, "served a read before committing an entry from its own term");
         Ok(())
     }
 }
@@ -135,7 +136,7 @@ fn check_sharing<S: StateMachine>(
     if is_for_reads && basis.after.sent > basis.before.sent {
         let running = basis.after.confirmed + 1..=basis.before.sent;
         let is_early = leader.reads.iter().any(|read| running.contains(&read.round));
-        ensure!(INFO, !is_early, "sent more heartbeats for reads while the last ones were unconfirmed");
+        ensure!(INFO, !is_early, "sent more heartbeats for reads while the previous round was unconfirmed");
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! What a leader believes of each follower, and what it sends to it.
+//! Rules for how a leader tracks each follower's progress and what it sends.
 
 use ordalia_node::{InvariantInfo, Violation};
 
@@ -14,8 +14,9 @@ use crate::settings::ENTRY_BYTES;
 pub(super) const INFO: InvariantInfo = InvariantInfo {
     name: "replication-rule",
     source: "Raft §5.3, §7; Ongaro's dissertation §10.2",
-    about: "a leader knows what each follower has responded in this term, and sends what it lacks, within the limits",
-    otherwise: "the leader counts responses that it never got, or followers stay behind",
+    about: "a leader tracks each follower's responses in the current term and sends the missing entries, \
+         within the configured limits",
+    otherwise: "the leader counts responses that it never received, or followers never catch up",
 };
 
 pub(super) fn check<S: StateMachine>(
@@ -62,7 +63,7 @@ fn check_progress<S: StateMachine>(
         acked_round == round,
         "counts heartbeat {acked_round} for {id}, which responded to {round}"
     );
-    ensure!(INFO, last_contact == contact, "is wrong about when {id} last responded");
+    ensure!(INFO, last_contact == contact, "has an incorrect last-contact time for {id}");
     let unsent = if matches!(progress.mode, Mode::Replicate) { next_index } else { matched + 1 };
     ensure!(INFO, unsent > step.after.last || !progress.has_room(), "did not send entry {unsent} to {id}");
     Ok(())
@@ -98,7 +99,7 @@ fn check_reaction<S: StateMachine>(
             ensure!(
                 INFO,
                 !is_awaited || found == next,
-                "continues after the conflict at {found}, not {next}"
+                "resumed at {found} instead of {next} after the conflict"
             );
         }
         (Cause::InstallResponse(response), Mode::Snapshot { .. }) => {
@@ -114,7 +115,7 @@ fn check_reaction<S: StateMachine>(
             ensure!(
                 INFO,
                 !is_news || sent == Some(response.offset),
-                "did not continue at byte {}",
+                "did not resume at byte {}",
                 response.offset
             );
         }

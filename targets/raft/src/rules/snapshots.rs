@@ -1,4 +1,4 @@
-//! The receiver of InstallSnapshot, and the limits of what a node keeps.
+//! Rules for receiving InstallSnapshot and for limiting the state that a node retains.
 
 use ordalia_node::{InvariantInfo, Violation};
 
@@ -10,15 +10,16 @@ use crate::message::{AppendResult, Message};
 pub(super) const INSTALL: InvariantInfo = InvariantInfo {
     name: "install-rule",
     source: "Raft, Figure 13",
-    about: "a follower installs a newer snapshot when it has all its chunks, and keeps later entries only if they fit",
-    otherwise: "its state goes back, or it loses entries that it has acknowledged",
+    about: "a follower installs a newer snapshot once all chunks have arrived, and keeps later entries \
+         only if its log matches",
+    otherwise: "its state rolls back, or it loses entries that it has acknowledged",
 };
 
 pub(super) const COMPACTION: InvariantInfo = InvariantInfo {
     name: "log-compaction",
     source: "Raft §7; Ongaro's dissertation §6.3",
-    about: "a node compacts its log as often and as far as configured, and drops responses that no client waits for",
-    otherwise: "its memory and its disk fill up",
+    about: "a node compacts its log as configured and discards responses that no client is waiting for",
+    otherwise: "its memory and disk fill up",
 };
 
 /// The snapshot whose chunks arrive.
@@ -55,7 +56,7 @@ fn check_chunk<S: StateMachine>(
     if is_new && !is_complete {
         let asks =
             |sent: &Message<S>| matches!(sent, Message::InstallResponse(it) if it.offset == incoming.bytes);
-        ensure!(INSTALL, step.responses().any(asks), "did not ask for byte {}", incoming.bytes);
+        ensure!(INSTALL, step.responses().any(asks), "did not request byte {}", incoming.bytes);
     } else {
         let is_acknowledged = step.append_result() == Some(AppendResult::Match(index));
         ensure!(INSTALL, is_acknowledged, "did not acknowledge exactly the snapshot, up to {index}");
@@ -68,7 +69,7 @@ fn check_chunk<S: StateMachine>(
     ensure!(
         INSTALL,
         found == expected,
-        "has the compacted, snapshot, commit and last index {found:?}, not {expected:?}"
+        "has compacted, snapshot, commit and last indices {found:?}, not {expected:?}"
     );
     Ok(())
 }
@@ -98,7 +99,7 @@ fn check_compaction<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation
         ensure!(
             COMPACTION,
             *seq >= proposal.oldest,
-            "keeps the response to command {seq} of n{}",
+            "retained the response to command {seq} from n{}",
             proposal.session.node
         );
     }

@@ -37,7 +37,7 @@ pub(super) struct State {
     pub configuration: u64,
     /// Whether that configuration lacks the node, and is committed.
     pub is_removed: bool,
-    /// How many reads the node got as the leader.
+    /// The number of reads that the node received as leader.
     pub reads: u64,
 }
 
@@ -83,7 +83,7 @@ pub(super) struct Step<'a, S: StateMachine> {
 }
 
 impl<S: StateMachine> Step<'_, S> {
-    /// Whether the node and these peers include a majority of its latest configuration.
+    /// Returns whether the node and these peers form a majority of its latest configuration.
     pub fn is_majority_with(&self, peers: impl IntoIterator<Item = NodeId>) -> bool {
         match self.raft.log.configuration() {
             Some(Configuration { voters, .. }) => {
@@ -94,19 +94,19 @@ impl<S: StateMachine> Step<'_, S> {
         }
     }
 
-    /// Whether a client's request or a response of the current term has left the state as it was. Many steps are
-    /// like this, and most rules need not look at them.
+    /// Returns whether the step handled a client request or a current-term response without changing the
+    /// state. Such steps are common, and most rules can skip them.
     pub fn is_routine(&self) -> bool {
         let is_of_client = matches!(self.cause, Cause::Client | Cause::Timer(Timer::Gateway));
         (is_of_client || self.cause.follower_term() == Some(self.before.term)) && self.before == self.after
     }
 
-    /// Whether the cause is a request of a leader that is not deposed, as far as the node knows.
+    /// Returns whether the cause is a request from a leader that the node does not know to be deposed.
     pub fn is_from_leader(&self) -> bool {
         self.cause.leader_term().is_some_and(|term| term >= self.before.term)
     }
 
-    /// The messages that the node sent, each with its receiver.
+    /// Returns the messages that the node sent, each with its recipient.
     pub fn sent(&self) -> impl Iterator<Item = (NodeId, &Message<S>)> {
         self.effects.iter().filter_map(|effect| match effect {
             Effect::Send { to, message } => Some((*to, message)),
@@ -114,12 +114,12 @@ impl<S: StateMachine> Step<'_, S> {
         })
     }
 
-    /// The messages to the sender of the cause.
+    /// Returns the messages sent back to the node that caused the step.
     pub fn responses(&self) -> impl Iterator<Item = &Message<S>> {
         self.sent().filter(|(to, _)| *to == self.from).map(|(_, message)| message)
     }
 
-    /// What the node responded to a leader, with its current term.
+    /// Returns the result that the node sent to a leader in its current term.
     pub fn append_result(&self) -> Option<AppendResult> {
         self.responses().find_map(|message| match message {
             Message::AppendResponse(response) if response.term == self.after.term => Some(response.result),

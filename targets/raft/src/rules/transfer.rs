@@ -12,8 +12,9 @@ use crate::{StateMachine, Timer};
 pub(super) const INFO: InvariantInfo = InvariantInfo {
     name: "transfer-rule",
     source: "Ongaro's dissertation §3.10",
-    about: "in a transfer a leader appends nothing, sends TimeoutNow once the target has its log, and gives up in time",
-    otherwise: "the target loses its election, or the cluster accepts no commands",
+    about: "during a leadership transfer, the leader stops appending, sends TimeoutNow once the target \
+         has caught up, and aborts on timeout",
+    otherwise: "the target loses its election, or the cluster stops accepting commands",
 };
 
 /// The transfers of a term.
@@ -31,7 +32,7 @@ struct Current {
 }
 
 impl Transfer {
-    /// Whether a TimeoutNow was sent.
+    /// Returns whether a TimeoutNow was sent.
     pub fn has_handed_over(&self) -> bool {
         self.has_handed_over
     }
@@ -51,11 +52,11 @@ impl Transfer {
         let current = self.current.get_or_insert(Current { to, since: step.now, is_sent: false });
         let has_log = peers.iter().any(|peer| peer.id == to && peer.matched == step.after.last);
         let is_sent = step.sent().any(|(peer, sent)| peer == to && matches!(sent, Message::TimeoutNow(_)));
-        ensure!(INFO, !is_sent || has_log, "sent TimeoutNow to {to}, which lacks entries");
+        ensure!(INFO, !is_sent || has_log, "sent TimeoutNow to {to}, which is missing entries");
         ensure!(INFO, !is_sent || !current.is_sent, "sent TimeoutNow to {to} again");
         current.is_sent |= is_sent;
         self.has_handed_over |= is_sent;
-        ensure!(INFO, current.is_sent || !has_log, "did not send TimeoutNow to {to}, which has its log");
+        ensure!(INFO, current.is_sent || !has_log, "did not send TimeoutNow to {to}, which has caught up");
         Ok(())
     }
 
@@ -72,10 +73,10 @@ impl Transfer {
         let wanted = wanted.or(reachable.max_by_key(|peer| peer.matched).map(|peer| peer.id));
         let possible = wanted.filter(|wanted| voters().any(|peer| peer.id == *wanted));
         let expected = self.current.as_ref().map(|current| current.to).or(possible);
-        ensure!(INFO, target == expected, "transfers to {}, not to {}", name(target), name(expected));
+        ensure!(INFO, target == expected, "is transferring leadership to {}, not to {}", name(target), name(expected));
         let is_fulfilled = wanted == Some(step.raft.id) || wanted.is_some() && wanted == target;
         let accepts = |sent: &Message<S>| matches!(sent, Message::Answers(it) if matches!(it.list[..], [(_, Outcome::Transferring)]));
-        ensure!(INFO, step.responses().any(accepts) == is_fulfilled, "gave the wrong answer");
+        ensure!(INFO, step.responses().any(accepts) == is_fulfilled, "sent an incorrect response");
         Ok(())
     }
 
@@ -88,9 +89,9 @@ impl Transfer {
         let is_late = step.now.since(since) >= 2 * step.raft.settings.election_timeout;
         if is_late && matches!(step.cause, Cause::Timer(Timer::Heartbeat)) {
             self.current = None;
-            ensure!(INFO, target.is_none(), "did not give up the transfer to {to}");
+            ensure!(INFO, target.is_none(), "did not abort the transfer to {to}");
         } else {
-            ensure!(INFO, target == Some(to), "gave up the transfer to {to} early");
+            ensure!(INFO, target == Some(to), "aborted the transfer to {to} early");
             ensure!(INFO, step.after.last == step.before.last, "appended during the transfer to {to}");
         }
         Ok(())

@@ -16,7 +16,7 @@ pub(super) struct Mean {
 }
 
 impl Mean {
-    /// The value that is stored in the tree.
+    /// Returns the value to store in the tree.
     pub fn to_value(&self) -> Value {
         json!({"mean": self.mean(), "values": self.readings(), "expected": self.expected, "id": self.id()})
     }
@@ -31,18 +31,18 @@ impl Mean {
         Some(Self { round, expected, values })
     }
 
-    /// The id of the post. The API records each id once, whichever leader posts it.
+    /// Returns the post's ID. The API records each ID once, regardless of which leader posts it.
     pub fn id(&self) -> String {
         self.round.to_string()
     }
 
-    /// The mean; `None` if there are no measurements.
+    /// Returns the mean, or `None` if there are no measurements.
     pub fn mean(&self) -> Option<f64> {
         let sum: i64 = self.values.values().fold(0, |sum, value| sum.saturating_add(*value));
         (!self.values.is_empty()).then(|| sum as f64 / (10.0 * self.values.len() as f64))
     }
 
-    /// The measurements by sensor, for the history.
+    /// Returns the per-sensor measurements, for the history.
     pub fn readings(&self) -> Value {
         let reading = |(name, tenths): (&String, &i64)| (name.clone(), json!(*tenths as f64 / 10.0));
         Value::Object(self.values.iter().map(reading).collect())

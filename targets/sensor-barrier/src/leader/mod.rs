@@ -74,7 +74,7 @@ pub(crate) struct Leader {
 }
 
 impl Leader {
-    /// Starts after the election of this candidate.
+    /// Starts the leader role after this candidate is elected.
     pub fn start(epoch: u64, candidate: String, cx: &mut Cx<'_>) -> Self {
         // Create the nodes that all sensors share. If a node exists already, its creation fails and changes nothing.
         let period = Value::from(cx.settings.period_ms);
@@ -106,17 +106,17 @@ impl Leader {
         }
     }
 
-    /// The epoch, greater than that of every earlier leader.
+    /// Returns the epoch, which is greater than every earlier leader's.
     pub fn epoch(&self) -> u64 {
         self.epoch
     }
 
-    /// Whether there is a new leader.
+    /// Returns whether a new leader has taken over.
     pub fn is_deposed(&self) -> bool {
         matches!(self.step, Step::Deposed)
     }
 
-    /// A planted defect: continues in another session.
+    /// Implements a planted bug that keeps the leader running in a new session.
     pub fn continue_in_new_session(&mut self, cx: &mut Cx<'_>) {
         self.members = Members::new(paths::SENSORS, cx.session);
         self.sweep = Sweep::default();
@@ -128,7 +128,7 @@ impl Leader {
 
     /// Ends the leadership.
     pub fn end(&mut self, why: &str, cx: &mut Cx<'_>) {
-        // An unanswered post or release may still take effect, so the history records its outcome as unknown.
+        // A pending post or release may still take effect, so the history records it as indeterminate.
         let step = std::mem::replace(&mut self.step, Step::Deposed);
         match step {
             Step::Posting(posting) => posting.abandon(cx),
@@ -158,7 +158,7 @@ impl Leader {
         }
     }
 
-    /// Processes an event of the session.
+    /// Processes a session event.
     pub fn on(&mut self, event: &SessionEvent, posts: &mut u64, cx: &mut Cx<'_>) {
         // The members, the sweep and the round get every event, whatever the current step is.
         let has_members = matches!(self.members.on(event, cx.session), Some(Ok(_)));
@@ -179,7 +179,7 @@ impl Leader {
         }
     }
 
-    /// Continues with the next step if the event answers the call for which the current step waits.
+    /// Advances to the next step if the event is the response that the current step is waiting for.
     fn on_answer(&mut self, event: &SessionEvent, posts: &mut u64, cx: &mut Cx<'_>) {
         let result = |call: &CallId| event.answer_to(Some(*call)).cloned();
         match &mut self.step {
@@ -244,7 +244,7 @@ impl Leader {
                 }
             }
 
-            // These steps do not wait for the answer to a call.
+            // These steps do not wait for a response.
             Step::AwaitingMembers | Step::Gathering | Step::Posting(_) | Step::Deposed => {}
         }
     }
@@ -465,7 +465,7 @@ impl Leader {
         };
     }
 
-    /// A read gave an unexpected answer. This is possible if there is a new leader.
+    /// Handles an unexpected read response, which can occur if there is a new leader.
     fn on_unexpected(&mut self, result: &Result<CoordinationAnswer, Refusal>, cx: &mut Cx<'_>) {
         match result {
             Err(refusal) => self.on_refusal(refusal, cx),

@@ -1,7 +1,8 @@
-//! Posting a mean to the API, with one retry.
+//! Posts a mean to the API, with one retry.
 //!
-//! A post cannot be fenced, so none is sent while the session is suspended: before that there was no other leader. A
-//! post that is in flight when the leadership ends may still arrive; its id identifies the round.
+//! Posts cannot be fenced, so none is sent while the session is suspended; until suspension, no other leader
+//! can exist. A post that is in flight when the leadership ends may still arrive, but its ID identifies the
+//! round.
 
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ use super::mean::Mean;
 use crate::bugs::Bug;
 use crate::sensor::{Cx, LEADER};
 
-/// The time-out of a post.
+/// The timeout for a post.
 const TIMEOUT: Duration = Duration::from_millis(500);
 /// The maximum number of attempts to post one mean.
 const ATTEMPTS: u32 = 2;
@@ -23,7 +24,7 @@ pub(super) struct Posting {
     mean: Mean,
     epoch: u64,
     attempt: u32,
-    /// The number of the unanswered post; `None` while no post may be sent.
+    /// The number of the pending post; `None` while no post may be sent.
     call: Option<u64>,
 }
 
@@ -72,7 +73,7 @@ impl Posting {
         })
     }
 
-    /// Processes the response. The API guarantees that it has recorded nothing if it answers with an error.
+    /// Processes the response. The API guarantees that nothing was recorded if it returns an error.
     pub fn on_http_reply(
         &mut self,
         call: u64,
@@ -115,7 +116,7 @@ impl Posting {
         Some(Posted { mean: self.mean.clone() })
     }
 
-    /// Records the unanswered post in the history when the leadership ends.
+    /// Records the pending post in the history when the leadership ends.
     pub fn abandon(&self, cx: &mut Cx<'_>) {
         if self.call.is_some() {
             let value = self.value(cx);

@@ -25,7 +25,7 @@ pub(super) struct Round {
 }
 
 impl Round {
-    /// Starts to gather the measurements.
+    /// Starts gathering the measurements.
     pub fn new(
         number: u64,
         expected: Vec<String>,
@@ -36,14 +36,14 @@ impl Round {
         Self { number, expected, names_node: Some(names_node), leftovers, ..Self::default() }
     }
 
-    /// Takes all measurements, for the planted defect in the next round.
+    /// Takes all measurements, so that the planted bug can carry them into the next round.
     pub fn leftovers(&mut self) -> BTreeMap<String, i64> {
         let mut measurements = std::mem::take(&mut self.leftovers);
         measurements.append(&mut self.values);
         measurements
     }
 
-    /// Processes an event of the session. True if there is a new measurement.
+    /// Processes a session event. Returns true if there is a new measurement.
     pub fn on(&mut self, event: &SessionEvent, session: &mut Session) -> bool {
         // The listing only has the names of the measurements, so each new value is read with a call of its own.
         if let Some(Ok(CoordinationAnswer::Listing { names, .. })) =
@@ -80,12 +80,12 @@ impl Round {
         }
     }
 
-    /// The expected sensors that have left.
+    /// Returns the expected sensors that have left.
     pub fn absent(&self, present: &[String]) -> impl Iterator<Item = String> {
         self.expected.iter().filter(|name| !present.contains(name)).cloned()
     }
 
-    /// The result of the round, once every expected sensor that is still alive has written.
+    /// Returns the round's result once every expected sensor that is still alive has written its measurement.
     pub fn complete(&self, present: &[String], bugs: &Bugs) -> Option<Mean> {
         // Sensors that have left are not waited for, and their measurements do not count.
         let expected = self.expected.iter().filter(|name| present.contains(name));

@@ -40,7 +40,7 @@ impl Sweep {
         self.listing = Some(children(paths::ROUNDS.to_owned(), cx));
     }
 
-    /// Processes an event of the session.
+    /// Processes a session event.
     pub fn on(&mut self, event: &SessionEvent, cx: &mut Cx<'_>) {
         if let Some(result) = event.answer_to(self.listing) {
             // The rounds are listed. Queue those that are old enough.
@@ -62,7 +62,7 @@ impl Sweep {
         } else if let Some((call, round, has_more_children)) = self.removing
             && let Some(result) = event.answer_to(Some(call))
         {
-            // A removal is answered. A round with too many children for one `multi` is queued again.
+            // A removal has completed. A round with too many children for one `multi` is requeued.
             self.removing = None;
             if has_more_children && result.is_ok() {
                 self.due.push(round);

@@ -45,17 +45,17 @@ impl Config {
         self.api.renew(session);
     }
 
-    /// How long a measurement takes, in ms.
+    /// Returns how long a measurement takes, in ms.
     pub fn period_ms(&self) -> u64 {
         self.period.value().copied().unwrap_or(self.default_period_ms)
     }
 
-    /// The address to which means are posted.
+    /// Returns the URL that means are posted to.
     pub fn api_url(&self) -> &str {
         self.api.value().unwrap_or(&self.default_api)
     }
 
-    /// Processes an event of the session. True if there is a new sampling period.
+    /// Processes a session event. Returns true if the sampling period changed.
     pub fn on(&mut self, event: &SessionEvent, sensor: &str, session: &mut Session, out: &mut Out) -> bool {
         let api = self.api.on(event, session);
         let url = self.api.value().cloned().map(Value::from);

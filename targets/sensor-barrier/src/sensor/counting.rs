@@ -1,8 +1,8 @@
-//! Counting a pass exactly once.
+//! Counts each pass exactly once.
 //!
-//! One `multi` writes the mark `p-nN` of the round and the counter's new value. If an earlier session has counted the
-//! pass and its answer was lost, the mark already exists. Of the sensors that read the same value of the counter, one
-//! succeeds. The others try again after a random pause, with exponential backoff.
+//! A single `multi` writes the round's `p-nN` marker and the counter's new value. If an earlier session
+//! counted the pass but the response was lost, the marker already exists. When several sensors read the same
+//! counter value, one succeeds and the rest retry with randomized exponential backoff.
 
 use std::time::Duration;
 
@@ -48,7 +48,7 @@ pub(super) enum Counted {
 }
 
 impl Counting {
-    /// Starts to count the pass of a round.
+    /// Starts counting the pass for a round.
     pub fn begin(round: u64, cx: &mut Cx<'_>) -> Self {
         cx.record(ROUND, NodeEventKind::Invoke, "increment", json!({"sensor": cx.name, "round": round}));
         Self { round, attempts: 0, step: read(cx) }
@@ -58,14 +58,14 @@ impl Counting {
         self.round
     }
 
-    /// Tries again when the pause is over.
+    /// Retries after the backoff delay.
     pub fn retry(&mut self, cx: &mut Cx<'_>) {
         if matches!(self.step, Step::Pausing) {
             self.step = read(cx);
         }
     }
 
-    /// Processes an event of the session.
+    /// Processes a session event.
     pub fn on(&mut self, event: &SessionEvent, cx: &mut Cx<'_>) -> Option<Counted> {
         match self.step {
             Step::Pausing => None,

@@ -1,4 +1,4 @@
-//! The context of one input of a sensor.
+//! The context in which a sensor handles one input.
 
 use std::time::Duration;
 

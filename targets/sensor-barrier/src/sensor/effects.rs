@@ -21,11 +21,11 @@ pub enum Timer {
     Measured,
     /// The next attempt to increment the counter.
     Count,
-    /// The time-out at the barrier; only a planted defect sets it.
+    /// The barrier timeout, which is set only by a planted bug.
     BarrierTimeout,
 }
 
-/// The types in the effects of a sensor. It stores nothing and has no clients.
+/// A sensor's effect types. Sensors store nothing and have no clients.
 #[derive(Debug)]
 pub struct SensorEffects;
 
@@ -36,5 +36,5 @@ impl Emits for SensorEffects {
     type Reply = Infallible;
 }
 
-/// The list that a sensor writes its effects to. The node takes them over with [`Effects::embed`].
+/// The list that a sensor writes its effects to. The node merges them into its own with [`Effects::embed`].
 pub type Out = Effects<SensorEffects>;

@@ -1,8 +1,8 @@
-//! One sensor: its session, and everything that depends on it.
+//! A sensor's session and everything that depends on it.
 //!
-//! A sensor has no durable state. In each session it first joins the group of sensors. Then it becomes a candidate for
-//! leadership and takes part in rounds. When the session ends, all this ends too, and a new session begins. Only the
-//! settings in force and an uncounted pass are kept.
+//! A sensor has no durable state. In each session, it joins the sensor group, campaigns for leadership and
+//! takes part in rounds. When the session ends, the sensor starts over in a new session, keeping only its
+//! current settings and any uncounted pass.
 
 pub(crate) mod config;
 mod counting;
@@ -49,7 +49,7 @@ pub struct Sensor {
 }
 
 impl Sensor {
-    /// Starts a sensor. `ensemble` are the members; it must not be empty.
+    /// Starts a sensor. `ensemble` lists the members and must not be empty.
     pub fn start(
         me: NodeId,
         ensemble: Vec<NodeId>,
@@ -95,7 +95,7 @@ impl Sensor {
             _ => false,
         };
         if !is_own {
-            // An answer to an earlier session or incarnation, or an invalid message.
+            // A response to an earlier session or incarnation, or an invalid message.
             out.trace("reject-message", format!("from {from}, not for this session"));
         }
         self.settle(env, out);
@@ -138,7 +138,7 @@ impl Sensor {
         self.settle(env, out);
     }
 
-    /// The status of this sensor.
+    /// Returns this sensor's status.
     pub fn status(&self) -> Status {
         let session = self.session.number().map_or(Value::Null, Value::from);
         let mut fields = BTreeMap::from([
@@ -176,7 +176,7 @@ impl Sensor {
 
     /// Processes all events of the session, sends its messages, and sets its timer.
     fn settle(&mut self, env: &mut Env, out: &mut Out) {
-        // A new session can have events of its own, so repeat until a session is left that has not ended.
+        // A new session can have its own events, so loop until the current session has not ended.
         loop {
             while let Some(event) = self.session.next_event() {
                 self.on_event(&event, env, out);

@@ -75,7 +75,7 @@ impl Participant {
         }
     }
 
-    /// The round in which the sensor takes part, or else the last known round.
+    /// Returns the round that the sensor is taking part in, or the last known round.
     pub fn round(&self) -> Option<u64> {
         match &self.step {
             Step::Measuring { round, .. } | Step::Writing { round, .. } | Step::Waiting { round, .. } => {
@@ -86,7 +86,7 @@ impl Participant {
         }
     }
 
-    /// The step as a word, for the status.
+    /// Returns the current step's name, for the status.
     pub fn state(&self) -> &'static str {
         match self.step {
             Step::Idle | Step::Reading(..) => "idle",
@@ -101,7 +101,7 @@ impl Participant {
         matches!(self.step, Step::Measuring { .. })
     }
 
-    /// Processes an event of the session.
+    /// Processes a session event.
     pub fn on(&mut self, event: &SessionEvent, is_member: bool, cx: &mut Cx<'_>) {
         // The node does not exist until the first round is opened.
         if let Some(Ok(CoordinationAnswer::Got { value, .. })) = self.current.on(event, cx.session) {
@@ -189,7 +189,7 @@ impl Participant {
         self.step = Step::Measuring { round, since };
     }
 
-    /// Applies a new sampling period, also to the current measurement.
+    /// Applies a new sampling period, including to the measurement in progress.
     pub fn on_period(&mut self, cx: &mut Cx<'_>) {
         if let Step::Measuring { since, .. } = self.step {
             let period = Duration::from_millis(cx.config.period_ms());
@@ -240,7 +240,7 @@ impl Participant {
         }
     }
 
-    /// A planted defect: passes the barrier after a time-out.
+    /// Implements a planted bug that passes the barrier after a timeout.
     pub fn on_barrier_timeout(&mut self, cx: &mut Cx<'_>) {
         if matches!(self.step, Step::Waiting { .. }) {
             self.pass(cx);
@@ -289,7 +289,7 @@ impl Participant {
         }
     }
 
-    /// Aborts the current step because the session has ended. Unanswered requests have already failed.
+    /// Aborts the current step because the session has ended. Pending requests have already failed.
     fn interrupt(&mut self, cx: &mut Cx<'_>) {
         let code = "session-expired";
         let text = "the session ended meanwhile";

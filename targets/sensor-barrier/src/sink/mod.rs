@@ -1,7 +1,7 @@
-//! The API that receives the means: an external service, which can fail.
+//! The API that receives the means, which is an unreliable external service.
 //!
-//! It records the first post of an `id` and answers repetitions with 200 too, so a post whose answer was lost can
-//! safely be repeated. After an answer of 500 nothing is recorded.
+//! It records the first post for each `id` and also responds to duplicates with 200, so a post whose response
+//! was lost can safely be retried. A 500 response means that nothing was recorded.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -26,7 +26,7 @@ enum Mode {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum PostOutcome {
     Success,
-    /// The answer takes this many ms.
+    /// The response takes this many milliseconds.
     Late(u64),
     Refused,
     BrokenBefore,
@@ -41,8 +41,8 @@ pub struct Sink {
 }
 
 impl Sink {
-    /// An API that fails as the target's option `api` says. With an unknown value, which the command line rejects, it
-    /// never fails.
+    /// Creates an API with the failure mode selected by the target's `api` option. With an unknown mode,
+    /// which the command line rejects, the API never fails.
     pub fn new(mode: &str) -> Self {
         let mode = match mode {
             "slow" => Mode::Slow,
@@ -54,7 +54,7 @@ impl Sink {
         Self { mode, recorded: BTreeSet::new() }
     }
 
-    /// Draws the outcome of a post. Unless the mode is `Ok`, one post in three is slow or fails.
+    /// Samples a post's outcome. Unless the mode is `Ok`, one post in three is slow or fails.
     fn outcome(&self, rng: &mut dyn FnMut() -> u64) -> PostOutcome {
         let mode = match (self.mode, rng() % 3) {
             (Mode::Ok, _) | (_, 1..) => return PostOutcome::Success,
@@ -97,7 +97,8 @@ impl ExternalService for Sink {
             PostOutcome::Success | PostOutcome::Late(_) | PostOutcome::BrokenAfter => {}
         }
 
-        // From here on the post is recorded, even if the answer is late or lost. `first` is false for a repeated id.
+        // From here on the post is recorded, even if the response is late or lost. `first` is false for a
+        // duplicate ID.
         record["first"] = Value::from(self.recorded.insert(id));
         let events = vec![NodeEvent::new(0, NodeEventKind::Ok, "posted", record)];
         match outcome {

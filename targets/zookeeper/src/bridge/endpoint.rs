@@ -1,4 +1,4 @@
-//! The endpoint of a server, where sensors and clients connect with this project's own protocol.
+//! A server's endpoint, which sensors and clients connect to using Ordalia's protocol.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddrV4;

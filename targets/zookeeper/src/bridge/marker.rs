@@ -1,10 +1,10 @@
-//! Writes that are carried out exactly once.
+//! Exactly-once writes.
 //!
-//! ZooKeeper does not deduplicate writes. So each session has a *marker*, an ephemeral node, and every numbered write
-//! is a transaction that first sets the marker to the number of the write, with the expected version of the marker. If
-//! there was no reply, the marker shows whether the transaction was carried out: it is read after a `sync`, and then
-//! its data is the number, and its last transaction is the one of the write. If an old copy of the request is carried
-//! out later, the version of the marker does not match, so it has no effect.
+//! ZooKeeper does not deduplicate writes, so each session has an ephemeral *marker* node. Every numbered
+//! write is a transaction that first sets the marker to the write's sequence number, conditional on the
+//! marker's version. If no response arrives, the bridge reads the marker after a `sync`: if the write was
+//! executed, the marker holds its sequence number and was last modified by its transaction. A stale copy of
+//! the request that arrives later fails the version check and has no effect.
 
 use ordalia_coordination::tree::path;
 use ordalia_node::ErrorCode;
@@ -26,7 +26,7 @@ pub(super) struct Marker {
     version: u64,
     /// Whether a write may be in flight, or may have been carried out without a reply.
     is_uncertain: bool,
-    /// The last write that was answered, with its result.
+    /// The last completed write and its result.
     last: Option<(u64, BridgeResult)>,
 }
 
@@ -54,8 +54,8 @@ impl Marker {
         }
     }
 
-    /// Carries out a numbered write, unless this was done before. The future may be dropped at any point, and the
-    /// write can then be repeated.
+    /// Executes a numbered write, unless it was already executed. The future may be dropped at any point,
+    /// after which the write can be retried.
     pub async fn write(
         &mut self,
         seq: u64,

@@ -1,26 +1,26 @@
-//! The bridge between this project's nodes and real ZooKeeper servers.
+//! The bridge between Ordalia nodes and real ZooKeeper servers.
 //!
-//! It runs in the process of the controller. Each server has an *endpoint* at the address where a member of our own
-//! ensemble would listen. The endpoint accepts `Ask` from the sensors and requests from clients, and sends `Answer`
-//! and `Events`, with our own protocol. So the links between sensors and servers go through the proxies as usual, and
-//! kills and pauses affect the server, not the bridge.
+//! The bridge runs in the controller process. Each server has an *endpoint* at the address where a member of
+//! the built-in ensemble would listen. The endpoint speaks Ordalia's protocol: it accepts `Ask` from sensors
+//! and requests from clients, and sends `Answer` and `Events`. Links between sensors and servers therefore go
+//! through the proxies as usual, and kills and pauses affect the server rather than the bridge.
 //!
 //! ```text
 //! sensor ──proxy──▶ endpoint n2 ─┐              ┌─▶ server n2
 //!        ◀──proxy──              ├─ session ────┤      one connection, to the server
-//! sensor ──proxy──▶ endpoint n3 ─┘              └─▶ server n3   that got the last request
+//! sensor ──proxy──▶ endpoint n3 ─┘              └─▶ server n3   that received the last request
 //! ```
 //!
-//! - A session is a session of ZooKeeper with the same number. It moves with its client from server to server, with
-//!   its watches (`session`, `zk_session`, `watches`). The bridge forwards the heartbeats of clients, and sends
-//!   none of its own.
-//! - A numbered write is carried out exactly once, with a `marker`.
-//! - The bridge numbers the events, and keeps them until they are acknowledged (`outbox`).
+//! - Each session maps to a ZooKeeper session with the same ID. The session and its watches follow the client
+//!   from server to server (`session`, `zk_session`, `watches`). The bridge forwards client heartbeats and
+//!   sends none of its own.
+//! - A numbered write is executed exactly once, using a `marker`.
+//! - The bridge numbers events and retains them until they are acknowledged (`outbox`).
 //! - Requests without a session use a `shared_session`.
 //!
-//! Not supported: long polls, the simple forms that write or wait, recipes, and values that are not JSON. The protocol
-//! of 3.8 does not send the number of the transaction with an event, so events have the last number that was known
-//! before.
+//! Not supported: long polls, simple API requests that write or wait, recipes, and non-JSON values. The
+//! ZooKeeper 3.8 protocol does not include a zxid in events, so each event carries the last zxid known before
+//! it arrived.
 
 mod endpoint;
 mod hub;
@@ -60,7 +60,7 @@ const BACKLOG: i32 = 256;
 /// The addresses of a server and its endpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EndpointPlace {
-    /// The node of the server.
+    /// The server's node ID.
     pub node: NodeId,
     /// The address that the endpoint listens on; its port is reserved.
     pub listen: SocketAddr,
@@ -68,7 +68,7 @@ pub struct EndpointPlace {
     pub server: SocketAddrV4,
     /// The addresses of the sensors, for the endpoint.
     pub peers: BTreeMap<NodeId, SocketAddr>,
-    /// The token of the run, for the messages between the endpoint and the sensors.
+    /// The run token, which is included in messages between the endpoint and the sensors.
     pub token: String,
 }
 

@@ -15,8 +15,8 @@ pub(super) struct Outbox {
 }
 
 impl Outbox {
-    /// Adds an event. The protocol does not send the number of its transaction, so `zxid` is the last one that was
-    /// known before.
+    /// Adds an event. The protocol does not include the event's zxid, so `zxid` is the last one known before
+    /// it arrived.
     pub fn add(&mut self, path: String, what: Change, zxid: u64) -> Event {
         self.last = self.last.saturating_add(1);
         let event = Event { number: self.last, zxid, path, what, version: None };
@@ -24,7 +24,7 @@ impl Outbox {
         event
     }
 
-    /// Whether there are too many unacknowledged events.
+    /// Returns whether there are too many unacknowledged events.
     pub fn is_full(&self) -> bool {
         self.unacknowledged.len() >= MAX_UNACKNOWLEDGED
     }
@@ -36,7 +36,7 @@ impl Outbox {
         }
     }
 
-    /// All unacknowledged events.
+    /// Returns all unacknowledged events.
     pub fn unacknowledged(&self) -> Vec<Event> {
         self.unacknowledged.iter().cloned().collect()
     }

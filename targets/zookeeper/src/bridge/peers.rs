@@ -1,4 +1,4 @@
-//! The link from an endpoint to a sensor: a connection that sends messages in one direction, like between nodes.
+//! The link from an endpoint to a sensor: a one-way connection, like the links between nodes.
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};

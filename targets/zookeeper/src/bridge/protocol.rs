@@ -1,7 +1,7 @@
-//! The requests and replies of ZooKeeper's protocol that sessions need, as bytes.
+//! The wire encoding of the ZooKeeper requests and replies that sessions use.
 //!
-//! Numbers and formats are from `ZooDefs.OpCode` and `zookeeper.jute` in ZooKeeper 3.8. The client of the registers
-//! has its own five requests. These here are for clients with watches, ephemeral nodes and transactions.
+//! Opcodes and formats come from `ZooDefs.OpCode` and `zookeeper.jute` in ZooKeeper 3.8. The register client
+//! defines its own five requests; the ones here support watches, ephemeral nodes and transactions.
 
 use ordalia_external::zookeeper::jute::{Malformed, Reader, Writer};
 use ordalia_vocabulary::coordination::CreateMode;
@@ -25,7 +25,8 @@ pub(super) enum Write {
 /// All watches of a session, to set them on another server.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct WatchLists {
-    /// The last transaction that the client has seen. The server sends events for later changes at once.
+    /// The last transaction that the client has seen. The server immediately sends events for any later
+    /// changes.
     pub since: i64,
     pub data: Vec<String>,
     pub existence: Vec<String>,
@@ -66,7 +67,7 @@ pub(super) enum Op {
 }
 
 impl Op {
-    /// The request as bytes, with this number; a ping has a fixed number.
+    /// Encodes the request with the given `xid`. Pings use a fixed xid.
     pub fn frame(&self, xid: i32) -> Vec<u8> {
         let mut writer = Writer::default();
         match self {

@@ -1,4 +1,4 @@
-//! Requests to the bridge, and the way of their replies.
+//! Requests to the bridge, and the routing of their replies.
 
 use std::sync::Arc;
 
@@ -54,7 +54,7 @@ impl Requester {
         }
     }
 
-    /// The link for events, if the requester is a node.
+    /// Returns the link for events, if the requester is a node.
     pub fn event_link(&self) -> Option<Arc<PeerLink>> {
         match &self.route {
             Route::Peer(link, _) => Some(Arc::clone(link)),

@@ -1,9 +1,9 @@
-//! A session: a task that handles the requests of its client, one after the other.
+//! A session task, which handles its client's requests one at a time.
 //!
-//! The session uses the server whose endpoint got the last request. If the client sends a request to another endpoint,
-//! the current request is cancelled, and the session moves to that server; the client then repeats the request. The
-//! bridge sends pings to ZooKeeper only when it gets heartbeats of the client. So if the client is gone, ZooKeeper
-//! ends the session.
+//! The session uses the server whose endpoint received the last request. If the client sends a request to
+//! another endpoint, the current request is cancelled, the session moves to that server, and the client
+//! retries. The bridge pings ZooKeeper only when it receives a client heartbeat, so ZooKeeper expires the
+//! session if the client is gone.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

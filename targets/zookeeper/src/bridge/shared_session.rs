@@ -1,4 +1,4 @@
-//! Requests without a session. The bridge has a session of its own for each server, which serves them.
+//! Serves requests that have no session, using one bridge-owned session per server.
 
 use std::net::SocketAddrV4;
 use std::time::Duration;
@@ -33,7 +33,7 @@ impl SharedSession {
         Self { server, sync_reads, zk: None }
     }
 
-    /// Handles requests, one after the other.
+    /// Handles requests one at a time.
     pub async fn run(mut self, mut requests: mpsc::Receiver<BridgeRequest>) {
         loop {
             match timeout(PING_EVERY, requests.recv()).await {

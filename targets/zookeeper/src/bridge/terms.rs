@@ -106,7 +106,7 @@ impl ReadRequest {
         Some(check(path).map(|()| Self { path: path.clone(), view, watch }))
     }
 
-    /// The request to ZooKeeper; `watch` sets a one-time watch.
+    /// Builds the ZooKeeper request. `watch` sets a one-time watch.
     pub fn op(&self, watch: bool) -> Op {
         let path = self.path.clone();
         match self.view {
@@ -197,7 +197,7 @@ impl WriteRequest {
         Ok(self)
     }
 
-    /// The transaction for ZooKeeper, with additional writes before those of the request.
+    /// Builds the ZooKeeper transaction, placing the writes in `ahead` before the request's own.
     pub fn op(&self, ahead: Vec<Write>) -> Result<Op, Refusal> {
         let mut writes = ahead;
         writes.extend(self.ops.iter().cloned().map(write));
@@ -211,7 +211,7 @@ impl WriteRequest {
         }
     }
 
-    /// The reply, from the results of all writes.
+    /// Builds the reply from the results of all writes.
     pub fn answer(&self, mut results: Vec<CoordinationAnswer>) -> BridgeResult {
         match (self.is_multi, results.len()) {
             (true, _) => Ok(CoordinationAnswer::MultiDone { results }),
@@ -220,7 +220,7 @@ impl WriteRequest {
         }
     }
 
-    /// The results of the writes, from the results of the transaction `done` in this session.
+    /// Derives each write's result from the results of this session's transaction `done`.
     pub fn results(&self, parts: &[Part], done: i64, session: i64) -> Vec<CoordinationAnswer> {
         let result = |(op, part): (&WriteOp, &Part)| match (op, part) {
             (WriteOp::Create { mode, .. }, Part::Path(path)) => {
@@ -233,7 +233,7 @@ impl WriteRequest {
         self.ops.iter().zip(parts).map(result).collect()
     }
 
-    /// The refusal if the write with this index was refused.
+    /// Returns the error to report when the write at `index` is rejected.
     pub fn refused(&self, index: usize, code: Code) -> Refusal {
         let path = self.ops.get(index).map_or("", |op| match op {
             WriteOp::Create { path, .. }

@@ -46,12 +46,12 @@ impl Watch {
 pub(super) struct Watches(BTreeMap<String, Watch>);
 
 impl Watches {
-    /// Whether a watch of this path can be added.
+    /// Returns whether a watch on this path can be added.
     pub fn has_room(&self, path: &str) -> bool {
         self.0.len() < MAX_WATCHES || self.0.contains_key(path)
     }
 
-    /// Whether there is a persistent watch of this path.
+    /// Returns whether there is a persistent watch on this path.
     pub fn is_persistent(&self, path: &str) -> bool {
         self.0.get(path).is_some_and(|watch| watch.persistent)
     }
@@ -67,12 +67,13 @@ impl Watches {
         }
     }
 
-    /// Removes all watches of a path.
+    /// Removes all watches on a path.
     pub fn remove(&mut self, path: &str) {
         self.0.remove(path);
     }
 
-    /// The change to report to the client, if it has a watch for it. This removes a one-time watch.
+    /// Returns the change to report if the client has a matching watch, and consumes the watch if it is
+    /// one-time.
     pub fn fire(&mut self, path: &str, what: WatchEventKind) -> Option<Change> {
         let watch = self.0.get_mut(path)?;
         watch.exists = what != WatchEventKind::Deleted;
@@ -92,7 +93,8 @@ impl Watches {
         is_reported.then_some(change)
     }
 
-    /// All watches, to set them on a new connection. Many watches are split into several messages.
+    /// Returns all watches, for restoring them on a new connection. A large set is split across several
+    /// messages.
     pub fn lists(&self, since: i64) -> Vec<WatchLists> {
         let mut batches = Vec::new();
         let mut lists = WatchLists { since, ..WatchLists::default() };

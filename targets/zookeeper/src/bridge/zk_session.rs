@@ -1,8 +1,8 @@
-//! A session with ZooKeeper, and its current connection.
+//! A ZooKeeper session and its current connection.
 //!
-//! The session outlives its connections: its number and password allow to continue it on another connection, to the
-//! same server or another. If a call fails, or its future is dropped, the connection is dropped too, so a late reply
-//! cannot be mistaken for another one.
+//! The session outlives its connections: its ID and password allow it to resume on a new connection to any
+//! server. If a call fails or its future is dropped, the connection is also dropped, so a late reply cannot
+//! be mistaken for a different one.
 
 use std::collections::VecDeque;
 use std::net::SocketAddrV4;
@@ -90,12 +90,12 @@ impl ZkSession {
         Ok(zk)
     }
 
-    /// The id of the session, which is never 0.
+    /// Returns the session ID, which is never 0.
     pub fn id(&self) -> i64 {
         self.id
     }
 
-    /// The last transaction that the session has seen.
+    /// Returns the last zxid that the session has seen.
     pub fn last_zxid(&self) -> i64 {
         self.last_zxid
     }

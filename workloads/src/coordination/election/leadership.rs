@@ -1,19 +1,21 @@
-//! `leadership`: a read of the leader returns a client that was the leader during the read.
+//! `leadership`: a leader query returns a client that was the leader at some point during the query.
 //!
-//! Source: linearizability (Herlihy and Wing, 1990) of reads of the leader, as far as the leaders' own operations prove
-//! it.
+//! Source: linearizability (Herlihy and Wing, 1990) of leader queries, to the extent that the leaders' own
+//! operations can establish it.
 //!
-//! Assumptions: `campaign`, which completes with `[epoch, owner]` when the client is elected; `resign`, which is ok
-//! only for a client that was the leader until then; and `leader`, which completes with `[epoch, owner]`, or with null
-//! if there is no leader. Epochs increase with every leader. Then:
-//! - no read returns an epoch lower than one that was known before the read began, from an election or a read;
-//! - no read returns a leader that had resigned before it, or that had not campaigned by its end;
-//! - between an election and the start of the leader's own resignation every read returns this leader.
+//! The history must contain `campaign`, which completes with `[epoch, owner]` when the client is elected;
+//! `resign`, which succeeds only if the client was still the leader; and `leader`, which completes with
+//! `[epoch, owner]`, or null if there is no leader. Each new leader has a higher epoch. The checker verifies
+//! that:
+//! - no read returns a lower epoch than an election or read had already revealed before it started;
+//! - no read returns a leader that resigned before the read started, or that had not campaigned by the time
+//!   it completed;
+//! - every read between an election and the start of that leader's resignation returns that leader.
 //!
-//! Without this property clients follow a client that is not the leader.
+//! If this property is violated, clients follow a client that is not the leader.
 //!
-//! Leaderships that do not end with a successful resignation prove nothing: the session may end at any time, and the
-//! leader may learn of it late.
+//! A leadership that does not end in a successful resignation proves nothing, because the session may end at
+//! any time and the leader may not find out until later.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +23,7 @@ use ordalia_checker::wording::{OfKey, by_key, describe, key_prefix, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, View, message};
 use ordalia_history::{Operation, Outcome};
 
-/// Checks the reads of leaders.
+/// Checks the results of leader queries.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Leadership;
 

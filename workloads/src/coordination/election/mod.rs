@@ -1,10 +1,10 @@
-//! Elections: clients campaign, lead for a while, resign, and ask for the leader.
+//! Elections: clients campaign, act as leader for a while, resign, and query the current leader.
 //!
-//! A client loses its leadership when its session ends. But a client that resigned successfully was the leader until
-//! then: nobody else was elected in between, and no read named another leader. Each epoch has one leader, and epochs
-//! increase with every leader.
+//! A client loses its leadership when its session ends. However, a client that resigns successfully must have
+//! been the leader up to that point: no other client was elected in the meantime, and no read returned
+//! another leader. Each epoch has one leader, and each new leader has a higher epoch.
 //!
-//! These leaders are clients. The workload `leader` is about the node that leads the cluster.
+//! The leaders in this workload are clients. The `leader` workload tests the cluster's own leader.
 
 mod leadership;
 
@@ -26,7 +26,7 @@ use crate::shared::settings::{MIN_TIMEOUT, is_gone, lenient_stats, request_key, 
 /// The checker of elections.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: "leadership",
-    about: "a read of the leader returns a client that was the leader during the read",
+    about: "a leader query returns a client that was the leader at some point during the query",
     make: |_| Box::new(leadership::Leadership),
 }];
 
@@ -35,14 +35,14 @@ const ASKING: u32 = 75;
 /// The percentage of resignations by clients that lead.
 const RESIGNING: u32 = 40;
 
-/// The generators and checkers of the workload `election`.
+/// The `election` workload.
 pub struct Election {
     settings: WorkloadSettings,
     keys: Keys,
 }
 
 impl Election {
-    /// A workload with these settings: one election for every two clients.
+    /// Creates the workload, with one election for every two clients.
     pub fn new(settings: &WorkloadSettings) -> Self {
         let elections = (settings.threads as u64).div_ceil(2).max(1);
         Self { settings: *settings, keys: Keys::new(elections, 400, settings) }

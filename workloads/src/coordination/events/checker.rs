@@ -1,20 +1,25 @@
-//! `events`: a watch reports every change of a node once, in order, also when the node is removed and created again.
+//! `events`: a watch reports every change to a node exactly once and in order, even if the node is deleted
+//! and recreated.
 //!
-//! Source: watches in Hunt et al., *ZooKeeper*, USENIX ATC 2010, §2.1, and persistent watches of ZooKeeper 3.6.
+//! Source: watches in Hunt et al., *ZooKeeper*, USENIX ATC 2010, §2.1, and the persistent watches in
+//! ZooKeeper 3.6.
 //!
-//! Assumptions: the value of `watch`, `watch_once`, `unwatch` and `poll` begins with the number of the session, and the key of an
-//! operation is the path of the node. Both watches complete with the node's version, or null if there is no node. `create`
-//! and `write` complete with the node's version and the zxid. `poll` and `next` complete with events. A poll is
-//! linearizable: it has all events up to its invocation. Then:
-//! - the events of a session are numbered without gaps, and their zxids do not decrease;
-//! - the events of a node continue the answer to `watch` and each other: a node is created only if there is none, and
-//!   versions increase by one;
-//! - a poll, or an earlier one, has all writes that were acknowledged before it and began after the watch was set;
-//! - no write that began after an `unwatch` is reported, and events agree with the answers to the writes;
-//! - a one-shot watch reports the next change and no other, and does not affect a persistent watch of the same node.
+//! Assumptions: the values of `watch`, `watch_once`, `unwatch` and `poll` start with the session number, and
+//! an operation's key is the node's path. Both watch operations complete with the node's version, or null if
+//! the node does not exist. `create` and `write` complete with the node's version and the zxid. `poll` and
+//! `next` complete with events. Polls are linearizable: a poll includes all events up to its invocation. The
+//! checker verifies that:
+//! - a session's events are numbered consecutively, and their zxids never decrease;
+//! - a node's events follow on from the `watch` response and from each other: a node is created only if it
+//!   does not exist, and versions increase by one;
+//! - every write that started after the watch was set and was acknowledged before a poll appears in that poll
+//!   or an earlier one;
+//! - no write that started after an `unwatch` is reported, and events agree with the write responses;
+//! - a one-shot watch reports only the next change and does not affect a persistent watch on the same node.
 //!
-//! Without this property a client waits for ever for a node that is already there again. If it is unknown whether a
-//! `watch` took effect, or an earlier `unwatch` may still take effect, the session's events of this node are not checked.
+//! If this property is violated, a client can wait forever for a node that has already been recreated. A
+//! session's events for a node are not checked if its `watch` is indeterminate or an earlier `unwatch` may
+//! still take effect.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +31,7 @@ use ordalia_vocabulary::coordination::{Change, Event};
 use super::WATCH_ONCE;
 use super::one_shot::{OneShots, continues};
 
-/// Checks the events of watches.
+/// Checks watch events.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Events;
 
@@ -92,7 +97,7 @@ impl Checker for Events {
             }
         }
         if judged == 0 {
-            findings.unknown("nothing", || "no write had to be reported by a watch".to_owned());
+            findings.unknown("nothing", || "no write occurred that a watch was required to report".to_owned());
         }
         findings.detail("judged", judged);
         findings.conclude()
@@ -128,13 +133,13 @@ fn events(operation: &Operation, findings: &mut Findings) -> Vec<Event> {
         let event = operation.invoke_index;
         let f = &operation.f;
         findings.unknown("unsupported", || {
-            message!("{}: events expected {f} to complete with a list of events", wording::event(event))
+            message!("{}: the events checker expected {f} to complete with a list of events", wording::event(event))
         });
         Vec::new()
     })
 }
 
-/// Compares an event with the answer to the write that caused it.
+/// Compares an event with the response to the write that caused it.
 fn compare(by: &Operation, event: &Event, writes: &Writes<'_>, findings: &mut Findings) {
     let Some(write) = find(event, writes) else { return };
     // Without a version it only says that something may have changed.
@@ -213,7 +218,7 @@ impl<'a> Session<'a> {
             Some(None) => {}
             None if one_shots.unfired > 0 => one_shots.unfired -= 1,
             None => findings.broken("unwatched", || {
-                message!("{} returned {}, but all watches of this node had fired", wrong(poll), shown(event))
+                message!("{} returned {}, but every watch on this node had already fired", wrong(poll), shown(event))
             }),
         }
     }
@@ -234,7 +239,7 @@ impl<'a> Session<'a> {
                     let polled = wrong(poll);
                     let wrote = describe(write.operation);
                     message!(
-                        "{} and the polls before it lack version {} of {path}: {}",
+                        "{} and all earlier polls missed version {} of {path}: {}",
                         polled,
                         write.version,
                         wrote
@@ -258,7 +263,8 @@ impl<'a> Session<'a> {
                     let polled = wrong(poll);
                     let set = describe(armed.set);
                     let wrote = describe(write.operation);
-                    message!("{} and the polls before it lack the event of {} on {path}, although {} came after it", polled, set, wrote)
+                    message!("{} and all earlier polls missed the event for {} on {path}, although {} \
+                         occurred after the watch was set", polled, set, wrote)
                 });
                 judged += 1;
                 false
@@ -275,10 +281,10 @@ impl Watch<'_> {
             self.loose -= 1;
         } else if !continues(self.version, event) {
             findings.broken("skipped", || {
-                let before = self.version.map_or("there was no node".to_owned(), |version| {
+                let before = self.version.map_or("the node did not exist".to_owned(), |version| {
                     format!("the node had version {version}")
                 });
-                message!("{} returned {}, but before it {before}", wrong(poll), shown(event))
+                message!("{} returned {}, but before that event {before}", wrong(poll), shown(event))
             });
         }
         self.version = event.version;

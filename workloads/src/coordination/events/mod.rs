@@ -1,10 +1,10 @@
-//! Watches over nodes that are removed and created again: every change must be reported once, in order.
+//! Watches on nodes that are deleted and recreated: every change must be reported exactly once and in order.
 //!
-//! Each client has a session, watches the nodes in use, changes them, and asks for its events. From time to time it
-//! closes its session and opens another one.
+//! Each client opens a session, watches and modifies the active nodes, and polls for events. It occasionally
+//! closes its session and opens a new one.
 //!
-//! A session sets one-shot watches too: on nodes that it watches persistently, where they must not disturb that watch, and on
-//! others, where each must fire.
+//! Sessions also set one-shot watches. On a node that the session already watches persistently, they must not
+//! disturb the persistent watch; on any other node, they must fire.
 
 mod checker;
 mod one_shot;
@@ -26,7 +26,7 @@ use crate::shared::settings::{SESSION_TIMEOUT_MS, has_elements, key_text, with_g
 /// The checker of watches on nodes that are created again.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: "events",
-    about: "a watch reports every change of a node once, in order, also when the node is created again",
+    about: "a watch reports every change to a node exactly once and in order, even if the node is recreated",
     make: |_| Box::new(checker::Events),
 }];
 
@@ -42,7 +42,7 @@ const FINAL_OPERATIONS: u64 = 40;
 /// How long a request waits for an event. It is shorter than any client timeout.
 const WAIT_MS: u64 = 50;
 
-/// The generators and checkers of the workload `events`.
+/// The `events` workload.
 pub struct Events {
     settings: WorkloadSettings,
     keys: Keys,

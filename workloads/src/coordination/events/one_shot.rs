@@ -21,7 +21,7 @@ pub(super) struct Armed<'a> {
 }
 
 impl Armed<'_> {
-    /// Whether a write has certainly fired the watch before a poll, if no earlier change did.
+    /// Returns whether `write` must have fired the watch before `poll`, assuming that no earlier change did.
     pub fn is_due(&self, write: &Operation, poll: &Operation) -> bool {
         Some(write.invoke_index) > self.set.complete_index
             && write.complete_index < Some(self.until.min(poll.invoke_index))
@@ -31,14 +31,14 @@ impl Armed<'_> {
 #[derive(Default)]
 pub(super) struct OneShots<'a> {
     pub armed: Vec<Armed<'a>>,
-    /// The most events that the watches can still report.
+    /// The maximum number of events that the watches can still report.
     pub unfired: usize,
-    /// The number of armed watches whose events have come.
+    /// The number of armed watches whose events have arrived.
     pub fired: usize,
-    /// Whether a watch may take effect after an `unwatch`, so that not all events end with it.
+    /// Whether a watch may take effect after an `unwatch`, in which case events may continue after it.
     pub may_outlast: bool,
     has_unwatch: bool,
-    /// Whether an `unwatch` has an unknown outcome, so that it may remove any later watch.
+    /// Whether an `unwatch` is indeterminate and could therefore remove any later watch.
     pub has_stray_unwatch: bool,
 }
 
@@ -61,7 +61,7 @@ impl<'a> OneShots<'a> {
         }
     }
 
-    /// Records an event of the node. One event fires all watches that wait for it.
+    /// Records an event for the node. A single event fires all pending watches.
     pub fn tell(&mut self, event: &Event) {
         self.fired += self.armed.extract_if(.., |armed| continues(armed.set.output.as_u64(), event)).count();
     }

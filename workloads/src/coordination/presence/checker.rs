@@ -1,13 +1,15 @@
-//! The common part of `ephemeral` and `membership`: an owner is present while its session is open.
+//! The checker shared by `ephemeral` and `membership`: an owner is present while its session is open.
 //!
-//! An owner is present at a key after a successful entry, while its session is open and it does not leave. The history
-//! shows when an agent opened or lost a session (`session` events with `owner` and `state`). If an agent crashed, it
-//! only shows when the owner's next session was opened. So a missing owner is a violation only if its session was
-//! certainly open after the list: the owner entered again in the same session, or the event of the session's end
-//! reports how long it had been silent (`silent_ms`). An owner that is still listed is a violation only if every
-//! session with which it may have entered has certainly ended.
+//! After successfully entering, an owner is present under a key until it leaves or its session ends. The
+//! history records when an agent opened or lost a session (`session` events with `owner` and `state`). If an
+//! agent crashed, the history only shows when the owner's next session was opened. A missing owner is
+//! therefore a violation only if its session is known to have outlived the listing: either the owner entered
+//! again in the same session, or the session's final event reports how long it had been silent (`silent_ms`).
+//! An owner that is still listed is a violation only if every session in which it may have entered is known
+//! to have ended.
 //!
-//! The lists of a key are checked in one pass in time order, together with the spans in which owners were present.
+//! Each key's listings are checked in a single chronological pass against the intervals in which owners were
+//! present.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -67,7 +69,8 @@ struct Sessions<'a> {
 }
 
 impl<'a> Sessions<'a> {
-    /// An agent answers `enter` only while the session is open. With clock faults, `silent_ms` is not reliable.
+    /// An agent responds to `enter` only while the session is open. `silent_ms` is unreliable under clock
+    /// faults.
     fn new(operations: &'a [Operation], enter: &str, faults: &[FaultWindow]) -> Self {
         let mut sessions = Self::default();
         let clocks = faults.iter().any(|fault| fault.has(FaultEffect::MovesClock));
@@ -211,10 +214,10 @@ impl Checker for Presence {
             judged += self.check_seen(of.key, &observations, &moves, &sessions, &faults, &mut findings);
         }
         if lists == 0 {
-            findings.unknown("nothing", || format!("no {} was ok", self.list));
+            findings.unknown("nothing", || format!("no {} operation succeeded", self.list));
         } else if judged == 0 {
             findings.unknown("too-few", || {
-                format!("no result of {} could be checked: no owner was certainly present or gone", self.list)
+                format!("no {} result could be checked: no owner was known to be present or absent", self.list)
             });
         }
         findings.detail("looks", lists);
@@ -389,7 +392,7 @@ impl Why<'_> {
         match self {
             Self::Left(leave) => message!("it had left {}", ended(leave)),
             Self::Over(time) => message!("its session had ended at {}", at(time)),
-            Self::Renewed(time) => message!("it had a new session from {}", at(time)),
+            Self::Renewed(time) => message!("it had opened a new session at {}", at(time)),
         }
     }
 }

@@ -1,13 +1,13 @@
-//! `membership`: a group lists the members that joined and did not leave, while their sessions are open.
+//! `membership`: a group lists every member that has joined, has not left and still has an open session.
 //!
 //! Source: group membership in Hunt et al., *ZooKeeper*, USENIX ATC 2010, §2.4.
 //!
-//! Assumptions: `join` and `leave` with an owner, `members`, which completes with a list of owners, and `session`
-//! events of the agents with owner and state. The requirements are those of `ephemeral`; and a member that left
-//! successfully is not listed again until it joins again. Without this property work is assigned to crashed clients, or
-//! never to running ones.
+//! The history must contain `join` and `leave` with an owner; `members`, which completes with a list of
+//! owners; and the agents' `session` events, with an owner and a state. The requirements are the same as for
+//! `ephemeral`. In addition, a member that left successfully must not be listed until it rejoins. If this
+//! property is violated, work is assigned to crashed clients or withheld from live ones.
 //!
-//! A member that may have left need not be listed, and a member whose join has an unknown outcome may be listed.
+//! A member that may have left need not be listed, and a member whose join is indeterminate may be listed.
 
 use super::checker::Presence;
 

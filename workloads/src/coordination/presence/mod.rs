@@ -1,8 +1,9 @@
-//! Ephemeral nodes and group membership: both exist while a session is open, and end soon after it.
+//! Ephemeral nodes and group memberships: both exist while a session is open and disappear soon after it
+//! ends.
 //!
-//! These two workloads differ only in the names of their operations, and in that members can leave. A client uses one
-//! owner's name for some dozens of operations, then a new one. Nobody uses the old name any more, so its session ends,
-//! and its nodes or memberships must be removed.
+//! The two workloads differ only in their operation names and in that members can leave. A client switches to
+//! a new owner name every few dozen operations. The old name is never used again, so its session ends and its
+//! nodes or memberships must be removed.
 
 mod checker;
 mod ephemeral;
@@ -26,14 +27,14 @@ use crate::shared::settings::{has_elements, request_key, with_general};
 /// The checker of ephemeral nodes.
 pub(crate) static EPHEMERAL_CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: "ephemeral",
-    about: "an ephemeral node exists while its session is open, and is removed soon after it ends",
+    about: "an ephemeral node exists while its session is open and is removed soon after the session ends",
     make: |_| Box::new(ephemeral::CHECKER),
 }];
 
 /// The checker of groups.
 pub(crate) static MEMBERSHIP_CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: "membership",
-    about: "a group lists the members that joined and did not leave, while their sessions are open",
+    about: "a group lists every member that has joined, has not left and still has an open session",
     make: |_| Box::new(membership::CHECKER),
 }];
 
@@ -48,7 +49,7 @@ const NAME_OPERATIONS: (u64, u64) = (20, 60);
 const FINAL_READS: u64 = 8;
 const PAUSE_NS: u64 = 1_000_000_000;
 
-/// The generators and checkers of the workloads `ephemeral` and `membership`.
+/// The `ephemeral` and `membership` workloads.
 pub struct Presence {
     settings: WorkloadSettings,
     names: OperationNames,
@@ -64,13 +65,13 @@ struct OperationNames {
 }
 
 impl Presence {
-    /// The workload `ephemeral`.
+    /// Creates the `ephemeral` workload.
     pub fn ephemeral(settings: &WorkloadSettings) -> Self {
         let names = OperationNames { enter: "hold", list: "holders", leave: None };
         Self { settings: *settings, names }
     }
 
-    /// The workload `membership`.
+    /// Creates the `membership` workload.
     pub fn membership(settings: &WorkloadSettings) -> Self {
         let names = OperationNames { enter: "join", list: "members", leave: Some(("leave", 20)) };
         Self { settings: *settings, names }

@@ -1,5 +1,5 @@
-//! Queues. By default, elements must be dequeued in the order in which they were enqueued, each once, and none may be left
-//! at the end. Weaker claims allow any order, and repeated deliveries.
+//! Queues. By default, each element must be dequeued exactly once in FIFO order, and none may remain at the
+//! end. Weaker claims allow reordering and redelivery.
 
 #[cfg(test)]
 mod tests;
@@ -26,7 +26,7 @@ const ENQUEUES: u32 = 48;
 /// The error of a dequeue from an empty queue. The checkers use it as an observation.
 const EMPTY: &str = "empty";
 
-/// The generators and checkers of the workload `queue`.
+/// The `queue` workload.
 pub struct Queue {
     settings: WorkloadSettings,
     keys: Keys,

@@ -1,7 +1,8 @@
 //! The acknowledged values that no dequeue has returned yet.
 //!
-//! A message broker hides a message from all other consumers until it notices that the one who got it is gone. So a queue
-//! that is empty once may still deliver, and the final phase must know which queues are worth waiting for.
+//! A message broker hides a delivered message from other consumers until it detects that the recipient is
+//! gone. A queue that appears empty may therefore still deliver messages, and the final phase needs to know
+//! which queues are worth waiting for.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,16 +1,17 @@
-//! `synced`: a read after a sync on the same node sees all writes acknowledged before the sync.
+//! `synced`: a read that follows a sync on the same node sees every write acknowledged before the sync.
 //!
-//! Source: `sync` in Hunt et al., *ZooKeeper*, USENIX ATC 2010, §2.3 and §4.4: the server applies all writes that were
-//! committed before, so that a fast local read after it is not stale.
+//! Source: `sync` in Hunt et al., *ZooKeeper*, USENIX ATC 2010, §2.3 and §4.4. The server applies all
+//! previously committed writes, so a subsequent fast local read is not stale.
 //!
-//! Assumptions: `write`, which completes with the key's new version (versions increase with every write), `sync`, and
-//! `read`, which completes with `[value, version]`, or with null if nothing was written yet. Without this property
-//! clients of a service with local reads cannot get a fresh value.
+//! The history must contain `write`, which completes with the key's new version (versions increase with every
+//! write); `sync`; and `read`, which completes with `[value, version]`, or null if nothing has been written
+//! yet. If this property is violated, clients of a service with local reads have no way to obtain a fresh
+//! value.
 //!
-//! A read is checked if the previous operation of its process was a successful `sync` and both were answered by the
-//! same node. The version read must be at least that of every write of the key that was acknowledged before the sync
-//! began. A node loses what it has applied when its process ends, so a sync and read that overlap with a kill or a disk
-//! fault are not checked. Agents may send the two operations to different members.
+//! A read is checked if its process's previous operation was a successful `sync` served by the same node. The
+//! read must return a version at least as high as every write to the key that was acknowledged before the
+//! sync started. A node loses its applied state when its process exits, so a sync and read that overlap a
+//! kill or a disk fault are not checked. Agents may send the two operations to different members.
 
 use std::collections::BTreeMap;
 
@@ -50,7 +51,7 @@ impl Checker for Synced {
             }
         }
         if judged == 0 {
-            findings.unknown("nothing", || "no read followed a sync at the same node".to_owned());
+            findings.unknown("nothing", || "no read followed a sync on the same node".to_owned());
         }
         findings.detail("judged", judged);
         findings.conclude()
@@ -117,6 +118,7 @@ fn check_read(
         let found = seen.map_or("nothing".to_owned(), |seen| format!("version {seen}"));
         let synced = begun(sync);
         let wrote = ended(write);
-        message!("{}{} found {found} at {node}, which had answered a sync begun {}; version {version} had been acknowledged {}", of, what, synced, wrote)
+        message!("{}{} found {found} on {node}, which had completed a sync invoked {}; version {version} \
+             had been acknowledged {}", of, what, synced, wrote)
     });
 }

@@ -1,10 +1,10 @@
-//! Reads after a `sync`: a node that serves reads locally must have applied all writes that were acknowledged before
+//! Reads after a `sync`: a node that serves reads locally must have applied every write acknowledged before
 //! the sync.
 //!
-//! Clients either write, or sync with their node and then read from it. Sometimes one asks the leader to transfer its
-//! leadership, because a new leader must know all earlier writes before it answers a sync. With `--reads local` all
-//! nodes must accept clients themselves (`--ensemble` at least the number of nodes), because an agent may send the sync
-//! and the read to different members.
+//! Clients either write, or sync with their node and then read from it. They occasionally request a
+//! leadership transfer, because a new leader must learn of all earlier writes before it responds to a sync.
+//! With `--reads local`, every node must serve clients directly (set `--ensemble` to at least the number of
+//! nodes), because an agent may send the sync and the read to different members.
 
 mod checker;
 
@@ -26,7 +26,7 @@ use crate::shared::settings::{key_text, reads_value, with_general};
 /// The checker of reads after a sync.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: "synced",
-    about: "a read after a sync on the same node sees all writes acknowledged before the sync",
+    about: "a read that follows a sync on the same node sees every write acknowledged before the sync",
     make: |_| Box::new(checker::Synced),
 }];
 
@@ -40,7 +40,7 @@ const TRANSFERS: u32 = 1;
 /// How often each key is read at the end.
 const FINAL_READS: u64 = 2;
 
-/// The generators and checkers of the workload `synced`.
+/// The `synced` workload.
 pub struct Synced(pub WorkloadSettings);
 
 /// Generates the operations of one thread.

@@ -1,20 +1,21 @@
-//! `watch-log`: a persistent watch reports every change, in order.
+//! `watch-log`: a persistent watch reports every change in order.
 //!
-//! Source: watches in Hunt et al., *ZooKeeper*, USENIX ATC 2010, §2.1, and persistent watches of ZooKeeper 3.6.
+//! Source: watches in Hunt et al., *ZooKeeper*, USENIX ATC 2010, §2.1, and the persistent watches in
+//! ZooKeeper 3.6.
 //!
-//! Assumptions: `watch_log` with an owner, which completes with the versions that the owner's watch of the key has
-//! reported since the first such operation set it; writes (`write`, `set`, `cas`) of the key, which complete with the
-//! version (a number, `{"version": n}`, or `[value, n]`); and `session` events of the agents with owner and state.
-//! Then:
+//! The history must contain `watch_log` with an owner, which sets a watch on first use and completes with all
+//! versions that the watch has reported; writes to the key (`write`, `set`, `cas`), which complete with the
+//! version (a number, `{"version": n}`, or `[value, n]`); and the agents' `session` events, with an owner and
+//! a state. The checker verifies that:
 //! - the versions in each log increase by one;
-//! - a later log of the same owner, node and session continues the earlier one;
-//! - if there was no fault for the time limit before a log, the log has all writes that were acknowledged before this
-//!   time, and that began after an earlier log of the session.
+//! - a later log for the same owner, node and session extends the earlier one;
+//! - a log that follows a fault-free period as long as the time limit contains every write that was
+//!   acknowledged before that period and started after one of the session's earlier logs.
 //!
-//! Without this property a client waits for ever for a change that has already happened.
+//! If this property is violated, a client can wait forever for a change that has already happened.
 //!
-//! When a session ends, or an agent opens another one, the watch starts again, and later logs are independent of
-//! earlier ones. Writes of unknown outcome may be reported or not.
+//! When a session ends or an agent opens a new one, the watch starts over, and later logs are independent of
+//! earlier ones. Indeterminate writes may or may not be reported.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -25,7 +26,7 @@ use ordalia_history::{FaultWindow, Operation, Outcome, Value, fault_windows, nan
 
 use crate::shared::operations::{ended, quiet, seconds, text};
 
-/// Checks the logs of watches.
+/// Checks watch logs.
 #[derive(Clone, Copy, Debug)]
 pub struct Watch {
     /// How soon a change must be reported when there is no fault.
@@ -75,10 +76,10 @@ impl Checker for Watch {
             judged += self.check_key(&of, &key_logs, &sessions, &faults, &mut findings);
         }
         if logs == 0 {
-            findings.unknown("nothing", || "no log of a watch was read".to_owned());
+            findings.unknown("nothing", || "no watch log was read".to_owned());
         } else if judged == 0 {
             findings.unknown("too-few", || {
-                "no acknowledged write is known to be later than the start of a watch".to_owned()
+                "no acknowledged write is known to have occurred after a watch was set".to_owned()
             });
         }
         findings.detail("logs", logs);
@@ -149,7 +150,7 @@ impl Watch {
             if let Some(pair) = log.versions.windows(2).find(|pair| pair[0].checked_add(1) != Some(pair[1])) {
                 findings.broken("out-of-order", || {
                     message!(
-                        "{}{} of {} has version {} directly after {}",
+                        "{}{} of {} reports version {} directly after {}",
                         key_prefix(of.key),
                         wrong(log.operation),
                         log.owner,
@@ -176,7 +177,7 @@ impl Watch {
             if !log.versions.starts_with(&last.versions) {
                 findings.broken("rewritten", || {
                     message!(
-                        "{}{} of {} does not continue {}, which had the versions {}",
+                        "{}{} of {} does not extend {}, which returned versions {}",
                         key_prefix(of.key),
                         wrong(log.operation),
                         log.owner,
@@ -220,7 +221,8 @@ impl Watch {
                 let since = seconds(set);
                 let written = ended(write);
 let others = listed(lost[1..].iter().map(|(_, version)| version.to_string()));
-message!("{}a change was never reported: {} lacks version {number}, written {}, although the watch was set by {since}{}", key, wrong(log.operation), written, if lost.len() > 1 { message!("; also missing: {}", others) } else { Message::default() })
+message!("{}a change was never reported: {} is missing version {number}, written {}, although the watch was \
+     set by {since}{}", key, wrong(log.operation), written, if lost.len() > 1 { message!("; also missing: {}", others) } else { Message::default() })
 });
         }
         required().count()

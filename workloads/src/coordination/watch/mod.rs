@@ -1,8 +1,9 @@
-//! Watches: clients write to a few nodes, and read the logs of their persistent watches on these nodes.
+//! Watches: clients write to a few nodes and read the logs of their persistent watches on those nodes.
 //!
-//! In the final phase every client first waits until it is connected to its own node again, because another node has
-//! other watches. It reads the logs, so that its watches are certainly set, and writes. Then it reads the logs once per
-//! second for a while: this keeps its session open and leaves time for the last changes to be reported.
+//! In the final phase, each client first waits to reconnect to its own node, because other nodes hold
+//! different watches. It reads the logs to ensure that its watches are set, and then writes. Finally, it
+//! reads the logs once per second for a while, which keeps its session open and allows time for the last
+//! changes to be reported.
 
 mod checker;
 
@@ -24,7 +25,7 @@ use crate::shared::settings::{has_elements, key_text, request_key, with_general}
 /// The checker of persistent watches.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: "watch-log",
-    about: "the log that an agent keeps of its persistent watch has every change, in order and in time",
+    about: "an agent's persistent watch reports every change in order and within the time limit",
     make: |_| Box::new(checker::Watch::default()),
 }];
 
@@ -36,21 +37,22 @@ const WRITES: u32 = 35;
 const FINAL_READS: u64 = 8;
 const PAUSE_NS: u64 = 1_000_000_000;
 
-/// The generators and checkers of the workload `watch`.
+/// The `watch` workload.
 pub struct Watch {
     settings: WorkloadSettings,
     keys: Keys,
 }
 
 impl Watch {
-    /// A workload with these settings. Each node has few operations, because every log lists all its changes.
+    /// Creates the workload. Each node receives only a few operations, because every log lists all of the
+    /// node's changes.
     pub fn new(settings: &WorkloadSettings) -> Self {
         Self { settings: *settings, keys: Keys::new(3, 400, settings) }
     }
 }
 
-/// `sessions-kept`, for a system that has sessions. The watches of an installed system need none, and its nodes record no
-/// events. The evidence that watches work is that of `watch-log` in both cases.
+/// `sessions-kept`, for systems with sessions. An installed system's watches need no session, and its nodes
+/// record no events. In both cases, `watch-log` provides the evidence that watches work.
 #[derive(Default)]
 struct AnySessionsKept(SessionsKept);
 

@@ -1,9 +1,10 @@
-//! Which sensors a release had to wait for.
+//! Determines which sensors a release was required to wait for.
 //!
-//! The leader may omit a sensor whose session has ended during the round, even if it is back before the release: the mean
-//! may have been computed in between. So a sensor had to be awaited only if one session lasted from the round's beginning
-//! until after the release began. A sensor measures only as a member, which proves the beginning. A later write to the
-//! ensemble proves the end; a pass does not.
+//! The leader may omit a sensor whose session ended during the round, even if it rejoins before the release,
+//! because the mean may have been computed in between. A sensor is therefore required only if a single
+//! session lasted from the start of the round until after the release started. A measurement proves that the
+//! session was open at the start, because only members measure. A later write to the ensemble proves that it
+//! was open at the end; passing the barrier does not.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,23 +1,25 @@
-//! `barrier-safety`: no sensor passes the barrier before its round is released, and a release has the values of all
-//! expected sensors.
+//! `barrier-safety`: no sensor passes the barrier before its round is released, and each release includes
+//! every expected sensor's value.
 //!
-//! Source: the barrier in the sensors' documents; double barriers in Hunt et al., *ZooKeeper*, USENIX ATC 2010, §2.4.
+//! Source: the barrier in the sensor system's documentation; double barriers in Hunt et al., *ZooKeeper*,
+//! USENIX ATC 2010, §2.4.
 //!
-//! Assumptions: the node events `measure`, `wait`, `release` and `session`; the invocation of a release is recorded
-//! before the release leaves its node; rounds are released one after the other; a sensor measures only as a member with
-//! its own session. Then:
-//! - a sensor passes round r only after a release of r began that did not fail;
-//! - no sensor begins to measure round r + 1 before a release of r began;
-//! - a sensor that measured r goes on to a later round only after it passed r, unless its session ended;
-//! - a release has a value of each sensor that takes part in the round and was a member without interruption.
+//! Assumptions: the history contains the `measure`, `wait`, `release` and `session` node events; a release's
+//! invocation is recorded before the request leaves its node; rounds are released one at a time; and a sensor
+//! measures only while it is a member with its own session. The checker verifies that:
+//! - a sensor passes round r only after the start of a release of r that did not fail;
+//! - no sensor starts measuring round r + 1 before a release of r has started;
+//! - a sensor that measured r moves to a later round only after passing r, unless its session ended;
+//! - a release includes a value from every sensor that took part in the round and remained a member
+//!   throughout.
 //!
-//! Without this property a mean lacks some measurements, or the sensors are in different rounds.
+//! If this property is violated, a mean omits measurements or the sensors end up in different rounds.
 //!
-//! A release of unknown outcome may have taken effect, so sensors may pass after it. A release may omit a sensor whose
-//! session ended, and the sensor learns of this late, or never if it crashed. So a missing value is a violation only if
-//! the session was certainly open during the round, whatever happened to earlier sessions; see `attendance.rs`. So the last
-//! round, and sensors without later events, cannot be checked. Rounds that may have been released before the history begins are
-//! not checked.
+//! An indeterminate release may have taken effect, so sensors may pass after it. A release may omit a sensor
+//! whose session ended, which the sensor discovers only later, or never if it crashed. A missing value is
+//! therefore a violation only if the session is known to have been open throughout the round, regardless of
+//! earlier sessions; see `attendance.rs`. As a result, the last round and sensors with no later events cannot
+//! be checked. Rounds that may have been released before the history starts are also skipped.
 
 use std::collections::BTreeMap;
 
@@ -56,9 +58,9 @@ impl Checker for BarrierSafety {
             node_events.releases.values().flatten().filter(|release| release.outcome == Outcome::Ok);
         let together = released.clone().filter(|release| expected(release).nth(1).is_some()).count();
         if released.clone().count() == 0 {
-            findings.unknown("too-few", || "no release was ok".to_owned());
+            findings.unknown("too-few", || "no release succeeded".to_owned());
         } else if together == 0 {
-            findings.unknown("too-few", || "no release expected two sensors or more".to_owned());
+            findings.unknown("too-few", || "no release had to wait for two or more sensors".to_owned());
         }
         if passes == 0 {
             findings.unknown("too-few", || "no sensor passed a barrier".to_owned());
@@ -110,7 +112,7 @@ fn check_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
             });
             let never = || "its release is not in the history".into();
             let by = release.map_or_else(never, |release| {
-                message!("{} began the release {}", name(release), begun(release))
+                message!("{} started the release {}", name(release), begun(release))
             });
             message!(
                 "round {round}: {who} passed the barrier {}, before it was released{}; {}",
@@ -144,7 +146,8 @@ fn check_starts(node_events: &NodeEvents<'_>, findings: &mut Findings) {
                 message!("{} released it only {}", name(release), begun(release))
             });
             message!(
-                "round {round}: {who} began to measure {}, before round {previous_round} was released; {}",
+                "round {round}: {who} started measuring {}, before round {previous_round} was \
+                 released; {}",
                 when,
                 by
             )
@@ -176,7 +179,8 @@ fn check_own_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
                     let later = step.round;
                     let now = begun(operation);
                     let then = ended(measurement.operation);
-                    message!("round {round}: {who}, which had measured {}, began round {later} {} without having passed", then, now).with([wrong(operation)])
+                    message!("round {round}: {who}, which had measured {}, started round {later} {} without \
+                         passing the barrier", then, now).with([wrong(operation)])
                 });
             }
         }
@@ -217,14 +221,15 @@ fn left_out(
     who: &str,
     measurement: Option<&Step<'_>>,
 ) -> Message {
-    let wrote = measurement.map_or("it wrote none".into(), |step| match step.operation.completed_ns {
+    let wrote = measurement.map_or("never written".into(), |step| match step.operation.completed_ns {
         Some(time) => message!("written at {}{}", seconds(time), events(step.operation)),
-        None => "it wrote none".into(),
+        None => "never written".into(),
     });
     let first = node_events.steps.iter().find(|step| step.round == round && step.is("wait", Outcome::Ok));
     let passed = first
         .map_or(Message::default(), |step| message!("; {} passed {}", step.sensor, ended(step.operation)));
     let leader = sensor(release).unwrap_or("the leader");
     let when = begun(release);
-    message!("round {round}: {leader} released it {} without the measurement of {who} ({}), whose session was open the whole time{}", when, wrote, passed).with([wrong(release), node(who)])
+    message!("round {round}: {leader} released the round {} without the measurement from {who} ({}), whose \
+         session was open the whole time{}", when, wrote, passed).with([wrong(release), node(who)])
 }

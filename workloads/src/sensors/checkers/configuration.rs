@@ -1,23 +1,27 @@
-//! `configuration`: a configured value is in force at all sensors within a time limit, and a malformed one never.
+//! `configuration`: every sensor applies a configuration change within a time limit and never applies a
+//! malformed value.
 //!
-//! Source: the sensors' documents; configuration by watches as in Hunt et al., *ZooKeeper*, USENIX ATC 2010, §2.4.
+//! Source: the sensor system's documentation; watch-based configuration as in Hunt et al., *ZooKeeper*,
+//! USENIX ATC 2010, §2.4.
 //!
-//! Assumptions: `configure` operations of clients, with the name (`sampling_period_ms`, `api_url`) as key and the new
-//! value, which complete with the version; and the node event `configured`, which is ok with name, value and version
-//! when a value comes into force, and fails with the error `malformed` if the sensor refuses it. Then:
-//! - after a successful configure, each running sensor has this version or a later one in force within the time limit,
-//!   or has refused a later one, which replaced the value before the sensor saw it;
-//! - the value in force with a version is the one that was configured with it;
-//! - the versions in force at a sensor do not go back within a session;
-//! - no malformed value is in force: a period that is not a positive integer, an address that is not an HTTP address,
-//!   or a value that any sensor refused.
+//! The history must contain client `configure` operations, which take the setting name (`sampling_period_ms`,
+//! `api_url`) as the key along with the new value, and complete with the version. It must also contain
+//! `configured` node events, which succeed with the name, value and version when a sensor applies a value,
+//! and fail with a `malformed` error when it rejects one. The checker verifies that:
+//! - within the time limit after a successful configure, each running sensor has applied that version or a
+//!   later one, or has rejected a later version that replaced the value before the sensor saw it;
+//! - the value applied for a version is the one that was configured for it;
+//! - a sensor's applied version never decreases within a session;
+//! - no sensor applies a malformed value: a period that is not a positive integer, a URL that is not HTTP, or
+//!   a value that any sensor rejected.
 //!
-//! Without this property some sensors use the old period, or send means to an old address, for ever.
+//! If this property is violated, some sensors keep using an old period or URL indefinitely.
 //!
-//! A sensor counts as running if it has events before and after the time limit, and neither its session nor its process
-//! ended since the configure. The time limit starts again after each fault, because a fault may delay the change. A
-//! configure of unknown outcome requires nothing, but its value may be in force; so may the initial value. Of a
-//! malformed value we only require that it is never in force.
+//! A sensor is considered running if it has events both before and after the deadline, and neither its
+//! session nor its process has ended since the configure. The time limit restarts after each fault, because a
+//! fault may delay the change. An indeterminate configure imposes no requirement, but sensors may use its
+//! value, as well as the initial value. The only requirement for a malformed value is that it is never
+//! applied.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -29,10 +33,10 @@ use ordalia_history::{FaultWindow, Operation, Outcome, Value, fault_windows, nan
 use super::node_events::{NodeEvents, in_round, sensor};
 use crate::shared::operations::{begun, end_ns, ended, field, number, quiet_until, seconds, text};
 
-/// Checks that configured values arrive.
+/// Checks that configuration changes reach every sensor.
 #[derive(Clone, Copy, Debug)]
 pub struct Configuration {
-    /// How soon a value must be in force.
+    /// The time limit for a sensor to apply a new value.
     pub bound: Duration,
 }
 
@@ -146,10 +150,10 @@ impl Checker for Configuration {
         }
 
         if known.ok.is_empty() {
-            findings.unknown("nothing", || "no configure was ok".to_owned());
+            findings.unknown("nothing", || "no configure operation succeeded".to_owned());
         } else if judged == 0 {
             findings.unknown("too-few", || {
-                format!("no sensor was up for {} without a fault after a configure", seconds(self.bound_ns()))
+                format!("no sensor ran fault-free for {} after a configuration change", seconds(self.bound_ns()))
             });
         }
         findings.detail("configured", known.ok.len());
@@ -206,7 +210,9 @@ impl Configuration {
                     let latest = in_force.iter().rev().find(|event| event.invoked_ns <= due);
                     let still = latest.and_then(|event| field(event, "value"));
                     let still = still.map_or("no value".into(), found);
-                    message!("{name}: {} was configured {} as version {version}, but {who} still had {} in force at {}{}; expected it within {within} without a fault", value, when, still, at(due), in_round(location)).with([node(who)])
+                    message!("{name}: {} was configured {} as version {version}, but {who} was still using \
+                         {} at {}{}; expected the change to take effect within {within} in the absence \
+                         of faults", value, when, still, at(due), in_round(location)).with([node(who)])
                 });
             }
         }
@@ -226,7 +232,7 @@ fn check_in_force(node_events: &NodeEvents<'_>, known: &Configurations<'_>, find
                     let value = found(value);
                     let when = begun(event);
                     let round = in_round(location);
-                    message!("{name}: {who} had the malformed value {} in force from {}{round}", value, when)
+                    message!("{name}: {who} applied the malformed value {} {}{round}", value, when)
                         .with([wrong(event)])
                 });
             }
@@ -241,7 +247,8 @@ fn check_in_force(node_events: &NodeEvents<'_>, known: &Configurations<'_>, find
                     let other = found(value);
                     let right = expected(&configure.input);
                     let when = ended(configure);
-                    message!("{name}: {who} had {} in force as version {version} {}{}, but that version was configured {} as {}", other, begun(event), in_round(location), when, right).with([wrong(event)])
+                    message!("{name}: {who} applied {} as version {version} {}{}, but that version was \
+                         configured {} as {}", other, begun(event), in_round(location), when, right).with([wrong(event)])
                 });
             }
 
@@ -255,7 +262,8 @@ fn check_in_force(node_events: &NodeEvents<'_>, known: &Configurations<'_>, find
                     let then = begun(earlier);
                     let round = in_round(location);
                     message!(
-                        "{name}: {who} went back to version {version} {}{round}, after version {previous_version} {}",
+                        "{name}: {who} reverted to version {version} {}{round}, after applying version \
+                         {previous_version} {}",
                         now,
                         then
                     )

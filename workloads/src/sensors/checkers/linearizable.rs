@@ -1,12 +1,15 @@
-//! `counter-linearizable` and `configuration-linearizable`: the counter and each setting behave as one copy would.
+//! `counter-linearizable` and `configuration-linearizable`: the counter and each setting behave like a single
+//! copy.
 //!
-//! Source: Herlihy and Wing, *Linearizability*, TOPLAS 1990. These checkers only translate the operations for the models
-//! `counter` and `versioned-register`.
+//! Source: Herlihy and Wing, *Linearizability*, TOPLAS 1990. These checkers simply translate the operations
+//! for the `counter` and `versioned-register` models.
 //!
-//! Assumptions: the sensors' `increment`, which completes with its `total`, and the clients' `counter_read`, `configure` and
-//! `configuration_read`. A setting is created with the version 0 before the history begins.
+//! The history must contain the sensors' `increment`, which completes with its `total`, and the clients'
+//! `counter_read`, `configure` and `configuration_read`. Each setting is assumed to exist at version 0 before
+//! the history starts.
 //!
-//! Without these properties a client can see the counter go back, or see an old setting after another client saw the new one.
+//! Without these properties, a client can see the counter decrease, or see an old setting after another
+//! client saw the new one.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +22,7 @@ use crate::shared::operations::number;
 /// The sensors get the numbers of clients from this one on.
 const FIRST_SENSOR_CLIENT: u64 = 100_000;
 
-/// Checks that the increments of the sensors and the reads of the clients are linearizable.
+/// Checks that the sensors' increments and the clients' reads are linearizable.
 #[derive(Clone, Copy, Debug)]
 pub struct LinearizableCounter;
 
@@ -76,7 +79,7 @@ fn value_before(operation: &Operation) -> Option<i64> {
     if operation.f == "increment" { value.checked_sub(1) } else { Some(value) }
 }
 
-/// Checks that the changes and the reads of each setting are linearizable.
+/// Checks that updates and reads of each setting are linearizable.
 #[derive(Clone, Copy, Debug)]
 pub struct LinearizableConfiguration;
 

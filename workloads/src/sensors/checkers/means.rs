@@ -1,23 +1,24 @@
-//! `means`: the mean of exactly the round's measurements is recorded, once per round.
+//! `means`: each round records one mean, computed from exactly that round's measurements.
 //!
-//! Source: the sensors' documents; the sink of this test records every HTTP call.
+//! Source: the sensor system's documentation. The test's sink records every HTTP call.
 //!
-//! Assumptions: the node events `measure` (completes with the value), `post` and `release` (invoked with the `values`
-//! by sensor), and the event `posted` of the sink, whose `first` is false for a repetition that it did not record
-//! again. Then:
-//! - the mean of each post is that of its own values, and each value was measured by the sensor in this round, in a
-//!   measurement that did not fail and began before the post;
-//! - the mean of each first record is that of the values of a release of the round that did not fail; if the history
-//!   has no such release, of a post of the round;
-//! - each round has at most one first record, and a successful post has one;
-//! - a leader releases a round with values only after it has tried to post the mean, unless a post was acknowledged. So
-//!   posting is tried again after a takeover, even if the sink happens to have the mean: the new leader cannot know that.
+//! The history must contain the `measure` node event (which completes with the value), `post` and `release`
+//! (which are invoked with the per-sensor `values`), and the sink's `posted` event, whose `first` field is
+//! false for a duplicate that was not recorded again. The checker verifies that:
+//! - each post's mean matches its values, and each value comes from that sensor's measurement in the same
+//!   round, which started before the post and did not fail;
+//! - each first record's mean matches the values in one of the round's releases that did not fail or, if
+//!   there is no such release, in one of the round's posts;
+//! - each round has at most one first record, and every successful post has one;
+//! - a leader releases a round that has values only after trying to post the mean, unless a post was already
+//!   acknowledged. The post must therefore be retried after a takeover even if the sink already has the mean,
+//!   because the new leader cannot know that.
 //!
-//! Without this property users see means that nobody measured, or a round counts twice.
+//! If this property is violated, users see means that were never measured, or a round is recorded twice.
 //!
-//! A measurement of unknown outcome may have written a value that is not in the history; then the value is not checked.
-//! Neither are rounds from before the history begins. A post of unknown outcome may be recorded or not. The record of a
-//! failed post may be missing, because each post is repeated only once.
+//! An indeterminate measurement may have written a value that is not in the history, so such values are not
+//! checked. Neither are rounds that predate the history. An indeterminate post may or may not be recorded. A
+//! failed post may have no record, because each post is retried only once.
 
 use std::collections::BTreeMap;
 
@@ -122,7 +123,7 @@ fn check_post(post: &Operation, findings: &mut Findings) {
     else {
         let event = post.invoke_index;
         return findings.unknown("unsupported", || {
-            message!("{}: means expected a post with a round, a mean and values", wording::event(event))
+            message!("{}: the means checker expected a post with a round, a mean and values", wording::event(event))
         });
     };
     if !near(reported, right) {
@@ -191,7 +192,7 @@ fn check_values(
                 None => "which measured nothing in that round".into(),
             };
             message!(
-                "round {round}: the {f} of {} {} has the value {} for {who}, {}",
+                "round {round}: the {f} by {} {} contains the value {} for {who}, {}",
                 leader,
                 when,
                 value,
@@ -222,7 +223,7 @@ fn check_records<'a>(
         let (Some(round), Some(reported)) = (number(record, "round"), reported_mean(record)) else {
             let event = record.invoke_index;
             findings.unknown("unsupported", || {
-                message!("{}: means expected a record with a round and a mean", wording::event(event))
+                message!("{}: the means checker expected a record with a round and a mean", wording::event(event))
             });
             continue;
         };
@@ -239,7 +240,7 @@ fn check_records<'a>(
         }
         records.entry(round).or_insert(record);
 
-        // The recorded mean must be that of a release of the round, or of a post if the round has no release.
+        // The recorded mean must match one of the round's releases, or a post if the round has no release.
         let releases = node_events.releases.get(&round).map_or(&[][..], Vec::as_slice);
         let round_posts = posts.get(&round).map_or(&[][..], Vec::as_slice);
         let sources = if releases.is_empty() { round_posts } else { releases };
@@ -248,7 +249,8 @@ fn check_records<'a>(
         }
         let Some(source) = sources.last() else {
             if round.checked_sub(1).is_none_or(|before| node_events.on_record(before)) {
-                findings.broken_at("unposted", &[location(record)], || message!("round {round}: the mean {reported} of {} was recorded {}, but the history has no post of it", name(record), begun(record).with([wrong(record)])));
+                findings.broken_at("unposted", &[location(record)], || message!("round {round}: the mean {reported} from {} was recorded {}, but the history \
+                     contains no matching post", name(record), begun(record).with([wrong(record)])));
             }
             continue;
         };
@@ -294,7 +296,8 @@ fn check_kept(
         {
             findings.broken_at("unrecorded", &[location(post)], || {
                 message!(
-                    "round {round}: the post of {} was accepted{}, but no mean of the round was recorded",
+                    "round {round}: the post by {} was accepted{}, but no mean was recorded for the \
+                     round",
                     name(post),
                     events(post)
                 )
@@ -336,6 +339,6 @@ fn skipped(round: u64, release: &Operation, takeover: Option<&Operation>, is_rec
     let since = takeover.map(|lead| message!(" since it took over {}", begun(lead))).unwrap_or_default();
     let harm = if is_recorded { "no earlier post was acknowledged" } else { "the sink never recorded it" };
     let what = message!("had not tried to post its mean{}; {harm}", since);
-    message!("round {round}: {} released it {}, but {}", name(release), begun(release), what)
+    message!("round {round}: {} released the round {}, but {}", name(release), begun(release), what)
         .with([wrong(release)])
 }

@@ -1,4 +1,4 @@
-//! What a run of the sensors is measured by: their rounds, and how long they wait at the barrier.
+//! Metrics for a sensor run: the number of rounds and the time spent waiting at the barrier.
 
 use std::collections::BTreeSet;
 

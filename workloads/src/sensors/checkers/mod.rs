@@ -1,6 +1,7 @@
-//! The checkers of sensors at a barrier, one per module.
+//! The checkers for the `sensors` workload, one per module.
 //!
-//! Each module documents the property, its source, what it assumes of the history, and what goes wrong without it.
+//! Each module documents its property, the property's source, its assumptions about the history, and the
+//! consequences of a violation.
 
 mod attendance;
 mod barrier_safety;
@@ -28,47 +29,49 @@ pub use sessions_kept::SessionsKept;
 pub(crate) static ALL: &[CheckerInfo] = &[
     CheckerInfo {
         name: "barrier-safety",
-        about: "no sensor passes the barrier before its round is released, and a release has the values of all expected sensors",
+        about: "no sensor passes the barrier before its round is released, and each release includes \
+             every expected sensor's value",
         make: |_| Box::new(BarrierSafety),
     },
     CheckerInfo {
         name: "one-leader",
-        about: "each epoch has one leader, and a leader of an earlier epoch does nothing after a later one",
+        about: "each epoch has one leader, and a deposed leader never acts after its successor has",
         make: |_| Box::new(OneLeader),
     },
     CheckerInfo {
         name: "means",
-        about: "the mean of exactly the round's measurements is recorded, once per round",
+        about: "each round records one mean, computed from exactly that round's measurements",
         make: |_| Box::new(Means),
     },
     CheckerInfo {
         name: "passes-counted",
-        about: "the sensors' counter equals the number of their passes",
+        about: "the shared counter equals the number of times that sensors have passed the barrier",
         make: |initial| Box::new(PassesCounted { initial: initial.as_u64() }),
     },
     CheckerInfo {
         name: "configuration",
-        about: "a configured value is in force at all sensors within a time limit, and a malformed one never",
+        about: "every sensor applies a configuration change within a time limit and never applies a \
+             malformed value",
         make: |_| Box::new(Configuration::default()),
     },
     CheckerInfo {
         name: "counter-linearizable",
-        about: "the increments of the sensors and the reads of their counter are linearizable",
+        about: "increments and reads of the sensors' shared counter are linearizable",
         make: |_| Box::new(LinearizableCounter),
     },
     CheckerInfo {
         name: "configuration-linearizable",
-        about: "the changes and the reads of each setting of the sensors are linearizable",
+        about: "updates and reads of each sensor setting are linearizable",
         make: |_| Box::new(LinearizableConfiguration),
     },
     CheckerInfo {
         name: "progress",
-        about: "new rounds are reached within a time limit after the last heal",
+        about: "once the last fault is healed, each new round completes within a time limit",
         make: |_| Box::new(Progress::default()),
     },
     CheckerInfo {
         name: "sessions-kept",
-        about: "no session expires without a fault",
+        about: "sessions do not expire in the absence of faults",
         make: |_| Box::new(SessionsKept::default()),
     },
 ];

@@ -193,7 +193,7 @@ pub(super) fn sensor(operation: &Operation) -> Option<&str> {
     text(operation, "sensor")
 }
 
-/// The sensor's name, or that of the process if there is none.
+/// Returns the sensor's name, falling back to the process name.
 pub(super) fn name(operation: &Operation) -> Message {
     sensor(operation).map_or_else(|| actor(operation), node)
 }

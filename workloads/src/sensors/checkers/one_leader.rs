@@ -1,17 +1,18 @@
-//! `one-leader`: each epoch has one leader, and a leader of an earlier epoch does nothing after a later one.
+//! `one-leader`: each epoch has one leader, and a deposed leader never acts after its successor has.
 //!
-//! Source: fencing by epochs, as in Chubby's sequencers (Burrows, OSDI 2006, §2.4) and in Zab.
+//! Source: epoch-based fencing, as in Chubby's sequencers (Burrows, OSDI 2006, §2.4) and in Zab.
 //!
-//! Assumptions: the node events `lead`, `post`, `release`, and `posted` of the sink, each with epoch and sensor.
-//! Without this property a leader that was paused or partitioned releases a round of a later leader.
+//! The history must contain the `lead`, `post` and `release` node events and the sink's `posted` event, each
+//! with an epoch and a sensor. Without this property, a leader that was paused or partitioned can release a
+//! later leader's round.
 //!
-//! - All events of an epoch come from one sensor, whatever their outcome.
-//! - After a successful release of an epoch, no release of a lower epoch that begins later succeeds. A release that
-//!   began before may have taken effect before.
-//! - A post of a lower epoch that begins later is not recorded as the first of its round either. The ensemble cannot
-//!   fence HTTP calls, so a process that was paused between its last check and the post is excused: the post counts
-//!   only if the sensor had another event in between. With clock faults a leader cannot know that its session ended;
-//!   then posts are not checked.
+//! - All events in an epoch come from one sensor, regardless of their outcome.
+//! - After a release succeeds, no subsequent release from a lower epoch succeeds. A release that had already
+//!   started may have taken effect first.
+//! - Likewise, no subsequent post from a lower epoch is recorded as the first of its round. The ensemble
+//!   cannot fence HTTP calls, so a process that was paused between its last check and the post is exempt: the
+//!   post is a violation only if the sensor had another event in between. Posts are not checked under clock
+//!   faults, because a leader cannot tell that its session has ended.
 
 use std::collections::BTreeMap;
 
@@ -72,7 +73,7 @@ impl Checker for OneLeader {
             releases.check_posts(&seen.operations, &mut findings);
         }
         if releases.ends.is_empty() {
-            findings.unknown("too-few", || "no release was ok, so no leader was observed".to_owned());
+            findings.unknown("too-few", || "no release succeeded, so no leader was observed".to_owned());
         }
         findings.detail("epochs", leaders.len());
         findings.detail("posts_judged", !has_clock_faults);

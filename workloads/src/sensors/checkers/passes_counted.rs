@@ -1,21 +1,23 @@
-//! `passes-counted`: the sensors' counter equals the number of their passes.
+//! `passes-counted`: the shared counter equals the number of times that sensors have passed the barrier.
 //!
-//! Source: the sensors' documents; the bounds are those of Jepsen's `checker/counter`.
+//! Source: the sensor system's documentation. The bounds are the same as in Jepsen's `checker/counter`.
 //!
-//! Assumptions: `increment` with sensor and round, which completes with the new `total`, and `counter_read` of the
-//! workload, which completes with the value. A pass is counted once, however often the increment is tried: a failed
-//! increment did not count it, and the error `key-already-exists` means that an earlier one did. Then:
-//! - each total and each value read is at least the number of passes that were certainly counted before the operation
-//!   began, and at most the number of passes that may have been counted by its end;
-//! - the totals of successful increments are distinct, and no pass has two of them;
-//! - a sensor that passed a round counts the pass before it measures a later round, also in another session.
+//! The history must contain `increment` with a sensor and a round, which completes with the new `total`, and
+//! the workload's `counter_read`, which completes with the value. A pass is counted once, however often the
+//! increment is retried: a failed increment did not count it, and a `key-already-exists` error means that an
+//! earlier attempt did. The checker verifies that:
+//! - each total and each read is at least the number of passes definitely counted before the operation
+//!   started, and at most the number possibly counted by the time it completed;
+//! - successful increments return distinct totals, and no pass has two successful increments;
+//! - a sensor that passed a round counts the pass before measuring a later round, even in a new session.
 //!
-//! Without this property a pass is lost, or counted twice.
+//! If this property is violated, a pass is lost or counted twice.
 //!
-//! An increment of unknown outcome may take effect at any later time. A sensor whose process ended has forgotten which
-//! pass it had to count. The history may begin when the counter is not 0: then we only check that all observations
-//! agree on some initial value, and cannot detect a pass lost before the first total. If the first release in the
-//! history is that of the first round (0 or 1) and all sensors begin with measuring, the counter began at 0.
+//! An indeterminate increment may take effect at any later time. A sensor whose process exits forgets any
+//! uncounted pass. If the history starts with a non-zero counter, the checker only verifies that all
+//! observations agree on some initial value, and cannot detect a pass lost before the first total. The
+//! counter is known to start at 0 if the history's first release is for the first round (0 or 1) and every
+//! sensor starts with a measurement.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -84,7 +86,7 @@ impl Checker for PassesCounted {
         let ok = increments.iter().filter(|operation| operation.outcome == Outcome::Ok).count();
         let was_read = observations.iter().any(|observation| observation.operation.f == "counter_read");
         if ok == 0 {
-            findings.unknown("nothing", || "no increment was ok".to_owned());
+            findings.unknown("nothing", || "no increment succeeded".to_owned());
         }
         if !was_read {
             findings.unknown("unread", || "no read of the counter succeeded".to_owned());
@@ -125,7 +127,7 @@ fn passes<'a>(node_events: &NodeEvents<'a>, findings: &mut Findings) -> Passes<'
             let round = step.round;
             let then = ended(first);
             let now = ended(increment);
-            message!("round {round}: the pass of {who} was counted {}, and again {}", then, now)
+            message!("round {round}: {who}'s pass was counted {}, and again {}", then, now)
                 .with([wrong(increment)])
         });
     }
@@ -258,7 +260,7 @@ fn miscounted(
     let since = by.map_or(Message::default(), |by| {
         message!(", since {} was {} {}", what(by.operation), by.seen, ended(by.operation))
     });
-    let why = if observation.seen < min_expected { "passes are lost" } else { "more than all passes" };
+    let why = if observation.seen < min_expected { "passes were lost" } else { "the counter exceeds the number of passes" };
     let expected = if max_expected >= i128::from(u64::MAX) {
         format!("{min_expected} or more")
     } else {
@@ -270,12 +272,12 @@ fn miscounted(
         .with([wrong(observation.operation)])
 }
 
-/// Names an observation: `round 12: the total of n5`, or `a read of the counter`.
+/// Names an observation: `round 12: the total returned to n5`, or `a read of the counter`.
 fn what(operation: &Operation) -> Message {
     if operation.f == "increment"
         && let Some(round) = number(operation, "round")
     {
-        return message!("round {round}: the total of {}", name(operation));
+        return message!("round {round}: the total returned to {}", name(operation));
     }
     "a read of the counter".into()
 }
@@ -325,7 +327,7 @@ fn may_have_ended(sensor: &str, faults: &[FaultWindow], from_ns: u64, to_ns: u64
     ending.any(|fault| fault.nodes.iter().any(|node| node == sensor) && fault.overlaps(from_ns, to_ns))
 }
 
-/// Checks that each pass is counted before its sensor goes on to a later round.
+/// Checks that each pass is counted before its sensor advances to a later round.
 fn check_counted(node_events: &NodeEvents<'_>, faults: &[FaultWindow], findings: &mut Findings) {
     let mut owed: BTreeMap<&str, Owed<'_>> = BTreeMap::new();
     for step in &node_events.steps {
@@ -362,7 +364,8 @@ fn check_counted(node_events: &NodeEvents<'_>, faults: &[FaultWindow], findings:
                         let why = failed.error.as_ref().map_or("nothing", |error| &error.kind);
                         message!("; its increment had failed {} with {why}", ended(failed))
                     });
-                    message!("round {round}: {who} passed {} and began round {next} {} without counting its pass{}", then, now, tried)
+                    message!("round {round}: {who} passed {} and started round {next} {} without counting \
+                         its pass{}", then, now, tried)
                 });
             }
             _ => {}

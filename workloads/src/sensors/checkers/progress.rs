@@ -1,16 +1,16 @@
-//! `progress`: new rounds are reached when there are no faults.
+//! `progress`: the sensors keep reaching new rounds in the absence of faults.
 //!
-//! Source: liveness after a heal, as in TigerBeetle's `vopr`: first safety under faults, then a healthy system must
-//! make progress.
+//! Source: liveness after a heal, as in TigerBeetle's `vopr`, which first checks safety under faults and then
+//! requires the healthy system to make progress.
 //!
-//! Assumptions: the node events `wait` and `release`, and all faults are in the history. A round is reached when a
-//! release of it or a pass through it is ok and no later round was reached before. After the last heal (without faults:
-//! from the first event) until the end of the test, a new round must be reached within each time limit. Without this
-//! property a barrier is safe because no sensor ever passes it.
+//! The history must contain the `wait` and `release` node events and all faults. A round is reached when it
+//! is successfully released or passed, unless a later round was already reached. From the last heal (or the
+//! first event, if there are no faults) until the end of the test, the gap between rounds must not exceed the
+//! time limit. Without this property, a barrier that no sensor ever passes would be trivially safe.
 //!
-//! The time limit must be longer than the longest round, including its sampling period and the session timeout after
-//! which a crashed sensor is dropped. The verdict is unknown if the time after the last heal is too short, if a fault
-//! was never healed, or if there are too few rounds. It is also unknown if the rounds go on without one of the sensors.
+//! The time limit must exceed the longest round, including its sampling period and the session timeout after
+//! which a crashed sensor is dropped. The verdict is unknown if the test ends too soon after the last heal, a
+//! fault was never healed, there are too few rounds, or the rounds continue without one of the sensors.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -26,7 +26,7 @@ use crate::shared::operations::{end_ns, number, seconds};
 /// Checks that new rounds are reached.
 #[derive(Clone, Copy, Debug)]
 pub struct Progress {
-    /// The longest time without a new round when there is no fault.
+    /// The maximum time between rounds in the absence of faults.
     pub bound: Duration,
     /// The minimum number of rounds for a verdict.
     pub min_rounds: usize,
@@ -78,7 +78,7 @@ impl Checker for Progress {
         }
         if let Some(fault) = unhealed {
             findings
-                .unknown("unhealed", || format!("the fault {} {} was never healed", fault.kind, fault.label));
+                .unknown("unhealed", || format!("the {} fault {} was never healed", fault.kind, fault.label));
         } else {
             let node_events = NodeEvents::new(&seen.operations);
             self.check_gaps(&node_events, &reached, healed, end_ns(&seen.operations), &mut findings);
@@ -176,9 +176,10 @@ impl Progress {
     }
 }
 
-/// Makes the verdict unknown if a sensor has passed none of the rounds after the last heal.
+/// Makes the verdict unknown if a sensor passed none of the rounds after the last heal.
 ///
-/// A barrier that has lost a sensor for good goes on with the others. That is no evidence that the sensor can come back.
+/// A barrier that permanently loses a sensor continues with the others, which does not show that the sensor
+/// can rejoin.
 fn check_attendance(node_events: &NodeEvents<'_>, reached: &[Reached], healed: u64, findings: &mut Findings) {
     let rounds = reached.iter().filter(|(time, _)| *time > healed).count();
     if rounds < MIN_ROUNDS_TO_REJOIN {
@@ -191,7 +192,8 @@ fn check_attendance(node_events: &NodeEvents<'_>, reached: &[Reached], healed: u
     }
     for (sensor, _) in has_passed.iter().filter(|(_, has_passed)| !**has_passed) {
         findings.unknown("absent", || {
-            format!("{sensor} has passed none of the {rounds} rounds after the last heal, so it may never come back")
+            format!("{sensor} passed none of the {rounds} rounds after the last heal, so it may never \
+                 recover")
         });
     }
 }
@@ -238,7 +240,7 @@ fn describe_steps(steps: &BTreeMap<&str, LastStep<'_>>) -> String {
 
 fn stuck(gap: u64, bound: u64, since: u64, last: Option<u64>, next: Option<u64>, healed: bool) -> Message {
     let from = match (healed, last) {
-        (true, _) => format!("from the start of the time without faults at {}", seconds(since)),
+        (true, _) => format!("from the start of the fault-free period at {}", seconds(since)),
         (false, Some(round)) => format!("after round {round} at {}", seconds(since)),
         (false, None) => format!("after {}", seconds(since)),
     };

@@ -1,19 +1,21 @@
-//! `sessions-kept`: no session expires without a fault.
+//! `sessions-kept`: sessions do not expire in the absence of faults.
 //!
-//! Source: the sensors' documents, whose report admits that long periods lose the session; sessions as in Hunt et al.,
-//! *ZooKeeper*, USENIX ATC 2010, §2.3.
+//! Source: the sensor system's documentation, which acknowledges that long sampling periods cause session
+//! loss; sessions as in Hunt et al., *ZooKeeper*, USENIX ATC 2010, §2.3.
 //!
-//! Assumptions: the node event `session` with the state `opened`, `expired` or `closed`, and all faults are in the
-//! history. If a session expired and there had been no fault for twice the session timeout, its owner sent too few
-//! heartbeats. Without this property a sensor that only waits is dropped.
+//! The history must contain all faults, and `session` node events with the state `opened`, `expired` or
+//! `closed`. If a session expires after a fault-free period of twice the session timeout, its owner sent too
+//! few heartbeats. Without this property, a sensor that is merely waiting can be dropped.
 //!
-//! A session must also not expire early, even during faults, because its owner still relies on it. If the event reports
-//! how long the owner had been silent (`silent_ms`, since it sent its last confirmed heartbeat), this must be at least
-//! the session timeout, less ten percent. With clock faults this time is not reliable and is not checked.
+//! A session must also not expire early, even during faults, because its owner still relies on it. If the
+//! event reports how long the owner had been silent (`silent_ms`, measured from when it sent its last
+//! confirmed heartbeat), that duration must be at least 90 % of the session timeout. It is not checked under
+//! clock faults, which make it unreliable.
 //!
-//! The owner learns of the end of its session later, with its next heartbeat or answer; twice the timeout allows for
-//! this. A crashed node never reports it, and is not checked. If there are always faults, nothing can be checked: the
-//! verdict is unknown if no session was open during three timeouts without a fault.
+//! An owner only learns that its session has ended from its next heartbeat or response, and the doubled
+//! timeout allows for this delay. A crashed node never reports an expiry and is not checked. Nothing can be
+//! checked under continuous faults, so the verdict is unknown unless some session was open for a fault-free
+//! period of three timeouts.
 
 use std::time::Duration;
 

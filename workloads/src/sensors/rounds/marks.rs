@@ -6,7 +6,7 @@ use ordalia_history::verdict::details::Locations;
 use ordalia_history::verdict::{TestVerdict, Verdict};
 use serde_json::Value;
 
-/// The most findings of a checker that are marked.
+/// The maximum number of findings marked per checker.
 const MAX: usize = 200;
 
 /// The marks, by round.

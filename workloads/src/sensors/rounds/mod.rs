@@ -1,8 +1,8 @@
-//! The rounds of sensors at a barrier, from the events of the sensors and the sink.
+//! Reconstructs the sensors' rounds from sensor and sink events.
 //!
-//! The events are `measure`, `wait` and `increment` of each sensor; `lead`, `post` and `release` of the leader;
-//! `session` and `configured`; and `posted` of the sink. Events with an unexpected format are counted and omitted. Of a
-//! verdict only the details are read, not the texts.
+//! The events are each sensor's `measure`, `wait` and `increment`; the leader's `lead`, `post` and `release`;
+//! `session` and `configured`; and the sink's `posted`. Events with an unexpected format are counted and
+//! skipped. Only the verdict's details are used, not its messages.
 
 mod marks;
 mod means;
@@ -43,11 +43,11 @@ pub(crate) struct Rounds {
     pub leaderships: Vec<Leadership>,
     /// The releases, in order of invocation.
     pub releases: Vec<Release>,
-    /// The calls that the sink recorded or recognized as repetitions, sorted by time.
+    /// The calls that the sink recorded or recognized as duplicates, sorted by time.
     pub records: Vec<Record>,
     /// Posts that failed or whose outcome is unknown.
     pub attempts: Vec<Attempt>,
-    /// Configured values that came into force or were refused, sorted by time.
+    /// Configuration values that were applied or rejected, sorted by time.
     pub changes: Vec<Change>,
     /// The rounds and sensors with violations, from the details of the verdict.
     pub marks: Marks,
@@ -135,10 +135,10 @@ pub(crate) struct Record {
     pub round: u64,
     pub at_ns: u64,
     pub mean: f64,
-    /// The sender, if the call names it.
+    /// The sender, if the call identifies one.
     pub sensor: String,
     pub epoch: Option<u64>,
-    /// Whether this is the first post of the mean. A repetition is not recorded again.
+    /// Whether this is the first post of the mean. Duplicates are not recorded again.
     pub first: bool,
 }
 

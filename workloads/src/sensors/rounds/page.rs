@@ -1,11 +1,11 @@
-//! The section on the rounds of sensors: key numbers and plots.
+//! The report section on the sensors' rounds, with summary metrics and plots.
 
 use maud::{Markup, html};
 use ordalia_report::{Plot, format};
 
 use super::{Agreement, Rounds, decimal};
 
-/// The most rounds listed by number.
+/// The maximum number of rounds listed individually.
 const NAMED: usize = 8;
 
 /// The content of the section.
@@ -16,7 +16,7 @@ pub(super) fn body(rounds: &Rounds, plots: &[Plot]) -> Markup {
         (metrics(rounds))
         @for plot in plots { (plot.figure()) }
         @if rounds.skipped > 0 {
-            p.note { "Not drawn because of an unexpected format: " (format::many(rounds.skipped, "event")) "." }
+            p.note { "Not shown because of an unexpected format: " (format::many(rounds.skipped, "event")) "." }
         }
     }
 }
@@ -65,7 +65,7 @@ fn metrics(rounds: &Rounds) -> Markup {
             (number(rounds.leaderships.len(), "leadership"))
             (number(expiries, "expired session"))
             (number(recorded, "recorded mean"))
-            @if repeated > 0 { (number(repeated, "repeated HTTP call")) }
+            @if repeated > 0 { (number(repeated, "duplicate HTTP call")) }
         }
         @if !unrecorded.is_empty() || !rounds.marks.rounds.is_empty() {
             dl.facts {

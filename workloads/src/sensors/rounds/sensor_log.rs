@@ -1,4 +1,4 @@
-//! The times in which a sensor was down, had no session, or was the leader.
+//! The intervals in which a sensor was down, had no session, or was the leader.
 
 use std::collections::BTreeMap;
 

@@ -1,19 +1,19 @@
-//! Chooses the part of the rounds to draw: the whole run if it fits, and a detail if there are many rounds.
+//! Selects the rounds to plot: the whole run if it fits, plus a detail view if there are many rounds.
 
 use std::collections::BTreeSet;
 
 use super::{Activity, Agreement, Ending, Rounds};
 
-/// The most bars and marks in a plot. If there are more, rounds far from the failure are omitted.
+/// The maximum number of bars and marks per plot. Above this, rounds far from the failure are omitted.
 pub(crate) const MAX_SHAPES: usize = 66_000;
 
-/// The most lanes in a plot.
+/// The maximum number of lanes per plot.
 const MAX_LANES: usize = 250;
 
-/// The most rounds that are legible over the whole width.
+/// The maximum number of rounds that are legible at full width.
 const LEGIBLE_ROUNDS: usize = 24;
 
-/// The most lanes in the detail, and the number of rounds before and after the focus.
+/// The maximum number of lanes in the detail view, and the number of rounds before and after the focus.
 const CLOSE_LANES: usize = 40;
 const CLOSE_ROUNDS: usize = 4;
 
@@ -25,9 +25,9 @@ pub(crate) struct View {
     pub end_ns: u64,
     /// The positions of the sensors shown.
     pub lanes: Vec<usize>,
-    /// A sentence on what is shown, if it is not the whole run.
+    /// A description of what is shown, unless the view covers the whole run.
     pub about: Option<String>,
-    /// Sentences on what is omitted.
+    /// Notes on what the view omits.
     pub left_out: Vec<String>,
 }
 
@@ -47,18 +47,18 @@ pub(crate) fn views(rounds: &Rounds, end_ns: u64) -> (View, Option<View>) {
 fn focus(rounds: &Rounds) -> Option<(u64, &'static str)> {
     let is_known = |round: &u64| rounds.spans.contains_key(round);
     if let Some(round) = rounds.marks.rounds.keys().copied().find(is_known) {
-        return Some((round, "it has a violation"));
+        return Some((round, "it contains a violation"));
     }
 
     let compared = rounds.compared();
     if let Some(wrong) = compared.iter().find(|mean| matches!(mean.agreement, Agreement::Differs(_)))
         && is_known(&wrong.record.round)
     {
-        return Some((wrong.record.round, "its recorded mean is wrong"));
+        return Some((wrong.record.round, "its recorded mean is incorrect"));
     }
 
     let (round, _) = rounds.spans.iter().max_by_key(|(_, span)| span.end_ns.saturating_sub(span.start_ns))?;
-    Some((*round, "it took longest"))
+    Some((*round, "it took the longest"))
 }
 
 /// The whole run, or as many rounds around the focus as a plot can show.
@@ -75,7 +75,7 @@ fn whole(rounds: &Rounds, focus: Option<u64>, end_ns: u64) -> View {
         let first = numbers[from];
         let last = numbers[to];
         let round_count = numbers.len();
-        view.left_out.push(format!("Of {round_count} rounds only {first} to {last} are drawn."));
+        view.left_out.push(format!("Showing rounds {first} to {last} of {round_count}."));
     }
     view.note_lanes(rounds);
     view
@@ -177,7 +177,8 @@ impl View {
         let total = rounds.sensors.len();
         if shown < total {
             self.left_out.push(format!(
-                "Of {total} sensors {shown} are drawn: those with a violation, the leaders, and the last ones to measure."
+                "Showing {shown} of {total} sensors: those involved in a violation, the leaders, and \
+                 the slowest to measure."
             ));
         }
     }
@@ -205,7 +206,7 @@ mod tests {
         rounds.marks.rounds.entry(900).or_default();
         let (whole, close) = views(&rounds, 1_000_000);
         // A plot shows 110 rounds of 600 shapes: 55 before round 900 and 54 after it.
-        assert_eq!(whole.left_out, ["Of 1000 rounds only 845 to 954 are drawn."]);
+        assert_eq!(whole.left_out, ["Showing rounds 845 to 954 of 1000."]);
         assert!(whole.holds(900_000, 900_900) && !whole.holds(700_000, 700_900));
         assert!(close.is_some_and(|close| close.holds(896_000, 896_900) && !close.holds(894_000, 894_900)));
         assert!(views(&long(60), 1_000_000).0.left_out.is_empty());

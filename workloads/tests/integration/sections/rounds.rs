@@ -83,8 +83,8 @@ fn each_activity_and_pass_is_drawn() {
 fn leaders_releases_and_absences_are_drawn() {
     let (_, svg, _) = drawn(&synthetic::five(), None);
     let leaders = group(&svg, "leader");
-    assert!(leaders.contains("n2 leads epoch 1, from 0.060 s to 4.600 s"), "{leaders}");
-    assert!(leaders.contains("n4 leads epoch 2, from 5.500 s to"), "{leaders}");
+    assert!(leaders.contains("n2 is the leader in epoch 1, from 0.060 s to 4.600 s"), "{leaders}");
+    assert!(leaders.contains("n4 is the leader in epoch 2, from 5.500 s to"), "{leaders}");
     assert_eq!((count(&svg, "leader", "rect"), count(&svg, "leadership", "path")), (2, 2));
     assert_eq!((count(&svg, "release", "path"), count(&svg, "released-by", "circle")), (12, 12));
     assert_eq!(count(&svg, "round", "text"), 12);
@@ -106,8 +106,8 @@ fn means_and_configuration_are_drawn() {
     assert!(page.contains("round 7 <strong>21.4</strong> instead of 21"));
     assert_eq!(count(&svg, "change", "path"), 11);
     // The first label has the name, and leaves no room for that of the second value.
-    assert!(svg.contains(">sampling_period_ms = ") && svg.contains(">soon refused</text>"));
-    assert!(svg.contains("sampling_period_ms = soon refused by n1 at 6.200 s"));
+    assert!(svg.contains(">sampling_period_ms = ") && svg.contains(">soon rejected</text>"));
+    assert!(svg.contains("sampling_period_ms = soon rejected by n1 at 6.200 s"));
 }
 
 #[test]
@@ -150,7 +150,7 @@ fn a_minute_of_thirty_sensors_has_a_detailed_plot() {
     assert!(close.contains("n7 passed round 30 at") && !close.contains("passed round 35 at"));
     let passed = group(&close, "passed");
     assert!((26..=34).all(|round| passed.matches(&format!("passed round {round} ")).count() == 30));
-    assert!(page.contains("Round 30 (it took longest) and the rounds around it."));
+    assert!(page.contains("Round 30 (it took the longest) and the rounds around it."));
 }
 
 #[test]
@@ -162,7 +162,7 @@ fn the_plot_of_two_hundred_sensors_stays_small() {
     let close = close.unwrap();
     assert!(close.len() < 1_000_000, "{}", close.len());
     assert!(close.contains("n7 passed round 50 at"), "the late sensor should be drawn");
-    assert!(page.contains("Of 200 sensors 40 are drawn"));
+    assert!(page.contains("Showing 40 of 200 sensors"));
 }
 
 #[test]
@@ -173,7 +173,7 @@ fn the_detailed_plot_shows_the_violation() {
     }
     let (page, whole, close) = drawn(&synthetic::many(6, 40, 500), Some(&verdict));
     assert_eq!(count(&whole, "marked-round", "rect"), 1);
-    assert!(page.contains("Round 33 (it has a violation) and the rounds around it."));
+    assert!(page.contains("Round 33 (it contains a violation) and the rounds around it."));
     let close = close.unwrap();
     assert!(close.contains("n6 passed round 33 at") && !close.contains("n6 passed round 20 at"));
 }

@@ -1,4 +1,4 @@
-//! The answers of a coordination service, and the events of its watches.
+//! Responses and watch events from a coordination service.
 
 use ordalia_node::Value;
 use serde::{Deserialize, Serialize};
@@ -8,9 +8,9 @@ use super::{SessionNumber, Zxid};
 /// The metadata of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stat {
-    /// How often the value was set since the creation.
+    /// The number of times the value has been set since the node was created.
     pub version: u64,
-    /// How often a child was created or removed.
+    /// The number of times a child has been created or removed.
     pub children_version: u64,
     /// The zxid of the change that created the node.
     pub created: Zxid,
@@ -20,23 +20,23 @@ pub struct Stat {
     pub owner: Option<SessionNumber>,
 }
 
-/// An event of a watch.
+/// A watch event.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Event {
-    /// The number of the event in its session, from 1 without gaps.
+    /// The event's sequence number within its session. Numbers are consecutive and start at 1.
     pub number: u64,
     /// The change that caused the event.
     pub zxid: Zxid,
     /// The node that was watched.
     pub path: String,
-    /// The kind of the change.
+    /// The kind of change.
     pub what: Change,
-    /// The new version: of the data for `created` and `changed`, of the children for `children`.
+    /// The new data version for `created` and `changed`, or the new children version for `children`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<u64>,
 }
 
-/// A change of a watched node.
+/// A change to a watched node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Change {
@@ -52,7 +52,7 @@ pub enum Change {
     Expired,
 }
 
-/// An answer of a coordination service.
+/// A response from a coordination service.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum CoordinationAnswer {
@@ -65,7 +65,7 @@ pub enum CoordinationAnswer {
     SessionClosed,
     /// The session is open.
     Alive {
-        /// All events after the last one that was confirmed.
+        /// All events after the last acknowledged one.
         events: Vec<Event>,
     },
     /// The node was created.
@@ -104,10 +104,10 @@ pub enum CoordinationAnswer {
     },
     /// All writes were applied.
     MultiDone {
-        /// The answer of each write.
+        /// The response to each write.
         results: Vec<CoordinationAnswer>,
     },
-    /// A check of a `multi` succeeded.
+    /// A check within a `multi` succeeded.
     Checked,
     /// The node has applied all writes that were committed before the request.
     Synced {

@@ -1,7 +1,7 @@
-//! The requests to a coordination service: a tree of nodes with versions, sessions, watches.
+//! Requests to a coordination service, which provides a tree of versioned nodes, sessions and watches.
 //!
-//! The terms are those of ZooKeeper (Hunt, Konar, Junqueira and Reed, *ZooKeeper: Wait-free coordination for
-//! Internet-scale systems*, USENIX ATC 2010, §2); the format on the wire is that of Maelstrom.
+//! The terminology follows ZooKeeper (Hunt, Konar, Junqueira and Reed, *ZooKeeper: Wait-free coordination for
+//! Internet-scale systems*, USENIX ATC 2010, §2), and the wire format follows Maelstrom.
 
 mod answers;
 
@@ -9,20 +9,20 @@ pub use answers::{Change, CoordinationAnswer, Event, Stat};
 use ordalia_node::Value;
 use serde::{Deserialize, Serialize};
 
-/// The number of a change to the tree; the same on all nodes of an ensemble.
+/// The sequence number of a change to the tree, which is the same on every member of the ensemble.
 pub type Zxid = u64;
 
-/// The number of a session. It is never reused.
+/// A session's identifier. Session numbers are never reused.
 pub type SessionNumber = u64;
 
-/// A request to a coordination service. Paths are `/a/b`: components of 1 to 255 printable bytes without `/`. The root
-/// `/` always exists. Values are JSON of at most 1 MiB.
+/// A request to a coordination service. Paths have the form `/a/b`, where each component is 1 to 255
+/// printable bytes other than `/`. The root `/` always exists. Values are JSON, up to 1 MiB in size.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum CoordinationRequest {
     /// Opens a session.
     OpenSession {
-        /// The session timeout: the session expires after this time without a heartbeat; 200 to 600000 ms.
+        /// How long the session survives without a heartbeat, from 200 to 600000 ms.
         timeout_ms: u64,
     },
     /// Closes a session and removes its ephemeral nodes.
@@ -37,7 +37,7 @@ pub enum CoordinationRequest {
         /// The number of the last event received; 0 before the first.
         seen: u64,
     },
-    /// Waits for events, for clients that are not peers. The request counts as a heartbeat.
+    /// Waits for events, for clients that are not cluster nodes. The request also acts as a heartbeat.
     Events {
         /// The session whose events are requested.
         session: SessionNumber,
@@ -48,18 +48,19 @@ pub enum CoordinationRequest {
     },
     /// Creates a node. Its parent must exist and must not be ephemeral.
     Create {
-        /// The path. A sequential node gets a number after it.
+        /// The node's path. For a sequential node, a sequence number is appended.
         path: String,
         /// The value of the new node.
         #[serde(default)]
         value: Value,
-        /// Whether the new node is persistent or ephemeral, and whether its name gets a number.
+        /// Whether the new node is persistent or ephemeral, and whether it is sequential.
         #[serde(default, skip_serializing_if = "CreateMode::is_default")]
         mode: CreateMode,
-        /// The session of the request. An ephemeral node needs one.
+        /// The requesting session. Required for ephemeral nodes.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         session: Option<SessionNumber>,
-        /// The write's number in the session, so that a repeated write is applied only once.
+        /// The write's sequence number within the session, which ensures that a retried write is applied only
+        /// once.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         seq: Option<u64>,
     },
@@ -67,7 +68,7 @@ pub enum CoordinationRequest {
     Get {
         /// The node's path.
         path: String,
-        /// The kind of watch to set; `None` to set none.
+        /// The kind of watch to set, if any.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         watch: Option<WatchMode>,
         /// The session that receives the events.
@@ -83,10 +84,10 @@ pub enum CoordinationRequest {
         /// The version that the node must have; `None` for any version.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         version: Option<u64>,
-        /// The session of the request.
+        /// The requesting session.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         session: Option<SessionNumber>,
-        /// The write's number in the session.
+        /// The write's sequence number within the session.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         seq: Option<u64>,
     },
@@ -97,18 +98,18 @@ pub enum CoordinationRequest {
         /// The version that the node must have; `None` for any version.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         version: Option<u64>,
-        /// The session of the request.
+        /// The requesting session.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         session: Option<SessionNumber>,
-        /// The write's number in the session.
+        /// The write's sequence number within the session.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         seq: Option<u64>,
     },
-    /// Asks whether a node exists.
+    /// Checks whether a node exists.
     Exists {
         /// The node's path.
         path: String,
-        /// Whether to set a watch. A missing node can be watched too.
+        /// The kind of watch to set, if any. The node does not have to exist.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         watch: Option<WatchMode>,
         /// The session that receives the events.
@@ -119,40 +120,40 @@ pub enum CoordinationRequest {
     Children {
         /// The node's path.
         path: String,
-        /// The kind of watch to set; `None` to set none.
+        /// The kind of watch to set, if any.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         watch: Option<WatchMode>,
         /// The session that receives the events.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         session: Option<SessionNumber>,
     },
-    /// Several writes, of which all or none are applied.
+    /// Applies several writes atomically.
     Multi {
         /// The writes, in order.
         ops: Vec<WriteOp>,
-        /// The session of the request. It owns the ephemeral nodes among them.
+        /// The requesting session, which owns any ephemeral nodes that the writes create.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         session: Option<SessionNumber>,
-        /// The number of the `multi` in the session.
+        /// The request's sequence number within the session.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         seq: Option<u64>,
     },
     /// Waits until the node has applied all writes that were committed before the request.
     Sync {},
-    /// Removes a session's watches of a path.
+    /// Removes a session's watches on a path.
     Unwatch {
         /// The session whose watches are removed.
         session: SessionNumber,
         /// The path whose watches are removed.
         path: String,
     },
-    /// The simple form: reads a node's value.
+    /// Reads a node's value (simple API).
     #[serde(rename = "GET")]
     SimpleGet {
         /// The node's path.
         path: String,
     },
-    /// The simple form: sets a node's value, creating it and its parents if they do not exist.
+    /// Sets a node's value, creating the node and its parents if necessary (simple API).
     #[serde(rename = "SET")]
     SimpleSet {
         /// The node's path.
@@ -160,14 +161,14 @@ pub enum CoordinationRequest {
         /// The new value.
         value: Value,
     },
-    /// The simple form: removes a node without children.
+    /// Removes a node without children (simple API).
     #[serde(rename = "DELETE")]
     SimpleDelete {
         /// The node's path.
         path: String,
     },
-    /// The simple form: waits at most 30 s for the next change of a node or its children. It needs no session, and
-    /// changes between two requests are lost.
+    /// Waits up to 30 s for the next change to a node or its children (simple API). No session is required,
+    /// and changes between requests are missed.
     #[serde(rename = "WATCH")]
     SimpleWatch {
         /// The node's path.
@@ -176,7 +177,7 @@ pub enum CoordinationRequest {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         wait_ms: Option<u64>,
     },
-    /// The simple form: lists the names of a node's children.
+    /// Lists the names of a node's children (simple API).
     #[serde(rename = "LIST")]
     SimpleList {
         /// The node's path.
@@ -207,7 +208,7 @@ impl CoordinationRequest {
         "LIST",
     ];
 
-    /// Whether the request changes nothing. Setting a watch is a change.
+    /// Returns whether the request leaves the state unchanged. Setting a watch is considered a change.
     pub fn is_read_only(&self) -> bool {
         match self {
             Self::Get { watch, .. } | Self::Exists { watch, .. } | Self::Children { watch, .. } => {
@@ -220,7 +221,7 @@ impl CoordinationRequest {
         }
     }
 
-    /// The session of the request, if it has one.
+    /// Returns the request's session, if any.
     pub fn session(&self) -> Option<SessionNumber> {
         match self {
             Self::CloseSession { session }
@@ -239,7 +240,7 @@ impl CoordinationRequest {
     }
 }
 
-/// One write of a `multi`.
+/// A write within a `multi`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum WriteOp {
@@ -250,7 +251,7 @@ pub enum WriteOp {
         /// The value of the new node.
         #[serde(default)]
         value: Value,
-        /// Whether the new node is persistent or ephemeral, and whether its name gets a number.
+        /// Whether the new node is persistent or ephemeral, and whether it is sequential.
         #[serde(default, skip_serializing_if = "CreateMode::is_default")]
         mode: CreateMode,
     },
@@ -272,7 +273,7 @@ pub enum WriteOp {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         version: Option<u64>,
     },
-    /// Changes nothing. If the node does not have this version, the whole `multi` is refused.
+    /// Checks a node's version without modifying it. A mismatch rejects the whole `multi`.
     Check {
         /// The node's path.
         path: String,
@@ -282,7 +283,7 @@ pub enum WriteOp {
     },
 }
 
-/// The kind of a created node.
+/// The kind of node to create.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum CreateMode {
@@ -291,19 +292,19 @@ pub enum CreateMode {
     Persistent,
     /// The node is removed when its session ends. It cannot have children.
     Ephemeral,
-    /// The node is persistent, and its name gets a ten-digit number, one more than the last one of the parent.
+    /// The node is persistent, and its parent's next ten-digit sequence number is appended to its name.
     Sequential,
-    /// The node is removed when its session ends, and its name gets a ten-digit number.
+    /// The node is removed when its session ends, and a ten-digit sequence number is appended to its name.
     EphemeralSequential,
 }
 
 impl CreateMode {
-    /// Whether the node is removed when its session ends.
+    /// Returns whether the node is removed when its session ends.
     pub const fn is_ephemeral(self) -> bool {
         matches!(self, Self::Ephemeral | Self::EphemeralSequential)
     }
 
-    /// Whether the name of the node gets a number.
+    /// Returns whether a sequence number is appended to the node's name.
     pub const fn is_sequential(self) -> bool {
         matches!(self, Self::Sequential | Self::EphemeralSequential)
     }
@@ -317,9 +318,10 @@ impl CreateMode {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum WatchMode {
-    /// The watch reports the next change: of the data for `get` and `exists`, of the children for `children`.
+    /// The watch reports only the next change to the data (for `get` and `exists`) or the children (for
+    /// `children`).
     Once,
-    /// The watch reports all changes of the data and the children, until it is removed.
+    /// The watch reports every change to the data and the children until it is removed.
     Persistent,
 }
 

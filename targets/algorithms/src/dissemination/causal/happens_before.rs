@@ -1,7 +1,7 @@
-//! The true happens-before relation, from what the simulator sees the nodes do, and the invariants that use it.
+//! The true happens-before relation as observed by the simulator, and the invariants that use it.
 //!
-//! A message happened before another one if the sender of that one had sent or delivered it. The clocks only name the
-//! messages here.
+//! Message a happened before message b if b's sender had already sent or delivered a. The clocks are used
+//! here only to identify messages.
 
 use std::collections::BTreeMap;
 
@@ -13,22 +13,22 @@ use crate::dissemination::Dot;
 const CAUSAL_DELIVERY: InvariantInfo = InvariantInfo {
     name: "causal-delivery",
     source: "Birman, Schiper, Stephenson 1991, §5.1",
-    about: "a message is delivered once, after all that happened before it",
-    otherwise: "a reply is seen before its question",
+    about: "each message is delivered exactly once, after all of its causal predecessors",
+    otherwise: "a reply can be delivered before the original message",
 };
 
 pub(super) const VECTOR_CLOCK: InvariantInfo = InvariantInfo {
     name: "vector-clock",
     source: "Fidge 1988, Mattern 1989",
-    about: "a vector clock counts exactly the messages that happened before",
-    otherwise: "a message is delivered too early, or never",
+    about: "a message's vector clock counts exactly its causal predecessors",
+    otherwise: "a message is delivered too early or not at all",
 };
 
 const CLOCK_CONDITION: InvariantInfo = InvariantInfo {
     name: "clock-condition",
     source: "Lamport 1978",
-    about: "a message has a higher Lamport clock than all that happened before it",
-    otherwise: "sorting by the clock puts an effect before its cause",
+    about: "a message has a higher Lamport timestamp than all of its causal predecessors",
+    otherwise: "sorting by timestamp puts an effect before its cause",
 };
 
 /// What one node has delivered.
@@ -93,12 +93,13 @@ impl HappensBefore {
         causes[sender.index()] = *self.sent.entry(*sender).and_modify(|sent| *sent += 1).or_insert(1);
         if *vector != causes {
             return VECTOR_CLOCK.violated(format!(
-                "{sender} sent a message with the clock {vector:?}, but its past is {causes:?}"
+                "{sender} sent a message with vector clock {vector:?}, but its causal history is \
+                 {causes:?}"
             ));
         }
         if *lamport <= past.lamport {
             return CLOCK_CONDITION.violated(format!(
-                "{sender} sent a message with the clock {lamport} after one with {}",
+                "{sender} sent a message with timestamp {lamport} after one with timestamp {}",
                 past.lamport
             ));
         }
@@ -109,7 +110,7 @@ impl HappensBefore {
     fn deliver(&self, node: NodeId, message: &Stamped, past: &Past) -> Result<(), Violation> {
         let (sender, number) = message.dot();
         let wrong = |how: &str| {
-            CAUSAL_DELIVERY.violated(format!("{node} delivered message {number} of {sender} {how}"))
+            CAUSAL_DELIVERY.violated(format!("{node} delivered message {number} from {sender} {how}"))
         };
         let Some(causes) = self.causes.get(&(sender, number)) else { return wrong("before it was sent") };
         if number <= past.counts[sender.index()] {
@@ -118,7 +119,7 @@ impl HappensBefore {
         let mut pairs = (1..).map(NodeId::new).zip(causes.iter().zip(&past.counts));
         match pairs.find(|(of, (needed, own))| **needed > **own + u32::from(*of == sender)) {
             Some((of, (_, own))) => {
-                wrong(&format!("without message {} of {of}, which happened before it", own + 1))
+                wrong(&format!("without message {} from {of}, which happened before it", own + 1))
             }
             None => Ok(()),
         }

@@ -1,29 +1,33 @@
-//! `causal-broadcast`: no node delivers a message before those that happened before it.
+//! `causal-broadcast`: no node delivers a message before its causal predecessors.
 //!
-//! Sources: Kenneth Birman, André Schiper, Pat Stephenson, *Lightweight Causal and Atomic Group Multicast*, ACM TOCS 9(3),
-//! 1991, §5.1 (CBCAST); Leslie Lamport, *Time, Clocks, and the Ordering of Events*, CACM 21(7), 1978.
+//! Sources: Kenneth Birman, André Schiper, Pat Stephenson, *Lightweight Causal and Atomic Group Multicast*,
+//! ACM TOCS 9(3), 1991, §5.1 (CBCAST); Leslie Lamport, *Time, Clocks, and the Ordering of Events*, CACM
+//! 21(7), 1978.
 //!
 //! # Algorithm
 //!
-//! The *vector clock* of a node counts the messages of each node that it has delivered. A sender counts its new message,
-//! and sends the clock with it. A receiver holds back the message m of node j until it is the next one of j, and nothing
-//! else that j had delivered is missing: m\[j\] = own\[j\] + 1, and m\[k\] ≤ own\[k\] for all other k. That takes n−1 messages
-//! of n numbers each.
+//! A node's *vector clock* counts the messages that it has delivered from each node. A sender increments its
+//! own entry and attaches the clock to the message. A receiver holds back message m from node j until m is
+//! j's next message and everything that j had delivered has been delivered locally: m\[j\] = own\[j\] + 1,
+//! and m\[k\] ≤ own\[k\] for all other k. A broadcast costs n−1 messages of n counters each.
 //!
-//! Each message has a *Lamport clock* too. A cause has a lower one than its effect. But a lower one does not prove a
-//! cause, and no gap shows that one is missing. So it cannot decide when to deliver; the bug `scalar-order` tries that.
+//! Each message also carries a *Lamport timestamp*. A cause always has a lower timestamp than its effect, but
+//! a lower timestamp does not imply causality, and gaps do not reveal missing messages. Lamport timestamps
+//! therefore cannot determine when to deliver, as the `scalar-order` bug demonstrates.
 //!
 //! Every message is delivered exactly once, so the set and the counter simply apply each addition.
 //!
 //! # Assumptions
 //!
-//! The paper builds on reliable links, and a crashed node comes back as a new member: that is `--repair off --storage
-//! memory`. By default a node stores what it delivers, and tells each peer how many of its messages it has, so that the
-//! peer sends the others again. Then all faults are tolerated.
+//! The paper assumes reliable links and that a crashed node returns as a new member, which corresponds to
+//! `--repair off --storage memory`. By default, a node persists what it delivers and tells each peer how many
+//! of that peer's messages it has, so that the peer can retransmit the rest. This configuration tolerates all
+//! faults.
 //!
-//! # Left out
+//! # Simplifications
 //!
-//! Messages are kept for ever. Only their sender sends them again, so they wait while it is down.
+//! Messages are kept forever. Only the original sender retransmits a message, so delivery waits while that
+//! node is down.
 
 mod happens_before;
 
@@ -41,19 +45,19 @@ use crate::dissemination::{Dot, STORAGE, crashes, learned};
 
 /// The interval at which a node reports which messages it has delivered.
 const REPAIR_INTERVAL: Duration = Duration::from_millis(200);
-/// The most messages that are sent again at a time.
+/// The maximum number of messages retransmitted at a time.
 const BATCH: usize = 200;
 
 const REPAIR: OptionInfo = OptionInfo::one_of(
     "repair",
     &["on", "off"],
-    "whether lost messages are sent again; off assumes reliable links and no crashes",
+    "whether lost messages are retransmitted; off assumes reliable links and no crashes",
 );
 
 ordalia_node::bugs! {
-    ScalarOrder = "scalar-order", "the Lamport clock decides when a message is delivered";
-    TickOnReceive = "tick-on-receive", "a node counts a delivery as an event of its own";
-    NoMax = "no-max", "the clock of a message lacks what the sender has delivered from others";
+    ScalarOrder = "scalar-order", "delivery is ordered by Lamport clocks instead of vector clocks";
+    TickOnReceive = "tick-on-receive", "a node increments its own clock entry when it delivers a message";
+    NoMax = "no-max", "a message's vector clock omits the messages that its sender has delivered from other nodes";
 }
 
 /// A client's update with its clocks.
@@ -79,11 +83,11 @@ pub enum Message {
     Cast(Stamped),
     /// The sender has delivered this number of the receiver's messages.
     Have(u32),
-    /// The answer to `Have`: the sender's next messages.
+    /// The response to `Have`: the sender's next messages.
     Again(Vec<Stamped>),
 }
 
-/// The timer at which a node reports which messages it has delivered.
+/// The timer that prompts a node to report which messages it has delivered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Repair;
 
@@ -111,7 +115,7 @@ impl Node for CausalBroadcast {
 
     const INFO: NodeInfo = NodeInfo {
         name: "causal-broadcast",
-        about: "broadcast in causal order by vector clocks, with a set and a counter on it",
+        about: "causal broadcast using vector clocks, with a replicated set and counter built on top",
         supports: ReplicaRequest::TYPES,
         options: &[REPAIR, STORAGE],
         bugs: INFO,
@@ -192,7 +196,7 @@ impl Node for CausalBroadcast {
     }
 
     fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
-        ordalia_node::at_least(2, nodes, "a broadcast goes to other nodes")
+        ordalia_node::at_least(2, nodes, "a broadcast requires at least one other node")
     }
 
     fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {

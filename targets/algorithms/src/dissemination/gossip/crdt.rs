@@ -1,10 +1,12 @@
-//! Conflict-free replicated data types: sets that only grow, and a counter.
+//! Conflict-free replicated data types: grow-only sets and a counter.
 //!
-//! Source: Marc Shapiro, Nuno Preguiça, Carlos Baquero, Marek Zawirski, *A Comprehensive Study of Convergent and
-//! Commutative Replicated Data Types*, INRIA RR-7506, 2011, §3.1 (G-Counter, PN-Counter) and §3.3 (G-Set).
+//! Source: Marc Shapiro, Nuno Preguiça, Carlos Baquero, Marek Zawirski, *A Comprehensive Study of Convergent
+//! and Commutative Replicated Data Types*, INRIA RR-7506, 2011, §3.1 (G-Counter, PN-Counter) and §3.3
+//! (G-Set).
 //!
-//! An update is a small state, and to merge it is to take a union or a maximum. So neither the order of the updates nor
-//! their repetition matters. The counter has two totals for each node, which only grow: what it added and subtracted.
+//! An update is a small piece of state that is merged by taking a union or a maximum, so reordering and
+//! duplication are harmless. The counter keeps two grow-only totals per node, one for increments and one for
+//! decrements.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,9 +23,9 @@ pub enum Update {
     Message(String),
     /// An element of the set.
     Element(String),
-    /// All that a node has added to the counter, and all that it has subtracted.
+    /// A node's total increments and total decrements.
     Totals(i64, i64),
-    /// With the bug `lww-clock`: a reading of a clock, and the value of the whole counter.
+    /// A timestamp and the counter's full value, used by the `lww-clock` bug.
     Latest(u64, i64),
 }
 
@@ -37,7 +39,7 @@ pub(super) struct Replica {
 }
 
 impl Replica {
-    /// The update by which a node adds to the counter.
+    /// Creates the update that adds `delta` to the counter on behalf of `node`.
     pub fn add(&self, node: NodeId, delta: i32, now: Time, bugs: Bugs) -> Update {
         let delta = i64::from(delta);
         if bugs.has(Bug::LwwClock) {

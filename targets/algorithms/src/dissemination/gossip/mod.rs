@@ -1,25 +1,27 @@
-//! `gossip`: in each round, every node talks to a random other one, until all have all updates.
+//! `gossip`: in each round, every node contacts a random peer, until every update has reached every node.
 //!
 //! Source: Alan Demers et al., *Epidemic Algorithms for Replicated Database Maintenance*, PODC 1987.
 //!
 //! # Algorithm
 //!
-//! - **Rumour mongering** (§1.4). A new update is a *hot rumour*, which the node sends in every round. If the receiver
-//!   knew it, the node loses interest with a probability of 1/k. That is cheap, but some nodes never hear it: 20 % with
-//!   k = 1, and 6 % with k = 2.
-//! - **Anti-entropy** (§1.3). Two nodes compare *digests*, the number of updates that they have from each node. With
-//!   *push* the caller sends what the other lacks, with *pull* it gets what it lacks, and *push–pull* does both. That
-//!   reaches all nodes in O(log n) rounds.
+//! - **Rumour mongering** (§1.4). A new update is a *hot rumour*, which the node sends in every round. If the
+//!   receiver already knew it, the node loses interest with probability 1/k. This is cheap, but some nodes
+//!   never hear the rumour: 20 % with k = 1, and 6 % with k = 2.
+//! - **Anti-entropy** (§1.3). Two nodes compare *digests*, which count the updates that they hold from each
+//!   node. With *push*, the initiator sends the updates that its peer lacks; with *pull*, it fetches the ones
+//!   that it lacks; and *push–pull* does both. Updates reach all nodes in O(log n) rounds.
 //!
-//! Updates arrive in any order, and some arrive twice. So the data are CRDTs: see `crdt.rs`.
+//! Updates may be reordered or duplicated, so the data types are CRDTs; see `crdt.rs`.
 //!
 //! # Assumptions
 //!
-//! A node stores its own updates, and gets the others again after a restart. Faults end. Nothing is promised before that.
+//! A node persists its own updates and fetches the rest again after a restart. Faults eventually heal, and
+//! nothing is guaranteed until they do.
 //!
-//! # Left out
+//! # Simplifications
 //!
-//! Nothing is deleted, so there are no death certificates (§2). Peers are chosen uniformly (§3), whatever the topology.
+//! Nothing is deleted, so there are no death certificates (§2). Peers are chosen uniformly (§3), regardless
+//! of the topology.
 
 mod crdt;
 
@@ -41,7 +43,7 @@ use crate::dissemination::{Dot, STORAGE, crashes, learned};
 
 /// The length of a round of gossip, in milliseconds.
 const ROUND_MS: u64 = 100;
-/// The most updates in a message.
+/// The maximum number of updates per message.
 const BATCH: usize = 10_000;
 
 const EXCHANGE: OptionInfo =
@@ -50,17 +52,17 @@ const EXCHANGE: OptionInfo =
 const RUMOURS: OptionInfo = OptionInfo::new(
     "rumours",
     "2",
-    "a node stops a known rumour with a probability of 1 in this; 0 for no rumours",
+    "k, where a node stops spreading an already known rumour with probability 1/k; 0 disables rumours",
 )
 .drawn(&["0", "1", "4"]);
 
 ordalia_node::bugs! {
-    NoAntiEntropy = "no-anti-entropy", "only rumours spread the updates";
-    LwwClock = "lww-clock", "of two values of the counter, the one with the later clock wins";
-    RedeliveredAdd = "redelivered-add", "an addition counts each time it arrives";
+    NoAntiEntropy = "no-anti-entropy", "anti-entropy is disabled, so updates spread only as rumours";
+    LwwClock = "lww-clock", "counter values are merged by last-write-wins";
+    RedeliveredAdd = "redelivered-add", "an addition is applied again each time it is redelivered";
 }
 
-/// For each node, how many of its updates are known without a gap.
+/// The number of consecutive updates known from each node.
 pub type Digest = BTreeMap<NodeId, u32>;
 
 /// A message between nodes.
@@ -69,15 +71,16 @@ pub type Digest = BTreeMap<NodeId, u32>;
 pub enum Message {
     /// Hot rumours.
     Rumours(Vec<(Dot, Update)>),
-    /// The answer to `Rumours`: the updates that the sender knew already.
+    /// The response to `Rumours`: the updates that the sender already knew.
     Known(Vec<Dot>),
     /// Invites the receiver to pull.
     Push,
-    /// Asks for the updates that this digest lacks.
+    /// Requests the updates that are missing from this digest.
     Pull(Digest),
-    /// Asks for the updates that this digest lacks. The receiver pulls in turn if the digest shows updates that it lacks.
+    /// Requests the updates that are missing from this digest. The receiver in turn pulls any updates that it
+    /// lacks.
     PushPull(Digest),
-    /// The answer to a pull.
+    /// The response to a pull.
     Updates(Vec<(Dot, Update)>),
 }
 
@@ -110,7 +113,7 @@ impl Node for Gossip {
 
     const INFO: NodeInfo = NodeInfo {
         name: "gossip",
-        about: "rumour mongering and anti-entropy, with a set and a counter as CRDTs",
+        about: "set and counter CRDTs replicated by rumour mongering and anti-entropy",
         supports: ReplicaRequest::TYPES,
         options: &[EXCHANGE, RUMOURS, STORAGE],
         bugs: INFO,
@@ -123,7 +126,7 @@ impl Node for Gossip {
             "kill",
             "restarts without a disk",
         ),
-        Claim::new("final-sum", "every addition counts once").tested_by("pn-counter").fails_with(
+        Claim::new("final-sum", "each addition is applied once").tested_by("pn-counter").fails_with(
             "--storage memory",
             "kill",
             "restarts without a disk",
@@ -181,7 +184,7 @@ impl Node for Gossip {
     }
 
     fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
-        ordalia_node::at_least(2, nodes, "a node gossips with another one")
+        ordalia_node::at_least(2, nodes, "each node needs a peer to gossip with")
     }
 
     fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
@@ -314,8 +317,8 @@ impl Gossip {
 const REPLICAS_CONVERGE: InvariantInfo = InvariantInfo {
     name: "replicas-converge",
     source: "Demers et al. 1987, §1.3",
-    about: "in the end all nodes have the same data",
-    otherwise: "what a client reads depends on its node for ever",
+    about: "all nodes eventually hold the same data",
+    otherwise: "clients of different nodes read different data indefinitely",
 };
 
 fn replicas_converge(cluster: &dyn Cluster<Gossip>) -> Result<(), String> {
@@ -326,7 +329,7 @@ fn replicas_converge(cluster: &dyn Cluster<Gossip>) -> Result<(), String> {
         return Ok(());
     };
     Err(match fullest.updates.keys().find(|dot| !node.updates.contains_key(dot)) {
-        Some((origin, number)) => format!("{id} never got update {number} of {origin}, which {best} has"),
+        Some((origin, number)) => format!("{id} never received update {number} from {origin}, although {best} did"),
         None => format!("{id} and {best} have the same digest, but different data"),
     })
 }

@@ -1,4 +1,4 @@
-//! The work of the coordinator.
+//! The coordinator role.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

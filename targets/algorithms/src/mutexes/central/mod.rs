@@ -1,30 +1,33 @@
-//! `central-mutex`: a coordinator keeps a queue for each lock, and grants leases with fencing tokens.
+//! `central-mutex`: a coordinator keeps a queue for each lock and grants leases with fencing tokens.
 //!
-//! Sources: the central server algorithm in Coulouris et al., *Distributed Systems*, 5th edition, §15.2; leases: Gray and
-//! Cheriton, SOSP 1989; tokens (*sequencers*) and fail-over: Burrows, *The Chubby Lock Service*, OSDI 2006, §2.4, §2.9.
+//! Sources: the central server algorithm in Coulouris et al., *Distributed Systems*, 5th edition, §15.2;
+//! leases: Gray and Cheriton, SOSP 1989; tokens (*sequencers*) and failover: Burrows, *The Chubby Lock
+//! Service*, OSDI 2006, §2.4, §2.9.
 //!
 //! # Assumptions
 //!
-//! Those of the [bully algorithm](crate::elections::bully), which elects the coordinator: nodes crash and restart,
-//! and messages arrive in order within [`DELAY`]. Clients may be as slow as they like.
+//! As in the [bully algorithm](crate::elections::bully), which elects the coordinator, nodes crash and
+//! restart, and messages arrive in order within [`DELAY`]. Clients may be arbitrarily slow.
 //!
 //! # Algorithm
 //!
-//! An entry takes three messages: request, grant, release. Clients of the coordinator itself need none. A grant is a
-//! *lease*: the holder gives it up after `LEASE`, and the coordinator one message delay later. So a crashed holder
-//! blocks nobody for long. A slow client may still believe that it has the lock. Its *token* shows that it has not.
+//! Each critical section costs three messages (request, grant and release), or none for the coordinator's own
+//! clients. A grant is a *lease*, which expires on the holder after `LEASE` and on the coordinator one
+//! message delay later, so a crashed holder cannot block others for long. A slow client may still believe
+//! that it holds the lock, but its *token* reveals that it does not.
 //!
-//! # Fail-over
+//! # Failover
 //!
-//! The queues are lost with the coordinator. The new one (`coordinator.rs`) chooses a new *epoch*. Each node stores it,
-//! and answers with its waiting requests. The coordinator grants nothing until
+//! The queues are lost when the coordinator crashes. The new coordinator (`coordinator.rs`) chooses a new
+//! *epoch*. Each node stores the epoch and responds with its waiting requests. The coordinator grants no
+//! locks until:
 //!
-//! - a majority has stored the epoch, so that the next epoch, and with it every later token, is higher;
-//! - all leases of the former coordinator have run out.
+//! - a majority has stored the epoch, which ensures that the next epoch and all later tokens are higher;
+//! - all of the previous coordinator's leases have expired.
 //!
-//! # Left out
+//! # Simplifications
 //!
-//! Leases are not renewed. There is no resource apart from the lock: the release stands for the write that is fenced.
+//! Leases are not renewed. There is no protected resource, so the release stands in for the fenced write.
 
 mod coordinator;
 
@@ -47,16 +50,16 @@ use crate::mutexes::exclusion::{MUTUAL_EXCLUSION, TOKENS_RISE, mutual_exclusion,
 const LEASE: Duration = Duration::from_millis(300);
 
 ordalia_node::bugs! {
-    DoubleGrant = "double-grant", "a new coordinator grants locks before the leases of the former one have run out";
-    LeaseWithoutFencing = "lease-without-fencing", "the token of a release is not checked, so a former holder is not refused";
-    QueueLost = "queue-lost", "a new coordinator does not learn of the waiting requests";
+    DoubleGrant = "double-grant", "a new coordinator grants locks before its predecessor's leases have expired";
+    LeaseWithoutFencing = "lease-without-fencing", "the fencing token is not checked on release, so a former holder is not rejected";
+    QueueLost = "queue-lost", "a new coordinator does not recover the waiting requests";
 }
 
 /// A message between nodes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", content = "content", rename_all = "snake_case")]
 pub enum Message {
-    /// A message of the election.
+    /// An election message.
     Election(bully::Message),
     /// From a new coordinator, with its epoch.
     TakeOver(u64),
@@ -66,7 +69,7 @@ pub enum Message {
     Call(u64, Call),
 }
 
-/// A fencing token: the epoch, and the number of the grant in it.
+/// A fencing token: an epoch and the grant's sequence number within that epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Token(u64, u64);
 
@@ -78,12 +81,12 @@ impl Token {
     }
 }
 
-/// What a node says to the coordinator. It numbers its requests itself.
+/// A message from a node to the coordinator. Each node numbers its own requests.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Call {
-    /// The sender has stored the epoch, and these requests of it wait.
+    /// The sender has stored the epoch and has these requests waiting.
     Joined(Vec<(u64, Key)>),
-    /// The sender has stored this epoch before, or a later one.
+    /// The sender had already stored this epoch or a later one.
     Refused,
     /// A new request.
     Request(u64, Key),
@@ -91,14 +94,14 @@ pub enum Call {
     Release(u64, Key),
 }
 
-/// The timers of a node of `CentralMutex`.
+/// The timers of a `CentralMutex` node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// The timer of the election.
+    /// The election timer.
     Election(Alarm),
     /// The coordinator checks its leases.
     Tick,
-    /// The request with this number has waited too long, or its lease is over.
+    /// The given request has waited too long, or its lease has expired.
     Expire(u64),
 }
 
@@ -111,7 +114,7 @@ struct Waiting {
     epoch: u64,
 }
 
-/// A node of mutual exclusion with an elected coordinator.
+/// A node that implements mutual exclusion with an elected coordinator.
 #[derive(Debug)]
 pub struct CentralMutex {
     id: NodeId,
@@ -138,7 +141,8 @@ impl Node for CentralMutex {
 
     const INFO: NodeInfo = NodeInfo {
         name: "central-mutex",
-        about: "mutual exclusion by an elected coordinator, with leases and fencing tokens, if messages arrive in time",
+        about: "mutual exclusion with an elected coordinator, leases and fencing tokens, assuming bounded \
+             message delays",
         supports: LockRequest::TYPES,
         options: &[],
         bugs: INFO,
@@ -147,7 +151,7 @@ impl Node for CentralMutex {
     const CLAIMS: &[Claim] = &[
         MUTUAL_EXCLUSION.claim().fails_under("partition", "partitions"),
         TOKENS_RISE.claim().fails_under("partition", "partitions"),
-        Claim::new("linearizable", "a client whose lease has run out is refused")
+        Claim::new("linearizable", "a client with an expired lease is rejected")
             .fails_under("pause", "pauses"),
         QUEUE_KEPT.claim(),
     ];
@@ -321,8 +325,8 @@ impl CentralMutex {
 const QUEUE_KEPT: InvariantInfo = InvariantInfo {
     name: "queue-kept",
     source: "Burrows 2006, §2.9",
-    about: "a waiting request is in the queue of the next coordinator",
-    otherwise: "its client waits in vain",
+    about: "waiting requests carry over to the next coordinator's queue",
+    otherwise: "their clients time out",
 };
 
 fn queue_kept(cluster: &dyn Cluster<CentralMutex>, changed: NodeId) -> Result<(), String> {
@@ -335,7 +339,8 @@ fn queue_kept(cluster: &dyn Cluster<CentralMutex>, changed: NodeId) -> Result<()
             older.find(|(number, waiting)| !coordinator.has_queued(&waiting.key, (id, **number)))
         {
             return Err(format!(
-                "a client of {id} waits for {}, but the new coordinator {changed} does not know it",
+                "a client of {id} is waiting for {}, but the new coordinator {changed} has no record \
+                 of the request",
                 lost.key
             ));
         }

@@ -1,20 +1,20 @@
 //! Deadlock detection by *edge chasing*.
 //!
-//! Source: K. Mani Chandy, Jayadev Misra, Laura Haas, *Distributed Deadlock Detection*, ACM TOCS 1(2), 1983, §3, the
-//! resource model.
+//! Source: K. Mani Chandy, Jayadev Misra, Laura Haas, *Distributed Deadlock Detection*, ACM TOCS 1(2), 1983,
+//! §3, the resource model.
 //!
-//! In the *wait-for graph*, a request has an edge to the request for which the holder of its lock waits. A cycle is a
-//! deadlock. No node knows the graph. So a waiting request sends a probe along its edge: to the nodes that have not
-//! replied, one of which has the holder. If the probe comes back, there is a cycle.
+//! In the *wait-for graph*, each request has an edge to the request that its lock's holder is waiting on, and
+//! a cycle is a deadlock. No node knows the whole graph, so a waiting request sends a probe along its edge,
+//! to the nodes that have not replied, one of which hosts the holder. If the probe returns, there is a cycle.
 //!
-//! Two things differ from the paper:
+//! The implementation differs from the paper in two ways:
 //!
-//! - A request passes on only the probes of later requests. So only the latest request of a cycle finds it, and there
-//!   is one victim (Sinha and Natarajan, IEEE TSE 11(1), 1985).
-//! - Requests time out, so a probe may follow edges that never existed together. Therefore it goes round twice. An edge
-//!   that it saw both times existed in between.
+//! - A request forwards probes only from newer requests. Only the newest request in a cycle detects it, so
+//!   there is a single victim (Sinha and Natarajan, IEEE TSE 11(1), 1985).
+//! - Requests time out, so a probe may follow edges that never existed at the same time. The probe therefore
+//!   traverses the cycle twice: an edge seen on both laps must have existed in between.
 //!
-//! The invariants build the true graph from all nodes.
+//! The invariants build the true graph from the state of all nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -99,14 +99,14 @@ impl RicartAgrawala {
 pub(super) const NO_PHANTOM: InvariantInfo = InvariantInfo {
     name: "no-phantom-deadlock",
     source: "Chandy, Misra, Haas 1983, §3",
-    about: "only requests on a cycle of the wait-for graph are aborted",
-    otherwise: "work is lost without need",
+    about: "only requests on a cycle in the wait-for graph are aborted",
+    otherwise: "work is discarded unnecessarily",
 };
 
 pub(super) const ONE_VICTIM: InvariantInfo = InvariantInfo {
     name: "one-victim",
     source: "Sinha and Natarajan 1985",
-    about: "only the latest request of a deadlock is aborted",
+    about: "only the newest request in a deadlock is aborted",
     otherwise: "one deadlock has several victims",
 };
 
@@ -124,7 +124,7 @@ pub(super) fn invariants() -> Invariant<RicartAgrawala> {
         let Some(victim) = node.victim.filter(|victim| !latest.contains(victim)) else { return Ok(()) };
         let aborted = format!("{changed} aborted its request with clock {}", victim.0);
         match deadlocked.contains(&victim) {
-            true => ONE_VICTIM.violated(format!("{aborted}, although its cycle has a later one")),
+            true => ONE_VICTIM.violated(format!("{aborted}, although its cycle contains a newer request")),
             false => NO_PHANTOM.violated(format!("{aborted}, which was never part of a deadlock")),
         }
     })

@@ -1,31 +1,34 @@
-//! `ricart-agrawala`: a node enters the critical section when all others have replied to its request.
+//! `ricart-agrawala`: a node enters the critical section once every other node has replied to its request.
 //!
-//! Source: Glenn Ricart and Ashok Agrawala, *An Optimal Algorithm for Mutual Exclusion in Computer Networks*, CACM
-//! 24(1), 1981, §2.
+//! Source: Glenn Ricart and Ashok Agrawala, *An Optimal Algorithm for Mutual Exclusion in Computer Networks*,
+//! CACM 24(1), 1981, §2.
 //!
 //! # Assumptions
 //!
-//! No node crashes. Every message arrives, at any time and in any order.
+//! No node crashes. Every message eventually arrives, in any order.
 //!
 //! # Algorithm
 //!
-//! A request has a [`Stamp`]: a Lamport clock, and the node to break ties. Each node keeps a queue for each lock,
-//! ordered by stamp, with its own requests and those to which it has not replied. It replies to a request unless it
-//! holds the lock, or has an earlier request of its own. Otherwise it *defers* the reply.
+//! Each request carries a [`Stamp`], which is a Lamport timestamp with the node ID as a tie-breaker. For each
+//! lock, a node keeps a timestamp-ordered queue of its own requests and the requests that it has not replied
+//! to. It *defers* its reply if it holds the lock or has an earlier request of its own, and replies
+//! immediately otherwise.
 //!
-//! Of two requests, the later one needs the reply of the earlier one's node. If that node had replied before it made
-//! its request, its clock would have made this request the later one. So it defers, and requests enter in the order of
-//! their stamps. Therefore the stamp serves as the fencing token. An entry costs 2(n−1) messages.
+//! Given two requests, the later one needs a reply from the node that made the earlier one. That node cannot
+//! have replied before making its own request, or its request would have the later timestamp. It therefore
+//! defers, and requests enter in timestamp order, which lets the timestamp serve as the fencing token. Each
+//! entry costs 2(n−1) messages.
 //!
-//! # Additions
+//! # Extensions
 //!
-//! A request that waits too long is *withdrawn*: the node leaves the queue as if it had entered and left. A client that
-//! never releases loses its lock in the same way. A client may hold several locks, so there can be deadlocks:
-//! see `deadlock.rs`.
+//! A request that waits too long is *withdrawn*: the node leaves the queue as if it had entered and exited. A
+//! client that never releases its lock loses it in the same way. Clients may hold several locks, so deadlocks
+//! are possible; see `deadlock.rs`.
 //!
-//! # Left out
+//! # Simplifications
 //!
-//! The paper also sketches how nodes join, leave and fail. Here a restarted node has forgotten its clock and its replies.
+//! The paper also sketches how nodes join, leave and fail. Here, a restarted node forgets its clock and its
+//! replies.
 
 mod deadlock;
 
@@ -48,15 +51,15 @@ use crate::mutexes::exclusion::{MUTUAL_EXCLUSION, TOKENS_RISE, mutual_exclusion,
 const HOLD_TIMEOUT: Duration = Duration::from_secs(1);
 
 ordalia_node::bugs! {
-    NoTieBreak = "no-tie-break", "of two requests with the same clock, neither is the earlier one";
-    ClockNotMerged = "clock-not-merged", "a request of another node does not advance the clock";
-    ReplyWhileInside = "reply-while-inside", "a node replies although it holds the lock";
-    TimeoutIsPermission = "timeout-is-permission", "a request enters when it times out";
-    DeferredDropped = "deferred-dropped", "a release forgets the deferred replies";
-    PhantomDeadlock = "phantom-deadlock", "probes follow a holder that has released its lock";
+    NoTieBreak = "no-tie-break", "ties between requests with the same timestamp are not broken";
+    ClockNotMerged = "clock-not-merged", "a node does not advance its clock when it receives a request";
+    ReplyWhileInside = "reply-while-inside", "a node replies to requests while it holds the lock";
+    TimeoutIsPermission = "timeout-is-permission", "a request that times out enters the critical section anyway";
+    DeferredDropped = "deferred-dropped", "deferred replies are dropped when the lock is released";
+    PhantomDeadlock = "phantom-deadlock", "deadlock probes still follow a holder that has released its lock";
 }
 
-/// The priority of a request: the Lamport clock of its node, and the node. Lower is earlier.
+/// A request's priority: a Lamport timestamp and the requesting node. Lower values are earlier.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Stamp(u64, NodeId);
 
@@ -71,16 +74,16 @@ impl Stamp {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Message {
-    /// Asks for permission to take a lock.
+    /// Requests permission to acquire a lock.
     Request {
         /// The name of the lock.
         key: Key,
-        /// The clock of the request.
+        /// The request's Lamport timestamp.
         clock: u64,
     },
-    /// Gives the permission.
+    /// Grants permission to acquire a lock.
     Reply {
-        /// The clock of the request.
+        /// The request's Lamport timestamp.
         clock: u64,
     },
     /// Looks for a deadlock.
@@ -107,14 +110,14 @@ struct Own {
     missing: BTreeSet<NodeId>,
 }
 
-/// A node of mutual exclusion by Ricart and Agrawala.
+/// A node that runs the Ricart–Agrawala mutual exclusion algorithm.
 #[derive(Debug)]
 pub struct RicartAgrawala {
     id: NodeId,
     peers: Vec<NodeId>,
     /// The highest clock of all requests that it has seen.
     clock: u64,
-    /// The two parts of the queues: its own requests, and those of others with their locks.
+    /// The two parts of the queues: this node's requests, and other nodes' requests with their locks.
     own: BTreeMap<Stamp, Own>,
     deferred: BTreeMap<Stamp, Key>,
     /// The number of replies that each peer owes, also for withdrawn requests.
@@ -135,7 +138,7 @@ impl Node for RicartAgrawala {
 
     const INFO: NodeInfo = NodeInfo {
         name: "ricart-agrawala",
-        about: "mutual exclusion by the permission of all nodes, with deadlock detection, if no node crashes",
+        about: "permission-based mutual exclusion with deadlock detection, assuming that no node crashes",
         supports: LockRequest::TYPES,
         options: &[],
         bugs: INFO,
@@ -202,7 +205,7 @@ impl Node for RicartAgrawala {
     }
 
     fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
-        ordalia_node::at_least(2, nodes, "a node asks the others for permission")
+        ordalia_node::at_least(2, nodes, "each node needs a peer to request permission from")
     }
 
     fn fault_model(_: &BTreeMap<String, String>) -> FaultModel {
@@ -339,14 +342,14 @@ impl RicartAgrawala {
 const ALL_REPLY: InvariantInfo = InvariantInfo {
     name: "all-reply",
     source: "Ricart and Agrawala 1981, §3",
-    about: "every request gets the replies of all nodes in the end",
+    about: "every request eventually receives a reply from every node",
     otherwise: "a client starves",
 };
 
 fn all_reply(cluster: &dyn Cluster<RicartAgrawala>) -> Result<(), String> {
     let unanswered = |(id, node): (NodeId, &RicartAgrawala)| {
         let (peer, owed) = node.owed.iter().find(|(_, owed)| **owed > 0)?;
-        Some(format!("{id} never got the reply of {peer} to {owed} of its requests"))
+        Some(format!("{id} never received {peer}'s reply to {owed} of its requests"))
     };
     cluster.nodes().find_map(unanswered).map_or(Ok(()), Err)
 }

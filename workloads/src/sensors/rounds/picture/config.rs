@@ -1,4 +1,4 @@
-//! The configuration: a row for each name, with a tick when a value comes into force at a sensor.
+//! The configuration strip: one row per setting, with a tick wherever a sensor applied a value.
 
 use std::collections::BTreeSet;
 
@@ -19,10 +19,10 @@ const LABEL_Y: f64 = 25.5;
 /// The least distance between two labels.
 const LABEL_GAP: f64 = 14.0;
 
-/// The most characters of a value in a label. The tooltip has more.
+/// The maximum length of a value in a label, in characters. The tooltip shows more.
 const MAX_VALUE_LENGTH: usize = 18;
 
-/// The most names drawn.
+/// The maximum number of names shown.
 const MAX_NAMES: usize = 6;
 
 /// The names with a row.
@@ -41,7 +41,7 @@ pub(super) fn render(
 ) -> Markup {
     let y = |row: usize| frame.top() + layout.config + row as f64 * ROW;
     html! {
-        @if !names.is_empty() { (strip_label(y(0) + 12.5, "in force")) }
+        @if !names.is_empty() { (strip_label(y(0) + 12.5, "applied")) }
         @for (row, name) in names.iter().enumerate() {
             @let own: Vec<&Change> = scene.changes.iter().copied().filter(|change| change.name == *name).collect();
             g class="change" { @for change in &own { (tick(frame, rounds, change, y(row))) } }
@@ -58,11 +58,11 @@ fn tick(frame: &Frame, rounds: &Rounds, change: &Change, y: f64) -> Markup {
     html! {
         @if change.accepted {
             path d=(format!("M{} {}v11", px(x), px(y + 3.0))) stroke=(palette::PINK.hex()) stroke-width="1.5" {
-                title { (change.name) " = " (change.value) " in force at " (sensor) " from " (at) }
+                title { (change.name) " = " (change.value) " applied by " (sensor) " from " (at) }
             }
         } @else {
             path d=(cross(x, y + 8.5, 3.5)) stroke=(palette::INFO.hex()) stroke-width="1.8" fill="none" {
-                title { (change.name) " = " (change.value) " refused by " (sensor) " at " (at) }
+                title { (change.name) " = " (change.value) " rejected by " (sensor) " at " (at) }
             }
         }
     }
@@ -91,7 +91,7 @@ fn labels(frame: &Frame, changes: &[&Change], y: f64) -> Markup {
             text = format!("{} = {text}", change.name);
         }
         if !change.accepted {
-            text += " refused";
+            text += " rejected";
         }
         let width = text_width(&text, SMALL);
         let x = frame.x(change.at_ns as f64).min(RIGHT - width);

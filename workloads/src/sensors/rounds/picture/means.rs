@@ -70,9 +70,9 @@ impl<'a> Panel<'a> {
         let entries = [
             ("mean of released values", palette::VIOLET, Mark::Line),
             ("recorded", palette::BLUE, Mark::Dot),
-            ("recorded, but wrong", palette::BAD, Mark::Dot),
+            ("recorded incorrectly", palette::BAD, Mark::Dot),
             ("no release", palette::INFO, Mark::Dot),
-            ("repeated", palette::FAIL, Mark::Dot),
+            ("duplicate", palette::FAIL, Mark::Dot),
             ("call failed", palette::FAIL, Mark::Cross),
             ("outcome unknown", palette::INFO, Mark::Triangle),
         ];
@@ -181,7 +181,7 @@ fn tooltip(compared: &Compared<'_>) -> String {
         Agreement::Same => "the mean of the released values".to_owned(),
         Agreement::Differs(mean) => format!("the mean of the released values is {}", decimal(mean)),
         Agreement::NothingReleased => "this round has no release".to_owned(),
-        Agreement::Repetition => "a repetition, which was not recorded again".to_owned(),
+        Agreement::Repetition => "a duplicate, which was not recorded again".to_owned(),
     };
     let round = record.round;
     let mean = decimal(record.mean);

@@ -18,7 +18,7 @@ const FILE: &str = "rounds.svg";
 /// The file of the plot of a few rounds.
 const CLOSE_FILE: &str = "rounds-close.svg";
 
-/// The most shapes with a tooltip each.
+/// The maximum number of shapes with individual tooltips.
 const MAX_TITLED: usize = 9_000;
 
 /// The space between two parts.
@@ -102,10 +102,11 @@ fn picture(run: &Run<'_>, rounds: &Rounds, view: &View, style: &Style) -> Result
 
 /// How to read the plot, and what it omits.
 fn caption(view: &View, scene: &Scene<'_>, titled: bool) -> String {
-    let reading = "Each sensor has a lane: a high bar while it measures, a low bar while it waits at the barrier, and a \
-                   green mark with the number of the round when it passes. A line above a lane shows when the sensor is \
-                   the leader. A thin vertical line is a release, with a dot at the leader that made it. Below \
-                   the lanes, a tick shows when a setting came into force at a sensor, and a cross when it was refused.";
+    let reading = "Each sensor has a lane, which shows a tall bar while the sensor measures, a short bar while \
+         it waits at the barrier, and a green mark with the round number when it passes. A line above \
+         a lane shows when the sensor is the leader. Thin vertical lines are releases, with a dot on \
+         the releasing leader's lane. Below the lanes, a tick marks when a sensor applied a setting, \
+         and a cross marks when a sensor rejected one.";
     let mut text = view.about.clone().unwrap_or_else(|| reading.to_owned());
     if !titled {
         text.push_str(" Only the detailed plot has a tooltip for each bar.");

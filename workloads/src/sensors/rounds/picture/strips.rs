@@ -11,7 +11,7 @@ use crate::sensors::rounds::{Ending, Leadership, Release, Rounds, Scene, View, d
 pub(super) const LEADER_ROW: f64 = 19.0;
 /// The height of the row of released rounds.
 pub(super) const RELEASED_ROW: f64 = 17.0;
-/// The most rows of leaders.
+/// The maximum number of leader rows.
 const MAX_ROWS: usize = 4;
 
 /// The lanes with their legend.
@@ -20,7 +20,7 @@ pub(super) fn with_key(lanes: &Markup) -> Markup {
         ("measuring", palette::TEAL, Mark::Block),
         ("waiting", palette::BLUE, Mark::Block),
         ("passed", palette::OK, Mark::Block),
-        ("leads", palette::LEADER, Mark::Line),
+        ("leader", palette::LEADER, Mark::Line),
         ("released", palette::VIOLET, Mark::Dot),
         ("down", palette::KILL, Mark::Cross),
         ("session expired", palette::ORANGE, Mark::Dot),
@@ -98,7 +98,7 @@ pub(super) fn leaders(
 fn leadership_text(rounds: &Rounds, leadership: &Leadership, left: f64, width: f64, y: f64) -> Markup {
     let name = format::shorten(rounds.name(leadership.sensor), 12);
     let texts =
-        [format!("{name} leads epoch {}", leadership.epoch), format!("{name}, {}", leadership.epoch), name];
+        [format!("{name}, epoch {}", leadership.epoch), format!("{name}, {}", leadership.epoch), name];
     let fitting = texts.into_iter().find(|text| text_width(text, SMALL) + 8.0 <= width);
     html! {
         @if let Some(text) = fitting {
@@ -111,7 +111,7 @@ fn leadership_text(rounds: &Rounds, leadership: &Leadership, left: f64, width: f
 fn leadership_tooltip(rounds: &Rounds, leadership: &Leadership) -> String {
     let name = format::shorten(rounds.name(leadership.sensor), 40);
     let interval = format::interval(leadership.start_ns, leadership.end_ns);
-    format!("{name} leads epoch {}, {interval}", leadership.epoch)
+    format!("{name} is the leader in epoch {}, {interval}", leadership.epoch)
 }
 
 /// A vertical line for each release, with the number of the round at the top.
@@ -192,8 +192,8 @@ fn release_tooltip(rounds: &Rounds, release: &Release) -> String {
     let name = format::shorten(rounds.name(release.sensor), 40);
     let how = match (release.ending, release.end_ns) {
         (Ending::Done, Some(end)) => format!("completed at {}", format::time(end)),
-        (Ending::Failed, _) => "refused".to_owned(),
-        (Ending::Crashed, _) => "cut off by a crash".to_owned(),
+        (Ending::Failed, _) => "rejected".to_owned(),
+        (Ending::Crashed, _) => "interrupted by a crash".to_owned(),
         _ => "outcome unknown".to_owned(),
     };
     let mean = release.mean().map(|mean| format!(", mean {}", decimal(mean))).unwrap_or_default();
