@@ -1,4 +1,4 @@
-# .ci/run on each push, and each stage of .ci/nightly each night.
+# Runs .ci/run on every push, and all .ci/nightly stages every night.
 name: ci
 on:
   push:
@@ -13,7 +13,7 @@ permissions:
   contents: read
 
 jobs:
-  # Together the nightly stages take longer than one job may, so each has a job of its own.
+  # Together the nightly stages exceed the job time limit, so each runs as a separate job.
   plan:
     runs-on: ubuntu-24.04
     outputs:
@@ -36,12 +36,12 @@ jobs:
         command: ${{ fromJSON(needs.plan.outputs.commands) }}
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ matrix.command == 'run' && 60 || 360 }}
-    # The tests use Debian's packages, and make namespaces of their own, which an ordinary container may not.
+    # The tests use Debian packages and create namespaces, which an unprivileged container cannot do.
     container:
       image: rust:bookworm
       options: --privileged --init
     env:
-      # With five seeds, the stage `defaults` takes six hours.
+      # With five seeds, the `defaults` stage takes six hours.
       SEEDS: 1 2 3
     steps:
       - uses: actions/checkout@v4
@@ -51,7 +51,7 @@ jobs:
       - uses: Swatinem/rust-cache@v2
         with:
           shared-key: ${{ matrix.command == 'run' && 'run' || 'nightly' }}
-      # .ci/install takes some programs from conda-forge.
+      # .ci/install fetches some programs from conda-forge.
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

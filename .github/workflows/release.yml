@@ -1,7 +1,7 @@
-# A tag such as v0.2.0 makes a release, if it is the version in Cargo.toml and all tests pass.
+# A tag such as v0.2.0 publishes a release, provided that it matches the version in Cargo.toml and all tests pass.
 #
-# Before the first release, make this workflow a trusted publisher of the project `ordalia` on PyPI, and put a token of crates.io
-# into the secret CARGO_REGISTRY_TOKEN of the environment `release`.
+# Before the first release, register this workflow as a trusted publisher for the `ordalia` project on PyPI, and store a crates.io
+# token in the `release` environment's CARGO_REGISTRY_TOKEN secret.
 name: release
 on:
   push:
@@ -78,7 +78,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: rustup update stable
-      # Cargo builds each crate alone before it uploads any, and uploads them in the order of their dependencies.
+      # Cargo builds each crate separately before uploading any, then uploads them in dependency order.
       - run: cargo publish --workspace --locked
         env:
           CARGO_REGISTRY_TOKEN: ${{ secrets.CARGO_REGISTRY_TOKEN }}

@@ -1,4 +1,4 @@
-# A workflow of GitHub Actions for your own repository, which runs its campaign nightly.toml in eight shards. Replace OWNER.
+# A GitHub Actions workflow for your own repository that runs the nightly.toml campaign in eight shards. Replace OWNER.
 # See ../docs/how-to/scale-out.md.
 name: nightly
 on:
@@ -34,13 +34,13 @@ jobs:
         with:
           name: program
       - run: chmod +x ordalia
-      # Build your system here, and install what its target file needs. Tests in Python need the package `ordalia` too.
+      # Build your system here, and install what its target file needs. Python tests also need the `ordalia` package.
       - run: ./ordalia campaign nightly.toml --shard ${{ matrix.shard }}/${{ strategy.job-total }} --results part --plain
       - if: ${{ !cancelled() }}
         uses: actions/upload-artifact@v4
         with:
           name: shard-${{ matrix.shard }}
-          # With both results of a shard that has run again, the merge would see two submissions.
+          # If a rerun shard kept both results, the merge would see two submissions.
           overwrite: true
           path: part
 

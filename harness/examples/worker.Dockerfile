@@ -1,9 +1,9 @@
-# The image of the workers of `ordalia campaign --on kubernetes`:
+# The worker image for `ordalia campaign --on kubernetes`:
 #
 #     docker build --file worker.Dockerfile --tag REGISTRY/ordalia:TAG DIRECTORY
 #
-# Workers must have the same build as the submitter, so this copies DIRECTORY/ordalia instead of compiling it. The executable of
-# `.ci/package` is static. For real tests of your own system, pass an image that has it and a shell as BASE.
+# Workers must run the same build as the submitter, so this copies DIRECTORY/ordalia instead of compiling it. `.ci/package` builds
+# a static executable. To test your own system natively, set BASE to an image that contains the system and a shell.
 ARG BASE=docker.io/library/debian:stable-slim
 FROM ${BASE}
 COPY ordalia /usr/local/bin/ordalia

@@ -15,14 +15,14 @@ inputs:
 runs:
   using: composite
   steps:
-    # GitHub has downloaded the whole repository of this action, at the revision that the workflow names.
+    # GitHub has downloaded this action's whole repository, at the revision that the workflow specifies.
     - name: Find the sources
       id: sources
       shell: bash
       run: |
         cd "$GITHUB_ACTION_PATH/../../.."
         echo "root=$PWD" >> "$GITHUB_OUTPUT"
-        # The program is linked against the C library of this system. A vendored copy may have the output of builds.
+        # The binary links against this system's C library. A vendored copy may contain build output.
         checksum=$(find -H /etc/os-release Cargo.lock Cargo.toml harness targets workloads \
           -type d \( -name __pycache__ -o -exec test -e {}/CACHEDIR.TAG \; \) -prune -o -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum)
         echo "checksum=${checksum%% *}" >> "$GITHUB_OUTPUT"
@@ -35,10 +35,10 @@ runs:
     - name: Build the program
       if: steps.cache.outputs.cache-hit != 'true'
       shell: bash
-      # Outside of the user's checkout, whose rust-toolchain.toml may name an older Rust.
+      # Build outside the user's checkout, whose rust-toolchain.toml may pin an older Rust.
       working-directory: ${{ steps.sources.outputs.root }}
       run: cargo install --locked --path harness/cli --features full --root "$RUNNER_TEMP/ordalia" --target-dir "$RUNNER_TEMP/ordalia-build"
-    # It is saved now, so that a gate that fails does not lose it.
+    # Save the binary now, so that it is cached even if the gate fails.
     - name: Save the program
       if: steps.cache.outputs.cache-hit != 'true'
       uses: actions/cache/save@v4
@@ -53,10 +53,10 @@ runs:
         ARTIFACT: ${{ inputs.artifact }}
         PACKAGE: ${{ steps.sources.outputs.root }}/harness/python/src
       run: |
-        # Clients, workloads and checkers in Python import the package `ordalia`.
+        # Python clients, workloads and checkers import the `ordalia` package.
         export PATH=$RUNNER_TEMP/ordalia/bin:$PATH PYTHONPATH=${PYTHONPATH:+$PYTHONPATH:}$PACKAGE
         status=0
-        # The path of the results is relative, so that the printed commands also work on a developer's machine.
+        # The results path is relative, so that the printed commands also work on a developer's machine.
         ordalia gate --baseline "$BASELINE" --budget "$BUDGET" --results ordalia-results --junit ordalia-results/gate.xml --github --plain 2>&1 |
           tee "$RUNNER_TEMP/gate.log" || status=$?
         if [ "$status" -le 2 ]; then

@@ -8,7 +8,7 @@ import kombu.exceptions
 import redis
 from tasks import store, work
 
-# The error code for an unknown outcome.
+# The error code for an indeterminate outcome.
 CRASH = 13
 
 

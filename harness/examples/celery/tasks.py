@@ -11,7 +11,7 @@ URL = f"redis://{os.environ['BROKER']}"
 app = celery.Celery("tasks", broker=URL)
 app.conf.task_acks_late = os.environ.get("ACK") == "late"
 app.conf.task_reject_on_worker_lost = True
-# By default, the jobs of a dead worker are redelivered only after an hour.
+# By default, a dead worker's jobs are redelivered only after an hour.
 app.conf.broker_transport_options = {"visibility_timeout": 5}
 
 store = redis.Redis.from_url(URL, socket_timeout=5)

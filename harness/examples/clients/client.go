@@ -1,4 +1,4 @@
-// A client for protocol = "exec". Replace `call` by calls of your own library. Usage: ADDRESS
+// A client for protocol = "exec". Replace `call` with calls to your own library. Usage: ADDRESS
 package main
 
 import (

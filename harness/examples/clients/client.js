@@ -1,4 +1,4 @@
-// A client for protocol = "exec". Replace `call` by calls of your own library. Usage: ADDRESS
+// A client for protocol = "exec". Replace `call` with calls to your own library. Usage: ADDRESS
 async function call({ type, key, value }) {
   const options = type === "read" ? {} : { method: "PUT", body: JSON.stringify({ value }) };
   const answer = await fetch(`http://${process.argv[2]}/kv/${key}`, options);
@@ -7,7 +7,7 @@ async function call({ type, key, value }) {
   return { type: `${type}_ok`, value: (await answer.json()).value };
 }
 
-// 11 is definite: nothing was sent. After 13 the outcome is unknown.
+// Code 11 is a definite error (nothing was sent); code 13 is indeterminate.
 const failure = (error) => ({ type: "error", code: error.cause?.code === "ECONNREFUSED" ? 11 : 13, text: `${error}` });
 
 console.log('{"type": "ready"}');

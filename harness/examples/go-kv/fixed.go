@@ -1,4 +1,4 @@
-// A key-value store on one node, with a log of its writes. Usage: LISTEN DATA
+// A single-node key-value store with a write log. Usage: LISTEN DATA
 package main
 
 import (

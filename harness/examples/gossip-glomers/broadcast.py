@@ -39,7 +39,7 @@ def flush(neighbour):
 
 @node.handler
 async def topology(_request):
-    """The suggested grid is ignored: it has long paths, and cycles that repeat messages."""
+    """The suggested grid is ignored: it has long paths, and cycles that duplicate messages."""
 
 
 @node.handler

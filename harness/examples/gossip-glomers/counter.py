@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Challenge 4: a grow-only counter on seq-kv. Each node adds to a key of its own, and a read sums all keys."""
+"""Challenge 4: a grow-only counter on seq-kv. Each node adds to its own key, and a read sums all keys."""
 
 import asyncio
 import uuid
@@ -17,8 +17,8 @@ async def add(request):
 
 @node.handler
 async def read(_request):
-    # seq-kv may show a node an old state, but none from before that node's last write. A write of a new value is
-    # applied to the newest state, so the reads after it are fresh.
+    # seq-kv may return stale state, but never from before this node's last write. Writing a new value applies to the latest
+    # state, so subsequent reads are fresh.
     await store.write("barrier", uuid.uuid4().hex)
     totals = await asyncio.gather(*(store.read(other, 0) for other in node.ids))
     return {"value": sum(totals)}

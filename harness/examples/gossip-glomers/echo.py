@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Challenge 1: each reply repeats its request."""
+"""Challenge 1: each reply echoes its request."""
 
 from node import Node
 

@@ -21,7 +21,7 @@ def owner(key):
 
 
 async def at_owners(request, argument, result=None):
-    """Forwards the keys in request[argument] that other nodes own. Returns the own keys, and the others' results."""
+    """Forwards the keys in request[argument] that other nodes own. Returns the local keys and the remote results."""
     keys, shares = request[argument], defaultdict(list)
     for key in keys:
         shares[owner(key)].append(key)

@@ -21,7 +21,7 @@ class Refusal(Exception):
 
 
 class Node:
-    """One node. Each request is handled by a task of its own, so a handler may wait for other nodes."""
+    """One node. Each request is handled in a separate task, so a handler may wait for other nodes."""
 
     def __init__(self):
         self.id = None
@@ -36,7 +36,7 @@ class Node:
         return [other for other in self.ids if other != self.id]
 
     def handler(self, function):
-        """Registers a coroutine for the requests whose type is its name. It returns the fields of the reply, if any."""
+        """Registers a coroutine for the request type it is named after. The coroutine returns the reply fields, if any."""
         self._handlers[function.__name__] = function
         return function
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Challenge 2: unique identifiers without coordination.
 
-An identifier has the number of its node above bit 64, and a counter below. The counter starts at the time in
-nanoseconds, so a restarted node does not repeat itself as long as the clock does not go back.
+An identifier holds the node number above bit 64, and a counter below. The counter starts at the current time in
+nanoseconds, so a restarted node produces no duplicates unless the clock goes backwards.
 """
 
 import itertools

@@ -1,4 +1,4 @@
-// A key-value store on one node, with one file for each key. Usage: PORT DATA
+// A single-node key-value store with one file per key. Usage: PORT DATA
 const fs = require("node:fs/promises");
 const { json } = require("node:stream/consumers");
 const { setTimeout: sleep } = require("node:timers/promises");

@@ -26,7 +26,7 @@ var (
 	lastToken int
 )
 
-// A time of Go has a monotonic reading, but loses it when it is rounded or stored.
+// A Go time value has a monotonic reading, but loses it when rounded or stored.
 func now() time.Time {
 	if isWall {
 		return time.Now().Round(0)
@@ -49,7 +49,7 @@ func release(key, token string) (int, string) {
 	} else if !isWall {
 		return 409, "the lease has ended, and another client has taken the lock"
 	}
-	// The bug takes for granted that a client is done long before its lease ends.
+	// The buggy version assumes that a client finishes long before its lease expires.
 	return 200, "released"
 }
 

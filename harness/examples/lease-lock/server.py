@@ -17,7 +17,7 @@ def release(key, token):
         del leases[key]
     elif clock == "monotonic":
         return 409, "the lease has ended, and another client has taken the lock"
-    # The bug takes for granted that a client is done long before its lease ends.
+    # The buggy version assumes that a client finishes long before its lease expires.
     return 200, "released"
 
 class Handler(http.server.BaseHTTPRequestHandler):

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A Maelstrom program for echo, unique-ids, broadcast, lin-kv and kafka. Usage: node.py [SERVICE]
 
-It keeps keys and logs in a service: lin-kv, or a weaker one, with which lin-kv fails. It sends each broadcast only once,
+Keys and logs are stored in a service: lin-kv, or a weaker one that fails the lin-kv workload. Each broadcast is sent only once,
 so partitions lose some.
 """
 import itertools, json, sys
@@ -16,7 +16,7 @@ def read(key):
     return (yield service, {"type": "read", "key": key}).get("value", [])
 
 def handle(request):
-    """Yields requests to services, and returns the fields of the answer."""
+    """Yields requests to services, and returns the response fields."""
     match request:
         case {"type": "echo", "echo": echo}:
             return {"echo": echo}

@@ -4,7 +4,7 @@ package main
 import "encoding/json"
 import "os"
 
-// If the outcome is "info", op has no result. Updates here need none; yours must then allow any.
+// If the outcome is "info", op has no result. These updates need none; if yours do, accept any result.
 func step(state any, op map[string]any) (bool, any) {
 	if op["f"] == "read" {
 		return op["result"] == state, state

@@ -1,4 +1,4 @@
-# Three nodes of etcd. harness/docs/how-to/elsewhere.md explains this example.
+# A three-node etcd cluster. harness/docs/how-to/elsewhere.md explains this example.
 #
 #     ordalia run compose.yaml
 #     ordalia run compose.yaml --reads serializable --faults partition:leader --fault-interval 4s

@@ -1,4 +1,4 @@
-# Three servers of ZooKeeper, and Redis. harness/docs/how-to/elsewhere.md explains this example.
+# Three ZooKeeper servers, plus Redis. harness/docs/how-to/elsewhere.md explains this example.
 #
 #     ordalia run compose.yaml                                        # registers in ZooKeeper
 #     ordalia run sensor-barrier --ensemble compose.yaml --sink redis # the sensor barrier on both
@@ -15,7 +15,7 @@ x-zookeeper: &zookeeper
       printf '%s\n' dataDir=/data clientPort=2181 tickTime=100 initLimit=100 syncLimit=30 minSessionTimeout=200 \
         maxSessionTimeout=600000 maxClientCnxns=0 quorumListenOnAllIPs=true admin.enableServer=false 4lw.commands.whitelist=srvr \
         server.1=zoo1:2888:3888 server.2=zoo2:2888:3888 server.3=zoo3:2888:3888 > /data/zoo.cfg
-      # The name of a stopped container is unknown, and Java would remember that for ten seconds.
+      # A stopped container's name does not resolve, and Java would cache that failure for ten seconds.
       echo networkaddress.cache.negative.ttl=0 > /data/java.security
       exec java -Xmx256m -Djava.security.properties=/data/java.security \
         -cp /usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar org.apache.zookeeper.server.quorum.QuorumPeerMain /data/zoo.cfg

@@ -1,4 +1,5 @@
-//! Files of JSON lines that survive a power loss. The calls block, which a busy server would do on a thread of its own.
+//! JSON Lines files that survive a power loss. The calls block; a busy server would make them on a dedicated
+//! thread.
 
 use std::io::{ErrorKind, Result, Write};
 use std::path::{Path, PathBuf};
@@ -15,9 +16,9 @@ pub struct Journal {
 }
 
 impl Journal {
-    /// Replaces the file by one with these records, atomically.
+    /// Atomically replaces the file's contents with these records.
     pub fn create<T: Serialize>(path: &Path, records: impl IntoIterator<Item = T>) -> Result<Self> {
-        // turmoil files unsynced writes under their path, so those of the old file would show up in the new one.
+        // turmoil tracks unsynced writes by path, so the old file's writes would show up in the new one.
         if let Ok(old) = fs::File::open(path) {
             old.sync_all()?;
         }
@@ -43,7 +44,8 @@ impl Journal {
     }
 }
 
-/// The records of a file, if it exists. A power loss may have torn the last one, which was then never acknowledged.
+/// Reads a file's records, if it exists. A power loss may have torn the last record, in which case it was
+/// never acknowledged.
 pub fn read<T: DeserializeOwned>(path: &Path) -> Result<Vec<T>> {
     let bytes = match fs::read(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),

@@ -1,13 +1,13 @@
-//! The requests and answers of clients, in the form of Maelstrom's `lin-kv`, and what they do to the map.
+//! Client requests and responses in Maelstrom's `lin-kv` format, and their effect on the map.
 
 use std::collections::HashMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// The error code for an unknown outcome.
+/// The error code for an indeterminate outcome.
 pub const TIMEOUT: u32 = 0;
-/// The error code for a request that certainly had no effect.
+/// The error code for a request that definitely had no effect.
 pub const UNAVAILABLE: u32 = 11;
 const NO_SUCH_KEY: u32 = 20;
 const OTHER_VALUE: u32 = 22;
@@ -37,7 +37,7 @@ impl Reply {
     }
 }
 
-/// The values, by the JSON of their keys.
+/// The values, indexed by JSON-encoded key.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Map(pub HashMap<String, Value>);
 

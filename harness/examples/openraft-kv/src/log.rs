@@ -1,4 +1,4 @@
-//! The log and the vote of a node: in memory, and as a journal of their changes.
+//! A node's log and vote, held in memory and persisted as a journal of changes.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -48,7 +48,7 @@ impl Content {
         }
     }
 
-    /// Writes the shortest journal that gives this content.
+    /// Writes the shortest journal that reproduces this content.
     fn compact(&self, path: &Path) -> io::Result<Journal> {
         let marks =
             [self.vote.map(Change::Vote), self.purged.map(Change::Purge), self.committed.map(Change::Commit)];
@@ -59,7 +59,7 @@ impl Content {
     }
 }
 
-/// Reads the entries, while the [`Log`] changes them.
+/// Reads entries while the [`Log`] modifies them.
 #[derive(Clone)]
 pub struct Reader(Arc<Mutex<Content>>);
 

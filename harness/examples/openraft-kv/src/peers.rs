@@ -1,4 +1,4 @@
-//! The calls between nodes: those of Raft, and requests that a follower passes on to its leader.
+//! Calls between nodes: Raft RPCs, and requests that a follower forwards to its leader.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -27,7 +27,7 @@ pub enum Call {
     Forwarded(Request),
 }
 
-/// The answer to a [`Call`]. The caller knows which one to expect, so it has no tag.
+/// The response to a [`Call`]. It is untagged because the caller knows which variant to expect.
 #[derive(Serialize)]
 #[serde(untagged)]
 pub enum Answer {
@@ -37,13 +37,13 @@ pub enum Answer {
     Forwarded(crate::kv::Reply),
 }
 
-/// Why a call has no answer.
+/// Why a call received no response.
 pub enum CallError {
     NotSent(io::Error),
     Lost(io::Error),
 }
 
-/// Another node, with the connections to it that are not in use.
+/// A peer and its idle connections.
 #[derive(Clone)]
 pub struct Peer {
     id: u64,
@@ -60,7 +60,7 @@ impl Peer {
         };
         let answer = connection.ask(call).await;
         let mut idle = self.idle.lock().expect("no task panics with the lock");
-        // If one connection is broken, the peer has probably restarted, and all others are too.
+        // If one connection is broken, the peer has probably restarted, which breaks them all.
         if answer.is_ok() {
             idle.push(connection)
         } else {
@@ -119,7 +119,7 @@ impl RaftNetwork<Types> for Peer {
     }
 }
 
-/// All other nodes, by their numbers.
+/// All other nodes, keyed by node number.
 #[derive(Clone)]
 pub struct Peers(pub BTreeMap<u64, Peer>);
 

@@ -17,30 +17,30 @@ use crate::state::State;
 use crate::wire::serve;
 use crate::{Bug, Types};
 
-/// The shortest time without a leader after which a follower starts an election. In openraft it first waits for the lease of
-/// its leader, which is the longest election timeout, and then for an election timeout.
+/// The minimum time without a leader before a follower starts an election. In openraft, a follower waits out
+/// the leader lease (the maximum election timeout) and then an election timeout.
 pub const ELECTION_TIMEOUT: Duration = Duration::from_millis(ELECTION_MS.1 + ELECTION_MS.0);
 
 /// The range of openraft's election timeouts, in milliseconds.
 const ELECTION_MS: (u64, u64) = (150, 300);
 
-/// How long a node works on the request of a client.
+/// How long a node spends on a client request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub struct Settings {
-    /// The number of this node. Node 1 founds the cluster.
+    /// This node's number. Node 1 bootstraps the cluster.
     pub id: u64,
-    /// The address at which it listens for peers.
+    /// The listen address for peers.
     pub listen: String,
-    /// The address at which it listens for clients.
+    /// The listen address for clients.
     pub client: String,
-    /// The addresses of the other nodes, by their numbers.
+    /// Peer addresses, keyed by node number.
     pub peers: BTreeMap<u64, String>,
     pub data: PathBuf,
     pub bug: Option<Bug>,
 }
 
-/// A message of a client or to it, as in Maelstrom.
+/// A message to or from a client, in Maelstrom's format.
 #[derive(Serialize, Deserialize)]
 pub struct Message<T> {
     pub src: String,
@@ -84,7 +84,7 @@ pub async fn run(settings: Settings) -> Result<(), Box<dyn Error>> {
         serve(TcpListener::bind(listen).await?, move |call| Arc::clone(&of_peers).answer_peer(call));
     let for_clients =
         serve(TcpListener::bind(client).await?, move |message| Arc::clone(&server).answer_client(message));
-    // The listeners have tasks of their own, so that a change of the metrics does not poll them.
+    // The listeners run in separate tasks, so that metrics updates do not poll them.
     let for_peers = tokio::spawn(for_peers);
     let for_clients = tokio::spawn(for_clients);
     tokio::select! {
@@ -96,11 +96,11 @@ pub async fn run(settings: Settings) -> Result<(), Box<dyn Error>> {
 
 fn config() -> Config {
     Config {
-        // openraft also takes it as the timeout of an append.
+        // openraft also uses this as the append timeout.
         heartbeat_interval: 100,
         election_timeout_min: ELECTION_MS.0,
         election_timeout_max: ELECTION_MS.1,
-        // So few entries are kept that a short absence needs a snapshot.
+        // Keep so few entries that even a short outage requires a snapshot.
         snapshot_policy: SnapshotPolicy::LogsSinceLast(100),
         max_in_snapshot_log_to_keep: 10,
         ..Config::default()
@@ -144,7 +144,8 @@ impl Server {
                 Ok(_) => self.state.read(&key),
                 Err(error) => Reply::error(UNAVAILABLE, error),
             },
-            // Even `ForwardToLeader` is indefinite: an entry that this node has dropped may be committed by another.
+            // Even `ForwardToLeader` is indeterminate: another node may commit an entry that this node
+            // dropped.
             write => self
                 .raft
                 .client_write(write)

@@ -1,4 +1,4 @@
-//! The server as a target of Ordalia's simulator.
+//! The server as a target for Ordalia's simulator.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use crate::wire::Connection;
 const PEER_PORT: u16 = 7000;
 const CLIENT_PORT: u16 = 7001;
 
-/// The target `openraft-kv`, and the connection of one of its clients.
+/// The `openraft-kv` target, which doubles as a client connection.
 pub struct OpenraftKv(Connection);
 
 impl Service for OpenraftKv {

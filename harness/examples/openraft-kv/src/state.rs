@@ -39,7 +39,7 @@ impl Applied {
 #[derive(Clone)]
 pub struct State {
     applied: Arc<Mutex<Applied>>,
-    /// The file of the last snapshot.
+    /// The file that holds the latest snapshot.
     path: PathBuf,
     bug: Option<Bug>,
 }

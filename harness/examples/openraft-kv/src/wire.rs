@@ -1,4 +1,4 @@
-//! Requests and answers as JSON lines over TCP, one at a time on each connection.
+//! Requests and responses as JSON lines over TCP, one at a time per connection.
 
 use std::io::{ErrorKind, Result};
 
@@ -41,7 +41,7 @@ impl Connection {
     }
 }
 
-/// Answers the requests on each connection in a task of its own.
+/// Serves each connection's requests in a separate task.
 pub async fn serve<R, A, F>(
     listener: TcpListener,
     answer: impl Fn(R) -> F + Clone + Send + 'static,

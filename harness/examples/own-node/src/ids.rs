@@ -1,5 +1,5 @@
-//! Unique identifiers without communication between the nodes. An identifier consists of the node's name, the number of
-//! its starts, and a counter. The number of starts is durable before the first identifier is sent.
+//! Unique identifiers without communication between nodes. An identifier consists of the node's name, its
+//! start count, and a counter. The start count is persisted before the first identifier is sent.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! Two nodes: a key-value store, which `tests/faults.rs` tests, and a generator of identifiers, which `main.rs` gives
-//! a workload and the command line.
+//! Two example nodes: a key-value store, tested by `tests/faults.rs`, and an identifier generator, for which
+//! `main.rs` provides a workload and a command-line interface.
 
 pub mod ids;
 pub mod store;
