@@ -86,6 +86,6 @@ mod tests {
         let error = || RunError::Target(TargetError::caused("build: missing".to_owned(), missing()));
         assert!(is_missing_file(&missing().into()));
         assert!(!is_missing_file(&error().into()));
-        assert_eq!(Failure::from(error()).to_string(), "build: missing");
+        assert_eq!(Error::harness(error()).to_string(), "build: missing");
     }
 }

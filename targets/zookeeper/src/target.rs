@@ -38,12 +38,12 @@ impl Zookeeper {
     pub fn installed() -> Result<Self, TargetError> {
         let java = installed_program("java").ok_or_else(|| {
             TargetError::NotInstalled(
-                "ZooKeeper needs java, which is not installed (Debian: default-jre-headless)".to_owned(),
+                "ZooKeeper requires java, which is not installed (Debian: default-jre-headless)".to_owned(),
             )
         })?;
         if !Path::new(ARCHIVE).is_file() {
             return Err(TargetError::NotInstalled(format!(
-                "ZooKeeper is not installed: there is no {ARCHIVE} (Debian: zookeeper)"
+                "ZooKeeper is not installed: cannot find {ARCHIVE} (Debian: zookeeper)"
             )));
         }
         Ok(Self { java, listeners: Listeners::default() })
@@ -128,8 +128,9 @@ impl Zookeeper {
 /// The status of a server. The error is for people.
 pub(crate) async fn report(server: SocketAddrV4) -> Result<Status, TargetError> {
     let text = four_letters(server, "srvr").await.map_err(TargetError::other)?;
-    read_status(&text)
-        .ok_or_else(|| TargetError::Unavailable(format!("it does not serve requests: {:?}", text.trim())))
+    read_status(&text).ok_or_else(|| {
+        TargetError::Unavailable(format!("the server is not serving requests: {:?}", text.trim()))
+    })
 }
 
 /// Sends a four-letter command to a server (ZooKeeper Administrator's Guide, "The Four Letter Words").

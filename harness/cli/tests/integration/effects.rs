@@ -21,8 +21,7 @@ fn a_fault_without_effect_is_named_in_simulated_and_real_runs() {
         let output = ordalia_with(&[&args[..], &[file.to_str().unwrap()]].concat());
         let stdout = String::from_utf8_lossy(&output.stdout);
         assert_eq!(status(&output), 2, "{command}: {stdout}{}", stderr_of(&output));
-        let reason =
-            "not tested: fault 1 (pause n2); it had no effect, because the load ended before it could begin";
+        let reason = "not tested: fault 1 (pause n2); it had no effect, because the load phase ended before it could start";
         assert!(stdout.contains(reason), "{command}: {stdout}");
         assert!(!stdout.contains("fault 0"), "{command}: {stdout}");
     }

@@ -1,4 +1,4 @@
-//! The project of a Compose file as `compose up` would see it.
+//! Resolves a Compose project the way `compose up` would.
 
 use std::path::{Path, PathBuf};
 
@@ -42,7 +42,7 @@ pub(crate) fn resolve(settings: &ProjectSettings) -> Result<Value, TargetError> 
     let wrong = |why| {
         TargetError::caused(
             format!(
-                "{}: Compose must resolve its variables and the other files: {why}",
+                "{}: cannot resolve its variables and referenced files with Compose: {why}",
                 settings.file.display()
             ),
             why,

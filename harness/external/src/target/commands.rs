@@ -1,4 +1,4 @@
-//! The commands of a file that change the members, and those of its own faults.
+//! Runs a target file's commands for membership changes and custom faults.
 
 use std::time::Duration;
 
@@ -28,7 +28,7 @@ impl External {
         self.file
             .membership
             .as_ref()
-            .ok_or_else(|| TargetError::Config("the file has no table [membership]".to_owned()))
+            .ok_or_else(|| TargetError::Config("the target file has no [membership] table".to_owned()))
     }
 
     fn custom(&self, name: &str) -> Result<&CustomSpec, TargetError> {
@@ -36,7 +36,7 @@ impl External {
             .faults
             .custom
             .get(name)
-            .ok_or_else(|| TargetError::Config(format!("the file has no table [faults.{name}]")))
+            .ok_or_else(|| TargetError::Config(format!("the target file has no [faults.{name}] table")))
     }
 
     /// Asks a probe for a value. With a pointer and without `contains`, it passes if there is any value.
@@ -77,11 +77,12 @@ impl Administrator for External {
             // A pipeline can succeed without any output. A member knows at least of itself.
             match (has_word(&listing, &name(via)), node != via && name(node) == name(via)) {
                 (_, true) => Err(TargetError::Config(
-                    "`listed_as` is the same for all nodes; expected a text such as {id}".to_owned(),
+                    "`listed_as` is the same for all nodes; expected a per-node value such as {id}"
+                        .to_owned(),
                 )),
                 (true, _) => Ok(has_word(&listing, &name(node))),
                 (false, _) => Err(TargetError::Protocol(format!(
-                    "expected {:?} in its list, found {:?}",
+                    "expected {:?} in its member list, found {:?}",
                     name(via),
                     excerpt(&listing)
                 ))),
@@ -123,7 +124,7 @@ impl CustomFaults for External {
                 self.custom(name)?
                     .proof
                     .as_ref()
-                    .ok_or_else(|| TargetError::Config("it has no proof".to_owned()))?,
+                    .ok_or_else(|| TargetError::Config("the fault has no `proof` probe".to_owned()))?,
             )
             .await
         })

@@ -89,7 +89,7 @@ impl External {
         let unpacked = unpack(system.beside).map_err(|error| {
             TargetError::caused(
                 format!(
-                    "the programs of {} cannot be written to $TMPDIR, or else /tmp: {error}",
+                    "cannot write the programs for {} to $TMPDIR (default /tmp): {error}",
                     system.info.name
                 ),
                 error,
@@ -99,7 +99,7 @@ impl External {
         let mut common = Values::from([("directory".to_owned(), directory.display().to_string())]);
         for (name, option) in &file.options {
             let value = given.get(name).or(option.usual()).ok_or_else(|| {
-                TargetError::Config(format!("{} needs --{name}: {}", system.info.name, option.about))
+                TargetError::Config(format!("{} requires --{name}: {}", system.info.name, option.about))
             })?;
             common.insert(name.clone(), value.clone());
         }
@@ -109,7 +109,7 @@ impl External {
         let (transport, note) = match network::choose(&file, &site, NETWORK.text(given), plan.deterministic)?
         {
             network::Links::Controlled(transport) => (Some(transport), None),
-            network::Links::Direct(why) => (None, Some(format!("no link faults, because {why}"))),
+            network::Links::Direct(why) => (None, Some(format!("link faults are unavailable because {why}"))),
         };
         let name = system.info.name.clone();
         let options = given.clone();
@@ -238,7 +238,7 @@ impl Setup for External {
             Arc::new(Deployment::new(&self.file, &self.common, &self.info.site, places, placement));
         self.deployment
             .set(Arc::clone(&deployment))
-            .map_err(|_| io::Error::other("this target has run already"))?;
+            .map_err(|_| io::Error::other("this target has already been run"))?;
         let hub = stdio
             .map(|settings| Hub::start(settings, places, Arc::clone(&deployment.protocol_error)))
             .transpose()?;
@@ -409,7 +409,7 @@ impl Inspector for External {
             .protocol_error
             .get()
             .cloned()
-            .or(flooding.map(|(node, _)| format!("{node} floods its log, which has more than 1 GB")))
+            .or(flooding.map(|(node, _)| format!("{node} is flooding its log, which exceeds 1 GB")))
     }
 
     fn findings(&self) -> Vec<Finding> {
@@ -487,7 +487,8 @@ impl Target for External {
     ) -> Async<'a, Result<NodeReport, TargetError>> {
         Box::pin(async move {
             let member = self.deployment().members.values().find(|member| member.place.listen == address);
-            let member = member.ok_or_else(|| TargetError::Config(format!("no node is at {address}")))?;
+            let member =
+                member.ok_or_else(|| TargetError::Config(format!("no node has the address {address}")))?;
             Ok(NodeReport { pid: None, fsyncs: None, status: self.poll(kept, member, within).await? })
         })
     }

@@ -20,7 +20,7 @@ use crate::template::{Values, render};
 pub(crate) const ENGINE: OptionInfo = OptionInfo::one_of(
     "engine",
     &["auto", "docker", "podman"],
-    "what runs the containers; auto is Docker if it answers",
+    "the container engine to use; auto selects Docker if it is available",
 );
 
 /// Decides where the nodes of a description run under this plan. `common` has the values of the options and `{directory}`.
@@ -51,7 +51,8 @@ pub(super) fn from_description(
             install: file.install.clone(),
         })),
         (.., false) => Err(TargetError::Config(
-            "--hosts: this file lists its nodes already; hosts need a target file with a `command` in [node]"
+            "--hosts: this file already lists its nodes; remote hosts require a target file with a \
+             `command` in [node]"
                 .to_owned(),
         )),
     }
@@ -61,7 +62,7 @@ pub(super) fn from_description(
 pub(super) fn missing_commands(file: &Description) -> Option<String> {
     let RunningSpec { stop, cut, .. } = file.running.as_ref()?;
     let needs =
-        [(stop, "kills need `stop` and `start`"), (cut, "partitions need `cut`, `heal` and `reaches`")];
+        [(stop, "kills require `stop` and `start`"), (cut, "partitions require `cut`, `heal` and `reaches`")];
     let missing =
         Vec::from_iter(needs.iter().filter(|(command, _)| command.is_none()).map(|(_, text)| *text));
     (!missing.is_empty()).then(|| format!("in [running], {}", missing.join(", and ")))
@@ -118,7 +119,7 @@ fn containers(
         && let Some(why) = &file.shares_data
     {
         return Err(wrong(TargetError::Config(format!(
-            "a writable mount may have data from before the run, so {why}"
+            "a writable mount may contain data from before the run: {why}"
         ))));
     }
     Ok(project)
@@ -144,7 +145,7 @@ fn already_running(
     };
     let nodes: Vec<RunningNode> = ids.iter().map(node).collect::<Result<_, TargetError>>()?;
     if BTreeSet::from_iter(nodes.iter().map(|node| node.address)).len() < nodes.len() {
-        return Err(TargetError::Config("[running]: expected another address for each node".to_owned()));
+        return Err(TargetError::Config("[running]: expected a distinct address for each node".to_owned()));
     }
     let link = |link: Link| {
         let mut values = values(link.to);
@@ -192,7 +193,7 @@ fn resolve(address: &str) -> Result<SocketAddr, TargetError> {
         .to_socket_addrs()
         .map_err(|error| TargetError::caused(wrong(&error), error))?
         .min_by_key(SocketAddr::is_ipv6)
-        .ok_or_else(|| TargetError::Config(wrong(&"it has none")))
+        .ok_or_else(|| TargetError::Config(wrong(&"the name does not resolve to an address")))
 }
 
 #[cfg(test)]
@@ -217,7 +218,7 @@ mod tests {
             crate::load(&file).unwrap().target(&TestPlan::default()).err().map(|error| error.to_string())
         };
         assert_eq!([error("/data", "sum"), error("./data:/data", "{token}")], [None, None]);
-        assert!(error("./data:/data", "sum").unwrap().contains("expected {token} in the request read"));
+        assert!(error("./data:/data", "sum").unwrap().contains("expected {token} in the read request"));
     }
 
     #[test]

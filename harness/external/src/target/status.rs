@@ -1,4 +1,4 @@
-//! What a node says of itself: its role, its term, its commit index and the hash of its state.
+//! A node's self-reported status: its role, term, commit index and state hash.
 
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -117,7 +117,7 @@ impl External {
             let Some(role) = own.first().map(|member| &member.role) else { continue };
             let Some(probe) = self.file.leader_probe(role) else { continue };
             let name = match role.leader {
-                Some(_) => format!("`leader` of the role {}", set.name),
+                Some(_) => format!("`leader` of role {}", set.name),
                 None => "[leader]".to_owned(),
             };
             self.check_one_leader(&own, probe, &name).await?;
@@ -138,9 +138,8 @@ impl External {
             let node = member.place.node;
             match self.status_of(member, PROBE_TIMEOUT).await {
                 Ok(status) if status.is_leader() => leaders.push((node.to_string(), status.term)),
-                Ok(status) => {
-                    others.extend(status.fields.get("answer").map(|text| format!("{node} answers {text}")))
-                }
+                Ok(status) => others
+                    .extend(status.fields.get("answer").map(|text| format!("{node} responded with {text}"))),
                 Err(why) => others.push(format!("{node}: {why}")),
             }
         }
@@ -149,7 +148,7 @@ impl External {
             // Later, a missing term must not look like a cluster that has not recovered.
             [(node, None)] if needs_term && !self.has_seen_term.load(Ordering::Relaxed) => {
                 return Err(TargetError::Unavailable(format!(
-                    "{name}: `term` selects no number in the answer of {node}"
+                    "{name}: `term` does not select a number in the response from {node}"
                 )));
             }
             [(_, term)] => {
@@ -160,7 +159,7 @@ impl External {
             _ => Vec::from_iter(leaders.into_iter().map(|(node, _)| node)).join(", "),
         };
         Err(TargetError::Unavailable(format!(
-            "expected one node that passes the probe {name}, found {found}"
+            "expected one node to pass the probe defined in {name}, found {found}"
         )))
     }
 

@@ -29,7 +29,7 @@ pub enum TargetError {
     #[error("{0}")]
     Command(String),
     /// A request timed out after this duration.
-    #[error("no answer within {0:?}")]
+    #[error("no response within {0:?}")]
     Timeout(Duration),
     /// An I/O operation failed.
     #[error("{0}")]

@@ -44,7 +44,7 @@ pub(super) fn names(text: &str) -> Result<String, ValueError> {
 
 pub(super) fn path(text: &str) -> Result<PathBuf, ValueError> {
     if text.is_empty() {
-        return Err(ValueError::Invalid("expected the path of a file, found nothing".to_owned()));
+        return Err(ValueError::Invalid("expected a file path, found an empty string".to_owned()));
     }
     Ok(PathBuf::from(text))
 }

@@ -94,7 +94,10 @@ pub fn run_here(campaign: &Campaign<'_>, outputs: &Outputs) -> Result<(CampaignD
 /// Refuses a range of seeds without an end, for a use that needs to know all seeds in advance.
 fn expect_closed_ranges(plan: &Plan, purpose: &str) -> Result<(), Error> {
     let Some(cell) = plan.open_cell() else { return Ok(()) };
-    Err(Error::usage(format!("{}: expected seeds with an end for {purpose}, such as \"0..100\"", cell.name)))
+    Err(Error::usage(format!(
+        "{}: expected a bounded seed range for {purpose}, such as \"0..100\"",
+        cell.name
+    )))
 }
 
 /// Runs one shard of a campaign, or submits all of them.

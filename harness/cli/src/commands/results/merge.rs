@@ -30,10 +30,10 @@ pub fn conclude(catalog: &Catalog, shards: &Shards, outputs: &Outputs) -> Outcom
     let tests = shards.settings::<Tests>().map_err(as_failure)?.tests;
     let is_gate = matches!(tests, Tests::Gate { .. });
     if is_gate && outputs.json {
-        return Err(Error::usage("--json: these are the shards of a gate, which has --junit and --markdown"));
+        return Err(Error::usage("--json is not supported for gate shards; use --junit or --markdown"));
     }
     if !is_gate && outputs.gate != GateOutputArgs::default() {
-        return Err(Error::usage("--markdown, --github and --results-url are for the shards of a gate"));
+        return Err(Error::usage("--markdown, --github and --results-url apply only to gate shards"));
     }
     match &tests {
         Tests::Campaign(settings) => campaign::merge(catalog, shards, settings, outputs),
@@ -52,7 +52,7 @@ fn find(args: &MergeArgs) -> Result<Shards, Error> {
     for place in &args.places {
         let found = ShardSet::find(&crate::storage::open(place)?.storage)?;
         if found.is_empty() && args.places.len() > 1 {
-            note!("{} has no results of shards", place.display());
+            note!("{} contains no shard results", place.display());
         }
         sets.extend(found);
     }

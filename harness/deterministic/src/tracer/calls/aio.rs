@@ -21,9 +21,8 @@ impl Tracer {
             // The kernel reports a bad descriptor, and submits nothing after it.
             let Ok(file) = self.open_file(call, request.descriptor as u64) else { break };
             if file.file_type() != libc::S_IFREG || !self.identities.own_devices.contains(&file.stat.st_dev) {
-                return Err(
-                    self.unsupported(call, "asynchronous I/O on anything but the regular files of the run")
-                );
+                return Err(self
+                    .unsupported(call, "asynchronous I/O on something other than the run's regular files"));
             }
             match request.operation {
                 AioOperation::Write => self.identities.note_write(&file.stat, self.now_ns),

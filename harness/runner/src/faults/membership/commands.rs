@@ -1,7 +1,7 @@
-//! Removes and adds nodes with the commands of an [`Administrator`].
+//! Removes and adds nodes using an [`Administrator`]'s commands.
 //!
-//! A node loses its data only after all members have confirmed that it is none of them. If it were still a member anywhere,
-//! it could vote there without what it has promised, and a correct system would be blamed for the result.
+//! A node's data is wiped only after every member confirms that the node has been removed. Otherwise it could
+//! vote after forgetting its earlier promises, and a correct system would be blamed for the result.
 
 use std::cell::Cell;
 use std::io;
@@ -43,7 +43,7 @@ async fn demand(
         Ok(found) if found == is => Ok(()),
         Ok(true) => Err(TargetError::Command(format!("{via} still lists {node} as a member"))),
         Ok(false) => Err(TargetError::Command(format!("{via} does not list {node} as a member"))),
-        Err(why) => Err(TargetError::caused(format!("{via} does not list its members: {why}"), why)),
+        Err(why) => Err(TargetError::caused(format!("cannot get the member list from {via}: {why}"), why)),
     };
     join_all(members.iter().map(|via| ask(*via))).await.into_iter().collect()
 }
@@ -85,10 +85,7 @@ impl<'a> Commands<'a> {
         let removed =
             self.change(node, members, false, async |via| administrator.remove(node, via).await).await;
         removed.map_err(|why| {
-            self.failure(
-                self.has_removed,
-                TargetError::caused(format!("{node} cannot be removed: {why}"), why),
-            )
+            self.failure(self.has_removed, TargetError::caused(format!("cannot remove {node}: {why}"), why))
         })?;
         self.has_removed = true;
         self.processes.kill(ADMINISTRATOR, &[node]).await;
@@ -99,7 +96,7 @@ impl<'a> Commands<'a> {
     pub(super) async fn add(&mut self, node: NodeId, members: &[NodeId]) -> Result<(), TargetError> {
         let joined = self.join(node, members).await;
         joined.map_err(|why| {
-            self.failure(self.has_added, TargetError::caused(format!("{node} cannot be added: {why}"), why))
+            self.failure(self.has_added, TargetError::caused(format!("cannot add {node}: {why}"), why))
         })?;
         self.has_added = true;
         self.processes.world.holds.end_excuse(ADMINISTRATOR, &[node]);
@@ -115,7 +112,7 @@ impl<'a> Commands<'a> {
         world.set_place(NodePlace { joined: Some(joined), ..world.place(node) });
         clear_data(world, node)
             .await
-            .map_err(|error| TargetError::caused(format!("its data cannot be removed: {error}"), error))?;
+            .map_err(|error| TargetError::caused(format!("cannot remove its data: {error}"), error))?;
         let add = async |via| {
             if administrator.starts_first() {
                 keep_running(world, node).await?;
@@ -173,8 +170,10 @@ impl<'a> Commands<'a> {
     /// Ends the run if such a change has never worked, because its command may be wrong.
     fn failure(&self, has_worked: bool, why: TargetError) -> TargetError {
         if !has_worked {
-            let error =
-                format!("[membership]: no such change has worked, so its commands may be wrong; {why}");
+            let error = format!(
+                "[membership]: no change of this kind has succeeded, so the commands may be \
+                     incorrect; {why}"
+            );
             self.processes.world.client_error.get_or_init(|| error);
         }
         why
@@ -194,7 +193,7 @@ async fn keep_running(world: &World<'_>, node: NodeId) -> Result<(), TargetError
 }
 
 async fn ended(world: &World<'_>, node: NodeId) -> String {
-    format!("it ended; the last lines of its log:\n    {}", world.log_tail(node).await.join("\n    "))
+    format!("it exited; the last lines of its log:\n    {}", world.log_tail(node).await.join("\n    "))
 }
 
 /// Empties the data directory of a node that is down, and writes the files of its next launch.

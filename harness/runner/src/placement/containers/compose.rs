@@ -17,16 +17,16 @@ const MERGED: &str = "** merged:";
 /// Which engine runs the containers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum EngineChoice {
-    /// Docker if it answers, and otherwise Podman.
+    /// Uses Docker if it is available, and Podman otherwise.
     #[default]
     Auto,
-    /// The program `docker`.
+    /// Uses `docker`.
     Docker,
-    /// The program `podman`.
+    /// Uses `podman`.
     Podman,
 }
 
-/// A container engine that answers, with its implementation of Compose.
+/// A working container engine and its Compose implementation.
 #[derive(Clone, Debug)]
 pub struct Compose {
     /// `docker` or `podman`.
@@ -35,7 +35,7 @@ pub struct Compose {
     pub(super) command: Vec<String>,
 }
 
-/// A project as Compose sees it: one document, with the values of its variables.
+/// A project as resolved by Compose: a single document with all variables substituted.
 #[derive(Debug)]
 pub struct ResolvedProject {
     /// The document, as YAML.
@@ -45,10 +45,10 @@ pub struct ResolvedProject {
 }
 
 impl Compose {
-    /// Finds an engine that answers, and its Compose program. This blocks.
+    /// Finds a working container engine and its Compose implementation. This call blocks.
     ///
     /// # Errors
-    /// Fails if there is none. The error says what to install.
+    /// Fails if none is found. The error explains what to install.
     pub fn find(choice: EngineChoice) -> Result<Self, TargetError> {
         let engine = find_engine(choice)?;
         let separate = format!("{engine}-compose");
@@ -58,16 +58,17 @@ impl Compose {
             vec![separate]
         } else {
             return Err(TargetError::NotInstalled(format!(
-                "there is no `{engine} compose`; install that, or {separate}"
+                "`{engine} compose` is not available; install it or {separate}"
             )));
         };
         Ok(Self { engine, command })
     }
 
-    /// Lets Compose merge these files, and resolve their variables, `include` and `extends`. This blocks, and starts nothing.
+    /// Runs Compose to merge the given files and resolve their variables, `include` and `extends`. This call
+    /// blocks, and does not start any containers.
     ///
     /// # Errors
-    /// Fails if Compose refuses the files. The error has its last lines.
+    /// Fails if Compose rejects the files. The error includes the last lines of its output.
     pub fn resolve(&self, files: &[PathBuf], profiles: &[String]) -> Result<ResolvedProject, TargetError> {
         let directory = files.first().and_then(|file| file.parent()).unwrap_or(Path::new("/"));
         let mut with_files = self.command.clone();
@@ -114,7 +115,7 @@ fn find_engine(choice: EngineChoice) -> Result<&'static str, TargetError> {
         }
     }
     Err(TargetError::NotInstalled(format!(
-        "no container engine answers; start Docker, or install Podman{problems}"
+        "no container engine is responding; start Docker or install Podman{problems}"
     )))
 }
 
@@ -136,7 +137,8 @@ fn merged_by_podman_compose(
 
     let missing = || {
         TargetError::NotInstalled(
-            "this podman-compose cannot print the resolved project; install a newer one".to_owned(),
+            "this version of podman-compose cannot print the resolved project; install a newer version"
+                .to_owned(),
         )
     };
     let (_, rest) = output.split_once(MERGED).ok_or_else(missing)?;
@@ -150,12 +152,12 @@ fn query(directory: &Path, words: &[impl AsRef<str>]) -> Result<String, TargetEr
     let words = Vec::from_iter(words.iter().map(AsRef::as_ref));
     let mut command = Command::new("timeout");
     command.args(["-s", "KILL", QUERY_LIMIT]).args(&words).current_dir(directory).stdin(Stdio::null());
-    let output = command.output().map_err(|error| {
-        TargetError::caused(format!("`{}` cannot be run: {error}", words.join(" ")), error)
-    })?;
+    let output = command
+        .output()
+        .map_err(|error| TargetError::caused(format!("cannot run `{}`: {error}", words.join(" ")), error))?;
     if !output.status.success() {
         let errors = complaints(&String::from_utf8_lossy(&output.stderr));
-        return Err(TargetError::Command(format!("`{}` has failed{errors}", words.join(" "))));
+        return Err(TargetError::Command(format!("`{}` failed{errors}", words.join(" "))));
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }

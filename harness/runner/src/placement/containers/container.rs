@@ -156,10 +156,9 @@ impl Container {
             return Err(self.unless_ended(error).await);
         }
         *is_paused = false;
-        let exit = self
-            .wait_for_end()
-            .await
-            .ok_or_else(|| self.failed(TargetError::Command(format!("it still runs after {END_LIMIT:?}"))))?;
+        let exit = self.wait_for_end().await.ok_or_else(|| {
+            self.failed(TargetError::Command(format!("it is still running after {END_LIMIT:?}")))
+        })?;
         let forced = exit.signal.as_deref() == Some(Signal::SIGKILL.as_str());
         Ok(StopEvidence { node: self.node, pid, exit, forced, took_us: elapsed_us(begun) })
     }
@@ -177,7 +176,7 @@ impl Container {
             *is_paused = wanted;
             if self.state().await?.paused != wanted {
                 return Err(self
-                    .unless_ended(self.failed(TargetError::Command(format!("`{command}` has had no effect"))))
+                    .unless_ended(self.failed(TargetError::Command(format!("`{command}` had no effect"))))
                     .await);
             }
         }
@@ -252,7 +251,7 @@ async fn status(node: NodeId, wait: LaunchSpec) -> Result<i32, String> {
     output
         .trim()
         .parse()
-        .map_err(|_| format!("the engine does not say how it has ended; see {}", log.display()))
+        .map_err(|_| format!("the container engine did not report an exit status; see {}", log.display()))
 }
 
 /// An engine reports a signal as 128 and its number, as a shell does.
@@ -267,11 +266,16 @@ mod tests {
 
     #[test]
     fn a_status_above_128_is_a_signal() {
-        let ends =
-            [0, 1, 128, 139, 255].map(|status| exit_of(status, false).to_string().replace("ended ", ""));
+        let ends = [0, 1, 128, 139, 255].map(|status| exit_of(status, false).to_string());
         assert_eq!(
             ends,
-            ["with status 0", "with status 1", "with status 128", "by SIGSEGV", "with status 255"]
+            [
+                "exited with status 0",
+                "exited with status 1",
+                "exited with status 128",
+                "was killed by SIGSEGV",
+                "exited with status 255"
+            ]
         );
     }
 }

@@ -24,7 +24,7 @@ const LIMIT: Duration = Duration::from_secs(120);
 /// The time limit of Compose, which may have to pull and build images.
 const COMPOSE_LIMIT: Duration = Duration::from_secs(3600);
 
-/// The most lines that are kept of the log of a service that is no node.
+/// The maximum number of log lines kept for a service that is not a node.
 const KEPT_LINES: &str = "10000";
 
 /// The most data that is copied for one bind mount, in KiB. A full disk would harm the user's own services.
@@ -90,7 +90,10 @@ impl Engine {
 
         engine.janitor.set(&engine.removal(&file, &project.copies.directory)).map_err(TargetError::other)?;
         write_private(&file, &project.document.to_string()).map_err(|error| {
-            TargetError::caused(format!("a changed copy of it must be written beside it: {error}"), error)
+            TargetError::caused(
+                format!("cannot write a modified copy alongside the Compose file: {error}"),
+                error,
+            )
         })?;
         engine.copy_mounts(project).await?;
         engine.run(&["network", "create", "--subnet", &project.subnet.to_string(), &project.name]).await?;
@@ -176,7 +179,7 @@ impl Engine {
             let container = project.container(service);
             if self.state(&container).await.is_err() {
                 return Err(TargetError::Command(format!(
-                    "the service {service} cannot be created; does its image exist?{stderr}"
+                    "cannot create the {service} service; does its image exist?{stderr}"
                 )));
             }
             let Some(attachment) = &planned.attachment else { continue };
@@ -201,17 +204,17 @@ impl Engine {
         for &service in services {
             let state = self.state(&project.container(service)).await?;
             if state.status == "created" {
-                return Err(TargetError::Command(format!("the service {service} cannot be started{stderr}")));
+                return Err(TargetError::Command(format!("cannot start the {service} service{stderr}")));
             }
             // The network has its gateway only while a container runs.
             if project.address(service).is_some()
                 && UdpSocket::bind((project.subnet.gateway(), 0)).is_err()
                 && self.state(&project.container(service)).await?.is_alive()
             {
-                let remedy =
-                    "that needs an engine that runs as root on this machine, and in no virtual machine";
+                let remedy = "the container engine must run as root directly on this machine, not in a virtual \
+                     machine";
                 return Err(TargetError::Command(format!(
-                    "clients cannot reach the addresses of the containers; {remedy}"
+                    "clients cannot reach the containers' addresses; {remedy}"
                 )));
             }
         }
@@ -255,7 +258,7 @@ exit 1"#
         let project = &self.project;
         let copies = std::env::temp_dir().join(format!(".{project}"));
         let why = format!(
-            "containers or the network of {project}, or the private copies in {}, cannot be removed",
+            "cannot remove the containers or network of {project}, or the private copies in {}",
             copies.display()
         );
         if !self.janitor.finish() {
@@ -287,7 +290,7 @@ exit 1"#
         match self.output(&owned, LIMIT).await {
             Ok(Output { is_success: true, text, .. }) => Ok(text),
             Ok(Output { stderr, .. }) => {
-                Err(TargetError::Command(format!("`{}` has failed{stderr}", words.join(" "))))
+                Err(TargetError::Command(format!("`{}` failed{stderr}", words.join(" "))))
             }
             Err(error) => Err(TargetError::caused(format!("{}: {error}", words[0]), error)),
         }

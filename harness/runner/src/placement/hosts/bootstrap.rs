@@ -1,4 +1,4 @@
-//! Copies this program to a host through the standard input of `ssh`, and starts it there as the agent.
+//! Copies the running binary to a host over `ssh`'s standard input, and starts it there as the agent.
 
 use std::path::Path;
 use std::{fs, io};
@@ -24,8 +24,8 @@ const COPIED: &str = "ordalia-copied ";
 const TIMED_OUT: &str = "124";
 
 /// The error if the program does not reach the host.
-const CUT: &str =
-    "the connection was cut or stalled while this program was copied to it; check the network, and try again";
+const CUT: &str = "the connection dropped or stalled while copying Ordalia to the host; check the network and try \
+     again";
 
 /// The running executable, filled up to whole blocks. Zeros at its end mean nothing to the kernel.
 pub(super) fn program() -> io::Result<Vec<u8>> {
@@ -34,7 +34,8 @@ pub(super) fn program() -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// The `ssh` that runs the script on a host. Its errors, and those of the host, go to `ssh.log` in `records`.
+/// Builds the `ssh` command that runs the script on a host. Local and remote errors go to `ssh.log` in
+/// `records`.
 pub(super) fn ssh(destination: &str, records: &Path, bytes: usize) -> LaunchSpec {
     // It has no terminal on which it could ask anything.
     let options = format!("-T -o BatchMode=yes -o ConnectTimeout={} --", LEASE.as_secs());
@@ -73,7 +74,7 @@ pub(super) async fn send(
     output: &mut BufReader<Receiver>,
     program: &[u8],
 ) -> Result<(), TargetError> {
-    let unreachable = "ssh cannot log in, which must work without any question. It says:";
+    let unreachable = "cannot log in with ssh, which must work without prompting; ssh reported:";
     let system = timeout(3 * LEASE, line_after(GREETING, output))
         .await
         .ok()
@@ -95,7 +96,9 @@ pub(super) async fn send(
         Some("0") => Ok(()),
         None | Some(TIMED_OUT) => Err(TargetError::Unavailable(CUT.to_owned())),
         Some(_) => Err(TargetError::Unavailable(
-            "this program cannot be copied; $TMPDIR there, or else /var/tmp, needs room for it".to_owned(),
+            "cannot copy Ordalia to the host; make sure that its $TMPDIR (default /var/tmp) has \
+                 enough free space"
+                .to_owned(),
         )),
     }
 }
@@ -115,7 +118,8 @@ fn check_system(found: &str) -> Result<(), TargetError> {
     match found == own {
         true => Ok(()),
         false => Err(TargetError::Config(format!(
-            "it is {found}, but this program is for {own}; run Ordalia on a machine like the hosts"
+            "it runs {found}, but this binary was built for {own}; run Ordalia on the same platform as \
+             the hosts"
         ))),
     }
 }
@@ -186,7 +190,11 @@ mod tests {
         sent_after("").await.unwrap();
         assert_eq!(sent_after("head -c 1000 |").await.unwrap_err().to_string(), CUT);
         assert!(
-            sent_after("trap '' XFSZ; ulimit -f 1;").await.unwrap_err().to_string().contains("needs room")
+            sent_after("trap '' XFSZ; ulimit -f 1;")
+                .await
+                .unwrap_err()
+                .to_string()
+                .contains("enough free space")
         );
     }
 }

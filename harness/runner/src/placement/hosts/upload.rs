@@ -10,12 +10,12 @@ use super::protocol::{Bytes, CHUNK, Request};
 use crate::placement::PlacementError;
 use crate::target::TargetError;
 
-/// A file, or a directory with all its files, that each host gets. Links are followed.
+/// A file or directory tree that is copied to each host. Symbolic links are followed.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Upload {
-    /// Its relative path in [`HostDirectory::uploads`](super::HostDirectory::uploads).
+    /// The destination path, relative to [`HostDirectory::uploads`](super::HostDirectory::uploads).
     pub name: PathBuf,
-    /// Its path on the controller's machine.
+    /// The source path on the controller's machine.
     pub source: PathBuf,
 }
 
@@ -24,7 +24,7 @@ pub(super) async fn send(connection: &Connection, uploads: &[Upload]) -> Result<
     while let Some(upload) = rest.pop() {
         let unreadable = |error: io::Error| {
             connection.unusable(TargetError::caused(
-                format!("{} cannot be uploaded: {error}", upload.source.display()),
+                format!("cannot upload {}: {error}", upload.source.display()),
                 error,
             ))
         };
