@@ -33,7 +33,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 pub use batch::{BatchArgs, LimitArgs, On};
-pub use bench::{BenchBugsArgs, BenchClaimsArgs, BenchCommand, BenchSimArgs};
+pub use bench::{BenchBugsArgs, BenchClaimsArgs, BenchCommand};
 pub use browser::{OpenArgs, ServeArgs};
 pub use campaign::CampaignArgs;
 pub use check::CheckArgs;
@@ -161,7 +161,6 @@ impl Command {
             | Command::Search(SearchArgs { target, .. })
             | Command::Cluster(ClusterArgs { command: ClusterCommand::Up(UpArgs { target, .. }), .. })
             | Command::Sim(SimArgs { target, .. })
-            | Command::Bench(BenchCommand::Sim(BenchSimArgs { target, .. }))
             | Command::Node(NodeArgs { target, .. }) => Some(&mut target.options),
             _ => None,
         }

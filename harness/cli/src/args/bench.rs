@@ -5,41 +5,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use ordalia_store::plan::{Mode, Rate, Seeds, TestPlan, span};
+use ordalia_store::plan::{Seeds, span};
 
-use super::{BatchArgs, OutputArgs, TargetArgs, TestArgs};
-
-/// The arguments of `bench sim`.
-#[derive(Debug, Args)]
-pub struct BenchSimArgs {
-    #[command(flatten)]
-    pub target: TargetArgs,
-    /// Number of nodes
-    #[arg(short, long, default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..=99))]
-    pub nodes: u16,
-    /// Duration of each test, in virtual time [default: 30s]
-    #[arg(short, long, value_name = "TIME", value_parser = span::parse)]
-    pub time_limit: Option<Duration>,
-    /// Repeat all measurements this many times and print the medians
-    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..))]
-    pub rounds: u32,
-    /// Print the measurements as JSON
-    #[arg(long)]
-    pub json: bool,
-    /// Range of seeds to run for each measurement (B is exclusive)
-    #[arg(long, value_name = "A..B", default_value = "0..60", value_parser = Seeds::parse_range)]
-    pub seeds: Range<u64>,
-    /// Total operations per second of virtual time across all clients, or `max` for no limit
-    #[arg(short, long, default_value = "200")]
-    pub rate: Rate,
-}
-
-impl BenchSimArgs {
-    /// A plan with the target and its options only.
-    pub fn plan(&self) -> TestPlan {
-        self.target.plan(&TestArgs::default(), Mode::Real)
-    }
-}
+use super::{BatchArgs, OutputArgs, TestArgs};
 
 /// The subcommands of `bench`.
 #[derive(Debug, Subcommand)]
@@ -49,9 +17,6 @@ pub enum BenchCommand {
     /// Check that each target's claims hold under its assumptions and fail when those assumptions are
     /// violated
     Claims(Box<BenchClaimsArgs>),
-    /// Measure simulator throughput in tests per minute, with and without faults, on one core and on all
-    /// cores
-    Sim(BenchSimArgs),
 }
 
 /// The arguments of `bench bugs`.

@@ -48,7 +48,6 @@ const COMPARE: &[Example] = &[
 ];
 
 const BENCH: &[Example] = &[
-    ("Measure simulator throughput", "bench sim TARGET"),
     ("Test a target's claims", "bench claims TARGET"),
     ("Search for each of a target's planted bugs", "bench bugs TARGET"),
     (

@@ -16,11 +16,11 @@ use super::settings::fit_to_mode;
 use super::{CheckArgs, Cli, Command};
 
 /// The commands that take the options of targets, each as its words.
-const WITH_OPTIONS: [&[&str]; 7] =
-    [&["run"], &["search"], &["sim"], &["bench", "sim"], &["cluster", "up"], &["target", "check"], &["node"]];
+const WITH_OPTIONS: [&[&str]; 6] =
+    [&["run"], &["search"], &["sim"], &["cluster", "up"], &["target", "check"], &["node"]];
 
 /// The commands that test the first target of the catalog if none is given.
-const WITH_DEFAULT: [&[&str]; 5] = [&["run"], &["search"], &["sim"], &["bench", "sim"], &["cluster", "up"]];
+const WITH_DEFAULT: [&[&str]; 4] = [&["run"], &["search"], &["sim"], &["cluster", "up"]];
 
 /// The flags whose values may look like a target file.
 const NAME_OTHER_FILES: [&str; 5] =

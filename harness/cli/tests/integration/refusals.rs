@@ -97,7 +97,7 @@ fn errors_for_impossible_numbers_say_what_is_possible() {
     refused(&["run", "--check-memory", "1 parrot"], 254, &["expected a size such as"]);
     let one_node = ["no fault in \"partition\" is possible with 1 node"];
     refused(&["run", "-n", "1", "--faults", "partition"], 254, &one_node);
-    refused(&["bench", "sim", "--rounds", "0"], 254, &["--rounds"]);
+    refused(&["bench", "bugs", "--rounds", "0"], 254, &["--rounds"]);
     refused(&["sim", "--jobs", "65535"], 254, &["65535", "1..=256"]);
     for command in ["run", "sim"] {
         let too_long = ["21,024,000 faults in 8760h", "at most 100 MB", "--fault-interval"];

@@ -213,27 +213,6 @@ fn a_planted_bug_that_is_missed_fails_the_command() {
 }
 
 #[test]
-fn bench_measures_the_simulator_with_the_same_tests_in_each_round() {
-    let bench = ["bench", "sim", "--seeds", "0..2", "-t", "2s", "--rounds", "2", "--json"];
-    let output = ordalia_with(&bench);
-    assert_eq!(status(&output), 0, "{}", stderr_of(&output));
-    let all: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
-    let all = all.as_array().unwrap();
-    let of = |faults: bool, name: &str| -> Vec<u64> {
-        let rows = all.iter().filter(|row| row["faults"] == faults);
-        rows.map(|row| row[name].as_u64().unwrap()).collect()
-    };
-    for faults in [false, true] {
-        for name in ["runs", "valid", "messages", "operations", "events"] {
-            let metrics = of(faults, name);
-            assert!(metrics.len() >= 2 && metrics[0] > 0, "{name}: {metrics:?}");
-            assert!(metrics.iter().all(|metric| *metric == metrics[0]), "{name}: {metrics:?}");
-        }
-    }
-    assert_ne!(of(false, "events")[0], of(true, "events")[0]);
-}
-
-#[test]
 fn impossible_values_are_wrong_usage_and_no_finding() {
     let directory = results();
     for (words, expected) in [

@@ -1,7 +1,6 @@
 //! `ordalia bench`: measures Ordalia's own tests. `compare --by` measures the speed of a target.
 
 mod bugs;
-mod simulator;
 
 use ordalia::Catalog;
 
@@ -13,6 +12,5 @@ pub fn bench(catalog: &Catalog, command: &BenchCommand) -> Outcome {
     match command {
         BenchCommand::Bugs(args) => bugs::bench(catalog, args),
         BenchCommand::Claims(args) => super::claims::bench(catalog, args),
-        BenchCommand::Sim(args) => simulator::bench(catalog, args),
     }
 }

@@ -99,7 +99,8 @@ impl<S: Scheduler> Follower<'_, S> {
                     return Err(error);
                 }
                 polled => {
-                    return polled.context("the job was left running; run the same command to reattach to it");
+                    return polled
+                        .context("the job was left running; run the same command to reattach to it");
                 }
             }
             self.pause(PAUSES[1]);
