@@ -2,6 +2,8 @@
 //! the results are checked. Each is a module that contains its requests, generator, checkers and report
 //! section.
 //!
+//! The `ordalia-workloads` package is internal. Depend on `ordalia`, and use this API as `ordalia::workloads`.
+//!
 //! # Workload-specific checkers and report sections
 //! A workload's catalog entry lists its checkers (`WorkloadInfo::checkers`), so `ordalia check` and `list`
 //! find them alongside the general-purpose ones. A report `Section` is a function that optionally renders

@@ -1,5 +1,7 @@
 //! Runs many tests as one batch.
 //!
+//! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
+//!
 //! Every batch runs on the thread [`pool`], can be resumed from a journal, and can be divided into
 //! [`shard`]s. The most general kind of batch is a campaign: a matrix of tests defined in a TOML file.
 //!

@@ -1,5 +1,7 @@
 //! Checkers for linearizability, with a range of built-in models, and for other consistency properties.
 //!
+//! The `ordalia-checker` package is internal. Depend on `ordalia`, and use this API as `ordalia::checker`.
+//!
 //! To check a concurrent data structure, write a [`Sequential`] model for it and record its operations with a
 //! [`Recorder`].
 //!

@@ -1,6 +1,8 @@
 //! Runs unmodified Linux programs deterministically, so that a seed reproduces a run exactly. Root is not
 //! required.
 //!
+//! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
+//!
 //! An [`Engine`] runs a command and all its descendants, which are called *guests*. Only one guest thread
 //! runs at a time, from one system call to the next. Time is virtual: a system call takes microseconds,
 //! computation takes no time, and the clock jumps forward when all threads are blocked. The seed determines

@@ -1,5 +1,7 @@
 //! The phases of a test, shared by real processes and all simulators.
 //!
+//! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
+//!
 //! As in Jepsen, a test has these phases:
 //!
 //! 1. **Load.** Clients invoke the workload's operations while the nemesis injects faults.

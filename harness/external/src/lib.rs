@@ -1,6 +1,8 @@
 //! Tests any program as a target. A TOML target file describes how to start its nodes and how clients talk to
 //! them.
 //!
+//! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
+//!
 //! | | |
 //! |---|---|
 //! | `file/` | the target file format and its validation |

@@ -1,5 +1,7 @@
 //! The [`Workload`] trait and Jepsen-style [`Generator`]s.
 //!
+//! The `ordalia-generator` package is internal. Depend on `ordalia`, and use this API as `ordalia::generator`.
+//!
 //! This crate does not use clocks, global randomness or the network, so the same workloads run against real
 //! processes and in the simulator. It does not depend on any target.
 //!

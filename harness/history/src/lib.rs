@@ -1,5 +1,7 @@
 //! Histories of client operations, with their results and timing.
 //!
+//! The `ordalia-history` package is internal. Depend on `ordalia`, and use this API as `ordalia::history`.
+//!
 //! A history is a chronological list of [`Event`]s. Each client operation is an `invoke`, followed by at most
 //! one completion from the same process: `ok` (it took effect), `fail` (it definitely did not) or `info` (it
 //! is indeterminate). The fields have the same meaning as in Jepsen. The list also contains faults, as events

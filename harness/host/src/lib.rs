@@ -1,6 +1,8 @@
 //! Runs an [`ordalia_node::Node`] as a real process, with TCP, timers and durable storage. This crate also
 //! provides a [`client`] for sending requests to the node.
 //!
+//! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
+//!
 //! A single thread does all the work, because system calls and context switches are the bottleneck on a busy
 //! node. The *network* accepts connections and reads, parses and writes lines. The *core* runs once all ready
 //! sockets have been read. It steps the node for each pending input, makes all persisted records durable with

@@ -1,5 +1,7 @@
 //! The criteria that a run must meet to pass.
 //!
+//! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
+//!
 //! A checker determines whether a history violates a property. That alone is not enough to pass, because
 //! violations are unlikely if the system does nothing or the faults have no effect. A run is valid only if
 //! its checkers find no violation and all of the following hold:

@@ -1,5 +1,7 @@
 //! Faults, fault schedules, and the nemesis that executes them.
 //!
+//! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
+//!
 //! A [`Schedule`] is a list of timed [`Fault`]s for a cluster of a given size. It is [generated](generate)
 //! from a seed and a [`Profile`] and saved with the run, so that two targets can be tested with the same
 //! faults. A fault may target a role instead of specific nodes, in which case the role is resolved when the

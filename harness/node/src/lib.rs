@@ -1,5 +1,7 @@
 //! The interface for a program under test: a state machine that performs no I/O.
 //!
+//! The `ordalia-node` package is internal. Depend on `ordalia`, and use this API as `ordalia::node`.
+//!
 //! A [`Node`] handles one [`Input`] at a time (a peer message, a client request or a timer) and emits
 //! [`Effects`] (send, reply, set a timer, persist). Time and randomness come only from [`Env`]. A driver
 //! performs the I/O: either `ordalia-host`, with sockets, files and fsync in a real process, or the

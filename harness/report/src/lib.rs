@@ -1,5 +1,7 @@
 //! Generates the report for a stored run: a self-contained page with plots, and a short plain-text summary.
 //!
+//! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
+//!
 //! [`Reporter`] reads a run directory ([`ordalia_store::record`]) and writes `report/index.html` and the
 //! plots as SVG files. If the linearizability checker recorded its result, [`LinearizationPage`] displays it.
 //! A simulated run also gets a space–time diagram, `report/space-time.html`, and a ShiViz event log,

@@ -1,5 +1,7 @@
 //! Runs one test against real processes: setup, load, faults, healing and the final phase.
 //!
+//! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
+//!
 //! [`run_test`] runs a test and records it in a run directory, and `ordalia_judge::judge_directory` computes
 //! the verdict from that directory alone. The system under test is a [`Target`](crate::target::Target), and
 //! the operations come from a [`Workload`](ordalia_generator::Workload). This crate does not depend on any

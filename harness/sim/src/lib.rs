@@ -1,6 +1,8 @@
 //! The deterministic simulator, which runs the same nodes, clients and faults as a real test, on one thread
 //! and in virtual time.
 //!
+//! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
+//!
 //! [`simulate`] runs one test. Everything derives from a single seed, with no wall clock, threads or
 //! unordered collections, so the same settings reproduce the same run event for event. Nodes are driven just
 //! as the real host (`ordalia-host`) drives them: a persisted record is durable before any later effect

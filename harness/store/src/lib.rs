@@ -1,5 +1,7 @@
 //! Test plans, stored runs and the metrics derived from them. This crate does not run tests.
 //!
+//! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
+//!
 //! | module | contents |
 //! |---|---|
 //! | [`plan`] | a test's settings, and the command that reproduces it |

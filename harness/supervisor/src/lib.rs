@@ -1,5 +1,7 @@
 //! Crash points, power loss, disk faults and clock skew for any unmodified Linux program, without root.
 //!
+//! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
+//!
 //! A [`Supervisor`] is a thread that intercepts selected system calls made by a node and its descendants
 //! (`seccomp_unotify(2)`). It can allow, delay, fail or emulate each call. Because it does not depend on a C
 //! library, it also works with statically linked programs.

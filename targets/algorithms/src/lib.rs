@@ -1,5 +1,7 @@
 //! Textbook algorithms as targets. Each has a directory with a README that lists its paper, claims and
 //! planted bugs.
+//!
+//! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
 
 pub mod block_store;
 pub mod byzantine_register;

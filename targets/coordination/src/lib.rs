@@ -1,5 +1,7 @@
 //! A ZooKeeper-like coordination service, built on the shared Raft core.
 //!
+//! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
+//!
 //! The first nodes in the cluster form the *ensemble*, which runs the whole [`tree`], including its sessions
 //! and watches, as a replicated state machine. The remaining nodes are *agents*, which serve clients by
 //! sending requests to the ensemble. [`Ensemble`] is a single member, which any node can [`embed`].

@@ -1,6 +1,8 @@
 //! The gRPC transport for running the `gateway` target as real processes, as defined in
 //! `proto/gateway.proto`.
 //!
+//! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
+//!
 //! Nodes perform no I/O, and their host only supports a line-based protocol, so each process runs a *sidecar*
 //! thread that translates:
 //!

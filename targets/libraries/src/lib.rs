@@ -1,6 +1,8 @@
 //! Third-party consensus libraries as targets. They perform no I/O, so they also run unmodified in the
 //! simulator.
 //!
+//! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
+//!
 //! A [`Library`] only orders commands. [`Embedded`] adds the key-value store and client handling.
 //!
 //! Not implemented: snapshots (the logs grow without bound), membership changes, and fast reads (every read

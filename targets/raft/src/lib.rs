@@ -1,5 +1,7 @@
 //! An I/O-free Raft implementation for any state machine.
 //!
+//! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
+//!
 //! A cluster of nodes agrees on a log of commands. Time is divided into *terms*. In each term, a majority
 //! elects at most one *leader*, which appends commands to its log and replicates them to the other nodes. An
 //! entry that is durable on a majority is *committed*: every later leader has it, so every node may apply it.

@@ -1,5 +1,7 @@
 //! Sensors that take measurements in rounds, synchronized by a barrier in a coordination service.
 //!
+//! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
+//!
 //! The first nodes in the cluster form the service's *ensemble* ([`ordalia_coordination`]), and the rest are
 //! *sensors*. In each round, every sensor takes a measurement, writes it to an ephemeral node, and waits at
 //! the barrier. The sensors elect a leader, which reads the measurements, posts their mean to an HTTP

@@ -1,5 +1,7 @@
 //! Uses Apache ZooKeeper servers as the ensemble for built-in targets ([`WithZookeeper`]).
 //!
+//! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
+//!
 //! The [`bridge`] has its own client, which supports watches and sessions that move between servers. The
 //! `zookeeper` target itself is a target file in `targets/systems`, and its client is in `ordalia-external`.
 //!

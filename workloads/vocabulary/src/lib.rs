@@ -1,5 +1,7 @@
 //! Serde types for the requests and responses shared by several targets and workloads.
 //!
+//! The `ordalia-vocabulary` package is internal. Depend on `ordalia`, and use this API as `ordalia::vocabulary`.
+//!
 //! Requests specific to one workload and responses specific to one target are declared by that workload or
 //! target.
 
