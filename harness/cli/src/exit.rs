@@ -84,8 +84,8 @@ mod tests {
     fn the_source_of_a_target_error_changes_neither_the_status_nor_the_message() {
         let missing = || std::io::Error::new(ErrorKind::NotFound, "missing");
         let error = || RunError::Target(TargetError::caused("build: missing".to_owned(), missing()));
-        assert!(is_missing_file(&missing().into()));
-        assert!(!is_missing_file(&error().into()));
+        assert_eq!(code(Err(Error::harness(missing()))), ExitCode::from(USAGE));
+        assert_eq!(code(Err(Error::harness(error()))), ExitCode::from(FAILED));
         assert_eq!(Error::harness(error()).to_string(), "build: missing");
     }
 }

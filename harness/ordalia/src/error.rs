@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use ordalia_checker::Verdict;
 use ordalia_judge::RunVerdict;
+use ordalia_node::BoxError;
 use ordalia_store::plan::{PlanError, TestPlan};
 
 /// An error that prevented a test or a check from reaching a verdict.
@@ -119,6 +120,16 @@ impl Error {
     /// Creates a usage error with this message.
     pub fn usage(text: impl Into<String>) -> Self {
         Self::Usage(PlanError::together(text))
+    }
+
+    /// Creates a usage error from another error, which remains its source.
+    pub fn usage_from(cause: impl Into<BoxError>) -> Self {
+        Self::Usage(PlanError::caused_by(None, cause))
+    }
+
+    /// Creates a usage error for an invalid setting from another error, which remains its source.
+    pub fn setting_from(setting: &'static str, cause: impl Into<BoxError>) -> Self {
+        Self::Usage(PlanError::caused_by(Some(setting), cause))
     }
 
     /// Creates the usage error for `what`, which requires a Cargo feature that this build lacks.

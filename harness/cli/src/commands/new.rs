@@ -22,7 +22,7 @@ pub fn section(catalog: &Catalog, file: &Path) -> Outcome {
     if !TestPlan::is_compose_file(&path) {
         return Err(Error::usage(format!("--from: expected a file such as compose.yaml, found {path}")));
     }
-    let starter = (catalog.files()?.add_section)(file).map_err(|why| Error::usage(why.to_string()))?;
+    let starter = (catalog.files()?.add_section)(file).map_err(Error::usage_from)?;
     let next = format!("{program} target check {path}\n  {program} run {path}");
     let advice = if starter.has_protocol {
         "It was inferred from the images and ports, so review it"

@@ -42,7 +42,7 @@ pub fn schedulers(catalog: &Catalog, file: &Path) -> Result<Schedulers, Error> {
 fn file_failure(error: FileError) -> Error {
     match error {
         FileError::Read(_) => Error::harness(error),
-        FileError::Wrong { .. } => Error::usage(error.to_string()),
+        FileError::Wrong { .. } => Error::usage_from(error),
     }
 }
 
@@ -194,7 +194,7 @@ fn resume_journal(
 /// Converts an error of a campaign. It is a usage error if another process is running the campaign.
 fn as_usage(error: CampaignError) -> Error {
     match error {
-        CampaignError::UnderWay { .. } => Error::usage(error.to_string()),
+        CampaignError::UnderWay { .. } => Error::usage_from(error),
         _ => Error::harness(error),
     }
 }

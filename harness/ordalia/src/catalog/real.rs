@@ -103,7 +103,7 @@ impl TargetEntry {
             None => running.clone(),
             Some(build) if !build.is_file() => {
                 let why = format!("--executable {}: no such file", build.display());
-                return Err(Error::setting("target", why.to_string()));
+                return Err(Error::setting_from("target", why));
             }
             Some(build) => build.canonicalize().with_context(|| build.display().to_string())?,
         };
@@ -115,7 +115,7 @@ impl TargetEntry {
                 "--hosts: {} nodes use addresses that are only reachable on this machine",
                 self.info.name
             );
-            return Err(Error::setting("target", why.to_string()));
+            return Err(Error::setting_from("target", why));
         }
         let settings = TargetSettings { name: self.info.name.to_owned(), options, bugs };
         Ok(BuiltIn {
@@ -196,14 +196,14 @@ impl Catalog {
         if TestPlan::is_file(name) {
             return (self.files()?.load)(Path::new(name))
                 .map(Startable::System)
-                .map_err(|why| Error::setting("target", why.to_string()));
+                .map_err(|why| Error::setting_from("target", why));
         }
         if name.contains(['/', '.']) && self.files.is_some() {
             let why = format!(
                 "expected a target name or a .toml file, found {name:?}; use `target new` to create a \
                  target file for a server, or `run --maelstrom` to run a Maelstrom program"
             );
-            return Err(Error::setting("target", why.to_string()));
+            return Err(Error::setting_from("target", why));
         }
         self.check_built(name)?;
         let system = self.systems.iter().find(|system| system.info().name == name);

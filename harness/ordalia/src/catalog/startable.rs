@@ -115,7 +115,7 @@ impl Startable {
             ))),
             Startable::System(entry) => {
                 // Wrong usage comes first: installing the system would not help a program that lacks its client.
-                let target = entry.target(plan).map_err(|why| Error::setting("options", why.to_string()))?;
+                let target = entry.target(plan).map_err(|why| Error::setting_from("options", why))?;
                 // Hosts are asked for their programs when they are reached.
                 if let Some(why) = entry.missing()
                     && plan.hosts.is_empty()

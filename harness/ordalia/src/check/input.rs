@@ -39,7 +39,7 @@ fn is_elle_transaction(event: &Event) -> bool {
 /// Converts an error of the reader. A foreign or ambiguous file is a usage error.
 fn failure(error: ReadError) -> Error {
     if matches!(error, ReadError::Foreign { .. } | ReadError::Ambiguous { .. }) {
-        Error::usage(error.to_string())
+        Error::usage_from(error)
     } else {
         error.into()
     }

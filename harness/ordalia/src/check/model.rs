@@ -33,8 +33,7 @@ pub fn make(
     algorithm: &str,
 ) -> Result<Box<dyn LinearizabilityChecker>, Error> {
     let Some(program) = programs::named(model) else {
-        return linearizability_checker(model, initial, algorithm)
-            .map_err(|error| Error::usage(error.to_string()));
+        return linearizability_checker(model, initial, algorithm).map_err(Error::usage_from);
     };
     if initial.is_some() {
         return Err(Error::usage(

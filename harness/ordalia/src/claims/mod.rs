@@ -118,8 +118,7 @@ impl Row {
             workload: self.claim.workload.map(str::to_owned),
             ..TestPlan::default()
         };
-        plan.with_target(&format!("{} {options}", self.target.info.name))
-            .map_err(|why| Error::usage(why.to_string()))
+        plan.with_target(&format!("{} {options}", self.target.info.name)).map_err(Error::usage_from)
     }
 
     /// Describes the claim's assumptions.

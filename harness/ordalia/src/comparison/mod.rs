@@ -188,7 +188,7 @@ impl Runs {
         let (entries, runs): (Vec<Entry>, Vec<RunDirectory>) = entries.into_iter().unzip();
         let sides_and_seeds = entries.iter().map(|entry| (entry.side, entry.info.seed)).collect::<Vec<_>>();
         // Runs that cannot be compared are wrong usage.
-        let refused = |unlike: Unlike| Error::usage(unlike.to_string());
+        let refused = |unlike: Unlike| Error::usage_from(unlike);
         let mut pools = vec![Pool::default(); names.len()];
         for entry in &entries {
             pools[entry.side].add(entry.verdict.valid, Coverage::from_verdict(&entry.verdict).as_ref());

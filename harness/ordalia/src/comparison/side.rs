@@ -32,7 +32,7 @@ impl Side {
             Error::Usage(why) => Error::usage(format!("side {text:?}: {why}")),
             other => other,
         };
-        let plan = common.with_target(text).map_err(|why| about(Error::usage(why.to_string())))?;
+        let plan = common.with_target(text).map_err(|why| about(Error::usage_from(why)))?;
         // The workload, the number of nodes and the faults are chosen later, for all sides together.
         let alone = TestPlan {
             workload: None,

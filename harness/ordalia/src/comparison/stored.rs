@@ -44,7 +44,7 @@ fn read(runs: &[PathBuf], command: String) -> Result<Runs, Error> {
     let mut sides: Vec<(TargetSettings, String, Vec<u64>)> = Vec::new();
     let mut entries = Vec::new();
     for path in runs {
-        let run = RunDirectory::open(path).map_err(|error| Error::usage(error.to_string()))?;
+        let run = RunDirectory::open(path).map_err(Error::usage_from)?;
         let info = info_of(&run)?;
         let same = |side: &(TargetSettings, String, Vec<u64>)| {
             side.0 == info.target && side.1 == info.binary && !side.2.contains(&info.seed)

@@ -39,7 +39,7 @@ pub(crate) fn record(
 ) -> Result<RunDirectory, Error> {
     let (run, planned) = create_run(target, workload, test).map_err(as_usage)?;
     observer.directory(run.root());
-    runtime()?.block_on(target.setup().build(run.root())).map_err(|why| Error::usage(why.to_string()))?;
+    runtime()?.block_on(target.setup().build(run.root())).map_err(Error::usage_from)?;
 
     // Only the build shows that the sources of a program have changed.
     let rebuilt = original.map(Original::changed_inputs).unwrap_or_default();

@@ -129,11 +129,11 @@ fn settings(
     let schedule = plan.schedule.as_deref().map(|path| read_schedule(path, plan, cluster)).transpose()?;
     let nodes = plan.nodes.or(schedule.as_ref().map(|schedule| schedule.nodes));
     TestPlan { nodes, ..plan.clone() }.check().map_err(Error::Usage)?;
-    plan.load_shape().check().map_err(|why| Error::usage(why.to_string()))?;
+    plan.load_shape().check().map_err(Error::usage_from)?;
     if let Some(nodes) = nodes {
         check_size(nodes)?;
         if let Some(schedule) = &schedule {
-            schedule.check_fits(nodes).map_err(|error| Error::setting("schedule", error.to_string()))?;
+            schedule.check_fits(nodes).map_err(|error| Error::setting_from("schedule", error))?;
         }
     }
     Ok(Resolved { workload, schedule, nodes })
@@ -163,7 +163,7 @@ fn check_own(own: &TargetEntry, plan: &TestPlan, nodes: Option<u16>) -> Result<(
     if plan.executable.is_none() && !plan.options.is_empty() {
         let settings =
             TargetSettings { name: plan.target.clone(), options: plan.options.clone(), bugs: Vec::new() };
-        (own.check_options)(settings, nodes).map_err(|why| Error::setting("options", why.to_string()))?;
+        (own.check_options)(settings, nodes).map_err(|why| Error::setting_from("options", why))?;
     }
 
     let Some(byzantine) = plan.byzantine_nodes else { return Ok(()) };
@@ -186,21 +186,20 @@ fn read_schedule(path: &Path, plan: &TestPlan, cluster: Cluster<'_>) -> Result<S
     let text = read_text(path).map_err(|error| {
         let cannot_read =
             matches!(&error, RecordError::Io { source, .. } if source.kind() != ErrorKind::InvalidData);
-        if cannot_read { Error::harness(error) } else { Error::setting("schedule", error.to_string()) }
+        if cannot_read { Error::harness(error) } else { Error::setting_from("schedule", error) }
     })?;
     let name = path.display().to_string();
     if !Script::is_script(path) {
-        return Schedule::from_json(&text, &name)
-            .map_err(|error| Error::setting("schedule", error.to_string()));
+        return Schedule::from_json(&text, &name).map_err(|error| Error::setting_from("schedule", error));
     }
 
-    let script = Script::parse(&text, &name).map_err(|why| Error::setting("schedule", why.to_string()))?;
+    let script = Script::parse(&text, &name).map_err(|why| Error::setting_from("schedule", why))?;
     let (groups, custom) = cluster(plan.nodes.or(script.nodes))?;
     let subject = Subject { groups, ..Subject::new(1) };
     let pace = plan.pace().unwrap_or_default();
     let seed = plan.seeds.get(0).unwrap_or_default();
     let schedule = Schedule::from_steps(&script.steps, &subject, &custom, &pace, seed);
-    let mut schedule = schedule.map_err(|error| Error::setting("schedule", error.to_string()))?;
+    let mut schedule = schedule.map_err(|error| Error::setting_from("schedule", error))?;
     schedule.leader = script.leader;
     schedule.check().map_err(|error| Error::setting("schedule", format!("{name}: {error}")))?;
     Ok(schedule)

@@ -33,11 +33,9 @@ pub fn as_usage(error: ordalia_runner::RunError) -> Error {
     use ordalia_runner::placement::PlacementError::{Supervisor, Unusable};
     match error {
         Settings(_) | Target(_) | Panicked { .. } | Placement(Supervisor { .. } | Unusable { .. }) => {
-            Error::usage(error.to_string())
+            Error::usage_from(error)
         }
-        NotReady { why: Exited(ref exit), .. } if exit.is_missing_program() => {
-            Error::usage(error.to_string())
-        }
+        NotReady { why: Exited(ref exit), .. } if exit.is_missing_program() => Error::usage_from(error),
         _ => Error::harness(error),
     }
 }

@@ -25,7 +25,7 @@ pub fn info_of(directory: &RunDirectory) -> Result<RunInfo, Error> {
 /// Reads and checks a `run.json`, as [`info_of`] does.
 pub fn read_info(file: &ConfinedPath) -> Result<RunInfo, Error> {
     let info = RunInfo::read(file).map_err(|error| match error {
-        RecordError::OtherFormat { .. } => Error::usage(error.to_string()),
+        RecordError::OtherFormat { .. } => Error::usage_from(error),
         _ => error.into(),
     })?;
     plan_of(&info).check().map_err(|why| Error::usage(format!("{}: {why}", file.display())))?;

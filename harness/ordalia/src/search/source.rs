@@ -341,7 +341,7 @@ fn run_test(test: &RealTest, stopped: &watch::Receiver<bool>, cancelled: &watch:
     };
     let verdict = match pool::catch_panic(run) {
         Ok(ran) => ran.map(|(_, verdict)| verdict),
-        Err(why) => Err(why.into()),
+        Err(why) => Err(Error::harness(why)),
     };
     Ended { run: observer.0.into_inner(), verdict, was_stopped }
 }

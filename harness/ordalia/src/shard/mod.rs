@@ -50,7 +50,7 @@ pub struct Assignment {
 pub fn as_failure(error: ShardError) -> Error {
     match error {
         ShardError::Storage(error) => error.into(),
-        _ => Error::usage(error.to_string()),
+        _ => Error::usage_from(error),
     }
 }
 

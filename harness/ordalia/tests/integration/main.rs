@@ -69,6 +69,12 @@ fn a_harness_error_keeps_its_source() {
     assert!(anyhow::Chain::new(&error).any(|cause| cause.is::<std::io::Error>()), "{error:?}");
 }
 
+#[test]
+fn a_usage_error_keeps_its_source() {
+    let error = ordalia::system("missing.toml").run().unwrap_err();
+    assert!(anyhow::Chain::new(&error).any(|cause| cause.is::<std::io::Error>()), "{error:?}");
+}
+
 #[tokio::test]
 async fn a_real_test_inside_an_async_runtime_is_an_error() {
     let error = ordalia::system("kv.toml").run().unwrap_err();

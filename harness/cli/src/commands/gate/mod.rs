@@ -203,6 +203,6 @@ fn plant(catalog: &Catalog, plan: &mut Plan, bugs: &[String]) -> Result<(), Erro
 fn as_usage(error: BaselineError) -> Error {
     match error {
         BaselineError::Record(_) => Error::harness(error),
-        _ => Error::usage(error.to_string()),
+        _ => Error::usage_from(error),
     }
 }

@@ -85,7 +85,7 @@ impl Operations {
         let settings = WorkloadSettings { rate: Some(RATE), ..test.settings().workload() };
         let programs = test.target().info().programs;
         let workload = catalog.find_workload(&name)?.with_programs(&programs, &settings);
-        workload.prepare().map_err(|why| Error::usage(why.to_string()))?;
+        workload.prepare().map_err(Error::usage_from)?;
         let rare = if name == Programs::WORKLOAD { programs.rare } else { BTreeSet::new() };
         Ok(Self { name, workload, threads: settings.threads, rare })
     }
