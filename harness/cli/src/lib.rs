@@ -5,6 +5,17 @@
 //! commands. In a run with real processes, each node is an instance of the same binary, started as `PROGRAM
 //! node TARGET …`.
 //!
+//! ```no_run
+//! use std::process::ExitCode;
+//!
+//! use ordalia::Catalog;
+//! use ordalia::node::Node;
+//!
+//! fn run_cli<Store: Node + 'static>() -> ExitCode {
+//!     ordalia_cli::main(Catalog::default().target::<Store>().with_built_in_workloads())
+//! }
+//! ```
+//!
 //! Depend on this crate with `default-features = false`, since the default `targets` feature only adds the
 //! `ordalia` binary's built-in targets. The library itself does not refer to any target or workload.
 
@@ -36,6 +47,7 @@ pub fn main(catalog: Catalog) -> ExitCode {
 /// Like [`main`], but adds external systems to the catalog. They are constructed only if the command may need
 /// them, because parsing some target files takes longer than checking a small history.
 #[must_use]
+#[doc(hidden)]
 pub fn main_with_systems(catalog: Catalog, systems: fn() -> Vec<SystemEntry>) -> ExitCode {
     if catalog.hand_over() {
         return exit::code(Err(ordalia::Error::usage(

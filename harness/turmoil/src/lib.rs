@@ -4,9 +4,10 @@
 //! are ordinary async code that uses turmoil's sockets and files. Ordalia supplies the workloads, faults,
 //! checkers, shrinker and reports:
 //!
-//! ```ignore
-//! #[test]
-//! fn survives_faults() {
+//! ```no_run
+//! use ordalia_turmoil::Service;
+//!
+//! fn survives_faults<Store: Service>() {
 //!     ordalia_turmoil::sim::<Store>().seeds(0..200).assert_valid();
 //! }
 //! ```
@@ -38,6 +39,7 @@ mod simulator;
 pub use ordalia;
 use ordalia::{Catalog, Simulated, Test};
 pub use service::{DATA, Service};
+#[doc(hidden)]
 pub use simulator::target;
 /// The version of turmoil that runs the service. The service must use this version's sockets and files.
 pub use turmoil;
