@@ -10,12 +10,13 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
+use ordalia_generator::Reply;
 use ordalia_node::NodeId;
 use ordalia_runner::placement::{LaunchSpec, Placement, Site, copy_log};
 use ordalia_runner::target::{NodePlace, TargetError};
+use tokio::sync::{mpsc, oneshot};
 
 use crate::access::Access;
-use crate::clients::Prober;
 use crate::clients::etcd::Shared;
 use crate::error::ProtocolError;
 use crate::excerpt;
@@ -69,6 +70,12 @@ pub(crate) struct Deployment {
     placement: Option<Weak<dyn Placement>>,
 }
 
+/// A probe for a node's client program, with the channel for its response.
+pub(crate) type ProbeRequest = (ordalia_node::Body, oneshot::Sender<std::io::Result<Reply>>);
+
+/// Sends probes to the task that owns a node's client program.
+pub(crate) type ProbeSender = mpsc::UnboundedSender<ProbeRequest>;
+
 /// One node of a deployment, with the values of its placeholders.
 #[derive(Clone)]
 pub(crate) struct Member {
@@ -77,7 +84,7 @@ pub(crate) struct Member {
     pub values: Values,
     pub access: Arc<Access>,
     /// The client program that responds to the node's `client` probes, once one has been sent.
-    pub prober: OnceLock<Prober>,
+    pub prober: OnceLock<ProbeSender>,
     /// The length of its log before the run. Only a log in a place of its own has one.
     log_start: u64,
 }

@@ -12,7 +12,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use crate::clients::{Answer, Http, Prober, Redis, contains, plain};
+use crate::clients::{Answer, Http, Redis, contains, plain, prober};
 use crate::deployment::{Deployment, Member};
 use crate::error::ProtocolError;
 use crate::excerpt;
@@ -169,8 +169,8 @@ impl Deployment {
             return Redis::connect(address, &access).await?.send(&command.render(&member.values)).await;
         }
         if let Some((kind, program)) = probe.client.as_ref().zip(self.file.client.command.as_ref()) {
-            let prober = member.prober.get_or_init(|| Prober::start(self.launch_here(member, program)));
-            return prober.ask(kind).await.map_err(|error| match ProtocolError::within(&error) {
+            let prober = member.prober.get_or_init(|| prober::start(self.launch_here(member, program)));
+            return prober::query(prober, kind).await.map_err(|error| match ProtocolError::within(&error) {
                 Some(_) => error,
                 None => io::Error::other(member.access.hide(error.to_string())),
             });

@@ -24,7 +24,7 @@ use ordalia_history::{Event, EventType, Process, Value};
 use ordalia_node::{Group, NodeId};
 
 use crate::probe::{MAX_NODES, is_from_node};
-use crate::{Context, Generator, Next, Op, Thread, Workload};
+use crate::{Agreement, Backlog, Context, Generator, Next, Op, Thread, Workload};
 
 /// Each read goes to all nodes, unless there are more nodes than this and more than [`MAX_READS`] reads in total.
 pub const MAX_COPIES: usize = 9;
@@ -35,37 +35,6 @@ const MIN_DRAIN_NS: u64 = 20_000_000_000;
 
 /// A result that returns to an earlier value is flapping, unless it has had more values than this, as a counter does.
 const MAX_FLAPPING_STATES: usize = 8;
-
-/// The work that remains after a final read returns.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Backlog {
-    /// The amount of acknowledged data missing from the result, in any unit. If nonzero, the read is retried
-    /// later. A new minimum counts as progress.
-    pub missing: u64,
-    /// A follow-up read to send immediately to the same node, such as the next poll of a log.
-    pub next: Option<Op>,
-    /// The state that replicas must [agree](Agreement) on, or `None` to compare the result itself.
-    pub state: Option<Value>,
-}
-
-impl Backlog {
-    /// Creates a backlog for a result that is missing the given amount of acknowledged data.
-    pub fn missing(missing: u64) -> Self {
-        Self { missing, ..Self::default() }
-    }
-}
-
-/// Whether all nodes must eventually return the same result for a final read.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Agreement {
-    /// Results are not compared, because they may differ, or because the checkers reject any stale result.
-    Ignored,
-    /// A read is retried while its results differ, but the checkers decide whether a difference is a
-    /// violation.
-    Awaited,
-    /// A read is retried while its results differ, and a persistent difference is a liveness violation.
-    Required,
-}
 
 /// One final read at one node.
 #[derive(Debug, Default)]

@@ -22,7 +22,7 @@ mod shape;
 mod targeted_reads;
 mod workload;
 
-pub use convergence::{Agreement, Backlog, Convergence, MAX_COPIES};
+pub use convergence::{Convergence, MAX_COPIES};
 pub use final_reads::FinalReads;
 pub use generator::{Context, Generator, Next, Op, Thread};
 pub use interpreter::{Interpreter, Invocation, Poll, SuspendedLoad};
@@ -30,4 +30,7 @@ pub use probe::Probe;
 pub use routing::Routing;
 pub use shape::{Bursts, LoadShape, MAX_KEYS, MAX_TXN_LENGTH, MAX_WRITES_PER_KEY, ShapeError};
 pub use targeted_reads::TargetedReads;
-pub use workload::{Completion, DEFAULT_CLAIM, Reply, Workload, WorkloadInfo, WorkloadSettings, unsupported};
+pub use workload::{
+    Agreement, Backlog, Completion, DEFAULT_CLAIM, Reply, Workload, WorkloadInfo, WorkloadSettings,
+    unsupported,
+};

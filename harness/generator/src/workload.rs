@@ -8,7 +8,7 @@ use ordalia_history::{EventType, OpError, Value};
 use ordalia_node::{Body, BoxError, ErrorCode, NodeInfo, Refusal, Status};
 use serde::de::DeserializeOwned;
 
-use crate::{Agreement, Backlog, Generator, LoadShape, Op, generators};
+use crate::{Generator, LoadShape, Op, generators};
 
 /// The value of the `claim` setting that selects the workload's default, whatever the target file claims.
 pub const DEFAULT_CLAIM: &str = "default";
@@ -320,4 +320,35 @@ impl dyn Workload + '_ {
         let named = claim.filter(|name| *name != DEFAULT_CLAIM);
         named.map(str::to_owned).or_else(|| self.claim_of_options(options))
     }
+}
+
+/// The work that remains after a final read returns.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Backlog {
+    /// The amount of acknowledged data missing from the result, in any unit. If nonzero, the read is retried
+    /// later. A new minimum counts as progress.
+    pub missing: u64,
+    /// A follow-up read to send immediately to the same node, such as the next poll of a log.
+    pub next: Option<Op>,
+    /// The state that replicas must [agree](Agreement) on, or `None` to compare the result itself.
+    pub state: Option<Value>,
+}
+
+impl Backlog {
+    /// Creates a backlog for a result that is missing the given amount of acknowledged data.
+    pub fn missing(missing: u64) -> Self {
+        Self { missing, ..Self::default() }
+    }
+}
+
+/// Whether all nodes must eventually return the same result for a final read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Agreement {
+    /// Results are not compared, because they may differ, or because the checkers reject any stale result.
+    Ignored,
+    /// A read is retried while its results differ, but the checkers decide whether a difference is a
+    /// violation.
+    Awaited,
+    /// A read is retried while its results differ, and a persistent difference is a liveness violation.
+    Required,
 }

@@ -223,3 +223,10 @@ const SPLIT_CHANGE: Mix = Mix {
     kinds: &[Membership, Partition],
     optional_kinds: &[Kill, Delay],
 };
+
+impl Scope {
+    /// Returns true if all of a preset's fault kinds are allowed.
+    pub fn claims(&self, preset: Preset) -> bool {
+        preset.kinds().iter().all(|kind| self.claimed.contains(kind))
+    }
+}

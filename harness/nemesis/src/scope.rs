@@ -5,7 +5,7 @@ use thiserror::Error;
 
 use crate::check::check_damage;
 use crate::definition::Trait;
-use crate::{Fault, FaultKind, Preset, Role, Schedule, Support, TimedFault, Upgrade, Version, Versions};
+use crate::{Fault, FaultKind, Role, Schedule, Support, TimedFault, Upgrade, Version, Versions};
 
 /// The fault kinds that a target supports. Each list is in [`FaultKind::ALL`] order.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -245,11 +245,6 @@ impl Scope {
 
     fn too_many(&self) -> ScopeError {
         ScopeError::TooMany { assumes: self.assumes.to_string() }
-    }
-
-    /// Returns true if all of a preset's fault kinds are allowed.
-    pub fn claims(&self, preset: Preset) -> bool {
-        preset.kinds().iter().all(|kind| self.claimed.contains(kind))
     }
 
     /// Checks whether a fault of a recorded schedule may be used.

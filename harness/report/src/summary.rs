@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use ordalia_checker::transactions::{Isolation, IsolationDetails};
-use ordalia_history::verdict::details::{Levels, Note, Recoveries};
+use ordalia_history::verdict::Recoveries;
+use ordalia_history::verdict::details::{Levels, Note};
 use ordalia_history::verdict::{self, Judgement, TestVerdict};
 use ordalia_judge::{
     CLIENTS, ClientExceptions, Coverage, FailingKinds, FaultLimits, LIVENESS, STATUS, Stats, StatusGaps,

@@ -14,7 +14,7 @@ mod http;
 mod json_lines;
 pub(crate) mod nats;
 mod own_keys;
-mod prober;
+pub(crate) mod prober;
 mod redis;
 mod rows;
 #[cfg(any(feature = "postgres", feature = "mysql"))]
@@ -37,7 +37,6 @@ use ordalia_history::OpError;
 use ordalia_node::{Body, ErrorCode, NodeId, Refusal};
 use ordalia_runner::target::{Async, Client};
 pub(crate) use own_keys::OwnKeys;
-pub(crate) use prober::Prober;
 use tokio::time::timeout;
 
 pub(crate) use self::redis::Redis;

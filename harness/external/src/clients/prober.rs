@@ -15,37 +15,31 @@ use tokio::time::timeout;
 
 use super::Answer;
 use super::json_lines::Exec;
+use crate::deployment::{ProbeRequest, ProbeSender};
 use crate::error::{ProtocolError, impossible};
 
 /// A program that has not responded for this long is restarted.
 const RESPONSE_LIMIT: Duration = Duration::from_secs(5);
 
-type Request = (Body, oneshot::Sender<io::Result<Reply>>);
+/// Starts the task that owns `program`. The program is stopped when the last sender is dropped.
+pub(crate) fn start(program: LaunchSpec) -> ProbeSender {
+    let (sender, requests) = mpsc::unbounded_channel();
+    tokio::spawn(serve(program, requests));
+    sender
+}
 
-/// A handle to the task. The program is stopped when the last handle is dropped.
-#[derive(Clone)]
-pub(crate) struct Prober(mpsc::UnboundedSender<Request>);
-
-impl Prober {
-    pub fn start(program: LaunchSpec) -> Self {
-        let (sender, requests) = mpsc::unbounded_channel();
-        tokio::spawn(serve(program, requests));
-        Self(sender)
-    }
-
-    /// Sends a request of this type. An error response means that the node is unreachable.
-    pub async fn ask(&self, kind: &str) -> io::Result<Answer> {
-        let (sender, response) = oneshot::channel();
-        self.0.send((Body::new(&json!({"type": kind})), sender)).map_err(|_| ProtocolError::ClientEnded)?;
-        match response.await.map_err(|_| ProtocolError::ClientEnded)?? {
-            Reply::Answer(body) => Ok(Answer::text(body.to_string())),
-            Reply::Refused(refusal) => Err(io::Error::other(refusal.text)),
-            Reply::NotSent(error) | Reply::Lost(error) => Err(io::Error::other(error.to_string())),
-        }
+/// Sends a request of this type. An error response means that the node is unreachable.
+pub(crate) async fn query(prober: &ProbeSender, kind: &str) -> io::Result<Answer> {
+    let (sender, response) = oneshot::channel();
+    prober.send((Body::new(&json!({"type": kind})), sender)).map_err(|_| ProtocolError::ClientEnded)?;
+    match response.await.map_err(|_| ProtocolError::ClientEnded)?? {
+        Reply::Answer(body) => Ok(Answer::text(body.to_string())),
+        Reply::Refused(refusal) => Err(io::Error::other(refusal.text)),
+        Reply::NotSent(error) | Reply::Lost(error) => Err(io::Error::other(error.to_string())),
     }
 }
 
-async fn serve(program: LaunchSpec, mut requests: mpsc::UnboundedReceiver<Request>) {
+async fn serve(program: LaunchSpec, mut requests: mpsc::UnboundedReceiver<ProbeRequest>) {
     let mut started = Exec::start(program.clone()).await;
     while let Some((request, response)) = requests.recv().await {
         if response.is_closed() {

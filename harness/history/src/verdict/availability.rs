@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::verdict::details::Unavailability;
+use crate::verdict::details::Details;
 use crate::verdict::{Budget, Checker, Judgement, OperationSource, Verdict, View};
 use crate::{FaultWindow, Operation, Outcome, nanos};
 
@@ -190,3 +190,16 @@ impl Gaps {
         }
     }
 }
+
+/// The periods during which clients were waiting and none received a response.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Unavailability {
+    /// The minimum length of a gap. Shorter ones are ignored.
+    pub min_gap_ns: u64,
+    /// The length of the longest gap; 0 if there is none.
+    pub longest_gap_ns: u64,
+    /// All gaps, in chronological order.
+    pub gaps: Vec<Gap>,
+}
+
+impl Details for Unavailability {}

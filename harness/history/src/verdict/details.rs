@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::verdict::{FaultRecovery, Gap};
 use crate::{Name, Numbering, Operation, Process, Value};
 
 /// A struct whose fields are details of a judgement. [`Judgement::set`](super::Judgement::set) writes them, and
@@ -51,28 +50,6 @@ pub struct Locations {
 }
 
 impl Details for Locations {}
-
-/// The periods during which clients were waiting and none received a response.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Unavailability {
-    /// The minimum length of a gap. Shorter ones are ignored.
-    pub min_gap_ns: u64,
-    /// The length of the longest gap; 0 if there is none.
-    pub longest_gap_ns: u64,
-    /// All gaps, in chronological order.
-    pub gaps: Vec<Gap>,
-}
-
-impl Details for Unavailability {}
-
-/// How the system recovered from its faults.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Recoveries {
-    /// One entry per fault.
-    pub recoveries: Vec<FaultRecovery>,
-}
-
-impl Details for Recoveries {}
 
 /// The verdicts for all levels in a hierarchy, from a checker that decides them together. Each list contains
 /// level names.

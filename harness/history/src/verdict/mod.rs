@@ -34,7 +34,7 @@ mod unit;
 mod visualization;
 pub mod wording;
 
-pub use availability::{Availability, Gap, Gaps};
+pub use availability::{Availability, Gap, Gaps, Unavailability};
 pub use certificate::Certificate;
 pub use checker::{Budget, Checker, CheckerInfo, EvidenceFile, Inputs, TestVerdict};
 pub use claim::{ClaimInfo, Criteria, JudgedClaim, WeakerClaims};
@@ -55,7 +55,7 @@ pub use online::{OnlineChecker, OnlineStatus, Reread};
 pub use probed::{Attempts, Probed, ProbedNode};
 pub use progress::Progress;
 pub use quantile::quantile;
-pub use recovery::{Answers, FaultRecovery, Recovery, recoveries};
+pub use recovery::{Answers, FaultRecovery, Recoveries, Recovery, recoveries};
 pub use source::OperationSource;
 pub use unit::Unit;
 pub use visualization::{KeyVisualization, Visualization};

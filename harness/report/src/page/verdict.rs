@@ -1,7 +1,8 @@
 //! The verdict, and the judgement of each checker.
 
 use maud::{Markup, html};
-use ordalia_history::verdict::details::{Hints, Unavailability};
+use ordalia_history::verdict::Unavailability;
+use ordalia_history::verdict::details::Hints;
 use ordalia_history::verdict::{Availability, Judgement, Verdict};
 
 use super::details;

@@ -2,7 +2,7 @@
 
 use maud::html;
 use ordalia_history::verdict::Availability;
-use ordalia_history::verdict::details::Unavailability;
+use ordalia_history::verdict::Unavailability;
 use plotters::prelude::*;
 
 use super::frame::{Axis, Chart, Drawn, Frame, Mark, legend, px};

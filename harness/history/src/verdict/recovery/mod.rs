@@ -9,7 +9,7 @@ pub use answers::Answers;
 use quiet::QuietTimes;
 use serde::{Deserialize, Serialize};
 
-use crate::verdict::details::Recoveries;
+use crate::verdict::details::Details;
 use crate::verdict::text::duration;
 use crate::verdict::{Budget, Checker, Judgement, OperationSource, Verdict, View};
 use crate::{FaultWindow, Operation, nanos};
@@ -247,6 +247,15 @@ fn clear_from(time: u64, faults: &[FaultWindow]) -> Option<u64> {
     }
     Some(clear)
 }
+
+/// How the system recovered from its faults.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Recoveries {
+    /// One entry per fault.
+    pub recoveries: Vec<FaultRecovery>,
+}
+
+impl Details for Recoveries {}
 
 #[cfg(test)]
 mod tests {

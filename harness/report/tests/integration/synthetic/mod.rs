@@ -5,7 +5,8 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 
-use ordalia_history::verdict::details::{FirstFailure, KeyCounts, Unavailability};
+use ordalia_history::verdict::Unavailability;
+use ordalia_history::verdict::details::{FirstFailure, KeyCounts};
 use ordalia_history::verdict::{Gap, Judgement, TestVerdict, Verdict};
 use ordalia_history::{
     Event, EventType, FaultPhase, OpError, Operation, Outcome, Process, fault_event_value, pair,
