@@ -8,16 +8,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use ordalia_checker::wording::{OfKey, at, by_key, describe, events, key_prefix, wrong};
+use ordalia_checker::wording::{KeyOperations, at, by_key, describe, events, key_prefix, wrong};
 use ordalia_checker::{
-    Budget, Checker, CheckerInfo, Findings, Judgement, Measured, Metric, Unit, View, message,
+    Budget, Checker, CheckerInfo, Findings, HistoryView, Judgement, Metric, MetricInputs, Unit, message,
 };
 use ordalia_generator::generators::{self, ClientGenerator};
-use ordalia_generator::{Backlog, Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
+use ordalia_generator::{
+    Completion, FinalReadBacklog, Generator, Op, Reply, Thread, Workload, WorkloadSettings,
+};
 use ordalia_history::{Event, EventType, Operation, Outcome, Value};
 use ordalia_judge::Stats;
 use ordalia_node::Body;
-use ordalia_vocabulary::kv::{CRITICAL, Guarantee, KvRequest, Qualified};
+use ordalia_vocabulary::kv::{CRITICAL, Guarantee, KvRequest, ResponseWithGuarantee};
 use serde_json::json;
 
 use crate::register::Register;
@@ -101,9 +103,9 @@ impl Workload for Durability {
         (0..self.settings.threads).flat_map(keys).map(read).collect()
     }
 
-    fn backlog(&self, read: &Op, result: &Value) -> Backlog {
+    fn backlog(&self, read: &Op, result: &Value) -> FinalReadBacklog {
         let durable = self.durable().get(&key_text(read)).copied().unwrap_or(0);
-        Backlog::missing(durable.saturating_sub(result.as_u64().unwrap_or(0)))
+        FinalReadBacklog::missing(durable.saturating_sub(result.as_u64().unwrap_or(0)))
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
@@ -117,8 +119,8 @@ impl Workload for Durability {
     }
 
     fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {
-        let completion = match reply.answer() {
-            Some(Qualified { guarantee: Guarantee::Authentic, .. }) if op.f == "cas" => {
+        let completion = match reply.response() {
+            Some(ResponseWithGuarantee { guarantee: Guarantee::Authentic, .. }) if op.f == "cas" => {
                 Completion::ok(json!([op.value[0], op.value[1], UNSAFE]))
             }
             _ => Register::new(&self.settings).complete(op, request, reply),
@@ -136,7 +138,7 @@ impl Workload for Durability {
 }
 
 /// Of the last final read of each node, the one with the oldest value.
-fn oldest_final_read<'a>(of: &OfKey<'a>) -> Option<&'a Operation> {
+fn oldest_final_read<'a>(of: &KeyOperations<'a>) -> Option<&'a Operation> {
     let reads = of
         .operations
         .iter()
@@ -146,7 +148,7 @@ fn oldest_final_read<'a>(of: &OfKey<'a>) -> Option<&'a Operation> {
 }
 
 /// The writes of a key in order, each with whether it has survived. `None` without a final read.
-fn fates<'a>(of: &OfKey<'a>) -> Option<Vec<(&'a Operation, bool)>> {
+fn fates<'a>(of: &KeyOperations<'a>) -> Option<Vec<(&'a Operation, bool)>> {
     let last = oldest_final_read(of)?;
     let writes: BTreeMap<u64, &Operation> = of
         .operations
@@ -169,7 +171,7 @@ impl Checker for Durable {
         finding.kind == "lost"
     }
 
-    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut findings = Findings::new(&["lost", "failed-but-applied"]);
         for of in by_key(&seen.operations) {
             let key = || key_prefix(of.key);
@@ -213,7 +215,7 @@ impl Checker for Durable {
         findings.conclude()
     }
 
-    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
+    fn metrics(&self, run: &MetricInputs<'_>) -> Vec<Metric> {
         let mut lost = 0;
         let mut critical = 0;
         let mut longest_ns = 0;

@@ -1,7 +1,7 @@
 //! Maelstrom's `echo` workload: every response must echo its request.
 
 use ordalia_checker::wording::{expected, found};
-use ordalia_checker::{Budget, Checker, CheckerInfo, Judgement, Verdict, View, message, wording};
+use ordalia_checker::{Budget, Checker, CheckerInfo, HistoryView, Judgement, Verdict, message, wording};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Outcome, Value};
 use ordalia_judge::Stats;
@@ -53,7 +53,7 @@ impl Workload for Echoes {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        match reply.answer() {
+        match reply.response() {
             Some(Answer::EchoOk { echo }) => Completion::ok(echo),
             None => Completion::unread(op, reply),
         }
@@ -77,7 +77,7 @@ impl Checker for EchoChecker {
         true
     }
 
-    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut judgement = Judgement::new(Verdict::Valid);
         let answered = seen.operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
         if answered.clone().next().is_none() {

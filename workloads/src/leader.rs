@@ -11,13 +11,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::listed;
 use ordalia_checker::{
-    Budget, Checker, CheckerInfo, Judgement, Measured, Metric, Unit, Verdict, View, message, models, wording,
+    Budget, Checker, CheckerInfo, HistoryView, Judgement, Metric, MetricInputs, Unit, Verdict, message,
+    models, wording,
 };
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode};
-use ordalia_vocabulary::leader::{LeaderAnswer, LeaderRequest};
+use ordalia_vocabulary::leader::{LeaderRequest, LeaderResponse};
 use serde_json::json;
 
 use crate::shared::averages::mean;
@@ -61,8 +62,8 @@ impl Workload for Leader {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        match reply.answer() {
-            Some(LeaderAnswer::ClusterLeaderOk { leader, epoch }) => Completion::ok(json!([epoch, leader])),
+        match reply.response() {
+            Some(LeaderResponse::ClusterLeaderOk { leader, epoch }) => Completion::ok(json!([epoch, leader])),
             None => Completion::unread(op, reply),
         }
     }
@@ -84,7 +85,7 @@ impl Checker for SameLeader {
         "same-leader"
     }
 
-    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut judgement = Judgement::new(Verdict::Valid);
         let last: Vec<&Operation> =
             seen.operations.iter().filter(|operation| operation.input == FINALLY).collect();
@@ -121,7 +122,7 @@ impl Checker for SameLeader {
     }
 
     /// A node is without a leader if it knows none, or one that is down. Each new epoch is an election.
-    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
+    fn metrics(&self, run: &MetricInputs<'_>) -> Vec<Metric> {
         let outages = Outages::new(&run.history.events);
         let is_without = |read: &Operation| {
             read.output[1].as_str().is_none_or(|leader| outages.kill(leader, read.invoked_ns).is_some())

@@ -465,7 +465,7 @@ pub fn find(name: &str) -> Option<&'static WorkloadInfo> {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_generator::{Context, Next, WorkloadSettings};
+    use ordalia_generator::{Context, NextOp, WorkloadSettings};
 
     use super::*;
 
@@ -483,7 +483,7 @@ mod tests {
             WorkloadSettings { threads: 2, nodes: 3, rate: Some(0.0), ..WorkloadSettings::default() };
         for info in ALL {
             let context = Context { time: 60_000_000_000, free: &[0, 1], threads: 2 };
-            if let Next::Op { op, .. } = (info.make)(&settings).load().next(&context) {
+            if let NextOp::Op { op, .. } = (info.make)(&settings).load().next(&context) {
                 assert_eq!(op.f, "topology", "{}", info.name);
             }
         }

@@ -10,7 +10,7 @@ use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType};
 use ordalia_node::Body;
-use ordalia_vocabulary::lock::{LockAnswer, LockRequest};
+use ordalia_vocabulary::lock::{LockRequest, LockResponse};
 
 use crate::shared::claims;
 use crate::shared::keys::{Draws, Keys, keyed, owner};
@@ -92,10 +92,10 @@ impl Workload for Lock {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        match (op.f, reply.answer()) {
-            ("acquire", Some(LockAnswer::Acquired { token })) => Completion::ok(token.into()),
-            ("release", Some(LockAnswer::Released)) => Completion::ok(op.value.clone()),
-            _ => Completion::unanswered(op, reply),
+        match (op.f, reply.response()) {
+            ("acquire", Some(LockResponse::Acquired { token })) => Completion::ok(token.into()),
+            ("release", Some(LockResponse::Released)) => Completion::ok(op.value.clone()),
+            _ => Completion::without_response(op, reply),
         }
     }
 

@@ -7,12 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::{at, describe, events, wrong};
 use ordalia_checker::{
-    Budget, Checker, CheckerInfo, Findings, Judgement, Measured, Message, Metric, Unit, View, message,
+    Budget, Checker, CheckerInfo, Findings, HistoryView, Judgement, Message, Metric, MetricInputs, Unit,
+    message,
 };
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_node::Body;
-use ordalia_vocabulary::ledger::{LedgerAnswer, LedgerRequest, RACE, REORGANISE};
+use ordalia_vocabulary::ledger::{LedgerRequest, LedgerResponse, RACE, REORGANISE};
 use serde_json::json;
 
 use crate::shared::averages::mean;
@@ -81,13 +82,13 @@ impl Workload for Payments {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        match (op.f, reply.answer()) {
-            ("ledger", Some(LedgerAnswer::LedgerOk { height, payments })) => {
+        match (op.f, reply.response()) {
+            ("ledger", Some(LedgerResponse::LedgerOk { height, payments })) => {
                 Completion::ok(json!({ "height": height, "payments": payments }))
             }
             ("ledger", _) => Completion::unread(op, reply),
-            (_, Some(LedgerAnswer::PayOk)) => Completion::ok(op.value.clone()),
-            _ => Completion::unanswered(op, reply),
+            (_, Some(LedgerResponse::PayOk)) => Completion::ok(op.value.clone()),
+            _ => Completion::without_response(op, reply),
         }
     }
 
@@ -99,7 +100,7 @@ impl Workload for Payments {
     }
 }
 
-fn succeeded<'a>(seen: &'a View<'_>, f: &'a str) -> impl DoubleEndedIterator<Item = &'a Operation> {
+fn succeeded<'a>(seen: &'a HistoryView<'_>, f: &'a str) -> impl DoubleEndedIterator<Item = &'a Operation> {
     seen.operations.iter().filter(move |operation| operation.f == f && operation.outcome == Outcome::Ok)
 }
 
@@ -120,7 +121,7 @@ impl Checker for NoDoubleSpend {
         "no-double-spend"
     }
 
-    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut findings = Findings::new(&["double-spend"]);
         let mut first = BTreeMap::new();
         let mut reported = BTreeSet::new();
@@ -158,7 +159,7 @@ impl Checker for LedgerGrows {
         true
     }
 
-    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut findings = Findings::new(&["never-confirmed"]);
         let due_ns = succeeded(seen, "pay")
             .next_back()
@@ -194,7 +195,7 @@ impl Checker for LedgerGrows {
         findings.conclude()
     }
 
-    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
+    fn metrics(&self, run: &MetricInputs<'_>) -> Vec<Metric> {
         let seconds = run.load_ns as f64 / 1e9;
         let height = run.load("ledger").filter_map(|read| read.output["height"].as_f64()).fold(0.0, f64::max);
         let depths = || run.load(REORGANISE).filter_map(|event| event.output.as_f64());

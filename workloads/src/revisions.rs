@@ -18,7 +18,7 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, Work
 use ordalia_history::{Event, EventType, Value};
 use ordalia_judge::Stats;
 use ordalia_node::{Body, Key};
-use ordalia_vocabulary::revisions::{Action, RevisionAnswer, RevisionRequest, WatchRequest};
+use ordalia_vocabulary::revisions::{Action, RevisionRequest, RevisionResponse, WatchRequest};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
@@ -176,7 +176,7 @@ impl Workload for Revisions {
         Some(DEFAULT_RATE)
     }
 
-    fn repeats_final_operations(&self) -> bool {
+    fn retries_final_operations(&self) -> bool {
         true
     }
 
@@ -212,14 +212,16 @@ impl Workload for Revisions {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        match (op.f, reply.answer()) {
-            ("watch", Some(RevisionAnswer::WatchChangesOk { responses })) => Completion::ok(json!(responses)),
+        match (op.f, reply.response()) {
+            ("watch", Some(RevisionResponse::WatchChangesOk { responses })) => {
+                Completion::ok(json!(responses))
+            }
             ("watch", _) => Completion::unread(op, reply),
-            ("compact", Some(RevisionAnswer::CompactOk)) => Completion::ok(op.value.clone()),
-            ("write" | "delete" | "txn", Some(RevisionAnswer::ChangeOk { revision })) => {
+            ("compact", Some(RevisionResponse::CompactOk)) => Completion::ok(op.value.clone()),
+            ("write" | "delete" | "txn", Some(RevisionResponse::ChangeOk { revision })) => {
                 Completion::ok(json!({"revision": revision}))
             }
-            _ => Completion::unanswered(op, reply),
+            _ => Completion::without_response(op, reply),
         }
     }
 

@@ -10,7 +10,7 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSett
 use ordalia_history::{Event, Operation, Value};
 use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode, Key};
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use ordalia_vocabulary::scan::{Scan, ScanOk, listed};
 use rand::RngExt;
 use serde_json::json;
@@ -111,20 +111,20 @@ impl Workload for Scans {
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
         if op.f == "scan" {
-            return match reply.answer::<ScanOk>() {
+            return match reply.response::<ScanOk>() {
                 Some(answer) => Completion::ok(listed(answer.rows)),
                 None => Completion::unread(op, reply),
             };
         }
-        match (op.f, reply.answer()) {
-            ("get", Some(KvAnswer::ReadOk { value })) => Completion::ok(value),
+        match (op.f, reply.response()) {
+            ("get", Some(KvResponse::ReadOk { value })) => Completion::ok(value),
             ("get", _) if reply.refusal() == Some(ErrorCode::KeyDoesNotExist) => Completion::ok(Value::Null),
             ("get", _) => Completion::unread(op, reply),
-            ("put", Some(KvAnswer::WriteOk)) | ("delete", Some(KvAnswer::DeleteOk)) => {
+            ("put", Some(KvResponse::WriteOk)) | ("delete", Some(KvResponse::DeleteOk)) => {
                 Completion::ok(op.value.clone())
             }
             // A delete that was refused because its key is missing is an observation for the checker.
-            _ => Completion::unanswered(op, reply),
+            _ => Completion::without_response(op, reply),
         }
     }
 

@@ -9,9 +9,12 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use ordalia_checker::wording::{at, by_key, describe, expected, key_prefix, wrong};
 use ordalia_checker::{
-    Budget, Checker, CheckerInfo, Judgement, Measured, Message, Metric, Unit, Verdict, View, message,
+    Budget, Checker, CheckerInfo, HistoryView, Judgement, Message, Metric, MetricInputs, Unit, Verdict,
+    message,
 };
-use ordalia_generator::{Backlog, Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
+use ordalia_generator::{
+    Completion, FinalReadBacklog, Generator, Op, Reply, Workload, WorkloadSettings, generators,
+};
 use ordalia_history::verdict::Finding;
 use ordalia_history::verdict::details::Note;
 use ordalia_history::verdict::text::{count, many, time};
@@ -78,9 +81,9 @@ impl Workload for Set {
         (0..invoked).map(|number| operation("read", number, Value::Null)).collect()
     }
 
-    fn backlog(&self, read: &Op, result: &Value) -> Backlog {
+    fn backlog(&self, read: &Op, result: &Value) -> FinalReadBacklog {
         let is_acknowledged = key_number(read).is_some_and(|number| self.acknowledged().contains(&number));
-        Backlog::missing(u64::from(is_acknowledged && result.is_null()))
+        FinalReadBacklog::missing(u64::from(is_acknowledged && result.is_null()))
     }
 
     fn request(&self, op: &Op, process: u64) -> Body {
@@ -315,7 +318,7 @@ impl Checker for LostWrites {
         "lost-writes"
     }
 
-    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         let faults = fault_windows(seen.events);
         let Fates { acknowledged, lost, unexpected, unread, late, disputed, unconfirmed, unjudged, .. } =
             Fates::new(seen.events, &seen.operations, &faults);
@@ -394,7 +397,7 @@ impl Checker for LostWrites {
         finding.kind == "lost"
     }
 
-    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
+    fn metrics(&self, run: &MetricInputs<'_>) -> Vec<Metric> {
         let faults = fault_windows(&run.history.events);
         let Fates { lost, unread, unconfirmed, .. } =
             Fates::new(&run.history.events, &run.history.operations, &faults);
@@ -559,7 +562,7 @@ mod tests {
         let history = History::new(events).unwrap();
 
         let metrics =
-            LostWrites.metrics(&Measured { history: &history, nodes: 1, load_ns: 0, messages: None });
+            LostWrites.metrics(&MetricInputs { history: &history, nodes: 1, load_ns: 0, messages: None });
         assert_eq!(Vec::from_iter(metrics.iter().map(|metric| metric.name.as_str())), ["unread"]);
         assert_eq!(
             describe_unread(1, 1, &history.operations),

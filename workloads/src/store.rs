@@ -13,7 +13,7 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSett
 use ordalia_history::{Event, EventType, Operation, Value};
 use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode, NodeId};
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use rand::RngExt;
 use serde_json::json;
 
@@ -147,8 +147,8 @@ impl Workload for Store {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        use KvAnswer::{CasOk, DeleteOk, ReadOk, TransferOk, WriteOk};
-        match (op.f, reply.answer()) {
+        use KvResponse::{CasOk, DeleteOk, ReadOk, TransferOk, WriteOk};
+        match (op.f, reply.response()) {
             ("read", Some(ReadOk { value })) => Completion::ok(value),
             ("read", _) if reply.refusal() == Some(ErrorCode::KeyDoesNotExist) => Completion::ok(Value::Null),
             ("read", _) => Completion::unread(op, reply),
@@ -157,7 +157,7 @@ impl Workload for Store {
             | ("delete", Some(DeleteOk))
             | (TRANSFER, Some(TransferOk)) => Completion::ok(op.value.clone()),
             // A cas or delete that was refused because of the value is an observation for the checker.
-            _ => Completion::unanswered(op, reply),
+            _ => Completion::without_response(op, reply),
         }
     }
 

@@ -27,10 +27,10 @@ impl Workload for UniqueIds {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        let answer = reply.answer::<Value>().filter(|answer| answer["type"] == "generate_ok");
+        let answer = reply.response::<Value>().filter(|answer| answer["type"] == "generate_ok");
         answer
             .and_then(|answer| answer.get("id").cloned())
-            .map_or_else(|| Completion::unanswered(op, reply), Completion::ok)
+            .map_or_else(|| Completion::without_response(op, reply), Completion::ok)
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {

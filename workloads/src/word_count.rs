@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_checker::wording::{found, show, wrong};
-use ordalia_checker::{Budget, Checker, CheckerInfo, Findings, Judgement, Message, View, message};
+use ordalia_checker::{Budget, Checker, CheckerInfo, Findings, HistoryView, Judgement, Message, message};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_node::Body;
@@ -72,7 +72,7 @@ impl Workload for WordCount {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        match reply.answer() {
+        match reply.response() {
             Some(Counts { counts }) => Completion::ok(json!(counts)),
             None => Completion::unread(op, reply),
         }
@@ -91,7 +91,7 @@ impl Checker for SequentialOutput {
         "sequential-output"
     }
 
-    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut findings = Findings::new(&["wrong-output"]);
         let mut jobs = seen
             .operations

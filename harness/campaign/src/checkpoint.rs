@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use ordalia_store::record::{ConfinedPath, Fingerprint, Journal, RecordError, Restored};
+use ordalia_store::record::{ConfinedPath, Fingerprint, Journal, RecordError, RestoredEntries};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -33,7 +33,7 @@ impl<T: Serialize + DeserializeOwned> Checkpoint<T> {
         name: &str,
         system: &Fingerprint,
         fresh: bool,
-    ) -> Result<(Self, Restored<T>), RecordError> {
+    ) -> Result<(Self, RestoredEntries<T>), RecordError> {
         let path = ConfinedPath::new(results).join(UNFINISHED).join(format!("{name}.jsonl"));
         let mut checkpoint =
             Self { results: results.to_owned(), path, system: system.clone(), journal: None };

@@ -3,12 +3,12 @@
 use ordalia_history::verdict::Verdict;
 use serde::{Deserialize, Serialize};
 
-use crate::{Cell, Row};
+use crate::{Cell, JobSummary};
 
 /// A cell's first run, in seed order, that found a violation. If the cell expects specific checkers to fail,
 /// only those checkers are considered.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Detection {
+pub struct FirstDetection {
     /// The seed of the run.
     pub seed: u64,
     /// The checkers that failed.
@@ -19,9 +19,9 @@ pub struct Detection {
     pub wall_ms: u64,
 }
 
-impl Detection {
+impl FirstDetection {
     /// Finds the detection among the runs of a cell, which are sorted by seed.
-    pub(crate) fn find(cell: &Cell, rows: &[Row]) -> Option<Self> {
+    pub(crate) fn find(cell: &Cell, rows: &[JobSummary]) -> Option<Self> {
         let mut wall_ms: u64 = 0;
         for (row, runs) in rows.iter().zip(1..) {
             wall_ms = wall_ms.saturating_add(row.wall_ms);

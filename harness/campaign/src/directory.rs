@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 
 use crate::{CampaignError, PlanRecord, Summary};
 use ordalia_store::record::{
-    ConfinedPath, RecordError, Stale, create_directory, directories, link_latest, read_json, write_json,
+    ConfinedPath, RecordError, StaleReason, create_directory, directories, link_latest, read_json, write_json,
 };
 
 /// The directory of one campaign.
@@ -23,13 +23,13 @@ pub struct CampaignDirectory {
 
 /// The result of looking for a stored campaign to resume.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Stored {
+pub enum StoredCampaign {
     /// There is no unfinished campaign.
     Nothing,
     /// An unfinished campaign of this plan and this version of the system.
     Unfinished(CampaignDirectory),
     /// An unfinished campaign of this plan, whose results cannot be used.
-    Outdated(CampaignDirectory, Stale),
+    Outdated(CampaignDirectory, StaleReason),
 }
 
 impl CampaignDirectory {
@@ -58,9 +58,9 @@ impl CampaignDirectory {
     ///
     /// # Errors
     /// Fails if the campaigns directory cannot be read.
-    pub fn find(results: &Path, record: &PlanRecord) -> Result<Stored, CampaignError> {
+    pub fn find(results: &Path, record: &PlanRecord) -> Result<StoredCampaign, CampaignError> {
         let parent = ConfinedPath::new(results).join("campaigns").join(&record.name);
-        let mut other = Stored::Nothing;
+        let mut other = StoredCampaign::Nothing;
         for name in directories(&parent)?.into_iter().rev() {
             let directory = Self { root: parent.path().join(name) };
             let Ok(stored) = directory.record() else { continue };
@@ -72,8 +72,10 @@ impl CampaignDirectory {
                 break;
             }
             match record.system.check(&stored.system) {
-                Ok(()) => return Ok(Stored::Unfinished(directory)),
-                Err(stale) if other == Stored::Nothing => other = Stored::Outdated(directory, stale),
+                Ok(()) => return Ok(StoredCampaign::Unfinished(directory)),
+                Err(stale) if other == StoredCampaign::Nothing => {
+                    other = StoredCampaign::Outdated(directory, stale)
+                }
                 Err(_) => {}
             }
         }

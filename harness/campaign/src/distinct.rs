@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::{count, many};
 
-use crate::{CellSummary, Finding, First, Summary};
+use crate::{CellSummary, Finding, FirstOccurrence, Summary};
 
 /// A group of runs that share the same target, checker and finding kind.
 #[derive(Clone, Debug)]
@@ -18,7 +18,7 @@ pub struct DistinctFinding {
     /// The verdict of the checker: unknown or invalid.
     pub verdict: Verdict,
     /// The first of the runs, preferably a stored one.
-    pub first: First,
+    pub first: FirstOccurrence,
     /// The seeds of the runs, by the name of their cell.
     pub seeds: BTreeMap<String, Vec<u64>>,
     /// Whether every affected cell expects a violation and met that expectation.
@@ -58,7 +58,7 @@ impl DistinctFinding {
         self.seeds.values().map(|seeds| seeds.len() as u64).sum()
     }
 
-    fn add(&mut self, cell: &CellSummary, run: First, seeds: Vec<u64>) {
+    fn add(&mut self, cell: &CellSummary, run: FirstOccurrence, seeds: Vec<u64>) {
         if !self.seeds.contains_key(&cell.cell.name) {
             self.runs += cell.runs();
         }
@@ -104,12 +104,12 @@ impl Summary {
     }
 
     /// The runs of a finding, each with the seeds that it represents. If the runs are not listed, the first represents all.
-    fn runs_with(&self, cell: &CellSummary, finding: &Finding) -> Vec<(First, Vec<u64>)> {
+    fn runs_with(&self, cell: &CellSummary, finding: &Finding) -> Vec<(FirstOccurrence, Vec<u64>)> {
         let mut runs = Vec::new();
         for run in self.runs.iter().filter(|run| run.cell == cell.cell.name && !run.result.is_thin()) {
             for checked in &run.result.not_valid {
                 if checked.checker == finding.checker && checked.verdict == finding.verdict {
-                    runs.push((First::new(run.seed, &run.result, checked), vec![run.seed]));
+                    runs.push((FirstOccurrence::new(run.seed, &run.result, checked), vec![run.seed]));
                 }
             }
         }

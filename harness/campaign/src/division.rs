@@ -11,7 +11,7 @@ use ordalia_store::plan::{Mode, Seeds, TestPlan, ValueError};
 
 /// Assigns each job in a plan to a shard.
 #[derive(Clone, Debug)]
-pub struct Division {
+pub struct ShardAllocation {
     cells: Vec<DividedCell>,
 }
 
@@ -23,13 +23,13 @@ struct DividedCell {
     is_whole: bool,
 }
 
-impl Division {
+impl ShardAllocation {
     /// Assigns each cell's seeds to shards round-robin, so that slow cells are spread evenly.
     pub fn for_campaign(plan: &Plan) -> Self {
         Self::new(plan, |_| false)
     }
 
-    /// Like [`Division::for_campaign`], but keeps all of a cell's real runs in one shard, so that the shard
+    /// Like [`ShardAllocation::for_campaign`], but keeps all of a cell's real runs in one shard, so that the shard
     /// can detect a regression in their metrics and rerun them on the same machine.
     pub fn for_gate(plan: &Plan) -> Self {
         Self::new(plan, |cell| cell.plan.mode == Mode::Real)
@@ -123,7 +123,7 @@ mod tests {
     }
 
     /// The cells of the jobs of each of three shards.
-    fn cells(division: &Division) -> [Vec<usize>; 3] {
+    fn cells(division: &ShardAllocation) -> [Vec<usize>; 3] {
         ["1/3", "2/3", "3/3"].map(|shard| {
             let own =
                 plan().jobs_in_order().into_iter().filter(|job| division.has(shard.parse().unwrap(), *job));
@@ -135,9 +135,9 @@ mod tests {
 
     #[test]
     fn shards_share_each_cell_but_a_gate_keeps_real_cells_whole() {
-        let division = Division::for_campaign(&plan());
+        let division = ShardAllocation::for_campaign(&plan());
         assert_eq!(cells(&division), [vec![0, 0, 2, 3, 3], vec![0, 1, 2, 3, 3], vec![0, 1, 3, 3, 3]]);
-        let for_gate = cells(&Division::for_gate(&plan()));
+        let for_gate = cells(&ShardAllocation::for_gate(&plan()));
         assert_eq!(for_gate, [vec![0, 0, 0, 0, 1, 3, 3], vec![1, 2, 2, 3, 3], vec![3, 3, 3]]);
         for foreign in [Job { cell: 0, seed: 4 }, Job { cell: 4, seed: 0 }] {
             assert!(!division.has(Shard::WHOLE, foreign));

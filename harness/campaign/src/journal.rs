@@ -9,12 +9,12 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::{CampaignError, JobResult};
-use ordalia_store::record::{self, ConfinedPath, Fingerprint, RecordError, Stale};
+use ordalia_store::record::{self, ConfinedPath, Fingerprint, RecordError, StaleReason};
 
 /// A line of the journal.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "line", rename_all = "lowercase")]
-pub enum Line {
+pub enum JournalEntry {
     /// A job has started.
     Begun {
         /// The name of the cell.
@@ -57,29 +57,29 @@ pub type JobId = (String, u64);
 
 /// The content of a journal.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Past {
+pub struct JournalState {
     /// The jobs that are done.
     pub done: BTreeMap<JobId, JobResult>,
     /// The jobs that started but neither finished nor were abandoned, each with its run directory, if any.
     pub begun: BTreeMap<JobId, Option<String>>,
     /// Why the content was discarded, if it was.
-    pub discarded: Option<Stale>,
+    pub discarded: Option<StaleReason>,
 }
 
-impl Past {
-    fn add(&mut self, line: Line) {
+impl JournalState {
+    fn add(&mut self, line: JournalEntry) {
         match line {
-            Line::Begun { cell, seed } => {
+            JournalEntry::Begun { cell, seed } => {
                 self.begun.insert((cell, seed), None);
             }
-            Line::Recording { cell, seed, directory } => {
+            JournalEntry::Recording { cell, seed, directory } => {
                 self.begun.insert((cell, seed), Some(directory));
             }
-            Line::Done { cell, seed, result } => {
+            JournalEntry::Done { cell, seed, result } => {
                 self.begun.remove(&(cell.clone(), seed));
                 self.done.insert((cell, seed), *result);
             }
-            Line::Abandoned { cell, seed, .. } => {
+            JournalEntry::Abandoned { cell, seed, .. } => {
                 self.begun.remove(&(cell, seed));
             }
         }
@@ -87,18 +87,21 @@ impl Past {
 }
 
 /// The journal of a campaign, locked for writing.
-pub type Journal = record::Journal<Line>;
+pub type Journal = record::Journal<JournalEntry>;
 
 /// Opens or creates the journal of a campaign on this version of the system, and reads its content.
 ///
 /// # Errors
 /// Fails if another process has the journal open, or if it cannot be written.
-pub fn open_journal(path: &ConfinedPath, system: &Fingerprint) -> Result<(Journal, Past), CampaignError> {
+pub fn open_journal(
+    path: &ConfinedPath,
+    system: &Fingerprint,
+) -> Result<(Journal, JournalState), CampaignError> {
     let (journal, restored) = Journal::open(path, system).map_err(|error| match error {
         RecordError::UnderWay { path } => CampaignError::UnderWay { path },
         other => other.into(),
     })?;
-    let mut past = Past::default();
+    let mut past = JournalState::default();
     match restored {
         Ok(lines) => {
             for line in lines {
@@ -116,13 +119,13 @@ mod tests {
 
     use super::*;
 
-    fn begun(seed: u64) -> Line {
-        Line::Begun { cell: "c".to_owned(), seed }
+    fn begun(seed: u64) -> JournalEntry {
+        JournalEntry::Begun { cell: "c".to_owned(), seed }
     }
 
-    fn done(seed: u64) -> Line {
+    fn done(seed: u64) -> JournalEntry {
         let result = JobResult::failed("x".to_owned(), None, "again".to_owned(), 1);
-        Line::Done { cell: "c".to_owned(), seed, result: Box::new(result) }
+        JournalEntry::Done { cell: "c".to_owned(), seed, result: Box::new(result) }
     }
 
     #[test]
@@ -130,11 +133,11 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = ConfinedPath::new(directory.path()).join("journal.jsonl");
         let (mut journal, past) = open_journal(&path, &Fingerprint::default()).unwrap();
-        assert_eq!(past, Past::default());
+        assert_eq!(past, JournalState::default());
         for line in [begun(1), done(1), begun(2), begun(3)] {
             journal.add(&line).unwrap();
         }
-        let line = Line::Recording { cell: "c".to_owned(), seed: 3, directory: "t.w/x-3".to_owned() };
+        let line = JournalEntry::Recording { cell: "c".to_owned(), seed: 3, directory: "t.w/x-3".to_owned() };
         journal.add(&line).unwrap();
         drop(journal);
         let whole = fs::read(&path).unwrap();

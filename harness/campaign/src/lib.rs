@@ -50,21 +50,22 @@ mod work;
 pub use catalog::PlanCatalog;
 pub use cell::{Cell, Job};
 pub use checkpoint::{Checkpoint, UNFINISHED};
-pub use detection::Detection;
-pub use directory::{CampaignDirectory, Stored};
+pub use detection::FirstDetection;
+pub use directory::{CampaignDirectory, StoredCampaign};
 pub use distinct::DistinctFinding;
-pub use division::{CampaignSettings, Division};
+pub use division::{CampaignSettings, ShardAllocation};
 pub use error::CampaignError;
 pub use executor::{JobExecutor, JobOutcome};
 pub use expectation::Expectation;
 #[cfg(feature = "files")]
 pub use file::{FileError, file_schema, parse_plan, read_plan, read_schedulers};
-pub use journal::{JobId, Journal, Line, Past, open_journal};
+pub use journal::{JobId, Journal, JournalEntry, JournalState, open_journal};
 pub use plan::{FailFast, Plan, PlanRecord};
 pub use result::{CheckerVerdict, Diagnosis, HARNESS, JobResult, link_to_run, not_valid, storable};
-pub use row::{NotReached, Row};
-pub use scheduled::{KubernetesSettings, Schedulers, SlurmSettings, Workers};
+pub use row::{JobSummary, UnreachedCoveragePoints};
+pub use scheduled::{KubernetesSettings, SchedulerSettings, SlurmSettings, WorkerResources};
 pub use summary::{
-    CellSummary, Finding, First, PlanId, Results, Run, SUMMARY_VERSION, Spread, Summary, Totals,
+    CellSummary, Finding, FirstOccurrence, MedianEstimate, PlanId, Results, Run, RunCounts, SUMMARY_VERSION,
+    Summary,
 };
-pub use work::{Ended, Limits, Watcher, Work, Worked};
+pub use work::{CampaignObserver, CampaignOutcome, CampaignRunner, CampaignStopReason, Limits};

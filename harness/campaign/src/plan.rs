@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::cell::as_written;
-use crate::{Cell, Job, Schedulers, Worked};
+use crate::{CampaignOutcome, Cell, Job, SchedulerSettings};
 use ordalia_store::plan::{Mode, ValueError};
 use ordalia_store::record::Fingerprint;
 
@@ -46,7 +46,7 @@ pub struct Plan {
     /// Whether the campaign is valid only if its runs together reach every coverage point that the nodes declare.
     pub require_coverage: bool,
     /// How the campaign runs on a scheduler.
-    pub schedulers: Schedulers,
+    pub schedulers: SchedulerSettings,
     /// The cells, in the order of the file's lists, at least one.
     pub cells: Vec<Cell>,
 }
@@ -68,7 +68,7 @@ impl Plan {
             budget: None,
             fail_fast: FailFast::Never,
             require_coverage: false,
-            schedulers: Schedulers::default(),
+            schedulers: SchedulerSettings::default(),
             cells,
         }
     }
@@ -97,7 +97,7 @@ impl Plan {
 
     /// Returns a copy in which each open-ended range is replaced by the seeds that ran, or by its first seed
     /// if none did.
-    pub fn closed(&self, worked: &Worked) -> Self {
+    pub fn closed(&self, worked: &CampaignOutcome) -> Self {
         let mut closed = self.clone();
         for (position, cell) in closed.cells.iter_mut().enumerate() {
             if let Some(first) = cell.plan.seeds.open_start() {

@@ -1,17 +1,17 @@
 //! The result of a job, reduced to what the summary needs. Shards store these, so that a million of them are merged quickly.
 //!
 //! # A summary is made from rows
-//! The metrics of a run have kilobytes. A `Row` has only the values that the summary needs, and the rest only if the campaign
+//! The metrics of a run have kilobytes. A `JobSummary` has only the values that the summary needs, and the rest only if the campaign
 //! is small enough to list its runs. One machine and a merge make the summary from the same rows.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::verdict::Verdict;
-use ordalia_judge::{Coverage, Pool};
+use ordalia_judge::{Coverage, CoveragePool};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::shard::TestResult;
-use crate::{CheckerVerdict, Job, JobResult, Plan, Worked};
+use crate::{CampaignOutcome, CheckerVerdict, Job, JobResult, Plan};
 use ordalia_store::metrics::Metrics;
 use ordalia_store::plan::Mode;
 
@@ -41,7 +41,7 @@ fn slowest_recovery(metrics: &Metrics) -> Option<f64> {
 /// A compact job result for the summary. Details are omitted unless the plan [lists its
 /// runs](Plan::lists_runs).
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Row {
+pub struct JobSummary {
     /// The zero-based gate round. Later rounds rerun native tests.
     pub round: u8,
     /// The cell and the seed of the run.
@@ -78,13 +78,13 @@ fn null_as_nan<'de, D: Deserializer<'de>>(deserializer: D) -> Result<[f64; METRI
     Ok(values.map(|value| value.unwrap_or(f64::NAN)))
 }
 
-impl Row {
+impl JobSummary {
     /// Returns the rows for all finished jobs, sorted by cell and seed.
-    pub fn all(plan: &Plan, worked: &Worked, round: u8) -> Vec<Self> {
+    pub fn all(plan: &Plan, worked: &CampaignOutcome, round: u8) -> Vec<Self> {
         let is_listed = plan.lists_runs();
         let mut rows = Vec::with_capacity(worked.done.len());
         let mut findings = BTreeSet::new();
-        let mut pools = BTreeMap::<usize, Pool>::new();
+        let mut pools = BTreeMap::<usize, CoveragePool>::new();
         for (job, result) in &worked.done {
             let known = findings.len();
             findings.extend(result.not_valid.iter().map(|found| (job.cell, &found.checker, found.verdict)));
@@ -146,7 +146,7 @@ impl Row {
     }
 }
 
-impl TestResult for Row {
+impl TestResult for JobSummary {
     type Id = (u8, Job);
 
     fn id(&self) -> Self::Id {
@@ -176,11 +176,11 @@ impl TestResult for Row {
 
 /// The required coverage points that no run reached, by target. Targets without runs are omitted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NotReached(BTreeMap<String, Vec<String>>);
+pub struct UnreachedCoveragePoints(BTreeMap<String, Vec<String>>);
 
-impl NotReached {
+impl UnreachedCoveragePoints {
     /// Collects the coverage points that no finished job reached.
-    pub fn new(plan: &Plan, worked: &Worked) -> Self {
+    pub fn new(plan: &Plan, worked: &CampaignOutcome) -> Self {
         let mut merged = Self::default();
         for (job, result) in &worked.done {
             if let Some((cell, points)) = plan.cell(*job).zip(result.not_reached.as_ref()) {
@@ -214,7 +214,7 @@ impl NotReached {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Cell, Ended, PlanRecord, Results, Summary};
+    use crate::{CampaignStopReason, Cell, PlanRecord, Results, Summary};
     use ordalia_store::plan::TestPlan;
 
     #[test]
@@ -227,7 +227,7 @@ mod tests {
                 not_valid: checkers.iter().map(found).collect(),
                 ..failed
             };
-            Row::new(0, Job { cell: 0, seed: 0 }, &result, false)
+            JobSummary::new(0, Job { cell: 0, seed: 0 }, &result, false)
         };
         let mut kept = row(&["known"]);
         kept.absorb(&row(&["known", "new"]));
@@ -249,14 +249,21 @@ mod tests {
                 JobResult { verdict: Verdict::Invalid, not_valid: vec![found], metrics, ..failed },
             )
         };
-        let worked = Worked { done: [(1, "a"), (2, "a"), (3, "b")].map(invalid).into(), ended: Ended::All };
-        let text = serde_json::to_string(&Row::all(&plan, &worked, 0)).unwrap();
+        let worked = CampaignOutcome {
+            done: [(1, "a"), (2, "a"), (3, "b")].map(invalid).into(),
+            ended: CampaignStopReason::All,
+        };
+        let text = serde_json::to_string(&JobSummary::all(&plan, &worked, 0)).unwrap();
         for needless in ["why 2", "again 2", "kind 2", "details"] {
             assert!(!text.contains(needless), "{text}");
         }
         let rows = serde_json::from_str(&text).unwrap();
-        let results =
-            Results { rows, not_reached: NotReached::default(), ended: Ended::All, gaps: Vec::new() };
+        let results = Results {
+            rows,
+            not_reached: UnreachedCoveragePoints::default(),
+            ended: CampaignStopReason::All,
+            gaps: Vec::new(),
+        };
         let summary = Summary::from_results(&plan, &PlanRecord::new(&plan), results);
         let cell = &summary.cells[0];
         let runs = summary.runs.len();

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 /// The configuration tables for running a batch on a job scheduler.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Schedulers {
+pub struct SchedulerSettings {
     /// The `[slurm]` table, if present.
     pub slurm: Option<SlurmSettings>,
     /// The `[kubernetes]` table, if present.
@@ -13,7 +13,7 @@ pub struct Schedulers {
 
 /// The number of workers, and the resources of each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Workers {
+pub struct WorkerResources {
     /// The number of shards, from 1 to [`Shard::MAX`](crate::shard::Shard::MAX). Each gets one worker.
     pub shards: u32,
     /// The maximum number of concurrent workers. Unlimited if absent.
@@ -30,7 +30,7 @@ pub struct Workers {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SlurmSettings {
     /// The tasks of the array job.
-    pub workers: Workers,
+    pub workers: WorkerResources,
     /// Additional `sbatch` options, such as `--partition=batch`. Each must be a single line.
     pub options: Vec<String>,
 }
@@ -39,7 +39,7 @@ pub struct SlurmSettings {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KubernetesSettings {
     /// The pods of the Job.
-    pub workers: Workers,
+    pub workers: WorkerResources,
     /// The container image, which must include a shell and the submitter's executable.
     pub image: String,
     /// The name of the Secret that holds the bucket credentials. Its keys become environment variables in the

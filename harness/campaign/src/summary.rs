@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::many;
-use ordalia_judge::{BatchVerdict, Pool};
+use ordalia_judge::{BatchVerdict, CoveragePool};
 use serde::{Deserialize, Serialize};
 
 use crate::row::METRICS;
-use crate::shard::Gap;
+use crate::shard::MissingResults;
 use crate::{
-    Cell, CheckerVerdict, Detection, Diagnosis, Ended, JobResult, NotReached, Plan, PlanRecord, Row, Worked,
+    CampaignOutcome, CampaignStopReason, Cell, CheckerVerdict, Diagnosis, FirstDetection, JobResult,
+    JobSummary, Plan, PlanRecord, UnreachedCoveragePoints,
 };
 use ordalia_store::metrics::statistics::median_with_interval;
 
@@ -41,11 +42,11 @@ pub struct Summary {
     pub not_reached: Vec<String>,
     /// Why the results of a campaign that was merged from shards are incomplete.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub gaps: Vec<Gap>,
+    pub gaps: Vec<MissingResults>,
     /// The plan and the build.
     pub plan: PlanId,
     /// The numbers of runs.
-    pub totals: Totals,
+    pub totals: RunCounts,
     /// The cells, in the order of the plan.
     pub cells: Vec<CellSummary>,
     /// The completed runs, by cell and seed. Empty if the campaign has more than [`Plan::MAX_LISTED`] jobs.
@@ -56,13 +57,13 @@ pub struct Summary {
 #[derive(Clone, Debug)]
 pub struct Results {
     /// One row for each job that is done, sorted by cell and seed.
-    pub rows: Vec<Row>,
+    pub rows: Vec<JobSummary>,
     /// The demanded coverage points that none of the runs has reached.
-    pub not_reached: NotReached,
+    pub not_reached: UnreachedCoveragePoints,
     /// Why the campaign ended.
-    pub ended: Ended,
+    pub ended: CampaignStopReason,
     /// The shards that are missing or damaged.
-    pub gaps: Vec<Gap>,
+    pub gaps: Vec<MissingResults>,
 }
 
 /// Identifies a plan and a build.
@@ -78,7 +79,7 @@ pub struct PlanId {
 
 /// Run counts for a campaign.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Totals {
+pub struct RunCounts {
     /// Runs in the plan.
     pub jobs: u64,
     /// Completed runs.
@@ -117,11 +118,11 @@ pub struct CellSummary {
     pub invalid: u64,
     /// The first invalid run, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub detection: Option<Detection>,
+    pub detection: Option<FirstDetection>,
     /// The findings of the runs that are not thin, the worst first.
     pub findings: Vec<Finding>,
     /// The metrics over the runs of the cell, by name. The name ends with the unit.
-    pub metrics: BTreeMap<String, Spread>,
+    pub metrics: BTreeMap<String, MedianEstimate>,
 }
 
 /// The findings of one checker with one verdict in the runs of a cell.
@@ -136,12 +137,12 @@ pub struct Finding {
     /// The number of seeds.
     pub count: u64,
     /// The first run with this finding.
-    pub first: First,
+    pub first: FirstOccurrence,
 }
 
 /// The first run with a finding.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct First {
+pub struct FirstOccurrence {
     /// The seed of the run.
     pub seed: u64,
     /// The checker's first reason.
@@ -158,7 +159,7 @@ pub struct First {
 
 /// The median of a metric over the runs of a cell, with its 95 % confidence interval.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Spread {
+pub struct MedianEstimate {
     /// The median.
     pub median: f64,
     /// The lower end of the interval.
@@ -181,10 +182,10 @@ pub struct Run {
 
 impl Summary {
     /// Summarizes the results of a plan.
-    pub fn new(plan: &Plan, record: &PlanRecord, worked: &Worked) -> Self {
+    pub fn new(plan: &Plan, record: &PlanRecord, worked: &CampaignOutcome) -> Self {
         let plan = &plan.closed(worked);
-        let rows = Row::all(plan, worked, 0);
-        let not_reached = NotReached::new(plan, worked);
+        let rows = JobSummary::all(plan, worked, 0);
+        let not_reached = UnreachedCoveragePoints::new(plan, worked);
         Self::from_results(
             plan,
             record,
@@ -206,7 +207,8 @@ impl Summary {
         let unknown = sum(|c| c.unknown);
         let invalid = sum(|c| c.invalid);
         let thin = sum(|c| c.coverage.thin);
-        let totals = Totals { jobs, done: valid + thin + unknown + invalid, valid, thin, unknown, invalid };
+        let totals =
+            RunCounts { jobs, done: valid + thin + unknown + invalid, valid, thin, unknown, invalid };
 
         if !plan.lists_runs() {
             rows.clear();
@@ -219,7 +221,7 @@ impl Summary {
         // The verdict is the worst of the cells, but at best unknown if coverage points or results are missing.
         let not_reached = not_reached.lines();
         let mut verdict = cells.iter().map(|cell| cell.verdict).max().unwrap_or(Verdict::Unknown);
-        if !not_reached.is_empty() || !gaps.is_empty() || ended == Ended::Interrupted {
+        if !not_reached.is_empty() || !gaps.is_empty() || ended == CampaignStopReason::Interrupted {
             verdict = verdict.max(Verdict::Unknown);
         }
         Self {
@@ -229,12 +231,12 @@ impl Summary {
             not_reached,
             gaps,
             started: record.started.clone(),
-            finished: ended != Ended::Interrupted,
-            interrupted: ended == Ended::Interrupted,
+            finished: ended != CampaignStopReason::Interrupted,
+            interrupted: ended == CampaignStopReason::Interrupted,
             stopped: match &ended {
-                Ended::Stopped(why) => Some(why.clone()),
-                Ended::OutOfTime => Some("the time budget ran out".to_owned()),
-                Ended::All | Ended::Interrupted => None,
+                CampaignStopReason::Stopped(why) => Some(why.clone()),
+                CampaignStopReason::OutOfTime => Some("the time budget ran out".to_owned()),
+                CampaignStopReason::All | CampaignStopReason::Interrupted => None,
             },
             plan: PlanId {
                 checksum: record.checksum.clone(),
@@ -249,7 +251,7 @@ impl Summary {
 }
 
 impl CellSummary {
-    fn new(cell: &Cell, rows: &[Row]) -> Self {
+    fn new(cell: &Cell, rows: &[JobSummary]) -> Self {
         let count =
             |verdict| rows.iter().filter(|row| row.verdict == verdict && !row.is_thin()).count() as u64;
         let unknown = count(Verdict::Unknown);
@@ -257,7 +259,7 @@ impl CellSummary {
         let found = rows.iter().filter(|row| cell.is_detected_by(&row.not_valid)).count() as u64;
         let seeds = cell.plan.seeds.len();
 
-        let mut pool = Pool::default();
+        let mut pool = CoveragePool::default();
         for row in rows {
             pool.add(row.verdict, row.coverage.as_deref());
         }
@@ -280,7 +282,7 @@ impl CellSummary {
             valid: count(Verdict::Valid),
             unknown,
             invalid,
-            detection: Detection::find(cell, rows),
+            detection: FirstDetection::find(cell, rows),
             findings: findings(rows),
             metrics: spreads(rows),
         }
@@ -313,16 +315,16 @@ impl CellSummary {
 }
 
 /// Summarizes the metrics of several runs. Equal runs have equal summaries.
-fn spreads(rows: &[Row]) -> BTreeMap<String, Spread> {
+fn spreads(rows: &[JobSummary]) -> BTreeMap<String, MedianEstimate> {
     let spread = |(at, (name, _)): (usize, (&str, _))| {
         let (median, interval) = median_with_interval(rows.iter().map(|row| row.values[at]).collect())?;
-        Some((name.to_owned(), Spread { median, low: interval.low, high: interval.high }))
+        Some((name.to_owned(), MedianEstimate { median, low: interval.low, high: interval.high }))
     };
     METRICS.into_iter().enumerate().filter_map(spread).collect()
 }
 
 /// The findings of runs that are sorted by seed: by checker and verdict, the worst first.
-fn findings(rows: &[Row]) -> Vec<Finding> {
+fn findings(rows: &[JobSummary]) -> Vec<Finding> {
     let mut found: BTreeMap<(Reverse<Verdict>, &str), Finding> = BTreeMap::new();
     for row in rows.iter().filter(|row| !row.is_thin()) {
         for checked in &row.not_valid {
@@ -335,7 +337,7 @@ fn findings(rows: &[Row]) -> Vec<Finding> {
     found.into_values().collect()
 }
 
-impl First {
+impl FirstOccurrence {
     /// A run with the verdict of one of its checkers.
     pub(crate) fn new(seed: u64, result: &JobResult, checked: &CheckerVerdict) -> Self {
         Self {
@@ -350,8 +352,8 @@ impl First {
 
 impl Finding {
     /// A finding without seeds, with this first run.
-    fn first(checked: &CheckerVerdict, row: &Row) -> Self {
-        let first = First {
+    fn first(checked: &CheckerVerdict, row: &JobSummary) -> Self {
+        let first = FirstOccurrence {
             seed: row.job.seed,
             why: checked.why.clone(),
             diagnosis: checked.diagnosis.clone(),

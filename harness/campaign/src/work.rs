@@ -11,13 +11,13 @@ use std::time::{Duration, Instant};
 use ordalia_history::verdict::Verdict;
 use serde::{Deserialize, Serialize};
 
-use crate::journal::{Journal, Line, Past};
+use crate::journal::{Journal, JournalEntry, JournalState};
 use crate::pool::{self, JobSource};
 use crate::{CampaignError, Cell, FailFast, Job, JobExecutor, JobOutcome, JobResult, Plan};
 use ordalia_store::plan::Mode;
 
 /// Receives the progress of a campaign.
-pub trait Watcher: Sync {
+pub trait CampaignObserver: Sync {
     /// Called with a message for the user.
     fn note(&self, _text: &str) {}
 
@@ -63,7 +63,7 @@ impl Limits {
 /// Why a campaign ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Ended {
+pub enum CampaignStopReason {
     /// All requested jobs are done, or need not run because their cell has found the violation that it expects.
     All,
     /// `fail_fast` stopped the campaign, for the given reason.
@@ -76,28 +76,28 @@ pub enum Ended {
 
 /// The results of a campaign.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Worked {
+pub struct CampaignOutcome {
     /// The results, including any from earlier processes.
     pub done: BTreeMap<Job, JobResult>,
     /// Why the campaign ended.
-    pub ended: Ended,
+    pub ended: CampaignStopReason,
 }
 
 /// The jobs of a plan, and what is needed to run them.
-pub struct Work<'a> {
+pub struct CampaignRunner<'a> {
     /// The matrix whose jobs are run.
     pub plan: &'a Plan,
     /// Runs one job.
     pub executor: &'a dyn JobExecutor,
     /// Receives the progress.
-    pub watcher: &'a dyn Watcher,
+    pub watcher: &'a dyn CampaignObserver,
     /// Returns true to stop the campaign gracefully.
     pub stop: &'a (dyn Fn() -> bool + Sync),
 }
 
 /// The jobs of a campaign, as a source for the pool.
 struct Queue<'a> {
-    work: &'a Work<'a>,
+    work: &'a CampaignRunner<'a>,
     limits: Limits,
     /// The threads of the jobs also write to the journal, when their runs get a directory.
     journal: &'a Mutex<Journal>,
@@ -107,13 +107,13 @@ struct Queue<'a> {
     mode: Mode,
     done: BTreeMap<Job, JobResult>,
     /// Why no more jobs are started. `None` while the campaign is running.
-    ended: Option<Ended>,
+    ended: Option<CampaignStopReason>,
     is_out_of_time: bool,
     /// True if jobs were left out because their cell had found a violation that it does not expect.
     has_stopped_cell: bool,
 }
 
-impl Work<'_> {
+impl CampaignRunner<'_> {
     /// Runs the unfinished jobs in order, simulated before real. Jobs that an earlier process started but did
     /// not complete are marked as abandoned and rerun.
     ///
@@ -127,9 +127,9 @@ impl Work<'_> {
         &self,
         jobs: &[Job],
         journal: Journal,
-        past: &Past,
+        past: &JournalState,
         limits: Limits,
-    ) -> Result<Worked, CampaignError> {
+    ) -> Result<CampaignOutcome, CampaignError> {
         let mut journal = journal;
         self.mark_abandoned(&mut journal, past)?;
         let journal = Mutex::new(journal);
@@ -179,8 +179,11 @@ impl Work<'_> {
     fn execute(&self, job: Job, journal: &Mutex<Journal>) -> JobOutcome {
         let cell = self.cell(job);
         let recording = |directory: &str| {
-            let line =
-                Line::Recording { cell: cell.name.clone(), seed: job.seed, directory: directory.to_owned() };
+            let line = JournalEntry::Recording {
+                cell: cell.name.clone(),
+                seed: job.seed,
+                directory: directory.to_owned(),
+            };
             // If the journal is broken, the next line of the queue reports that.
             let _ = add_line(journal, &line);
         };
@@ -191,7 +194,7 @@ impl Work<'_> {
     }
 
     /// Marks the jobs that were running when an earlier process died.
-    fn mark_abandoned(&self, journal: &mut Journal, past: &Past) -> Result<(), CampaignError> {
+    fn mark_abandoned(&self, journal: &mut Journal, past: &JournalState) -> Result<(), CampaignError> {
         for ((cell, seed), directory) in &past.begun {
             if let Some(directory) = directory {
                 let marked = self.executor.abandon(directory);
@@ -200,14 +203,15 @@ impl Work<'_> {
                     why: why.to_string(),
                 })?;
             }
-            let line = Line::Abandoned { cell: cell.clone(), seed: *seed, directory: directory.clone() };
+            let line =
+                JournalEntry::Abandoned { cell: cell.clone(), seed: *seed, directory: directory.clone() };
             journal.add(&line)?;
         }
         Ok(())
     }
 
     /// The results of earlier processes, by the jobs of this plan.
-    fn done_before(&self, past: &Past) -> BTreeMap<Job, JobResult> {
+    fn done_before(&self, past: &JournalState) -> BTreeMap<Job, JobResult> {
         let mut done = BTreeMap::new();
         for (at, cell) in self.plan.cells.iter().enumerate() {
             for range in cell.plan.seeds.ranges() {
@@ -221,7 +225,7 @@ impl Work<'_> {
     }
 }
 
-fn add_line(journal: &Mutex<Journal>, line: &Line) -> Result<(), CampaignError> {
+fn add_line(journal: &Mutex<Journal>, line: &JournalEntry) -> Result<(), CampaignError> {
     Ok(journal.lock().unwrap_or_else(PoisonError::into_inner).add(line)?)
 }
 
@@ -237,7 +241,7 @@ impl JobSource for Queue<'_> {
             return Ok(None);
         }
         if (self.work.stop)() {
-            self.ended = Some(Ended::Interrupted);
+            self.ended = Some(CampaignStopReason::Interrupted);
             return Ok(None);
         }
         // The time for simulated tests ends earlier than that for real tests, which may still begin.
@@ -249,7 +253,7 @@ impl JobSource for Queue<'_> {
 
         self.waiting.pop_front();
         self.continue_open_range(job);
-        add_line(self.journal, &Line::Begun { cell: cell.name.clone(), seed: job.seed })?;
+        add_line(self.journal, &JournalEntry::Begun { cell: cell.name.clone(), seed: job.seed })?;
         self.work.watcher.begun(cell, job);
         Ok(Some(job))
     }
@@ -259,14 +263,17 @@ impl JobSource for Queue<'_> {
         let name = cell.name.clone();
         match outcome {
             JobOutcome::Done(result) => {
-                add_line(self.journal, &Line::Done { cell: name, seed: job.seed, result: result.clone() })?;
+                add_line(
+                    self.journal,
+                    &JournalEntry::Done { cell: name, seed: job.seed, result: result.clone() },
+                )?;
                 self.work.watcher.done(cell, job, &result);
                 self.add_result(job, *result);
             }
             JobOutcome::Interrupted(directory) => {
-                add_line(self.journal, &Line::Abandoned { cell: name, seed: job.seed, directory })?;
+                add_line(self.journal, &JournalEntry::Abandoned { cell: name, seed: job.seed, directory })?;
                 self.work.watcher.interrupted(cell, job);
-                self.ended = Some(Ended::Interrupted);
+                self.ended = Some(CampaignStopReason::Interrupted);
             }
         }
         Ok(())
@@ -302,7 +309,7 @@ impl Queue<'_> {
             }
             None if !result.is_thin() && self.limits.fail_fast.ends_campaign_at(result.verdict) => {
                 let why = format!("{} seed {} is {}", cell.name, job.seed, result.verdict);
-                self.ended.get_or_insert(Ended::Stopped(why));
+                self.ended.get_or_insert(CampaignStopReason::Stopped(why));
             }
             None => {}
         }
@@ -319,19 +326,19 @@ impl Queue<'_> {
         skipped
     }
 
-    fn conclude(self, jobs: &[Job]) -> Worked {
+    fn conclude(self, jobs: &[Job]) -> CampaignOutcome {
         let ended = match self.ended {
             // A range without an end is finished when its budget is.
             Some(ended) if self.work.plan.open_cell().is_some() => ended,
-            _ if jobs.iter().all(|job| self.done.contains_key(job)) => Ended::All,
+            _ if jobs.iter().all(|job| self.done.contains_key(job)) => CampaignStopReason::All,
             Some(ended) => ended,
-            None if self.is_out_of_time => Ended::OutOfTime,
+            None if self.is_out_of_time => CampaignStopReason::OutOfTime,
             None if self.has_stopped_cell => {
-                Ended::Stopped("every cell has either finished or had an invalid run".to_owned())
+                CampaignStopReason::Stopped("every cell has either finished or had an invalid run".to_owned())
             }
-            None => Ended::All,
+            None => CampaignStopReason::All,
         };
-        Worked { done: self.done, ended }
+        CampaignOutcome { done: self.done, ended }
     }
 }
 

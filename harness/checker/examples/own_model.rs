@@ -3,7 +3,7 @@
 use std::sync::atomic::AtomicU32;
 use std::sync::atomic::Ordering::SeqCst;
 
-use ordalia_checker::{Recorder, Sequential};
+use ordalia_checker::{Recorder, SequentialSpec};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Register(u32);
@@ -14,7 +14,7 @@ enum Op {
     Swap(u32),
 }
 
-impl Sequential for Register {
+impl SequentialSpec for Register {
     type Op = Op;
     type Output = u32;
 

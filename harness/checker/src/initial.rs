@@ -7,15 +7,15 @@ use thiserror::Error;
 /// The error returned when a string cannot be parsed as an initial value.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("expected JSON, nil, empty, free, held, or x=0 y=0 for multiple registers, found {0:?}")]
-pub struct NoValue(String);
+pub struct ParseInitialValueError(String);
 
 /// Parses an initial value. Accepts JSON; `nil` or `free` for null; `held` for the string `"held"`; `empty`
 /// for the empty string; or `x=0 y=0` for an object whose values use the same syntax.
 ///
 /// # Errors
 /// Fails if the input matches none of these forms.
-pub fn initial_value(text: &str) -> Result<Value, NoValue> {
-    let unknown = || NoValue(text.to_owned());
+pub fn initial_value(text: &str) -> Result<Value, ParseInitialValueError> {
+    let unknown = || ParseInitialValueError(text.to_owned());
     if let Some(value) = simple(text.trim()) {
         return Ok(value);
     }

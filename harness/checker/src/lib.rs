@@ -2,7 +2,7 @@
 //!
 //! The `ordalia-checker` package is internal. Depend on `ordalia`, and use this API as `ordalia::checker`.
 //!
-//! To check a concurrent data structure, write a [`Sequential`] model for it and record its operations with a
+//! To check a concurrent data structure, write a [`SequentialSpec`] model for it and record its operations with a
 //! [`Recorder`].
 //!
 //! The checker interface and the verdict types are defined in `ordalia_history::verdict` and re-exported
@@ -18,14 +18,15 @@ mod recorder;
 mod shutdown;
 pub mod transactions;
 
-pub use initial::{NoValue, initial_value};
+pub use initial::{ParseInitialValueError, initial_value};
 pub use linearizable::{Linearizable, linearizability_checker};
 pub use ordalia_history::verdict::{
-    Answers, Availability, Budget, Certificate, Checker, CheckerInfo, ClaimInfo, Criteria, FaultRecovery,
-    Findings, Gap, History, Inputs, Judgement, Measured, Message, Metric, Progress, Recovery, Scope,
-    TestVerdict, Unit, Verdict, View, WRITING_TXN, certificate, clients, message, recoveries, wording,
+    Availability, AvailabilityGap, Budget, Certificate, Checker, CheckerInfo, CheckerInputs, CheckerScope,
+    ClaimInfo, Criteria, FaultRecovery, Findings, FirstResponses, History, HistoryView, Judgement, Message,
+    Metric, MetricInputs, Progress, Recovery, TestVerdict, Unit, Verdict, WRITING_TXN, certificate, clients,
+    message, recoveries, wording,
 };
-pub use recorder::{Pending, Recorder, Sequential};
+pub use recorder::{PendingOperation, Recorder, SequentialSpec};
 pub use shutdown::{abort_all_searches, is_shutting_down};
 
 /// This crate's checkers, each with its name in verdicts and a short description.

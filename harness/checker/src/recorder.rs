@@ -7,14 +7,14 @@ use std::time::Instant;
 
 use ordalia_history::{Event, EventType, Operation, Process, Value, nanos};
 
-use crate::linearizable::{Model, Parsed, Unsupported, Values};
+use crate::linearizable::{Model, ParsedOp, UnsupportedOperation, ValueInterner};
 use crate::{Budget, Checker, History, Judgement, Linearizable, Verdict};
 
 /// A single-threaded implementation that serves as the specification for a concurrent object.
 ///
 /// Keep the state small, because a search stores many copies. If an operation can have several results in the
 /// same state, implement [`Model`] instead.
-pub trait Sequential: Clone + Eq + Hash + Debug + Send + Sync + 'static {
+pub trait SequentialSpec: Clone + Eq + Hash + Debug + Send + Sync + 'static {
     /// An operation with its arguments.
     type Op: Clone + Eq + Hash + Debug + Send + Sync;
     /// The result of an operation.
@@ -32,13 +32,13 @@ pub trait Sequential: Clone + Eq + Hash + Debug + Send + Sync + 'static {
 /// The recorder takes a lock before and after each operation, but does not hold it during the operation. See
 /// `examples/own_model.rs` for an example.
 #[derive(Debug)]
-pub struct Recorder<S: Sequential> {
+pub struct Recorder<S: SequentialSpec> {
     started: Instant,
     log: Mutex<Log<S>>,
 }
 
 #[derive(Debug)]
-struct Log<S: Sequential> {
+struct Log<S: SequentialSpec> {
     events: Vec<Event>,
     /// For each event, its operation if it is an invocation.
     calls: Vec<Option<Call<S>>>,
@@ -48,26 +48,26 @@ struct Log<S: Sequential> {
 }
 
 /// An operation, with its result if it has returned.
-type Call<S> = (<S as Sequential>::Op, Option<<S as Sequential>::Output>);
+type Call<S> = (<S as SequentialSpec>::Op, Option<<S as SequentialSpec>::Output>);
 
 /// An operation that has been invoked but not completed. Dropping it makes the operation indeterminate,
 /// meaning that it may take effect at any later time.
 #[derive(Debug)]
 #[must_use = "the operation is indeterminate unless you call `complete`"]
-pub struct Pending<'a, S: Sequential> {
+pub struct PendingOperation<'a, S: SequentialSpec> {
     recorder: &'a Recorder<S>,
     invocation: usize,
     process: u64,
 }
 
-impl<S: Sequential> Default for Recorder<S> {
+impl<S: SequentialSpec> Default for Recorder<S> {
     fn default() -> Self {
         let log = Log { events: Vec::new(), calls: Vec::new(), idle: Vec::new(), processes: 0 };
         Self { started: Instant::now(), log: Mutex::new(log) }
     }
 }
 
-impl<S: Sequential> Recorder<S> {
+impl<S: SequentialSpec> Recorder<S> {
     /// Runs `perform`, records it as the given operation, and returns its result.
     pub fn record(&self, op: S::Op, perform: impl FnOnce() -> S::Output) -> S::Output {
         let pending = self.invoke(op);
@@ -77,7 +77,7 @@ impl<S: Sequential> Recorder<S> {
     }
 
     /// Records an invocation. Call this before the operation can have any effect.
-    pub fn invoke(&self, op: S::Op) -> Pending<'_, S> {
+    pub fn invoke(&self, op: S::Op) -> PendingOperation<'_, S> {
         let name = format!("{op:?}");
         let mut log = self.log();
         let process = log.idle.pop().unwrap_or(log.processes);
@@ -93,7 +93,7 @@ impl<S: Sequential> Recorder<S> {
         );
         log.events.push(event);
         log.calls.push(Some((op, None)));
-        Pending { recorder: self, invocation, process }
+        PendingOperation { recorder: self, invocation, process }
     }
 
     /// Checks the operations recorded so far. The verdict is unknown if none has completed or the budget runs
@@ -133,7 +133,7 @@ impl<S: Sequential> Recorder<S> {
     }
 }
 
-impl<S: Sequential> Pending<'_, S> {
+impl<S: SequentialSpec> PendingOperation<'_, S> {
     /// Records the result. Call it after the operation has returned.
     pub fn complete(self, output: S::Output) {
         let value = Value::from(format!("{output:?}"));
@@ -150,12 +150,12 @@ impl<S: Sequential> Pending<'_, S> {
     }
 }
 
-/// A [`Sequential`] as a [`Model`]. It parses nothing: the typed operations are found by the index of their invocation.
-struct Typed<S: Sequential> {
+/// A [`SequentialSpec`] as a [`Model`]. It parses nothing: the typed operations are found by the index of their invocation.
+struct Typed<S: SequentialSpec> {
     calls: Vec<Option<Call<S>>>,
 }
 
-impl<S: Sequential> Model for Typed<S> {
+impl<S: SequentialSpec> Model for Typed<S> {
     type State = S;
     type Op = Call<S>;
 
@@ -167,14 +167,18 @@ impl<S: Sequential> Model for Typed<S> {
         "object"
     }
 
-    fn init(&self, _: &mut Values) -> S {
+    fn init(&self, _: &mut ValueInterner) -> S {
         S::init()
     }
 
-    fn parse(&self, operation: &Operation, _: &mut Values) -> Result<Parsed<Call<S>>, Unsupported> {
+    fn parse(
+        &self,
+        operation: &Operation,
+        _: &mut ValueInterner,
+    ) -> Result<ParsedOp<Call<S>>, UnsupportedOperation> {
         let call =
             self.calls[operation.invoke_index as usize].clone().expect("every invocation has its call");
-        Ok(if call.1.is_some() { Parsed::Required(call) } else { Parsed::Optional(call) })
+        Ok(if call.1.is_some() { ParsedOp::Required(call) } else { ParsedOp::Optional(call) })
     }
 
     fn step(&self, state: &S, (op, seen): &Call<S>) -> Option<S> {
@@ -187,19 +191,19 @@ impl<S: Sequential> Model for Typed<S> {
         seen.is_some()
     }
 
-    fn show_state(&self, state: &S, _: &Values) -> String {
+    fn show_state(&self, state: &S, _: &ValueInterner) -> String {
         format!("{state:?}")
     }
 
-    fn show(&self, (op, seen): &Call<S>, _: &Values) -> String {
+    fn show(&self, (op, seen): &Call<S>, _: &ValueInterner) -> String {
         seen.as_ref().map_or_else(|| format!("{op:?}"), |seen| format!("{op:?} → {seen:?}"))
     }
 
-    fn claim(&self, (_, seen): &Call<S>, _: &Values) -> String {
+    fn claim(&self, (_, seen): &Call<S>, _: &ValueInterner) -> String {
         seen.as_ref().map_or_else(|| "did not return".to_owned(), |seen| format!("returned {seen:?}"))
     }
 
-    fn legal(&self, state: &S, (op, _): &Call<S>, values: &Values) -> String {
+    fn legal(&self, state: &S, (op, _): &Call<S>, values: &ValueInterner) -> String {
         self.show(&(op.clone(), Some(state.clone().step(op))), values)
     }
 }
@@ -215,7 +219,7 @@ mod tests {
     #[derive(Clone, Debug, PartialEq, Eq, Hash)]
     struct Tickets(u64);
 
-    impl Sequential for Tickets {
+    impl SequentialSpec for Tickets {
         type Op = &'static str;
         type Output = u64;
 

@@ -1,7 +1,7 @@
 //! The catalog for the `ordalia` binary. This is the only file that refers to specific targets and workloads.
 
 use ordalia::Catalog;
-use ordalia::catalog::{Files, MixedEntry, StoreEntry, SystemEntry};
+use ordalia::catalog::{BackingStoreEntry, ExternalEnsembleEntry, SystemEntry, TargetFileSupport};
 use ordalia_algorithms::block_store::BlockStore;
 use ordalia_algorithms::byzantine_register::ByzantineRegister;
 use ordalia_algorithms::chain::Chain;
@@ -20,7 +20,7 @@ use ordalia_coordination::Coordination;
 use ordalia_external::BuiltInFile;
 use ordalia_raft_kv::RaftKv;
 use ordalia_sensor_barrier::SensorBarrier;
-use ordalia_zookeeper::WithZookeeper;
+use ordalia_zookeeper::ZookeeperBackedTarget;
 
 /// The target file of that name in `targets/systems`, with the files there that its commands need.
 macro_rules! built_in {
@@ -63,7 +63,7 @@ pub fn catalog() -> Catalog {
     let targets = Catalog::default()
         .target::<RaftKv>()
         .target::<Coordination>()
-        .target_with_store::<SensorBarrier>(StoreEntry {
+        .target_with_store::<SensorBarrier>(BackingStoreEntry {
             option: ("sink", "redis"),
             backing: ordalia_external::behind_redis,
         })
@@ -90,7 +90,7 @@ pub fn catalog() -> Catalog {
         .target::<BlockStore>()
         .target::<Chain>()
         .target::<MapReduce>()
-        .with_files(Files {
+        .with_files(TargetFileSupport {
             load: ordalia_external::load,
             template: ordalia_external::TEMPLATE,
             schema: ordalia_external::SCHEMA,
@@ -100,11 +100,11 @@ pub fn catalog() -> Catalog {
     targets.with_built_in_workloads()
 }
 
-const SENSORS_ON_ZOOKEEPER: MixedEntry = MixedEntry {
+const SENSORS_ON_ZOOKEEPER: ExternalEnsembleEntry = ExternalEnsembleEntry {
     target: "sensor-barrier",
     system: "zookeeper",
-    servers: WithZookeeper::SERVERS,
-    installed: |own, settings| Ok(Box::new(WithZookeeper::installed(own, settings)?)),
+    servers: ZookeeperBackedTarget::SERVERS,
+    installed: |own, settings| Ok(Box::new(ZookeeperBackedTarget::installed(own, settings)?)),
     absent_bugs: ordalia_sensor_barrier::bugs::SERVICE,
     absent_options: ordalia_coordination::options::INFO,
     kept: &[("reads", &["read-index", "local"])],

@@ -7,7 +7,7 @@ use std::fs::File;
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr};
 
-use ordalia_nemesis::{LinkState, Shaped};
+use ordalia_nemesis::{LinkState, ShaperStats};
 use serde::{Deserialize, Serialize};
 
 use crate::Host;
@@ -26,7 +26,7 @@ pub struct LinkCounts {
     /// The packets that were dropped or rejected.
     pub dropped: u64,
     /// The packets that other faults have affected.
-    pub shaped: Shaped,
+    pub shaped: ShaperStats,
     /// The bytes that the link's [`Relay`] has delivered to its upstream.
     pub bytes: u64,
     /// The number of newlines that the link's relay has delivered.

@@ -48,7 +48,7 @@ pub use control::{Control, LinkCounts, Relay};
 pub use engine::{Engine, Event, copy_directory, copy_new_lines};
 pub use failure::{CodeLocation, Failure, Guest};
 pub use inputs::Inputs;
-pub use protocol::{Ending, GUEST_DIRECTORY, GUEST_OUTPUT, Host, Settings, Summary};
+pub use protocol::{GUEST_DIRECTORY, GUEST_OUTPUT, Host, Settings, Summary, TerminationReason};
 pub use records::{FileWrite, Output, Records, Transmission};
 pub use time::next_start_date_s;
 

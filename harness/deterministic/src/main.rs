@@ -10,7 +10,7 @@ use std::process::{Command, ExitCode};
 use std::time::Duration;
 use std::{env, process};
 
-use ordalia_deterministic::{Ending, Engine, Event, GUEST_OUTPUT, Settings};
+use ordalia_deterministic::{Engine, Event, GUEST_OUTPUT, Settings, TerminationReason};
 
 fn main() -> Result<ExitCode, Box<dyn Error>> {
     let arguments = Vec::from_iter(env::args().skip(1));
@@ -60,8 +60,8 @@ fn run(settings: &mut Settings) -> Result<ExitCode, Box<dyn Error>> {
         summary.digest
     )?;
     match summary.ending {
-        Ending::Exited(status) => Ok(ExitCode::from(status as u8)),
-        Ending::Stopped => Ok(ExitCode::SUCCESS),
-        Ending::Failed(failure) => Err(failure.to_string().into()),
+        TerminationReason::Exited(status) => Ok(ExitCode::from(status as u8)),
+        TerminationReason::Stopped => Ok(ExitCode::SUCCESS),
+        TerminationReason::Failed(failure) => Err(failure.to_string().into()),
     }
 }

@@ -68,9 +68,11 @@ pub struct Settings {
 
 impl Settings {
     /// Adds a breakpoint if a run has ended in a new polling loop. Returns true if the run should then be restarted.
-    pub fn learn(&mut self, ending: &Ending) -> bool {
+    pub fn learn(&mut self, ending: &TerminationReason) -> bool {
         const MAX_BREAKPOINTS: usize = 16;
-        let Ending::Failed(Failure::Spins { breakpoint: Some(location), .. }) = ending else { return false };
+        let TerminationReason::Failed(Failure::Spins { breakpoint: Some(location), .. }) = ending else {
+            return false;
+        };
         let is_new = self.breakpoints.len() < MAX_BREAKPOINTS && !self.breakpoints.contains(location);
         if is_new {
             self.breakpoints.push(CodeLocation::clone(location));
@@ -81,7 +83,7 @@ impl Settings {
 
 /// How a run ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Ending {
+pub enum TerminationReason {
     /// The first guest exited with this status. If it was killed by a signal, the status is 128 plus the
     /// signal number.
     Exited(i32),
@@ -95,7 +97,7 @@ pub enum Ending {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Summary {
     /// How the run ended.
-    pub ending: Ending,
+    pub ending: TerminationReason,
     /// The number of system calls that the engine handled.
     pub calls: u64,
     /// A hash of all handled system calls, covering their times, threads and results, and the bytes written
@@ -118,7 +120,7 @@ pub struct Summary {
 impl Summary {
     /// The summary of a run of which nothing else is known.
     pub(crate) fn failed(failure: Failure) -> Self {
-        let ending = Ending::Failed(failure);
+        let ending = TerminationReason::Failed(failure);
         Self {
             ending,
             calls: 0,

@@ -14,7 +14,9 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 use std::{env, fs};
 
-use ordalia_deterministic::{Ending, Engine, Event, Failure, GUEST_OUTPUT, Host, Records, Settings, Summary};
+use ordalia_deterministic::{
+    Engine, Event, Failure, GUEST_OUTPUT, Host, Records, Settings, Summary, TerminationReason,
+};
 use ordalia_tiers::needs;
 use tempfile::TempDir;
 
@@ -66,7 +68,7 @@ impl Run {
 
     fn failure(&self) -> Failure {
         match self.finish() {
-            (Summary { ending: Ending::Failed(failure), .. }, _) => failure,
+            (Summary { ending: TerminationReason::Failed(failure), .. }, _) => failure,
             (summary, output) => panic!("{:?}: {output}", summary.ending),
         }
     }
@@ -116,7 +118,7 @@ fn assert_conforms(program: &str) {
             assert_eq!(found, expected, "the engine (left) differs from the kernel; its output:\n{output}");
         }
         assert_eq!(output, expected, "{:?}", summary.ending);
-        assert_eq!(summary.ending, Ending::Exited(0));
+        assert_eq!(summary.ending, TerminationReason::Exited(0));
         let unreached = &cases_of(program) - &run.traced_calls();
         assert!(unreached.is_empty(), "these cases have not reached their handlers: {unreached:?}");
     }
@@ -171,7 +173,7 @@ print(raw.sync(), raw.clone(CLONE_NEWUSER), raw.unshare(0), raw.io_uring_setup()
 fn a_seed_repeats_its_run_and_another_seed_does_not() {
     let mut run = Run::new(&["python3", "race.py"]);
     let first = run.finish();
-    assert_eq!(first.0.ending, Ending::Exited(0), "{}", first.1);
+    assert_eq!(first.0.ending, TerminationReason::Exited(0), "{}", first.1);
     assert_eq!(run.finish(), first);
     run.settings.seed += 1;
     assert_ne!(run.finish().1, first.1);
@@ -204,7 +206,7 @@ fn a_changed_input_is_named_with_the_first_call_that_differs() {
     let mut second = Run::new(&[]);
     let expected_trace = Some(Records(first.records.path()).trace());
     second.settings = Settings { expected_trace, records: second.settings.records, ..first.settings.clone() };
-    assert_eq!(second.finish().0.ending, Ending::Exited(0));
+    assert_eq!(second.finish().0.ending, TerminationReason::Exited(0));
 
     fs::write(&input, "other\n").unwrap();
     assert_eq!(summary.inputs.changes(), [format!("{} has changed", input.display())]);
@@ -240,7 +242,7 @@ fn call_in_library(function: &str) -> (Run, TempDir) {
 fn a_loop_without_progress_lets_other_threads_run() {
     let (run, _directory) = call_in_library("wait_for_thread");
     let first = run.finish();
-    assert_eq!((&first.0.ending, first.1.as_str()), (&Ending::Exited(0), "1\n"));
+    assert_eq!((&first.0.ending, first.1.as_str()), (&TerminationReason::Exited(0), "1\n"));
     assert_eq!(run.finish(), first);
 }
 
@@ -250,7 +252,7 @@ fn a_counting_loop_gets_a_breakpoint_and_then_counts_the_same_in_each_run() {
     let (mut run, _directory) = call_in_library("count_while_waiting");
     assert!(run.settings.learn(&run.finish().0.ending));
     let first = run.finish();
-    assert_eq!(first.0.ending, Ending::Exited(0));
+    assert_eq!(first.0.ending, TerminationReason::Exited(0));
     assert_eq!(run.finish(), first);
 }
 
@@ -379,7 +381,7 @@ fn no_guest_survives_the_death_of_the_controller() {
 fn a_stopped_run_leaves_a_core_file_that_a_debugger_reads() {
     let mut run = Run::new(&["sh", "-c", "ORDALIA_GUEST_HOST=2 sleep 600"]);
     run.settings.stop_at_ns = Some(1_100_000_000_000);
-    assert_eq!(run.finish().0.ending, Ending::Stopped);
+    assert_eq!(run.finish().0.ending, TerminationReason::Stopped);
     let core = fs::read_dir(Records(run.records.path()).cores()).unwrap().next().unwrap().unwrap().path();
     let debugger =
         Command::new("gdb").args(["-batch", "-ex", "backtrace", "/bin/sleep"]).arg(core).output().unwrap();

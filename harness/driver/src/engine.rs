@@ -11,7 +11,7 @@ use ordalia_store::record::{HealInfo, RunInfo};
 /// The operations that every node served before the first fault. No node may reject them at the end, even if
 /// its group allows rejections.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct FollowerService {
+pub struct FollowerCapabilities {
     /// Whether every node served reads.
     pub reads: bool,
     /// Whether every node served every kind of operation in the load.
@@ -58,8 +58,8 @@ pub trait Engine<'a> {
 
     /// Returns the operations that followers were observed to serve. By default, only the group declarations
     /// apply.
-    fn follower_service(&self) -> FollowerService {
-        FollowerService::default()
+    fn follower_service(&self) -> FollowerCapabilities {
+        FollowerCapabilities::default()
     }
 
     /// Returns true if a violation has ended the run, so that no later phase could change the verdict.

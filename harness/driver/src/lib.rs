@@ -24,5 +24,5 @@ mod rotation;
 #[cfg(test)]
 mod testing;
 
-pub use engine::{Engine, FollowerService};
+pub use engine::{Engine, FollowerCapabilities};
 pub use phases::Driver;

@@ -5,7 +5,8 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use ordalia_generator::{
-    Convergence, FinalReads, MAX_COPIES, Probe, SuspendedLoad, TargetedReads, Workload, generators,
+    ConvergenceReads, FinalReads, LivenessProbe, MAX_COPIES, SuspendedLoad, TargetedReads, Workload,
+    generators,
 };
 use ordalia_history::nanos;
 use ordalia_nemesis::Schedule;
@@ -110,7 +111,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
         self.engine.interpreter().begin(self.workload.load(), now_ns);
         if self.engine.info().plan.targeted_reads {
             let reads = TargetedReads::new(Group::for_clients(&self.groups), self.engine.last_known_leader());
-            self.engine.interpreter().aim(reads);
+            self.engine.interpreter().add_targeted_reads(reads);
         }
         self.engine.run_load().await?;
         self.record_phase("load", 0);
@@ -177,7 +178,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
             limit = limit.saturating_add(self.load_duration);
         }
         self.engine.run_operations(limit).await?;
-        self.is_silent = self.engine.interpreter().got_no_answer();
+        self.is_silent = self.engine.interpreter().got_no_response();
 
         self.run_final_reads(only_node).await?;
         self.run_follow_ups(limit).await?;
@@ -191,7 +192,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
         let reads = self.workload.final_reads(self.invoked_in_load);
         let is_read = |node| self.engine.can_run(node) && only_node.is_none_or(|only| only == node);
         let groups = self.serving_groups(self.engine.follower_service().reads);
-        let Some(reads) = Convergence::new(self.workload, reads, &groups, is_read, threads, patience_ns)
+        let Some(reads) = ConvergenceReads::new(self.workload, reads, &groups, is_read, threads, patience_ns)
         else {
             return Ok(());
         };
@@ -202,7 +203,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
         let limit = self.final_reads_limit();
         self.engine.interpreter().begin_final_reads(reads.with_agreement(agreement), now_ns);
         self.engine.run_final_reads(limit).await?;
-        self.is_silent = self.engine.interpreter().got_no_answer();
+        self.is_silent = self.engine.interpreter().got_no_response();
 
         // The record comes from the first round, which reads every node. Later rounds can only add doubts.
         let Some(results) = self.engine.interpreter().end_final_reads() else { return Ok(()) };
@@ -263,7 +264,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
         self.engine.info().followers_served = followers_served;
         let can_run = |node| self.engine.can_run(node);
         let groups = self.serving_groups(followers_served);
-        let Some(probe) = Probe::new(self.workload, load, &groups, can_run, limit_ns) else {
+        let Some(probe) = LivenessProbe::new(self.workload, load, &groups, can_run, limit_ns) else {
             return Ok(());
         };
 

@@ -3,7 +3,9 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use ordalia_generator::{Completion, Generator, Interpreter, Op, Poll, Reply, Routing, Workload, generators};
+use ordalia_generator::{
+    Completion, Generator, Interpreter, InterpreterAction, Op, Reply, Routing, Workload, generators,
+};
 use ordalia_history::verdict::{Availability, Checker};
 use ordalia_history::{Event, OpError, Value};
 use ordalia_nemesis::{Link, Schedule};
@@ -146,18 +148,18 @@ impl Engine<'static> for FakeEngine {
             let poll = self.interpreter.poll(self.now_ns);
             self.now_ns += SECOND_NS;
             match poll {
-                Poll::Invoke(_) if self.mute_leader == Some(self.leader) => {
+                InterpreterAction::Invoke(_) if self.mute_leader == Some(self.leader) => {
                     self.interpreter.complete(
                         self.now_ns,
                         0,
                         Completion::fail(Value::Null, OpError::new("timeout")),
                     );
                 }
-                Poll::Invoke(_) => {
+                InterpreterAction::Invoke(_) => {
                     self.interpreter.complete(self.now_ns, 0, Completion::ok(Value::Null));
                 }
-                Poll::Wait { .. } => {}
-                Poll::Finished => break,
+                InterpreterAction::Wait { .. } => {}
+                InterpreterAction::Finished => break,
             }
         }
         Ok(())

@@ -13,7 +13,7 @@ use std::time::Duration;
 use ordalia_generator::Reply;
 use ordalia_node::NodeId;
 use ordalia_runner::placement::{LaunchSpec, Placement, Site, copy_log};
-use ordalia_runner::target::{NodePlace, TargetError};
+use ordalia_runner::target::{NodeEnvironment, TargetError};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::access::Access;
@@ -79,7 +79,7 @@ pub(crate) type ProbeSender = mpsc::UnboundedSender<ProbeRequest>;
 /// One node of a deployment, with the values of its placeholders.
 #[derive(Clone)]
 pub(crate) struct Member {
-    pub place: NodePlace,
+    pub place: NodeEnvironment,
     pub role: Role,
     pub values: Values,
     pub access: Arc<Access>,
@@ -119,14 +119,14 @@ impl Deployment {
         file: &Arc<Description>,
         common: &Values,
         site: &Site,
-        places: &[NodePlace],
+        places: &[NodeEnvironment],
         placement: Option<Weak<dyn Placement>>,
     ) -> Self {
         let cast = file.cast(places.len() as u16);
         let roles: BTreeMap<NodeId, &Role> =
             cast.iter().flat_map(|(role, nodes)| nodes.iter().map(|node| (*node, *role))).collect();
         let protocol_error = Arc::<OnceLock<String>>::default();
-        let member = |place: &NodePlace| {
+        let member = |place: &NodeEnvironment| {
             let mut member = Member::new(
                 place,
                 roles.get(&place.node).unwrap_or(&&file.roles[0]),
@@ -274,7 +274,7 @@ impl Deployment {
 }
 
 impl Member {
-    fn new(place: &NodePlace, role: &Role, common: &Values, has_peer_port: bool) -> Self {
+    fn new(place: &NodeEnvironment, role: &Role, common: &Values, has_peer_port: bool) -> Self {
         let node = place.node;
         let client = place.listen;
         let listen = shifted(place.listen, has_peer_port.into());

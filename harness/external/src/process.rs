@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use ordalia_node::NodeId;
-use ordalia_runner::placement::{LaunchSpec, Local, Placement, PlacementError};
+use ordalia_runner::placement::{LaunchSpec, LocalPlacement, Placement, PlacementError};
 use ordalia_runner::target::TargetError;
 use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::time::timeout;
@@ -34,7 +34,7 @@ pub(crate) fn in_directory(words: impl IntoIterator<Item = String>, directory: &
 /// A running program on the controller's machine. Dropping it kills it.
 #[derive(Debug)]
 pub(crate) struct Process {
-    local: Local,
+    local: LocalPlacement,
     log_file: PathBuf,
 }
 
@@ -42,7 +42,7 @@ impl Process {
     /// Starts the process and returns it along with its standard input and output. Standard error goes to its
     /// log.
     pub async fn start(spec: LaunchSpec) -> io::Result<(Self, Sender, Receiver)> {
-        let local = Local::new().map_err(io::Error::other)?;
+        let local = LocalPlacement::new().map_err(io::Error::other)?;
         let spec = LaunchSpec { piped: true, ..spec };
         let (_, pipes) = local.start(ONLY, &spec).await.map_err(not_started)?;
         let (input, output) = pipes.ok_or(io::ErrorKind::BrokenPipe)?;

@@ -1,7 +1,7 @@
 //! Requests with known responses, which `ordalia target check` sends before the workload's operations.
 
 use ordalia_node::{Body, ErrorCode, Value};
-use ordalia_runner::target::{Sample, Samples};
+use ordalia_runner::target::{SampleRequest, SampleRequests};
 use serde_json::json;
 
 use crate::file::{Description, Protocol};
@@ -22,16 +22,16 @@ const KEPT: &str = "the data did not survive the kill, so tests with kill faults
 /// The workload never submits a job with such a high number.
 const JOB: u64 = 2_000_000_000;
 
-fn sample(request: &Value, expected: Result<Value, ErrorCode>, remedy: &'static str) -> Sample {
+fn sample(request: &Value, expected: Result<Value, ErrorCode>, remedy: &'static str) -> SampleRequest {
     let expected = expected.map(|answer| Body::new(&answer));
-    Sample { request: Body::new(request), expected, outdated: Vec::new(), is_awaited: false, remedy }
+    SampleRequest { request: Body::new(request), expected, outdated: Vec::new(), is_awaited: false, remedy }
 }
 
-fn succeeds(request: &Value) -> Sample {
+fn succeeds(request: &Value) -> SampleRequest {
     sample(request, Ok(json!({"type": format!("{}_ok", Body::new(request).kind())})), REQUEST)
 }
 
-pub(crate) fn requests(file: &Description, supports: &[&str]) -> Samples {
+pub(crate) fn requests(file: &Description, supports: &[&str]) -> SampleRequests {
     let mut samples = if supports.contains(&"write") { store_samples(supports) } else { other_samples() };
     samples.in_order.push(succeeds(&json!({"type": "txn", "txn": [["r", 1, null]]})));
     samples.in_order.retain(|sample| supports.contains(&sample.request.kind()));
@@ -62,7 +62,7 @@ pub(crate) fn requests(file: &Description, supports: &[&str]) -> Samples {
     samples
 }
 
-fn store_samples(supports: &[&str]) -> Samples {
+fn store_samples(supports: &[&str]) -> SampleRequests {
     let write = |key: &str, value: u64| json!({"type": "write", "key": key, "value": value});
     let cas = |key: &str, from: u64| json!({"type": "cas", "key": key, "from": from, "to": 2});
     let read = |key: &str| json!({"type": "read", "key": key});
@@ -70,12 +70,12 @@ fn store_samples(supports: &[&str]) -> Samples {
         |key, value: u64, remedy| sample(&read(key), Ok(json!({"type": "read_ok", "value": value})), remedy);
     let reads = |value, remedy| holds("k1", value, remedy);
     let is_absent = |key| sample(&read(key), Err(ErrorCode::KeyDoesNotExist), ABSENT);
-    let after = |earlier: &[Sample], sample| Sample {
+    let after = |earlier: &[SampleRequest], sample| SampleRequest {
         outdated: earlier.iter().map(|earlier| earlier.expected.clone()).collect(),
         ..sample
     };
     // Zero, because many programs take it for nothing.
-    let mut samples = Samples {
+    let mut samples = SampleRequests {
         in_order: vec![
             is_absent("k1"),
             succeeds(&write("k1", 0)),
@@ -85,7 +85,7 @@ fn store_samples(supports: &[&str]) -> Samples {
         control: vec![succeeds(&write("k3", 0)), succeeds(&write("k3", 0)), holds("k3", 0, VALUE)],
         update: Some(Body::new(&write("k0", 1))),
         after_restart: Some(holds("kept", 2, KEPT)),
-        ..Samples::default()
+        ..SampleRequests::default()
     };
     if supports.contains(&"cas") {
         let refused = sample(&cas("k1", 7), Err(ErrorCode::PreconditionFailed), MISMATCH);
@@ -121,7 +121,7 @@ fn store_samples(supports: &[&str]) -> Samples {
     samples
 }
 
-fn other_samples() -> Samples {
+fn other_samples() -> SampleRequests {
     /// A system that runs already keeps this lease after the check, so it is far from those that a run grants.
     const LEASE: u64 = 2_000_000_000;
     let requests = [
@@ -150,19 +150,19 @@ fn other_samples() -> Samples {
     ];
     let exists = Ok(json!({"type": "read_lease_ok", "exists": true}));
     let read_lease = sample(&json!({"type": "read_lease", "lease": LEASE}), exists, REQUEST);
-    let mut in_order: Vec<Sample> = requests.iter().map(succeeds).chain([read_lease]).collect();
+    let mut in_order: Vec<SampleRequest> = requests.iter().map(succeeds).chain([read_lease]).collect();
     // A broker may deliver a value only some time after it has acknowledged it.
     for dequeue in in_order.iter_mut().filter(|sample| sample.request.kind() == "dequeue") {
         dequeue.outdated.push(Err(ErrorCode::KeyDoesNotExist));
         dequeue.is_awaited = true;
     }
     let effects = |values: &[u64]| Ok(Body::new(&json!({"type": "effects_ok", "values": values})));
-    in_order.push(Sample {
+    in_order.push(SampleRequest {
         request: Body::new(&json!({"type": "effects", "key": "k1"})),
         expected: effects(&[JOB]),
         outdated: vec![effects(&[])],
         is_awaited: true,
         remedy: EFFECTS,
     });
-    Samples { in_order, ..Samples::default() }
+    SampleRequests { in_order, ..SampleRequests::default() }
 }

@@ -7,7 +7,7 @@ use std::{fmt, io};
 
 use ordalia_node::{ExternalService, ServiceReply, Value};
 use ordalia_runner::placement::{LaunchSpec, PortBlock, installed_program};
-use ordalia_runner::target::Async;
+use ordalia_runner::target::BoxedFuture;
 
 use crate::clients::plain;
 use crate::process::Process;
@@ -31,7 +31,7 @@ struct Sink {
 pub fn behind_redis(
     front: Box<dyn ExternalService>,
     directory: &Path,
-) -> Async<'_, io::Result<Box<dyn ExternalService>>> {
+) -> BoxedFuture<'_, io::Result<Box<dyn ExternalService>>> {
     Box::pin(async move {
         let missing = || {
             io::Error::other(

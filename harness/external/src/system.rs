@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ordalia_node::{Declaration, DeclaredOption, OptionInfo, SizeError};
+use ordalia_node::{DeclaredOption, OptionInfo, SizeError, TargetDeclaration};
 use ordalia_runner::placement::installed_program;
-use ordalia_runner::target::{Samples, System, Target, TargetError};
+use ordalia_runner::target::{SampleRequests, System, Target, TargetError};
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{Fingerprint, Programs};
 
@@ -53,7 +53,7 @@ pub(crate) struct Described {
     /// A built-in target's supporting files. If there are any, they are unpacked into a per-target directory
     /// that replaces `directory`.
     pub beside: &'static [(&'static str, &'static str)],
-    pub info: Declaration,
+    pub info: TargetDeclaration,
     /// The description with the default value of each option.
     default_description: Description,
     defaults: TestPlan,
@@ -111,7 +111,7 @@ impl Described {
             (None, None) => Some(NETWORK.into()),
             (compose, _) => compose.as_ref().map(|_| ENGINE.into()),
         };
-        let info = Declaration {
+        let info = TargetDeclaration {
             name: default_description.name.as_deref().unwrap_or(name).to_owned(),
             about: default_description.about.clone().unwrap_or_default(),
             supports,
@@ -125,7 +125,7 @@ impl Described {
 
 /// Returns the `[defaults]` table, adding a node count and, if one fits, a workload. `directory` contains the
 /// file.
-fn defaults(file: &Description, info: &Declaration, directory: &Path) -> TestPlan {
+fn defaults(file: &Description, info: &TargetDeclaration, directory: &Path) -> TestPlan {
     let given = &file.defaults.0;
     let (counted, has_rest) = file.counted();
     let is_supported = |request: &&str| info.supports.iter().any(|kind| kind == request);
@@ -140,7 +140,7 @@ fn defaults(file: &Description, info: &Declaration, directory: &Path) -> TestPla
 }
 
 impl System for Described {
-    fn info(&self) -> &Declaration {
+    fn info(&self) -> &TargetDeclaration {
         &self.info
     }
 
@@ -207,7 +207,7 @@ impl System for Described {
         crate::fingerprint::add(self, plan, fingerprint);
     }
 
-    fn samples(&self) -> Samples {
+    fn samples(&self) -> SampleRequests {
         crate::samples::requests(
             &self.default_description,
             &self.info.supports.iter().map(String::as_str).collect::<Vec<_>>(),

@@ -24,7 +24,7 @@ use ordalia_history::{Event, EventType, Process, Value};
 use ordalia_node::{Group, NodeId};
 
 use crate::probe::{MAX_NODES, is_from_node};
-use crate::{Agreement, Backlog, Context, Generator, Next, Op, Thread, Workload};
+use crate::{Context, FinalReadBacklog, Generator, NextOp, Op, ReplicaAgreement, Thread, Workload};
 
 /// Each read goes to all nodes, unless there are more nodes than this and more than [`MAX_READS`] reads in total.
 pub const MAX_COPIES: usize = 9;
@@ -39,7 +39,7 @@ const MAX_FLAPPING_STATES: usize = 8;
 /// One final read at one node.
 #[derive(Debug, Default)]
 struct Slot {
-    /// The position of the node in [`Convergence::nodes`].
+    /// The position of the node in [`ConvergenceReads::nodes`].
     node: usize,
     /// The operation to send instead of the original read, once that has been continued.
     continued: Option<Box<Op>>,
@@ -78,9 +78,9 @@ impl Status {
 
 /// A workload's final reads on each serving node. Run them with
 /// [`Interpreter::begin_final_reads`](crate::Interpreter::begin_final_reads).
-pub struct Convergence<'w> {
+pub struct ConvergenceReads<'w> {
     workload: &'w dyn Workload,
-    agreement: Agreement,
+    agreement: ReplicaAgreement,
     patience_ns: u64,
     reads: Vec<Op>,
     /// The number of nodes that get each read.
@@ -97,7 +97,7 @@ pub struct Convergence<'w> {
     is_finished: bool,
 }
 
-impl<'w> Convergence<'w> {
+impl<'w> ConvergenceReads<'w> {
     /// Prepares `reads` for the client-facing nodes selected by `is_read`. `threads` is the number of client
     /// threads, and `patience_ns` is the maximum time to wait without progress. Returns `None` if there are
     /// no reads or no nodes.
@@ -129,7 +129,7 @@ impl<'w> Convergence<'w> {
         }
         Some(Self {
             workload,
-            agreement: Agreement::Ignored,
+            agreement: ReplicaAgreement::Ignored,
             patience_ns,
             unserved: reads.len(),
             reads,
@@ -144,7 +144,7 @@ impl<'w> Convergence<'w> {
 
     /// Sets whether the nodes must agree. By default their results are not compared.
     #[must_use]
-    pub fn with_agreement(self, agreement: Agreement) -> Self {
+    pub fn with_agreement(self, agreement: ReplicaAgreement) -> Self {
         Self { agreement, ..self }
     }
 
@@ -231,8 +231,8 @@ impl<'w> Convergence<'w> {
     }
 
     fn note_result(&mut self, slot: usize, result: &Value, now_ns: u64) {
-        let Backlog { missing, next, state } = self.workload.backlog(self.op(slot), result);
-        let is_compared = self.agreement != Agreement::Ignored && next.is_none();
+        let FinalReadBacklog { missing, next, state } = self.workload.backlog(self.op(slot), result);
+        let is_compared = self.agreement != ReplicaAgreement::Ignored && next.is_none();
         let state = is_compared.then(|| hash(state.as_ref().unwrap_or(result)));
         let is_first = self.slots[slot].least_missing.is_none();
         let has_progress = self.slots[slot].note_result(missing, state);
@@ -298,7 +298,7 @@ impl<'w> Convergence<'w> {
             }
         }
         let was_cut_off = !self.is_finished && nodes.iter().any(|node| node.behind + node.unread > 0);
-        let is_judged = self.agreement == Agreement::Required && self.is_finished;
+        let is_judged = self.agreement == ReplicaAgreement::Required && self.is_finished;
         FinalReadResults { divergence: if is_judged { self.divergence() } else { None }, nodes, was_cut_off }
     }
 
@@ -358,8 +358,8 @@ fn describe(read: &Op) -> String {
     }
 }
 
-impl Generator for Convergence<'_> {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+impl Generator for ConvergenceReads<'_> {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         let mut is_finished = self.open.is_empty();
         let mut until: Option<u64> = None;
         for node in 0..self.nodes.len() {
@@ -370,7 +370,7 @@ impl Generator for Convergence<'_> {
                 if let Some(slot) = self.take_slot(node) {
                     self.open.insert(thread, slot);
                     self.nodes[node].open += 1;
-                    return Next::Op { op: self.op(slot).clone(), thread, intended: context.time };
+                    return NextOp::Op { op: self.op(slot).clone(), thread, intended: context.time };
                 }
                 readiness = self.advance(node, context.time);
             }
@@ -380,7 +380,7 @@ impl Generator for Convergence<'_> {
             }
         }
         self.is_finished = is_finished;
-        if is_finished { Next::Done } else { Next::Pending { until } }
+        if is_finished { NextOp::Done } else { NextOp::Pending { until } }
     }
 
     fn update(&mut self, context: &Context<'_>, event: &Event) {
@@ -395,7 +395,7 @@ impl Generator for Convergence<'_> {
         // A refusal can say that a key is absent, but an aborted transaction shows nothing.
         if event.kind == EventType::Ok {
             self.note_result(slot, &event.value, context.time);
-        } else if event.is_answer() && event.f != "txn" {
+        } else if event.is_response() && event.f != "txn" {
             self.note_result(slot, &Value::Null, context.time);
         } else {
             self.note_failure(slot, event, context.time);

@@ -29,7 +29,7 @@ pub struct Context<'a> {
 
 /// The result of [`Generator::next`].
 #[derive(Clone, Debug, PartialEq)]
-pub enum Next {
+pub enum NextOp {
     /// Invoke this operation now.
     Op {
         /// The operation to invoke.
@@ -56,7 +56,7 @@ pub enum Next {
 /// from the seed alone. Timing affects only when an operation runs, and on which thread.
 pub trait Generator: Send {
     /// Returns the next operation.
-    fn next(&mut self, context: &Context<'_>) -> Next;
+    fn next(&mut self, context: &Context<'_>) -> NextOp;
 
     /// Notifies the generator that an operation was invoked or completed. A generator receives only its own
     /// invocations, immediately after returning the operation. It may also receive other generators'
@@ -67,7 +67,7 @@ pub trait Generator: Send {
 }
 
 impl Generator for Box<dyn Generator + '_> {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         (**self).next(context)
     }
 

@@ -6,17 +6,18 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_history::verdict::{FinalReadResults, Probed, operation_kind};
+use ordalia_history::verdict::{FinalReadResults, ProbeResults, operation_kind};
 use ordalia_history::{Event, EventType, Process, Value};
 use ordalia_node::NodeId;
 
 use crate::{
-    Completion, Context, Convergence, FinalReads, Generator, Next, Op, Probe, TargetedReads, Thread,
+    Completion, Context, ConvergenceReads, FinalReads, Generator, LivenessProbe, NextOp, Op, TargetedReads,
+    Thread,
 };
 
 /// The driver's next action.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Poll {
+pub enum InterpreterAction {
     /// Record and execute this invocation.
     Invoke(Box<Invocation>),
     /// Wait until an operation completes, or until the given time on the driver's clock, whichever is first.
@@ -53,7 +54,7 @@ pub(crate) struct InvokedKind {
     pub thread: Thread,
 }
 
-/// A finished load phase that a [`Probe`] can resume.
+/// A finished load phase that a [`LivenessProbe`] can resume.
 pub struct SuspendedLoad<'g> {
     pub(crate) generator: Box<dyn Generator + 'g>,
     /// The time on the generator's clock, in nanoseconds.
@@ -64,8 +65,8 @@ pub struct SuspendedLoad<'g> {
 /// Where the operations of a phase come from.
 enum Source<'g> {
     Workload(Box<dyn Generator + 'g>),
-    FinalReads(Box<Convergence<'g>>),
-    Probe(Box<Probe<'g>>),
+    FinalReads(Box<ConvergenceReads<'g>>),
+    Probe(Box<LivenessProbe<'g>>),
 }
 
 impl Source<'_> {
@@ -133,7 +134,7 @@ impl<'g> Interpreter<'g> {
     }
 
     /// Starts the final reads. The driver sends each read to the node specified in its invocation.
-    pub fn begin_final_reads(&mut self, reads: Convergence<'g>, now_ns: u64) {
+    pub fn begin_final_reads(&mut self, reads: ConvergenceReads<'g>, now_ns: u64) {
         self.begin_with(Source::FinalReads(Box::new(reads)), now_ns);
     }
 
@@ -151,7 +152,7 @@ impl<'g> Interpreter<'g> {
 
     /// Starts the probe phase. The driver sends each operation to the node specified in its invocation, but
     /// does not record it.
-    pub fn begin_probe(&mut self, probe: Probe<'g>, now_ns: u64) {
+    pub fn begin_probe(&mut self, probe: LivenessProbe<'g>, now_ns: u64) {
         self.begin_with(Source::Probe(Box::new(probe)), now_ns);
     }
 
@@ -165,7 +166,7 @@ impl<'g> Interpreter<'g> {
     }
 
     /// Adds targeted reads to the current phase.
-    pub fn aim(&mut self, reads: TargetedReads) {
+    pub fn add_targeted_reads(&mut self, reads: TargetedReads) {
         self.aim = Some(reads);
     }
 
@@ -195,13 +196,13 @@ impl<'g> Interpreter<'g> {
 
     /// Takes the results of the completed probe. Returns `None` if the last phase was not the probe, or if
     /// there was nothing to probe.
-    pub fn end_probe(&mut self) -> Option<Probed> {
+    pub fn end_probe(&mut self) -> Option<ProbeResults> {
         let Source::Probe(probe) = self.source.take()? else { return None };
         probe.into_results()
     }
 
     /// Returns true if the last phase invoked operations but received no responses.
-    pub fn got_no_answer(&self) -> bool {
+    pub fn got_no_response(&self) -> bool {
         !self.kinds.is_empty() && !self.was_answered
     }
 
@@ -211,8 +212,8 @@ impl<'g> Interpreter<'g> {
     }
 
     /// Returns what the driver must do at `now_ns` on its clock. Call this again until it returns something other than
-    /// [`Poll::Invoke`].
-    pub fn poll(&mut self, now_ns: u64) -> Poll {
+    /// [`InterpreterAction::Invoke`].
+    pub fn poll(&mut self, now_ns: u64) -> InterpreterAction {
         let time = now_ns.saturating_sub(self.phase_start);
         let threads = self.threads.len();
         if self.is_over {
@@ -221,7 +222,7 @@ impl<'g> Interpreter<'g> {
         let Some(source) = &mut self.source else { return self.drain() };
 
         // Nothing can be invoked until a thread is free.
-        let Some(&last_free) = self.free.last() else { return Poll::Wait { until: None } };
+        let Some(&last_free) = self.free.last() else { return InterpreterAction::Wait { until: None } };
 
         // Targeted reads take priority over generated operations. They use the last free thread, because many
         // generators prefer the first.
@@ -230,16 +231,16 @@ impl<'g> Interpreter<'g> {
         {
             let mut invocation = self.open(read, last_free, time);
             invocation.node = Some(node);
-            return Poll::Invoke(Box::new(invocation));
+            return InterpreterAction::Invoke(Box::new(invocation));
         }
 
         match source.generator().next(&Context { time, free: &self.free, threads }) {
-            Next::Op { op, thread, intended } => self.invoke(op, thread, intended, time),
-            Next::Pending { until } => {
+            NextOp::Op { op, thread, intended } => self.invoke(op, thread, intended, time),
+            NextOp::Pending { until } => {
                 // The generator counts from the start of the phase, so convert its time to the clock of the driver.
-                Poll::Wait { until: until.map(|ns| ns.saturating_add(self.phase_start)) }
+                InterpreterAction::Wait { until: until.map(|ns| ns.saturating_add(self.phase_start)) }
             }
-            Next::Done => {
+            NextOp::Done => {
                 self.finish();
                 self.drain()
             }
@@ -272,7 +273,7 @@ impl<'g> Interpreter<'g> {
         if let Some(reads) = &mut self.reads {
             reads.note(&op, kind);
         }
-        self.was_answered |= event.is_answer();
+        self.was_answered |= event.is_response();
         if let Some(Source::Probe(probe)) = &mut self.source {
             probe.count(now_ns.saturating_sub(self.phase_start), thread, &event);
         }
@@ -281,8 +282,12 @@ impl<'g> Interpreter<'g> {
     }
 
     /// Tells the driver to wait while any operation is open, and then that the phase is finished.
-    fn drain(&self) -> Poll {
-        if self.free.len() == self.threads.len() { Poll::Finished } else { Poll::Wait { until: None } }
+    fn drain(&self) -> InterpreterAction {
+        if self.free.len() == self.threads.len() {
+            InterpreterAction::Finished
+        } else {
+            InterpreterAction::Wait { until: None }
+        }
     }
 
     /// Gives an operation to a free thread. `intended` is the time at which it was due, counted from the start of the phase.
@@ -296,7 +301,7 @@ impl<'g> Interpreter<'g> {
     }
 
     /// Invokes an operation of the generator. `intended` and `time` count from the start of the phase.
-    fn invoke(&mut self, op: Op, thread: Thread, intended: u64, time: u64) -> Poll {
+    fn invoke(&mut self, op: Op, thread: Thread, intended: u64, time: u64) -> InterpreterAction {
         // The final reads and the probe choose their own nodes. For all other operations the routing chooses.
         let (node, is_guest) = match &self.source {
             Some(Source::FinalReads(reads)) => reads.node_of(thread).unzip(),
@@ -316,7 +321,7 @@ impl<'g> Interpreter<'g> {
         let kind_name = operation_kind(op.f, &op.value);
         let kind = self.kinds.entry(kind_name).or_insert(InvokedKind { f: op.f, thread });
         kind.thread = kind.thread.min(thread);
-        Poll::Invoke(Box::new(Invocation { thread, process, op, event, node }))
+        InterpreterAction::Invoke(Box::new(Invocation { thread, process, op, event, node }))
     }
 
     /// Passes an event to the generator of the phase.
@@ -355,16 +360,16 @@ mod tests {
     struct Writes(u64);
 
     impl Generator for Writes {
-        fn next(&mut self, context: &Context<'_>) -> Next {
+        fn next(&mut self, context: &Context<'_>) -> NextOp {
             self.0 += 1;
             let op = Op { f: "write", key: None, value: self.0.into() };
-            Next::Op { op, thread: context.free[0], intended: context.time }
+            NextOp::Op { op, thread: context.free[0], intended: context.time }
         }
     }
 
-    fn invoked(poll: Poll) -> (Thread, Process) {
+    fn invoked(poll: InterpreterAction) -> (Thread, Process) {
         match poll {
-            Poll::Invoke(invocation) => (invocation.thread, invocation.event.process),
+            InterpreterAction::Invoke(invocation) => (invocation.thread, invocation.event.process),
             other => panic!("expected an invocation, found {other:?}"),
         }
     }
@@ -375,7 +380,7 @@ mod tests {
         interpreter.begin(Box::new(Writes(0)), 100);
         assert_eq!(invoked(interpreter.poll(100)), (0, Process::Client(0)));
         assert_eq!(invoked(interpreter.poll(100)), (1, Process::Client(1)));
-        assert_eq!(interpreter.poll(101), Poll::Wait { until: None });
+        assert_eq!(interpreter.poll(101), InterpreterAction::Wait { until: None });
         let lost = Completion::info(Value::Null, OpError::new("timeout"));
         assert_eq!(interpreter.complete(102, 0, lost).map(|event| event.kind), Some(EventType::Info));
         assert_eq!(invoked(interpreter.poll(103)), (0, Process::Client(2)));
@@ -389,26 +394,26 @@ mod tests {
         let new = NodeId::new(1);
         let mut interpreter = Interpreter::new(2);
         interpreter.begin(Box::new(Writes(0)), 0);
-        interpreter.aim(TargetedReads::new(NodeId::all(2), Some(old)));
+        interpreter.add_targeted_reads(TargetedReads::new(NodeId::all(2), Some(old)));
         let read = Op { f: "read", key: None, value: Value::Null };
         interpreter.targeted_reads().unwrap().note_write(0, &read, Some(new));
-        let Poll::Invoke(first) = interpreter.poll(0) else { panic!("expected an invocation") };
+        let InterpreterAction::Invoke(first) = interpreter.poll(0) else { panic!("expected an invocation") };
         assert_eq!((first.op, first.thread, first.node), (read, 1, Some(old)));
         interpreter.begin(Box::new(Writes(0)), 0);
-        let Poll::Invoke(next) = interpreter.poll(0) else { panic!("expected an invocation") };
+        let InterpreterAction::Invoke(next) = interpreter.poll(0) else { panic!("expected an invocation") };
         assert_eq!((next.op.f, next.node), ("write", None));
     }
 
     #[test]
     fn a_phase_ends_after_the_last_open_operation() {
         let mut interpreter = Interpreter::new(1);
-        assert_eq!(interpreter.poll(0), Poll::Finished);
+        assert_eq!(interpreter.poll(0), InterpreterAction::Finished);
         interpreter.begin(Box::new(Writes(0)), 0);
         invoked(interpreter.poll(0));
         interpreter.finish();
-        assert_eq!(interpreter.poll(1), Poll::Wait { until: None });
+        assert_eq!(interpreter.poll(1), InterpreterAction::Wait { until: None });
         assert!(interpreter.complete(2, 0, Completion::ok(Value::Null)).is_some());
         assert!(interpreter.complete(2, 0, Completion::ok(Value::Null)).is_none());
-        assert_eq!(interpreter.poll(3), Poll::Finished);
+        assert_eq!(interpreter.poll(3), InterpreterAction::Finished);
     }
 }

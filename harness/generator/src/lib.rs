@@ -22,15 +22,15 @@ mod shape;
 mod targeted_reads;
 mod workload;
 
-pub use convergence::{Convergence, MAX_COPIES};
+pub use convergence::{ConvergenceReads, MAX_COPIES};
 pub use final_reads::FinalReads;
-pub use generator::{Context, Generator, Next, Op, Thread};
-pub use interpreter::{Interpreter, Invocation, Poll, SuspendedLoad};
-pub use probe::Probe;
+pub use generator::{Context, Generator, NextOp, Op, Thread};
+pub use interpreter::{Interpreter, InterpreterAction, Invocation, SuspendedLoad};
+pub use probe::LivenessProbe;
 pub use routing::Routing;
 pub use shape::{Bursts, LoadShape, MAX_KEYS, MAX_TXN_LENGTH, MAX_WRITES_PER_KEY, ShapeError};
 pub use targeted_reads::TargetedReads;
 pub use workload::{
-    Agreement, Backlog, Completion, DEFAULT_CLAIM, Reply, Workload, WorkloadInfo, WorkloadSettings,
-    unsupported,
+    Completion, DEFAULT_CLAIM, FinalReadBacklog, ReplicaAgreement, Reply, Workload, WorkloadInfo,
+    WorkloadSettings, unsupported,
 };

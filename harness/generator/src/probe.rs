@@ -9,11 +9,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_history::verdict::{Attempts, Probed, ProbedNode, operation_kind};
+use ordalia_history::verdict::{ProbeAttempts, ProbeResults, ProbedNode, operation_kind};
 use ordalia_history::{Event, EventType, OpError};
 use ordalia_node::{ErrorCode, Group, NodeId};
 
-use crate::{Context, Generator, Next, Op, SuspendedLoad, Thread, Workload};
+use crate::{Context, Generator, NextOp, Op, SuspendedLoad, Thread, Workload};
 
 /// The number of threads that take part. With many of them, operations would fail because they compete.
 const THREADS: usize = 3;
@@ -45,7 +45,7 @@ const PROGRAM_PAUSE_NS: u64 = 1_000_000;
 /// the node.
 #[derive(Debug, Default)]
 struct Visit {
-    /// The position of the node in [`Probe::nodes`].
+    /// The position of the node in [`LivenessProbe::nodes`].
     node: usize,
     operations: u64,
     succeeded: BTreeSet<&'static str>,
@@ -56,7 +56,7 @@ struct Visit {
 
 /// Resumes the load until every node has served every kind of operation, or until progress stalls for the
 /// time limit. Run it with [`Interpreter::begin_probe`](crate::Interpreter::begin_probe).
-pub struct Probe<'w> {
+pub struct LivenessProbe<'w> {
     workload: &'w dyn Workload,
     load: Box<dyn Generator + 'w>,
     /// How far the load's clock is ahead of the probe's. It is advanced to skip pauses in the load.
@@ -69,10 +69,10 @@ pub struct Probe<'w> {
     /// When a kind last succeeded at a node for the first time, and when the last operation was invoked.
     progress_ns: u64,
     invoked_ns: u64,
-    results: Probed,
+    results: ProbeResults,
 }
 
-impl<'w> Probe<'w> {
+impl<'w> LivenessProbe<'w> {
     /// Creates a probe for the client-facing nodes that are able to run. It covers each kind of operation
     /// that the load invoked and that a checker [requires](ordalia_history::verdict::Checker::requires).
     /// Returns `None` if the load invoked nothing, or if the workload has no checkers.
@@ -91,7 +91,7 @@ impl<'w> Probe<'w> {
         let nodes: Vec<NodeId> =
             Group::for_clients(groups).into_iter().filter(|node| can_run(*node)).take(MAX_NODES).collect();
         let unasked = |node: &NodeId| ProbedNode { name: node.to_string(), attempts: BTreeMap::new() };
-        let results = Probed {
+        let results = ProbeResults {
             took_ns: 0,
             kinds: kinds.keys().map(|kind| (*kind).to_owned()).collect(),
             followers_refuse: groups.iter().any(|group| group.takes_clients && group.followers_refuse),
@@ -117,7 +117,7 @@ impl<'w> Probe<'w> {
     }
 
     /// `None` if no kind is required and the load had nothing to ask, as at a rate of 0.
-    pub(crate) fn into_results(self) -> Option<Probed> {
+    pub(crate) fn into_results(self) -> Option<ProbeResults> {
         Some(self.results).filter(|results| !results.kinds.is_empty() || !self.visits.is_empty())
     }
 
@@ -128,7 +128,7 @@ impl<'w> Probe<'w> {
     /// The time at which the probe gives up, unless there is progress before.
     fn deadline_ns(&self) -> u64 {
         let has_failed = |node: &ProbedNode| {
-            let fails = |kind: &String| node.attempts.get(kind).is_some_and(Attempts::always_failed);
+            let fails = |kind: &String| node.attempts.get(kind).is_some_and(ProbeAttempts::always_failed);
             node.total().always_failed() || self.results.kinds.iter().any(fails)
         };
         let factor = if self.unconfirmed().all(has_failed) { 1 } else { OVERTIME };
@@ -137,20 +137,20 @@ impl<'w> Probe<'w> {
 
     /// The next operation of the load for one of these threads, without waiting for its time. If there is none, the result says
     /// when to ask again, on the clock of the probe.
-    fn generate(&mut self, context: &Context<'_>, free: &[Thread]) -> Next {
+    fn generate(&mut self, context: &Context<'_>, free: &[Thread]) -> NextOp {
         let mut is_paused = false;
         for _ in (0..MAX_SKIPS).take_while(|_| !free.is_empty()) {
             let time = context.time.saturating_add(self.ahead_ns);
             let next = self.load.next(&Context { time, free, threads: context.threads });
-            is_paused = matches!(next, Next::Pending { until: Some(_) });
+            is_paused = matches!(next, NextOp::Pending { until: Some(_) });
             match next {
-                Next::Op { .. } | Next::Pending { until: None } => return next,
-                Next::Pending { until: Some(until) } => self.ahead_ns = until.max(time) - context.time,
-                Next::Done if context.free.len() < context.threads => break,
-                Next::Done => (self.load, self.ahead_ns) = (self.workload.load(), 0),
+                NextOp::Op { .. } | NextOp::Pending { until: None } => return next,
+                NextOp::Pending { until: Some(until) } => self.ahead_ns = until.max(time) - context.time,
+                NextOp::Done if context.free.len() < context.threads => break,
+                NextOp::Done => (self.load, self.ahead_ns) = (self.workload.load(), 0),
             }
         }
-        Next::Pending { until: is_paused.then_some(context.time.saturating_add(PROGRAM_PAUSE_NS)) }
+        NextOp::Pending { until: is_paused.then_some(context.time.saturating_add(PROGRAM_PAUSE_NS)) }
     }
 
     /// The next unconfirmed node after this one, of those with the fewest threads.
@@ -201,36 +201,36 @@ pub(crate) fn is_from_node(error: &OpError) -> bool {
     OpError::is_refusal(&error.kind) || unable.iter().any(|code| code.name() == error.kind)
 }
 
-impl Generator for Probe<'_> {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+impl Generator for LivenessProbe<'_> {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         if self.unconfirmed().next().is_none() {
-            return Next::Done;
+            return NextOp::Done;
         }
         let is_idle = context.free.len() == context.threads;
         let deadline_ns = self.deadline_ns();
         if context.time >= deadline_ns {
             // An operation in progress may still succeed.
-            return if is_idle { Next::Done } else { Next::Pending { until: None } };
+            return if is_idle { NextOp::Done } else { NextOp::Pending { until: None } };
         }
         let pause_ns = self.invoked_ns.saturating_sub(self.progress_ns) / PAUSE_DIVISOR;
         let due_ns = self.invoked_ns.saturating_add(pause_ns.clamp(1_000, LONGEST_PAUSE_NS));
         if context.time < due_ns {
-            return Next::Pending { until: Some(due_ns) };
+            return NextOp::Pending { until: Some(due_ns) };
         }
         let free: Vec<Thread> =
             context.free.iter().copied().filter(|free| self.threads.contains(free)).collect();
         let mut next = self.generate(context, &free);
-        if is_idle && !matches!(next, Next::Op { .. }) {
+        if is_idle && !matches!(next, NextOp::Op { .. }) {
             // The load may wait for all of its threads.
             next = self.generate(context, context.free);
         }
-        if is_idle && next == (Next::Pending { until: None }) {
-            return Next::Done;
+        if is_idle && next == (NextOp::Pending { until: None }) {
+            return NextOp::Done;
         }
-        let Next::Op { op, thread, .. } = next else { return next };
+        let NextOp::Op { op, thread, .. } = next else { return next };
         self.route(&op, thread);
         self.invoked_ns = context.time;
-        Next::Op { op, thread, intended: context.time }
+        NextOp::Op { op, thread, intended: context.time }
     }
 
     fn update(&mut self, context: &Context<'_>, event: &Event) {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use ordalia_history::verdict::{Checker, CheckerInfo, ClaimInfo, Criteria};
 use ordalia_history::{EventType, OpError, Value};
-use ordalia_node::{Body, BoxError, ErrorCode, NodeInfo, Refusal, Status};
+use ordalia_node::{Body, BoxError, ErrorCode, ErrorReply, NodeInfo, Status};
 use serde::de::DeserializeOwned;
 
 use crate::{Generator, LoadShape, Op, generators};
@@ -76,9 +76,9 @@ pub fn unsupported<'a>(requires: &'a [impl AsRef<str>], supports: &[impl AsRef<s
 #[derive(Clone, Debug, PartialEq)]
 pub enum Reply {
     /// The system replied.
-    Answer(Body),
+    Response(Body),
     /// The system returned an error.
-    Refused(Refusal),
+    Refused(ErrorReply),
     /// Nothing was sent, so the operation definitely had no effect.
     NotSent(OpError),
     /// No reply arrived, so the outcome is indeterminate.
@@ -87,9 +87,9 @@ pub enum Reply {
 
 impl Reply {
     /// Parses the response as a `T`, if possible.
-    pub fn answer<T: DeserializeOwned>(&self) -> Option<T> {
+    pub fn response<T: DeserializeOwned>(&self) -> Option<T> {
         match self {
-            Reply::Answer(body) => body.read().ok(),
+            Reply::Response(body) => body.read().ok(),
             _ => None,
         }
     }
@@ -104,9 +104,9 @@ impl Reply {
 
     /// Returns true if the system handled the request: it either replied, or returned an error caused by the
     /// request or the data rather than by the node's state.
-    pub fn is_answered(&self) -> bool {
+    pub fn is_handled(&self) -> bool {
         match self {
-            Reply::Answer(_) => true,
+            Reply::Response(_) => true,
             Reply::Refused(refusal) => OpError::is_refusal(refusal.code.name()),
             Reply::NotSent(_) | Reply::Lost(_) => false,
         }
@@ -126,7 +126,7 @@ pub struct Completion {
 
 impl Completion {
     /// The error kind for a response that the workload cannot parse. The error text contains the response.
-    pub const UNEXPECTED_ANSWER: &str = "unexpected-answer";
+    pub const UNEXPECTED_RESPONSE: &str = "unexpected-answer";
 
     /// Creates a completion for an operation that took effect.
     pub fn ok(value: Value) -> Self {
@@ -145,7 +145,7 @@ impl Completion {
 
     /// Creates a completion for an operation with no usable response: `Fail` if the error is definite, and
     /// `Info` otherwise.
-    pub fn unanswered(op: &Op, reply: Reply) -> Self {
+    pub fn without_response(op: &Op, reply: Reply) -> Self {
         let (definite, error) = reason(reply);
         let kind = if definite { EventType::Fail } else { EventType::Info };
         Self { kind, value: op.value.clone(), error: Some(error) }
@@ -161,10 +161,10 @@ impl Completion {
 /// Why there is no valid reply, and whether the operation certainly had no effect.
 fn reason(reply: Reply) -> (bool, OpError) {
     match reply {
-        Reply::Answer(answer) => {
-            (false, OpError::with_text(Completion::UNEXPECTED_ANSWER, answer.to_string()))
+        Reply::Response(answer) => {
+            (false, OpError::with_text(Completion::UNEXPECTED_RESPONSE, answer.to_string()))
         }
-        Reply::Refused(Refusal { code, text }) => (code.is_definite(), refusal_error(code, text)),
+        Reply::Refused(ErrorReply { code, text }) => (code.is_definite(), refusal_error(code, text)),
         Reply::NotSent(error) => (true, error),
         Reply::Lost(error) => (false, error),
     }
@@ -192,7 +192,7 @@ pub trait Workload: Send + Sync {
     }
 
     /// Returns true if every failed final operation is retried. Otherwise only reads are retried.
-    fn repeats_final_operations(&self) -> bool {
+    fn retries_final_operations(&self) -> bool {
         false
     }
 
@@ -243,14 +243,14 @@ pub trait Workload: Send + Sync {
     /// Returns what is still missing from a final read's result. The result is null if the node rejected the
     /// read because of its data, such as an empty queue. A workload whose checkers reject all stale results
     /// has no backlog.
-    fn backlog(&self, _read: &Op, _result: &Value) -> Backlog {
-        Backlog::default()
+    fn backlog(&self, _read: &Op, _result: &Value) -> FinalReadBacklog {
+        FinalReadBacklog::default()
     }
 
     /// Returns whether all nodes must agree on the results of the final reads. `claim` is the selected claim,
     /// or `None` for the default.
-    fn agreement(&self, _claim: Option<&str>) -> Agreement {
-        Agreement::Ignored
+    fn agreement(&self, _claim: Option<&str>) -> ReplicaAgreement {
+        ReplicaAgreement::Ignored
     }
 
     /// Returns operations to run after the final reads, such as writes that distinguish a stale read from a
@@ -310,7 +310,11 @@ impl dyn Workload + '_ {
 
     /// Returns whether a test's final reads must agree. Accepts the same arguments as
     /// [`criteria`](Self::criteria).
-    pub fn agreement_under(&self, claim: Option<&str>, options: &BTreeMap<String, String>) -> Agreement {
+    pub fn agreement_under(
+        &self,
+        claim: Option<&str>,
+        options: &BTreeMap<String, String>,
+    ) -> ReplicaAgreement {
         let Some(chosen) = self.chosen_claim(claim, options) else { return self.agreement(None) };
         let claim = self.claims().into_iter().find(|claim| claim.has_name(&chosen) && !claim.is_default);
         self.agreement(claim.map(|claim| claim.name))
@@ -324,17 +328,17 @@ impl dyn Workload + '_ {
 
 /// The work that remains after a final read returns.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Backlog {
+pub struct FinalReadBacklog {
     /// The amount of acknowledged data missing from the result, in any unit. If nonzero, the read is retried
     /// later. A new minimum counts as progress.
     pub missing: u64,
     /// A follow-up read to send immediately to the same node, such as the next poll of a log.
     pub next: Option<Op>,
-    /// The state that replicas must [agree](Agreement) on, or `None` to compare the result itself.
+    /// The state that replicas must [agree](ReplicaAgreement) on, or `None` to compare the result itself.
     pub state: Option<Value>,
 }
 
-impl Backlog {
+impl FinalReadBacklog {
     /// Creates a backlog for a result that is missing the given amount of acknowledged data.
     pub fn missing(missing: u64) -> Self {
         Self { missing, ..Self::default() }
@@ -343,7 +347,7 @@ impl Backlog {
 
 /// Whether all nodes must eventually return the same result for a final read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Agreement {
+pub enum ReplicaAgreement {
     /// Results are not compared, because they may differ, or because the checkers reject any stale result.
     Ignored,
     /// A read is retried while its results differ, but the checkers decide whether a difference is a

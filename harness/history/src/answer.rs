@@ -33,7 +33,7 @@ impl OpError {
 
 impl Event {
     /// Returns whether this event is a response from the system.
-    pub fn is_answer(&self) -> bool {
+    pub fn is_response(&self) -> bool {
         let refuses = |error: &OpError| OpError::is_refusal(&error.kind);
         match self.kind {
             EventType::Ok => true,
@@ -51,7 +51,7 @@ impl Operation {
     }
 
     /// Returns whether the system responded to the operation with either a success or a rejection.
-    pub fn is_answered(&self) -> bool {
+    pub fn received_response(&self) -> bool {
         self.outcome == Outcome::Ok || self.is_refused()
     }
 }

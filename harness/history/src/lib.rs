@@ -8,7 +8,7 @@
 //! from the `"nemesis"` process, and node events, from processes such as `"node:3"`.
 //!
 //! [`pair`] converts events into [`Operation`]s. [`jsonl`] reads and writes Ordalia's file format, while
-//! [`edn`] and [`porcupine`] read other tools' formats. [`Import`] reads all common formats.
+//! [`edn`] and [`porcupine`] read other tools' formats. [`ImportOptions`] reads all common formats.
 //! [`fault_windows`] finds the intervals during which faults were active.
 //!
 //! This crate is independent of processes, networks, checkers and targets.
@@ -52,19 +52,19 @@ pub use event::{Event, EventType, OpError, nanos};
 pub use fault_effect::FaultEffect;
 pub use faults::{FaultPhase, FaultWindow, FaultWindows, fault_event_value, fault_windows};
 pub use format::Format;
-pub use import::{FIELDS, Import, Streamed, coerce, read, read_auto, read_with, replace_by_nil};
-pub use lines::Lines;
-pub use micro_ops::{MicroOp, MicroOps, MicroVerb, Operand};
+pub use import::{FIELDS, ImportOptions, StreamItem, coerce, read, read_auto, read_with, replace_by_nil};
+pub use lines::LineMap;
+pub use micro_ops::{MicroOp, MicroOpKind, MicroOps, Operand};
 pub use name::Name;
-pub use numbering::{NumberedBy, Numbering};
+pub use numbering::{EventNumbering, NumberingScheme};
 pub use operation::{Operation, Outcome, PairError, pair};
-pub use packed::{Head, Operations, PackedEvents, PackedHistory};
-pub use pairing::{Paired, Pairing};
+pub use packed::{EventHeader, Operations, PackedEvents, PackedHistory};
+pub use pairing::{EventPairer, PairingUpdate};
 pub use process::Process;
 pub use read_error::{ParseError, ReadError, too_large};
-pub use reading::{Dropped, Reading, Setting};
-pub use recorded::Recorded;
+pub use reading::{ImportReport, ImportSetting, RecordDropReason};
+pub use recorded::LoadedHistory;
 pub use serde_json::Value;
 #[cfg(feature = "compression")]
-pub use sink::Sink;
+pub use sink::HistorySink;
 pub use source::{decompress, open};

@@ -19,7 +19,7 @@ pub struct MicroOps(Vec<i64>);
 
 /// What a [`MicroOp`] does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum MicroVerb {
+pub enum MicroOpKind {
     /// `r`: reads a register or a list.
     Read,
     /// `w`: writes a register.
@@ -43,7 +43,7 @@ pub enum Operand<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MicroOp<'a> {
     /// Whether the operation reads, writes or appends.
-    pub verb: MicroVerb,
+    pub verb: MicroOpKind,
     /// The key of the register or list.
     pub key: i64,
     /// What was read or written.
@@ -75,7 +75,7 @@ impl MicroOps {
                 _ => (Operand::List(integers.get(..length as usize)?), length as usize),
             };
             rest = &integers[taken..];
-            let verb = [MicroVerb::Read, MicroVerb::Write, MicroVerb::Append][verb as usize];
+            let verb = [MicroOpKind::Read, MicroOpKind::Write, MicroOpKind::Append][verb as usize];
             Some(MicroOp { verb, key, operand })
         })
     }
@@ -149,9 +149,9 @@ impl<const IS_EDN: bool> Parser<'_, IS_EDN> {
         let names: [&[u8]; 3] =
             if IS_EDN { [b":r", b":w", b":append"] } else { [b"\"r\"", b"\"w\"", b"\"append\""] };
         let verb = match () {
-            () if self.take(names[0]) => MicroVerb::Read,
-            () if self.take(names[1]) => MicroVerb::Write,
-            () => self.take(names[2]).then_some(MicroVerb::Append)?,
+            () if self.take(names[0]) => MicroOpKind::Read,
+            () if self.take(names[1]) => MicroOpKind::Write,
+            () => self.take(names[2]).then_some(MicroOpKind::Append)?,
         };
         if self.closes()? {
             return None;

@@ -8,7 +8,7 @@ use std::collections::HashMap;
 
 use serde_json::{Map, Value};
 
-use crate::{Dropped, Event, EventType, Format, OpError, PackedEvents, Process, Recorded};
+use crate::{Event, EventType, Format, LoadedHistory, OpError, PackedEvents, Process, RecordDropReason};
 
 /// The key of an object, and the name of a register within it if it has several.
 type Register = (Option<Value>, Option<String>);
@@ -80,7 +80,7 @@ fn shows_write(event: &Event, initial: &Value) -> bool {
     }
 }
 
-impl Recorded {
+impl LoadedHistory {
     /// Marks nil reads as indeterminate if the initial value is not nil and there is no evidence that the
     /// register had been written. These reads become `info` with a `value-unknown` error. If `initial` is an
     /// object of registers, they are also removed from transactions. Returns the number of affected reads,
@@ -118,7 +118,7 @@ impl Recorded {
                 written.add(&invocation, None, event.time);
             }
         }
-        self.reading.drop_records(Dropped::NilRead, reads as u64);
+        self.reading.drop_records(RecordDropReason::NilRead, reads as u64);
         reads + steps
     }
 

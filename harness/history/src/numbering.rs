@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::{Lines, Process};
+use crate::{LineMap, Process};
 
-/// The source of the numbers in a [`Numbering`].
+/// The source of the numbers in an [`EventNumbering`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum NumberedBy {
+pub enum NumberingScheme {
     /// The file's `index` field.
     Index,
     /// The 1-based line number.
@@ -18,9 +18,9 @@ pub enum NumberedBy {
 
 /// Maps each history event to its number in the source file, which defaults to the event's index.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Numbering {
+pub struct EventNumbering {
     /// Whether the numbers are indices, line numbers or record positions.
-    pub by: NumberedBy,
+    pub by: NumberingScheme,
     /// The original names of clients that are not numbered in the file, keyed by their assigned numbers.
     pub names: BTreeMap<u64, String>,
     /// The timestamp in the file that maps to time 0, as a decimal number. `None` if the times were not
@@ -28,10 +28,10 @@ pub struct Numbering {
     pub time_zero: Option<String>,
     /// Whether the file lacks timestamps, in which case each event's position serves as its time.
     pub lacks_times: bool,
-    numbers: Lines,
+    numbers: LineMap,
 }
 
-impl Numbering {
+impl EventNumbering {
     /// Returns the number of the event at `index`. If one record holds a complete operation, both its events
     /// have the same number.
     pub fn number(&self, index: u64) -> u64 {
@@ -57,7 +57,7 @@ impl Numbering {
     /// Returns the numbering for a history made up of the events at the given indices, in that order.
     #[must_use]
     pub fn reordered(&self, indices: impl IntoIterator<Item = u64>) -> Self {
-        let mut numbers = Lines::default();
+        let mut numbers = LineMap::default();
         for (new, old) in (0..).zip(indices) {
             numbers.note(new, self.number(old));
         }
@@ -68,9 +68,9 @@ impl Numbering {
 /// Collects all possible numberings while a file is read.
 #[derive(Default)]
 pub(crate) struct Numbers {
-    indices: Lines,
-    lines: Lines,
-    positions: Lines,
+    indices: LineMap,
+    lines: LineMap,
+    positions: LineMap,
     events: u64,
     pub records: u64,
     /// The index and the line of the last record.
@@ -106,15 +106,15 @@ impl Numbers {
     }
 
     /// The first numbering that tells all records apart.
-    pub fn finish(self) -> Numbering {
+    pub fn finish(self) -> EventNumbering {
         let (by, numbers) = if !self.lacks_index && self.has_distinct_indices() {
-            (NumberedBy::Index, self.indices)
+            (NumberingScheme::Index, self.indices)
         } else if self.shares_line {
-            (NumberedBy::Position, self.positions)
+            (NumberingScheme::Position, self.positions)
         } else {
-            (NumberedBy::Line, self.lines)
+            (NumberingScheme::Line, self.lines)
         };
-        Numbering { by, numbers, ..Numbering::default() }
+        EventNumbering { by, numbers, ..EventNumbering::default() }
     }
 
     fn has_distinct_indices(&self) -> bool {

@@ -4,7 +4,7 @@ use foldhash::HashMap;
 use serde_json::Value;
 use thiserror::Error;
 
-use crate::{Event, EventType, Name, Numbering, OpError, Process};
+use crate::{Event, EventNumbering, EventType, Name, OpError, Process};
 
 /// The outcome of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -150,7 +150,7 @@ impl PairError {
 
     /// Returns the error with its events renumbered to match the source file.
     #[must_use]
-    pub fn renumbered(mut self, numbering: &Numbering) -> Self {
+    pub fn renumbered(mut self, numbering: &EventNumbering) -> Self {
         let (index, open) = match &mut self {
             PairError::AlreadyOpen { index, open, .. } | PairError::OtherOperation { index, open, .. } => {
                 (index, Some(open))

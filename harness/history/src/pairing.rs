@@ -9,7 +9,7 @@ use crate::{Event, EventType, Operation, PairError, Process};
 /// matches its position in the result of [`pair`](crate::pair).
 #[derive(Debug, PartialEq)]
 #[expect(clippy::large_enum_variant, reason = "a box would cost an allocation for each operation")]
-pub enum Paired<'a> {
+pub enum PairingUpdate<'a> {
     /// The operation at the given position was invoked. Its outcome is not yet known.
     Invoked(usize, &'a Operation),
     /// The operation at the given position completed.
@@ -21,39 +21,39 @@ pub enum Paired<'a> {
 /// An incremental version of [`pair`](crate::pair), for histories that are still growing or too large to fit
 /// in memory.
 #[derive(Debug, Default)]
-pub struct Pairing {
+pub struct EventPairer {
     open: HashMap<Process, (usize, Operation)>,
     invoked: usize,
     previous_ns: u64,
 }
 
-impl Pairing {
+impl EventPairer {
     /// Adds the next event.
     ///
     /// # Errors
     /// Fails if the event is inconsistent with earlier events; see [`PairError`].
-    pub fn push(&mut self, event: &Event) -> Result<Paired<'_>, PairError> {
+    pub fn push(&mut self, event: &Event) -> Result<PairingUpdate<'_>, PairError> {
         let Event { index, time, process, .. } = *event;
         if time < self.previous_ns {
             return Err(PairError::TimeBackwards { index, time, previous: self.previous_ns });
         }
         self.previous_ns = time;
         if process == Process::Nemesis {
-            return Ok(Paired::Nemesis);
+            return Ok(PairingUpdate::Nemesis);
         }
         let f = || event.f.clone();
         if event.kind != EventType::Invoke {
             let nothing_open = || PairError::NothingOpen { index, process, f: f() };
             let (at, mut operation) = self.open.remove(&process).ok_or_else(nothing_open)?;
             complete(&mut operation, event)?;
-            return Ok(Paired::Completed(at, operation));
+            return Ok(PairingUpdate::Completed(at, operation));
         }
         if let Some((_, open)) = self.open.get(&process) {
             return Err(PairError::AlreadyOpen { index, process, f: f(), open: open.invoke_index });
         }
         let (at, operation) = self.open.entry(process).or_insert((self.invoked, begin(process, event)));
         self.invoked += 1;
-        Ok(Paired::Invoked(*at, operation))
+        Ok(PairingUpdate::Invoked(*at, operation))
     }
 
     /// Finishes the history and returns the operations that never completed, with their positions, in
@@ -73,10 +73,10 @@ mod tests {
     use crate::{Value, pair};
 
     fn one_at_a_time(events: &[Event]) -> Result<Vec<Operation>, PairError> {
-        let mut pairing = Pairing::default();
+        let mut pairing = EventPairer::default();
         let mut operations = Vec::new();
         for event in events {
-            if let Paired::Completed(at, operation) = pairing.push(event)? {
+            if let PairingUpdate::Completed(at, operation) = pairing.push(event)? {
                 operations.push((at, operation));
             }
         }

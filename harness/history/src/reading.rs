@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A report on how a file was imported, so that nothing is dropped silently.
 #[derive(Clone, Debug, Default)]
-pub struct Reading {
+pub struct ImportReport {
     /// The number of records. A record is either an event or a complete operation with both a call and a
     /// return.
     pub records: u64,
@@ -14,9 +14,9 @@ pub struct Reading {
     /// The names of the file's unused fields.
     pub ignored: BTreeSet<String>,
     /// The number of unchecked records, by reason.
-    pub dropped: BTreeMap<Dropped, u64>,
-    /// The [`Import`](crate::Import) settings that had no effect.
-    pub idle: Vec<Setting>,
+    pub dropped: BTreeMap<RecordDropReason, u64>,
+    /// The [`ImportOptions`](crate::ImportOptions) settings that had no effect.
+    pub idle: Vec<ImportSetting>,
     /// The number of operations assumed to be ok because no field specifies their outcome.
     pub assumed_ok: u64,
     /// Whether the operations lack processes, in which case nothing is known about sessions.
@@ -25,9 +25,9 @@ pub struct Reading {
     pub session_candidate: Option<String>,
 }
 
-impl Reading {
+impl ImportReport {
     /// Counts records that are not checked.
-    pub fn drop_records(&mut self, why: Dropped, count: u64) {
+    pub fn drop_records(&mut self, why: RecordDropReason, count: u64) {
         if count > 0 {
             *self.dropped.entry(why).or_default() += count;
         }
@@ -36,7 +36,7 @@ impl Reading {
 
 /// Why a record is not checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Dropped {
+pub enum RecordDropReason {
     /// The record is a truncated last line, left behind when its writer was killed.
     Torn,
     /// The record is a line of Jepsen's table that is not an operation.
@@ -53,19 +53,19 @@ pub enum Dropped {
     NilRead,
 }
 
-/// One setting of an [`Import`](crate::Import).
+/// One setting of an [`ImportOptions`](crate::ImportOptions).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Setting {
-    /// An entry in [`Import::fields`](crate::Import::fields).
+pub enum ImportSetting {
+    /// An entry in [`ImportOptions::fields`](crate::ImportOptions::fields).
     Map(String, String),
-    /// An entry in [`Import::ignored`](crate::Import::ignored).
+    /// An entry in [`ImportOptions::ignored`](crate::ImportOptions::ignored).
     Ignore(String),
-    /// An entry in [`Import::renames`](crate::Import::renames).
+    /// An entry in [`ImportOptions::renames`](crate::ImportOptions::renames).
     Rename(String, String),
-    /// [`Keys::Plain`](crate::edn::Keys::Plain).
+    /// [`KeyEncoding::Plain`](crate::edn::KeyEncoding::Plain).
     PlainKeys,
-    /// [`Import::coerce`](crate::Import::coerce).
+    /// [`ImportOptions::coerce`](crate::ImportOptions::coerce).
     Coerce,
-    /// [`Import::nil`](crate::Import::nil).
+    /// [`ImportOptions::nil`](crate::ImportOptions::nil).
     Nil(String),
 }

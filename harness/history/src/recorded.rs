@@ -2,21 +2,21 @@
 
 use serde_json::Value;
 
-use crate::{Event, Format, Lines, Numbering, Reading};
+use crate::{Event, EventNumbering, Format, ImportReport, LineMap};
 
 /// The content of a history file: its events, and whether its last line is incomplete.
 #[derive(Debug, Default)]
-pub struct Recorded {
+pub struct LoadedHistory {
     /// All complete events, in order.
     pub events: Vec<Event>,
     /// The format of the file.
     pub format: Format,
     /// The events' line numbers, for use in messages.
-    pub lines: Lines,
+    pub lines: LineMap,
     /// The numbers that identify the events in the source file.
-    pub numbering: Numbering,
+    pub numbering: EventNumbering,
     /// The fields that were used and ignored, and the records that were dropped.
-    pub reading: Reading,
+    pub reading: ImportReport,
     /// Whether the last line is incomplete, because the writer was killed while writing it. All complete
     /// events are in `events`. Only for [`Format::Jsonl`].
     pub torn_tail: bool,
@@ -28,7 +28,7 @@ pub struct Recorded {
     pub notices: Vec<String>,
 }
 
-impl Recorded {
+impl LoadedHistory {
     /// Returns the number of events per record: 2 for complete operations, and 1 otherwise.
     pub fn events_per_record(&self) -> u64 {
         1 + u64::from(self.has_whole_operations)

@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io::Write;
 
-use ordalia_node::Asserted;
+use ordalia_node::AssertionEvent;
 use ordalia_node::assertion::{AssertionLine, LOCAL_OUTPUT};
 
 /// The file for a node's assertions. It exists only if the environment names one.
@@ -19,7 +19,7 @@ impl AssertionLog {
             tracing::warn!(path = %path.display(), %error, "cannot record assertions");
         }
         let mut log = Self(file.ok());
-        log.write(points.iter().map(|point| Asserted::declare(point)).collect());
+        log.write(points.iter().map(|point| AssertionEvent::declare(point)).collect());
         log
     }
 
@@ -30,7 +30,7 @@ impl AssertionLog {
 
     /// Writes assertions with one system call, so that they survive a crash of the process. After an error no more are
     /// written, because the node itself does not depend on them.
-    pub(crate) fn write(&mut self, asserted: Vec<Asserted>) {
+    pub(crate) fn write(&mut self, asserted: Vec<AssertionEvent>) {
         if asserted.is_empty() {
             return;
         }

@@ -9,7 +9,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use ordalia_node::wire::{InspectBody, ReplyBody, StatusBody};
-use ordalia_node::{Body, Inspection, NodeId, Refusal};
+use ordalia_node::{Body, ErrorReply, NodeId, ReplicaDump};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use thiserror::Error;
@@ -25,7 +25,7 @@ use crate::network::lines::{LONGEST_LINE, Lines};
 pub enum ClientError {
     /// The node rejected the request. The error code determines whether the error is definite.
     #[error("refused: {0}")]
-    Refused(Refusal),
+    Refused(ErrorReply),
     /// The client could not connect, so nothing was sent. This error is definite.
     #[error("cannot connect: {0}")]
     ConnectFailed(io::Error),
@@ -216,7 +216,7 @@ pub async fn status(address: SocketAddr, within: Duration) -> Result<StatusBody,
 ///
 /// # Errors
 /// Fails if the request times out or the reply is malformed.
-pub async fn inspect(address: SocketAddr, within: Duration) -> Result<Option<Inspection>, ClientError> {
+pub async fn inspect(address: SocketAddr, within: Duration) -> Result<Option<ReplicaDump>, ClientError> {
     let request = Body::new(&serde_json::json!({"type": "inspect"}));
     let reply = WireClient::to_any_node(address, within).await?.call(&request, within).await?;
     let body = reply.read::<InspectBody>().map_err(|error| ClientError::Malformed(error.to_string()))?;
@@ -224,7 +224,7 @@ pub async fn inspect(address: SocketAddr, within: Duration) -> Result<Option<Ins
 }
 
 /// Parses a reply: a result or a refusal.
-fn read_reply(body: &RawValue) -> Result<Result<Body, Refusal>, ClientError> {
+fn read_reply(body: &RawValue) -> Result<Result<Body, ErrorReply>, ClientError> {
     let malformed =
         |error: String| ClientError::Malformed(format!("{} ({error})", excerpt(body.get().as_bytes())));
     let reply: ReplyBody = serde_json::from_str(body.get()).map_err(|error| malformed(error.to_string()))?;

@@ -13,11 +13,11 @@ use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::time::Duration;
 
-use ordalia_node::byzantine::Filter;
+use ordalia_node::byzantine::MessageCorruptor;
 use ordalia_node::process::{Effect, Effects, Input, Payload, Process, Program};
 use ordalia_node::wire::InspectBody;
 use ordalia_node::{
-    Body, Env, HttpCallError, NodeConfig, NodeEvent, NodeId, Refusal, Status, Ticket, Time, Value,
+    Body, Env, ErrorReply, HttpCallError, NodeConfig, NodeEvent, NodeId, Status, Ticket, Time, Value,
 };
 use tokio::task::yield_now;
 use tokio::time::{sleep, timeout};
@@ -63,7 +63,7 @@ pub(crate) enum Outbound {
     /// A message to a peer.
     Send { to: NodeId, message: Payload },
     /// The reply to a request.
-    Reply { ticket: Ticket, result: Result<Body, Refusal> },
+    Reply { ticket: Ticket, result: Result<Body, ErrorReply> },
     /// The reply to a request for the status.
     Status { ticket: Ticket, status: Status, fsyncs: u64 },
     /// An event for the history.
@@ -79,7 +79,7 @@ enum Pending {
 }
 
 /// A process with its storage. `O` takes the outbound effects.
-pub(crate) struct Driver<D, O> {
+pub(crate) struct NodeLoop<D, O> {
     id: NodeId,
     peers: BTreeSet<NodeId>,
     program: &'static dyn Program,
@@ -91,7 +91,7 @@ pub(crate) struct Driver<D, O> {
     assertions: AssertionLog,
     orders: Orders,
     faults: Faults,
-    byzantine: Option<Filter>,
+    byzantine: Option<MessageCorruptor>,
     outlet: O,
     /// Effects before the first persisted record.
     immediate: Vec<Pending>,
@@ -99,7 +99,7 @@ pub(crate) struct Driver<D, O> {
     held: Vec<Pending>,
 }
 
-impl<D: Disk, O: FnMut(Vec<Outbound>) -> Result<(), HostError>> Driver<D, O> {
+impl<D: Disk, O: FnMut(Vec<Outbound>) -> Result<(), HostError>> NodeLoop<D, O> {
     /// Recovers the durable state and starts the node from it.
     pub(crate) fn start(
         program: &'static dyn Program,
@@ -241,7 +241,7 @@ impl<D: Disk, O: FnMut(Vec<Outbound>) -> Result<(), HostError>> Driver<D, O> {
     fn falsify_if_ordered(&mut self) {
         let order = self.orders.current(self.env.now());
         if order != self.byzantine.as_ref().map(|byzantine| byzantine.order) {
-            self.byzantine = order.map(Filter::new);
+            self.byzantine = order.map(MessageCorruptor::new);
         }
         let Some(byzantine) = &mut self.byzantine else { return };
         byzantine.corrupt(self.program, &*self.process, &mut self.env, &mut self.effects);

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use ordalia_node::Time;
-use ordalia_node::byzantine::{ORDER_VARIABLE, Order};
+use ordalia_node::byzantine::{ByzantineDirective, ORDER_VARIABLE};
 
 /// The interval at which the file is read.
 const INTERVAL: Duration = Duration::from_millis(20);
@@ -15,8 +15,8 @@ const INTERVAL: Duration = Duration::from_millis(20);
 pub(crate) struct Orders {
     file: Option<PathBuf>,
     next_read: Time,
-    current: Option<Order>,
-    confirmed: Option<Order>,
+    current: Option<ByzantineDirective>,
+    confirmed: Option<ByzantineDirective>,
 }
 
 impl Orders {
@@ -25,7 +25,7 @@ impl Orders {
         Self { file, next_read: Time::ZERO, current: None, confirmed: None }
     }
 
-    pub(crate) fn current(&mut self, now: Time) -> Option<Order> {
+    pub(crate) fn current(&mut self, now: Time) -> Option<ByzantineDirective> {
         if let Some(file) = &self.file
             && now >= self.next_read
         {
@@ -36,7 +36,7 @@ impl Orders {
     }
 
     /// Creates the file that shows the controller that the node has followed an order.
-    pub(crate) fn confirm(&mut self, order: Order) {
+    pub(crate) fn confirm(&mut self, order: ByzantineDirective) {
         if self.confirmed.replace(order) != Some(order)
             && let Some(file) = &self.file
             && let Err(error) = fs::write(file.with_extension(order.fault.to_string()), "")

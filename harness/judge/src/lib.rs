@@ -20,7 +20,7 @@
 //! overloaded machine or a broken client, and `run/interference.rs` downgrades findings from a run that
 //! suffered outside interference.
 //!
-//! [`judge`] applies all the rules to both real and simulated runs, and a [`Pool`] applies them to a batch.
+//! [`judge`] applies all the rules to both real and simulated runs, and a [`CoveragePool`] applies them to a batch.
 //! Each workload adds [`Stats`] to its own checkers, because only the workload knows what counts as an
 //! observation. An imported history has no run record, so only [`require_observation`] applies to it.
 //!
@@ -32,12 +32,12 @@ mod evidence;
 mod run;
 
 pub use coverage::{
-    BatchVerdict, COVERAGE, Coverage, Entry, Need, Pool, Requirement, RunVerdict, Shortfall, TOO_FEW,
-    is_shortage, may_hide_violation, requirements,
+    BatchVerdict, COVERAGE, Coverage, CoverageEntry, CoveragePool, CoverageShortfall, Requirement,
+    RequirementScope, RunVerdict, TOO_FEW, is_shortage, may_hide_violation, requirements,
 };
 pub use evidence::{Stats, WriteCounts, WriteDetails, judge_opaque_keys, require_observation};
 pub use run::{
-    ASSERTIONS, CLIENTS, ClientExceptions, FailingKinds, FaultLimits, JUDGEMENTS, LIVENESS,
-    REQUIRED_AVAILABILITY, Recorded, STATUS, STORE_FULL, StatusGaps, Suspects, find_shortfall, judge,
-    judge_claim, judge_directory, withdraw_unconverged,
+    ASSERTIONS, CLIENTS, ClientExceptions, FailingOperationTypes, FaultLimitations, JUDGEMENTS, LIVENESS,
+    REQUIRED_AVAILABILITY, RecordedRun, STATUS, STORE_FULL, StatusCheckCaveats, SuspectFaults,
+    find_shortfall, judge, judge_claim, judge_directory, withdraw_unconverged,
 };

@@ -7,12 +7,12 @@ use ordalia_node::NodeId;
 /// The active [`Injection::Leave`](crate::Injection::Leave)s. An injector reconfigures the cluster until its
 /// members are exactly the nodes that are not [absent](Self::absent).
 #[derive(Clone, Debug, Default)]
-pub struct Absences {
+pub struct RemovedMembers {
     /// For each fault, the nodes whose part has not ended, and whether only the first of them is absent.
     faults: BTreeMap<u64, (Vec<NodeId>, bool)>,
 }
 
-impl Absences {
+impl RemovedMembers {
     /// Adds the fault with this number.
     pub fn begin(&mut self, fault: u64, nodes: &[NodeId], one_by_one: bool) {
         if !nodes.is_empty() {
@@ -47,13 +47,13 @@ mod tests {
         numbers.iter().copied().map(NodeId::new).collect()
     }
 
-    fn absent(absences: &Absences) -> Vec<NodeId> {
+    fn absent(absences: &RemovedMembers) -> Vec<NodeId> {
         absences.absent(2).into_iter().collect()
     }
 
     #[test]
     fn a_node_that_joins_replaces_the_next_one() {
-        let mut absences = Absences::default();
+        let mut absences = RemovedMembers::default();
         absences.begin(0, &nodes(&[3, 1]), true);
         assert_eq!(absent(&absences), nodes(&[3]));
         absences.end(0, &nodes(&[3]));
@@ -64,7 +64,7 @@ mod tests {
 
     #[test]
     fn overlapping_faults_add_up_to_the_limit() {
-        let mut absences = Absences::default();
+        let mut absences = RemovedMembers::default();
         absences.begin(0, &nodes(&[2, 3]), false);
         absences.begin(1, &nodes(&[1, 2]), false);
         assert_eq!(absent(&absences), nodes(&[2, 3]));

@@ -9,7 +9,7 @@ use ordalia_node::{Group, NodeId};
 
 use crate::draw::Draw;
 use crate::links::both_ways;
-use crate::{Fault, FaultKind, PartitionShape, Role, ScopeError, Selection, Targets};
+use crate::{Fault, FaultKind, NodeSelection, PartitionShape, Role, Targets, UnsupportedFaultError};
 
 /// The kinds that choose their nodes by rules of their own.
 const NOT_AIMABLE: [FaultKind; 5] = [
@@ -22,23 +22,23 @@ const NOT_AIMABLE: [FaultKind; 5] = [
 
 /// A request to inject one fault kind into one node group.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Aim {
+pub struct GroupFault {
     /// The kind of the faults.
     pub kind: FaultKind,
     /// The name of the group.
     pub group: String,
     /// Which of the group's nodes are affected. If `None`, each fault samples one of the possible selections.
-    pub selection: Option<Selection>,
+    pub selection: Option<NodeSelection>,
 }
 
-impl Aim {
+impl GroupFault {
     /// Parses `KIND:GROUP` or `KIND:GROUP:SELECTION`. `None` if a part of the text names nothing.
     pub(crate) fn parse(text: &str, groups: &[Group]) -> Option<Self> {
         let (kind, rest) = text.split_once(':')?;
         let kind = *FaultKind::ALL.iter().find(|known| known.name() == kind)?;
         let (group, selection) = match rest.split_once(':') {
             Some((group, name)) => {
-                (group, Some(Selection::ALL.into_iter().find(|known| known.name() == name)?))
+                (group, Some(NodeSelection::ALL.into_iter().find(|known| known.name() == name)?))
             }
             None => (rest, None),
         };
@@ -46,11 +46,11 @@ impl Aim {
         Some(Self { kind, group: group.name.clone(), selection })
     }
 
-    /// All texts that [`Aim::parse`] accepts for a kind and that are possible.
+    /// All texts that [`GroupFault::parse`] accepts for a kind and that are possible.
     pub(crate) fn known(kind: FaultKind, groups: &[Group]) -> Vec<String> {
         let mut known = Vec::new();
         for group in groups {
-            for selection in [None].into_iter().chain(Selection::ALL.map(Some)) {
+            for selection in [None].into_iter().chain(NodeSelection::ALL.map(Some)) {
                 let aim = Self { kind, group: group.name.clone(), selection };
                 if aim.check(groups).is_ok() {
                     known.push(aim.to_string());
@@ -61,18 +61,18 @@ impl Aim {
     }
 
     /// Checks that such faults are possible in a cluster with these groups.
-    pub(crate) fn check(&self, groups: &[Group]) -> Result<(), ScopeError> {
-        let refuse = |why| Err(ScopeError::Aim { aim: self.to_string(), why });
+    pub(crate) fn check(&self, groups: &[Group]) -> Result<(), UnsupportedFaultError> {
+        let refuse = |why| Err(UnsupportedFaultError::Aim { aim: self.to_string(), why });
         let has_own_leader = groups.iter().any(|group| group.name == self.group && group.has_own_leader());
         if NOT_AIMABLE.contains(&self.kind) {
             return refuse("this fault kind cannot target a group");
         }
         match self.selection {
-            Some(Selection::Leader) if !has_own_leader => refuse(
+            Some(NodeSelection::Leader) if !has_own_leader => refuse(
                 "this group has no leader of its own; in a target file, its role requires a `leader` \
                  probe",
             ),
-            Some(Selection::Leader) if !self.can_follow_leader() => {
+            Some(NodeSelection::Leader) if !self.can_follow_leader() => {
                 refuse("a partition is the only network fault that can target a leader")
             }
             _ => Ok(()),
@@ -86,23 +86,24 @@ impl Aim {
 
     /// Returns the selections to sample from for this group in a cluster of `cluster_size` nodes. Empty if
     /// none is possible.
-    pub(crate) fn selections(&self, group: &Group, cluster_size: usize) -> Vec<Selection> {
+    pub(crate) fn selections(&self, group: &Group, cluster_size: usize) -> Vec<NodeSelection> {
         let size = group.nodes.len();
-        let is_possible = |selection: &Selection| match selection {
+        let is_possible = |selection: &NodeSelection| match selection {
             // A fault of links needs a node on its other side.
             _ if size == 0 || (self.kind.is_of_links() && cluster_size < 2) => false,
-            Selection::One => true,
-            Selection::Minority | Selection::Majority => size >= 3,
-            Selection::All => size < cluster_size || !self.kind.is_of_links(),
-            Selection::Leader => group.has_own_leader() && self.can_follow_leader(),
+            NodeSelection::One => true,
+            NodeSelection::Minority | NodeSelection::Majority => size >= 3,
+            NodeSelection::All => size < cluster_size || !self.kind.is_of_links(),
+            NodeSelection::Leader => group.has_own_leader() && self.can_follow_leader(),
         };
-        let requested =
-            Selection::ALL.into_iter().filter(|selection| self.selection.is_none_or(|own| own == *selection));
+        let requested = NodeSelection::ALL
+            .into_iter()
+            .filter(|selection| self.selection.is_none_or(|own| own == *selection));
         requested.filter(is_possible).collect()
     }
 }
 
-impl fmt::Display for Aim {
+impl fmt::Display for GroupFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}", self.kind, self.group)?;
         match self.selection {
@@ -113,9 +114,9 @@ impl fmt::Display for Aim {
 }
 
 /// Replaces a generated fault's nodes or links with a selection from a group.
-pub(crate) fn retarget(fault: &mut Fault, group: &Group, selection: Selection, draw: &mut Draw) {
+pub(crate) fn retarget(fault: &mut Fault, group: &Group, selection: NodeSelection, draw: &mut Draw) {
     let targets = match selection {
-        Selection::Leader => Targets::Role(Role::Leader),
+        NodeSelection::Leader => Targets::Role(Role::Leader),
         _ => Targets::Nodes(draw.select(&group.nodes, selection, usize::MAX)),
     };
     // The selection replaces the shape that was sampled.
@@ -155,7 +156,7 @@ pub(crate) fn hit(fault: &mut Fault, targets: Targets, cluster: &[NodeId]) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Profile, Schedule, Scope, Subject, generate_for};
+    use crate::{AllowedFaults, ClusterUnderTest, Profile, Schedule, generate_for};
 
     /// `app` has n1 and n2, `metadata` elects among n3 to n5, and `cache` is n6.
     fn groups() -> Vec<Group> {
@@ -168,12 +169,12 @@ mod tests {
     }
 
     fn parse(faults: &str) -> Result<Profile, String> {
-        Profile::parse_for(faults, &Scope::everything().with_groups(groups()))
+        Profile::parse_for(faults, &AllowedFaults::everything().with_groups(groups()))
             .map_err(|error| error.to_string())
     }
 
     fn schedule(faults: &str) -> Schedule {
-        let subject = Subject { groups: groups(), ..Subject::new(6) };
+        let subject = ClusterUnderTest { groups: groups(), ..ClusterUnderTest::new(6) };
         let schedule = generate_for(1, &subject, 60_000, &parse(faults).unwrap());
         assert!(schedule.faults.len() > 10 && schedule.check().is_ok(), "{faults}: {schedule:?}");
         schedule
@@ -212,8 +213,8 @@ mod tests {
 
     #[test]
     fn every_possible_aim_is_printed_as_it_was_given_and_gives_a_valid_schedule() {
-        let subject = Subject { groups: groups(), ..Subject::new(6) };
-        for name in FaultKind::ALL.iter().flat_map(|kind| Aim::known(*kind, &groups())) {
+        let subject = ClusterUnderTest { groups: groups(), ..ClusterUnderTest::new(6) };
+        for name in FaultKind::ALL.iter().flat_map(|kind| GroupFault::known(*kind, &groups())) {
             let profile = parse(&name).unwrap();
             assert_eq!(profile.to_string(), name);
             assert_eq!(generate_for(1, &subject, 20_000, &profile).check(), Ok(()), "{name}");

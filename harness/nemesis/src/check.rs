@@ -115,7 +115,7 @@ pub enum ValidationError {
         /// The id of the first fault that exceeds the limit.
         id: u64,
         /// The node counts.
-        why: TooMuchDamage,
+        why: CorruptionLimitError,
     },
     /// A fault targets the node that fired its trigger, but has no trigger.
     #[error("fault {id}: expected a trigger, because the fault targets the `trigger` role")]
@@ -131,7 +131,7 @@ pub enum ValidationError {
     "this would leave corrupt data on up to {damaged} of {nodes} nodes; expected at most {most} (a \
      minority, unless the target file sets `damaged_nodes`)"
 )]
-pub struct TooMuchDamage {
+pub struct CorruptionLimitError {
     damaged: usize,
     nodes: u16,
     most: u16,
@@ -326,7 +326,7 @@ pub(crate) fn probability(found: f64) -> Result<(), ParameterError> {
 pub(crate) fn check_damage(
     schedule: &Schedule,
     max_damaged: Option<u16>,
-) -> Result<(), (&TimedFault, TooMuchDamage)> {
+) -> Result<(), (&TimedFault, CorruptionLimitError)> {
     let nodes = schedule.nodes;
     let max_damaged = max_damaged.unwrap_or(schedule.nodes.saturating_sub(1) / 2);
     let mut named = BTreeSet::<NodeId>::new();
@@ -342,7 +342,7 @@ pub(crate) fn check_damage(
         }
         let damaged = (named.len() + roles).min(nodes.into());
         if damaged > max_damaged.into() {
-            return Err((timed, TooMuchDamage { damaged, nodes, most: max_damaged }));
+            return Err((timed, CorruptionLimitError { damaged, nodes, most: max_damaged }));
         }
     }
     Ok(())

@@ -28,7 +28,7 @@ fn named(nodes: &[NodeId]) -> String {
 
 /// The state of the cluster that is needed to describe a fault in words.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Surroundings<'a> {
+pub struct ClusterContext<'a> {
     /// All nodes of the cluster. It may be empty if they are not known.
     pub nodes: &'a [NodeId],
     /// The groups of the nodes. It is empty if all nodes are in one group.
@@ -37,7 +37,7 @@ pub struct Surroundings<'a> {
     pub leader: Option<NodeId>,
 }
 
-impl Surroundings<'_> {
+impl ClusterContext<'_> {
     /// The role of a node. A primary and its replicas change places in a failover, so the names of their groups would mislead.
     fn role_of(&self, node: NodeId) -> Option<&str> {
         let group = self.groups.iter().find(|group| group.nodes.contains(&node))?;
@@ -90,7 +90,7 @@ impl Surroundings<'_> {
     }
 }
 
-fn describe_links(links: &[Link], change: LinkChange, around: &Surroundings<'_>) -> String {
+fn describe_links(links: &[Link], change: LinkChange, around: &ClusterContext<'_>) -> String {
     if let (LinkChange::Cut(_), Some(isolated)) = (change, isolated(links)) {
         return around.star(&isolated);
     }
@@ -120,7 +120,7 @@ fn describe_links(links: &[Link], change: LinkChange, around: &Surroundings<'_>)
 
 impl Injection {
     /// Describes what the fault did: `n1–n5 were killed`, `n3 was cut off from n1 and n2`.
-    pub fn clause(&self, around: &Surroundings<'_>) -> String {
+    pub fn clause(&self, around: &ClusterContext<'_>) -> String {
         match self {
             Injection::Kill(nodes) => around.were(nodes, "killed"),
             Injection::PowerLoss { nodes, .. } => around.were(nodes, "hit by a power loss"),
@@ -155,7 +155,7 @@ mod tests {
     #[test]
     fn a_clause_names_the_nodes() {
         let all = NodeId::all(5);
-        let around = Surroundings { nodes: &all, groups: &[], leader: Some(all[0]) };
+        let around = ClusterContext { nodes: &all, groups: &[], leader: Some(all[0]) };
         assert_eq!(Injection::Kill(all.clone()).clause(&around), "n1–n5 were killed");
         let cut = Fault::cut(&all[2..3], 5).resolve(&Roles::default(), &all).unwrap();
         assert_eq!(cut.clause(&around), "n3 was cut off from n1, n2, n4 and n5");
@@ -178,7 +178,7 @@ mod tests {
             Group::new("cache", vec![all[2]]),
             Group::new("app", all[3..].to_vec()),
         ];
-        let around = Surroundings { nodes: &all, groups: &groups, leader: Some(all[1]) };
+        let around = ClusterContext { nodes: &all, groups: &groups, leader: Some(all[1]) };
         let killed = |nodes: &[NodeId]| Injection::Kill(nodes.to_vec()).clause(&around);
         assert_eq!(killed(&all[2..3]), "n3 (cache) was killed");
         assert_eq!(killed(&all[2..]), "n3 (cache), n4 and n5 (app) were killed");

@@ -1,7 +1,7 @@
 //! The description of a kind of fault. Each kind has a file in `kinds/`.
 
 use ordalia_history::FaultEffect;
-use ordalia_node::{Hazard, NodeId};
+use ordalia_node::{FailureMode, NodeId};
 
 use crate::draw::Draw;
 use crate::{Fault, Injection, Role, Roles};
@@ -17,7 +17,7 @@ pub(crate) struct KindInfo {
     /// What its faults do. The history records this for the checkers, and it decides which injectors support the kind.
     pub effects: &'static [FaultEffect],
     /// The hazards that an algorithm must tolerate to keep its guarantees under this fault.
-    pub hazards: &'static [Hazard],
+    pub hazards: &'static [FailureMode],
     /// Properties that only some kinds have.
     pub traits: &'static [Trait],
     /// The variants that can be requested by name. Empty if there is only one.
@@ -33,7 +33,7 @@ pub(crate) struct KindInfo {
 pub(crate) enum Trait {
     /// Sweeps use this kind only on request.
     OnRequest,
-    /// It is in `all` only for targets that [declare](crate::Support::declared) it.
+    /// It is in `all` only for targets that [declare](crate::FaultCapabilities::declared) it.
     Declared,
 }
 
@@ -79,8 +79,8 @@ pub(crate) struct Weighted {
     pub by_election: bool,
     /// The trigger for which the fault waits, if any.
     pub trigger: Option<&'static str>,
-    /// For a fault that is [aimed](crate::Aim): the position of its group in the subject, and which of its nodes are hit.
-    pub aim: Option<(usize, crate::Selection)>,
+    /// For a fault that is [aimed](crate::GroupFault): the position of its group in the subject, and which of its nodes are hit.
+    pub aim: Option<(usize, crate::NodeSelection)>,
 }
 
 /// A row of the table.

@@ -6,8 +6,8 @@ use ordalia_node::NodeId;
 
 use crate::links::{all_links, both_ways, one_way};
 use crate::rng::Rng;
-use crate::selection::Selection;
-use crate::{CustomKind, Link, Role, Subject, Targets};
+use crate::selection::NodeSelection;
+use crate::{ClusterUnderTest, CustomKind, Link, Role, Targets};
 
 /// In a group larger than this, faults target a few nodes or all.
 const LARGE: usize = 5;
@@ -37,7 +37,7 @@ pub(crate) struct Draw {
 }
 
 impl Draw {
-    pub(crate) fn new(subject: &Subject, rng: Rng) -> Self {
+    pub(crate) fn new(subject: &ClusterUnderTest, rng: Rng) -> Self {
         let groups = subject.members();
         let mut nodes = groups.concat();
         nodes.sort_unstable();
@@ -78,22 +78,22 @@ impl Draw {
     pub(crate) fn damaged_node(&mut self) -> Targets {
         match &self.damaged_nodes {
             Some(nodes) => Targets::Nodes(self.rng.shuffled(nodes).into_iter().take(1).collect()),
-            None if self.rng.one_in(3) => self.targets_in(0, Selection::Leader),
-            None => self.targets_in(0, Selection::One),
+            None if self.rng.one_in(3) => self.targets_in(0, NodeSelection::Leader),
+            None => self.targets_in(0, NodeSelection::One),
         }
     }
 
     /// The leader, one node, or sometimes a minority or all.
     pub(crate) fn some_targets(&mut self) -> Targets {
         let selections = match self.nodes.len() {
-            0..3 => &[Selection::Leader, Selection::One, Selection::All][..],
+            0..3 => &[NodeSelection::Leader, NodeSelection::One, NodeSelection::All][..],
             _ => &[
-                Selection::Leader,
-                Selection::Leader,
-                Selection::One,
-                Selection::One,
-                Selection::Minority,
-                Selection::All,
+                NodeSelection::Leader,
+                NodeSelection::Leader,
+                NodeSelection::One,
+                NodeSelection::One,
+                NodeSelection::Minority,
+                NodeSelection::All,
             ],
         };
         let selection = selections[self.rng.index(selections.len())];
@@ -116,19 +116,19 @@ impl Draw {
     }
 
     /// Samples nodes from any group.
-    pub(crate) fn targets(&mut self, selection: Selection) -> Targets {
+    pub(crate) fn targets(&mut self, selection: NodeSelection) -> Targets {
         // With only one group, no random number is used.
         let group = if self.groups.len() > 1 { self.rng.index(self.groups.len()) } else { 0 };
         self.targets_in(group, selection)
     }
 
     /// Samples nodes from this group. In a leaderless cluster, a random node stands in for the leader.
-    pub(crate) fn targets_in(&mut self, group: usize, selection: Selection) -> Targets {
-        if selection == Selection::Leader && self.has_leader {
+    pub(crate) fn targets_in(&mut self, group: usize, selection: NodeSelection) -> Targets {
+        if selection == NodeSelection::Leader && self.has_leader {
             return Targets::Role(Role::Leader);
         }
         let members = self.groups.get(group).cloned().unwrap_or_default();
-        let is_large = self.groups.len() > 1 && members.len() > LARGE && selection != Selection::All;
+        let is_large = self.groups.len() > 1 && members.len() > LARGE && selection != NodeSelection::All;
         Targets::Nodes(self.select(&members, selection, if is_large { FEW } else { usize::MAX }))
     }
 
@@ -137,12 +137,19 @@ impl Draw {
     ///
     /// A minority has a random size less than half of `members`, but always includes at least one node, even
     /// if there are only one or two.
-    pub(crate) fn select(&mut self, members: &[NodeId], selection: Selection, limit: usize) -> Vec<NodeId> {
+    pub(crate) fn select(
+        &mut self,
+        members: &[NodeId],
+        selection: NodeSelection,
+        limit: usize,
+    ) -> Vec<NodeId> {
         let count = match selection {
-            Selection::One | Selection::Leader => 1,
-            Selection::Minority => self.rng.between(1, (members.len().saturating_sub(1) / 2) as u64) as usize,
-            Selection::Majority => members.len() / 2 + 1,
-            Selection::All => members.len(),
+            NodeSelection::One | NodeSelection::Leader => 1,
+            NodeSelection::Minority => {
+                self.rng.between(1, (members.len().saturating_sub(1) / 2) as u64) as usize
+            }
+            NodeSelection::Majority => members.len() / 2 + 1,
+            NodeSelection::All => members.len(),
         };
         let mut nodes = self.rng.shuffled(members);
         nodes.truncate(count.min(limit));

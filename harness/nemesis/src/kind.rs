@@ -3,7 +3,7 @@
 use std::fmt;
 
 use ordalia_history::FaultEffect;
-use ordalia_node::{Assumptions, Hazard};
+use ordalia_node::{Assumptions, FailureMode};
 
 use crate::FaultKind;
 use crate::definition::Trait;
@@ -70,7 +70,7 @@ impl FaultKind {
 
     /// Returns true if an algorithm with these assumptions tolerates this fault kind.
     pub fn is_within(self, assumptions: &Assumptions) -> bool {
-        self.info().hazards.iter().all(|hazard: &Hazard| assumptions.allow(*hazard))
+        self.info().hazards.iter().all(|hazard: &FailureMode| assumptions.allow(*hazard))
     }
 
     pub(crate) fn has(self, wanted: Trait) -> bool {

@@ -9,7 +9,7 @@
 //! combines the effects of several faults on one link.
 //!
 //! Each fault kind has a file in `kinds/` that defines its name, variants and effects, the assumptions it
-//! violates, and how it is generated, validated and printed. A target's [`Scope`] lists the kinds that it
+//! violates, and how it is generated, validated and printed. A target's [`AllowedFaults`] lists the kinds that it
 //! supports.
 //!
 //! The [`Nemesis`] decides when each fault starts and ends, and produces the fault records. It performs no
@@ -58,32 +58,34 @@ mod variants;
 mod wait;
 mod without_node;
 
-pub use absences::Absences;
-pub use aim::Aim;
-pub use check::{SizeMismatch, TooMuchDamage, ValidationError};
-pub use clause::Surroundings;
+pub use absences::RemovedMembers;
+pub use aim::GroupFault;
+pub use check::{CorruptionLimitError, SizeMismatch, ValidationError};
+pub use clause::ClusterContext;
 pub use cluster_view::{ClusterView, Leader};
 pub use file::ScheduleError;
-pub use generate::{Agenda, NeededTime, generate, generate_for, needed_ms};
+pub use generate::{GuaranteedFaults, RequiredLoadTime, generate, generate_for, needed_ms};
 pub use injector::Injector;
 pub use kinds::*;
 pub use link_state::{LinkState, compose};
 pub use links::{all_links, both_ways, one_way};
-pub use machine::{Alarm, Handle, Input, Nemesis, Next, Polling, Step, Turn};
+pub use machine::{
+    FaultHandle, FaultStartTime, Input, Nemesis, NemesisAction, PollingConfig, Step, WakeReason,
+};
 pub use outcome::Outcome;
-pub use pace::Pace;
+pub use pace::SystemTiming;
 pub use parts::{CutMode, Injection, Link, LinkChange, Role, Roles, Targets};
 pub use presets::Preset;
 pub use profile::{Profile, ProfileError};
 pub use record::FaultRecord;
-pub use request::{FaultRequest, MAX_SUSPECTS, Outage, RequestedFault, Suspect};
+pub use request::{FaultRequest, MAX_SUSPECTS, Outage, PossibleLeader, RequestedFault};
 pub use schedule::{Schedule, TimedFault};
-pub use scope::{Scope, ScopeError};
-pub use selection::Selection;
-pub use shaper::{Release, Shapeable, Shaped, Shaper};
-pub use steps::{Begin, ScriptStep, StepError};
-pub use subject::Subject;
-pub use support::{Support, Versions};
-pub use until::Until;
-pub use variants::Variants;
-pub use wait::{Wait, Waited};
+pub use scope::{AllowedFaults, UnsupportedFaultError};
+pub use selection::NodeSelection;
+pub use shaper::{PacketAction, ShaperPacket, ShaperStats, TrafficShaper};
+pub use steps::{ScriptStep, StepError, StepStart};
+pub use subject::ClusterUnderTest;
+pub use support::{FaultCapabilities, UpgradeSupport};
+pub use until::HealTrigger;
+pub use variants::SupportedFaultVariants;
+pub use wait::{RecoveryWaitOutcome, WaitCondition};

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_node::{Assumptions, CrashLimit, Hazard, NodeId};
+use ordalia_node::{Assumptions, CrashLimit, FailureMode, NodeId};
 
 use crate::{FaultKind, Schedule, Targets, TimedFault};
 
 impl FaultKind {
     /// Whether its faults may end processes.
     pub(crate) fn crashes(self) -> bool {
-        self.info().hazards.contains(&Hazard::Restart)
+        self.info().hazards.contains(&FailureMode::Restart)
     }
 }
 

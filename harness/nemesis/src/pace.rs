@@ -12,7 +12,7 @@ pub(crate) const TABLE_LONGEST_MS: u64 = 3_000;
 /// A system's timing characteristics, in milliseconds. The default matches the systems that the fault tables
 /// were designed for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Pace {
+pub struct SystemTiming {
     /// The time from the start of the load until the first write is acknowledged.
     pub first_write_ms: u64,
     /// The time from losing the leader, or any node, until the others serve without it. `None` if they never
@@ -24,7 +24,7 @@ pub struct Pace {
     pub timeouts_ms: Vec<u64>,
 }
 
-impl Default for Pace {
+impl Default for SystemTiming {
     fn default() -> Self {
         Self {
             first_write_ms: 0,
@@ -62,7 +62,7 @@ impl Length {
     }
 }
 
-impl Pace {
+impl SystemTiming {
     /// The time by which faults are measured: the failover time, but at least that for which the tables are written.
     pub(crate) fn unit_ms(&self) -> u64 {
         self.failover_ms.unwrap_or(0).max(TABLE_FAILOVER_MS)
@@ -108,8 +108,8 @@ impl Pace {
     }
 
     /// The wait of a fault for the recovery from the previous one.
-    pub(crate) fn recovery_wait(&self) -> crate::Wait {
-        crate::Wait::Recovery { limit_ms: self.wait_limit_ms() }
+    pub(crate) fn recovery_wait(&self) -> crate::WaitCondition {
+        crate::WaitCondition::Recovery { limit_ms: self.wait_limit_ms() }
     }
 
     /// Returns the maximum time to wait for recovery or for the first write.
@@ -124,8 +124,8 @@ impl Pace {
 mod tests {
     use super::*;
 
-    fn failing_over_in(failover_ms: u64) -> Pace {
-        Pace { failover_ms: Some(failover_ms), ..Pace::default() }
+    fn failing_over_in(failover_ms: u64) -> SystemTiming {
+        SystemTiming { failover_ms: Some(failover_ms), ..SystemTiming::default() }
     }
 
     #[test]

@@ -6,7 +6,7 @@ use ordalia_node::NodeId;
 use ordalia_node::byzantine::Strategy;
 use serde::{Deserialize, Serialize};
 
-use crate::{DiskFault, Unsynced, Version};
+use crate::{DiskFault, UnsyncedDataLoss, Version};
 
 /// A directed link between two nodes, written `["n1","n2"]` in JSON.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -115,14 +115,14 @@ pub enum Injection {
         point: Option<crate::CrashPoint>,
         /// See [`Crash::loses`](crate::Crash::loses).
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        loses: Option<Unsynced>,
+        loses: Option<UnsyncedDataLoss>,
     },
     /// Kill these nodes and discard their unsynced data. Healing restarts them.
     PowerLoss {
         /// The nodes that lose power.
         nodes: Vec<NodeId>,
         /// Which of the unsynced data is lost.
-        loses: Unsynced,
+        loses: UnsyncedDataLoss,
         /// Whether unsynced creations, renames and removals are lost too. If this is absent, the target decides.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         directories: Option<bool>,
@@ -161,7 +161,7 @@ pub enum Injection {
         /// What happens to the disks.
         fault: DiskFault,
     },
-    /// Remove these nodes from the cluster. Healing adds them back. [`Absences`](crate::Absences) combines
+    /// Remove these nodes from the cluster. Healing adds them back. [`RemovedMembers`](crate::RemovedMembers) combines
     /// overlapping faults.
     Leave {
         /// The nodes that leave.

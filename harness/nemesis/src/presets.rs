@@ -1,10 +1,10 @@
 //! Presets: the mixes of moves that `--faults` can name.
 
+use crate::AllowedFaults;
 use crate::FaultKind::{
     self, Bandwidth, Crash, Delay, Duplicate, Hold, Kill, Loss, Membership, Partition, Pause, PowerLoss,
     Replay,
 };
-use crate::Scope;
 use crate::generate::dense::{Bout, Mix, bout};
 use crate::moves::Move;
 
@@ -104,7 +104,7 @@ impl Preset {
     }
 
     /// The kinds of fault that it uses for a target: those that it needs, and its optional ones if the target claims them.
-    pub(crate) fn kinds_within(self, scope: Option<&Scope>) -> Vec<FaultKind> {
+    pub(crate) fn kinds_within(self, scope: Option<&AllowedFaults>) -> Vec<FaultKind> {
         let mut kinds = self.kinds().to_vec();
         let Some(scope) = scope else { return kinds };
         for &kind in self.mix().optional_kinds {
@@ -224,7 +224,7 @@ const SPLIT_CHANGE: Mix = Mix {
     optional_kinds: &[Kill, Delay],
 };
 
-impl Scope {
+impl AllowedFaults {
     /// Returns true if all of a preset's fault kinds are allowed.
     pub fn claims(&self, preset: Preset) -> bool {
         preset.kinds().iter().all(|kind| self.claimed.contains(kind))

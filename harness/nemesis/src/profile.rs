@@ -6,7 +6,7 @@ use std::fmt;
 use thiserror::Error;
 
 use crate::table::FaultTable;
-use crate::{Aim, CustomKind, FaultKind, Preset, Scope, Subject, Versions};
+use crate::{AllowedFaults, ClusterUnderTest, CustomKind, FaultKind, GroupFault, Preset, UpgradeSupport};
 
 /// Which faults happen, how often, and how long they last.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -15,7 +15,7 @@ pub struct Profile {
     /// set for all variants.
     pub kinds: BTreeMap<FaultKind, BTreeSet<&'static str>>,
     /// The faults that are aimed at a group of nodes.
-    pub aims: Vec<Aim>,
+    pub aims: Vec<GroupFault>,
     /// The faults that [`FaultKind::Custom`] stands for.
     pub custom: Vec<CustomKind>,
     /// Whether the profile was sampled for a sweep, which enables more variants. With explicitly listed
@@ -24,23 +24,23 @@ pub struct Profile {
     /// The presets, which run in addition to the other faults.
     pub presets: BTreeSet<Preset>,
     /// The faults that the target tolerates. Presets need it, and generate nothing without it.
-    pub mix_scope: Option<Scope>,
+    pub mix_scope: Option<AllowedFaults>,
     /// The mean time between the starts of two faults, in milliseconds.
     pub interval_ms: u64,
     /// The duration of every fault that is not part of a preset, in milliseconds. With `None`, each has its own.
     pub fixed_ms: Option<u64>,
     /// The system's timing. If set, fault durations scale with its failover time, and most faults wait for it
     /// to recover.
-    pub pace: Option<crate::Pace>,
+    pub pace: Option<crate::SystemTiming>,
     /// The faults that the schedule must have.
-    pub agenda: crate::Agenda,
+    pub agenda: crate::GuaranteedFaults,
     /// Whether the seed chose the kinds, so that a schedule need not contain each of them.
     pub is_sampled: bool,
     /// Whether the list contains `all`, which requests only the kinds that are possible in the cluster.
     pub has_all: bool,
     /// Whether the agenda must demonstrate a failover, if these faults can cause one.
     pub needs_failover: bool,
-    /// See [`Support::damaged_nodes`](crate::Support::damaged_nodes).
+    /// See [`FaultCapabilities::damaged_nodes`](crate::FaultCapabilities::damaged_nodes).
     pub damaged_nodes: Option<u16>,
 }
 
@@ -60,7 +60,7 @@ pub enum ProfileError {
     NoneAndOthers(String),
     /// A fault that the target does not support.
     #[error(transparent)]
-    Scope(#[from] crate::ScopeError),
+    Scope(#[from] crate::UnsupportedFaultError),
     /// The list has no name at all.
     #[error("expected none, or a list of faults such as kill,partition; found nothing")]
     Empty,
@@ -82,7 +82,7 @@ impl Profile {
 
     /// Whether the user has named several variants of a kind, so that one of them is no evidence for the others.
     pub(crate) fn names_variants_of(&self, kind: FaultKind) -> bool {
-        let is_required = !self.is_sampled && self.agenda != crate::Agenda::Empty;
+        let is_required = !self.is_sampled && self.agenda != crate::GuaranteedFaults::Empty;
         is_required && self.kinds.get(&kind).is_some_and(|variants| variants.len() > 1)
     }
 
@@ -91,8 +91,8 @@ impl Profile {
 
     /// Returns a test's default faults, in [`Profile::parse`] syntax: the faults in [`Profile::default`] that
     /// the target tolerates, or pauses and delays if there are none. Byzantine faults are added if tolerated,
-    /// along with any kinds that the target [declares](crate::Support::declared).
-    pub fn usual(scope: &Scope) -> String {
+    /// along with any kinds that the target [declares](crate::FaultCapabilities::declared).
+    pub fn usual(scope: &AllowedFaults) -> String {
         let claimed =
             |kinds: [FaultKind; 2]| Self::new(kinds.into_iter().filter(|kind| scope.claimed.contains(kind)));
         let mut profile = claimed([FaultKind::Kill, FaultKind::Partition]);
@@ -124,7 +124,7 @@ impl Profile {
             interval_ms: Self::DEFAULT_INTERVAL_MS,
             fixed_ms: None,
             pace: None,
-            agenda: crate::Agenda::Empty,
+            agenda: crate::GuaranteedFaults::Empty,
             is_sampled: false,
             has_all: false,
             needs_failover: false,
@@ -147,7 +147,7 @@ impl Profile {
     /// # Errors
     /// Fails if a name is unknown (the error lists the known names), `none` is combined with others, or the list is empty.
     pub fn parse(text: &str) -> Result<Self, ProfileError> {
-        Self::parse_for(text, &Scope::everything())
+        Self::parse_for(text, &AllowedFaults::everything())
     }
 
     /// Parses a list like [`Profile::parse`], for a target that supports these faults. `all` means those under which
@@ -155,7 +155,7 @@ impl Profile {
     ///
     /// # Errors
     /// Fails like [`Profile::parse`], or if the target does not support a named fault or assumes that it does not happen.
-    pub fn parse_for(text: &str, scope: &Scope) -> Result<Self, ProfileError> {
+    pub fn parse_for(text: &str, scope: &AllowedFaults) -> Result<Self, ProfileError> {
         let names: Vec<&str> = text.split(',').map(str::trim).filter(|name| !name.is_empty()).collect();
         match names[..] {
             [] => return Err(ProfileError::Empty),
@@ -172,14 +172,14 @@ impl Profile {
                 if scope.groups.len() > 1
                     && let Some(kind) = kind
                 {
-                    known.extend(Aim::known(*kind, &scope.groups));
+                    known.extend(GroupFault::known(*kind, &scope.groups));
                 }
                 return Err(ProfileError::Unknown { name: (*name).to_owned(), known });
             }
         }
         profile.add_defaults(|kind| names.contains(&kind.name()) || names.contains(&"all"), scope);
         // The order of the names must not affect the schedule.
-        profile.aims.sort_by_cached_key(Aim::to_string);
+        profile.aims.sort_by_cached_key(GroupFault::to_string);
         profile.custom.sort_by(|left, right| left.name.cmp(&right.name));
         for kind in profile.all_kinds() {
             scope.check(kind)?;
@@ -193,18 +193,18 @@ impl Profile {
             aim.check(&scope.groups)?;
         }
         if profile.includes(FaultKind::Upgrade, "up") {
-            scope.check_versions(Versions::Up)?;
+            scope.check_versions(UpgradeSupport::Up)?;
         }
         Ok(profile)
     }
 
     /// Adds what the kinds that are listed alone mean for a target.
-    fn add_defaults(&mut self, is_alone: impl Fn(FaultKind) -> bool, scope: &Scope) {
+    fn add_defaults(&mut self, is_alone: impl Fn(FaultKind) -> bool, scope: &AllowedFaults) {
         for (kind, variants) in self.kinds.iter_mut().filter(|(kind, _)| is_alone(**kind)) {
             match scope.support.default_variants.get(kind) {
                 Some(usual) => variants.extend(usual),
                 None if *kind == FaultKind::Custom => self.custom.clone_from(&scope.support.custom),
-                None if *kind == FaultKind::Upgrade && scope.support.versions == Versions::Up => {
+                None if *kind == FaultKind::Upgrade && scope.support.versions == UpgradeSupport::Up => {
                     variants.insert("up");
                 }
                 None if variants.is_empty() => {}
@@ -224,7 +224,7 @@ impl Profile {
     }
 
     /// Adds one name. False if it is unknown.
-    fn add(&mut self, name: &str, scope: &Scope) -> bool {
+    fn add(&mut self, name: &str, scope: &AllowedFaults) -> bool {
         if name == "all" {
             self.has_all = true;
             for kind in scope.claimed.iter().filter(|kind| scope.is_in_all(**kind)) {
@@ -255,7 +255,7 @@ impl Profile {
             self.kinds.entry(*kind).or_default().insert(known);
             return true;
         }
-        let Some(aim) = Aim::parse(name, &scope.groups) else { return false };
+        let Some(aim) = GroupFault::parse(name, &scope.groups) else { return false };
         if !self.aims.contains(&aim) {
             self.aims.push(aim);
         }
@@ -271,7 +271,7 @@ impl Profile {
 
     /// Returns true if this fault kind can be generated for a cluster. Some kinds require a leader or a
     /// minimum number of nodes.
-    pub fn is_possible(&self, kind: FaultKind, subject: &Subject) -> bool {
+    pub fn is_possible(&self, kind: FaultKind, subject: &ClusterUnderTest) -> bool {
         let table = FaultTable::new(self, subject.size(), subject.has_leader(), &subject.groups);
         !table.rows_of(kind).is_empty()
     }
@@ -300,7 +300,7 @@ impl fmt::Display for Profile {
             let named = kind.variants().filter(|variant| named.contains(variant));
             names.extend(named.map(|variant| format!("{kind}:{variant}")));
         }
-        names.extend(self.aims.iter().map(Aim::to_string));
+        names.extend(self.aims.iter().map(GroupFault::to_string));
         names.extend(self.presets.iter().map(|preset| preset.name().to_owned()));
         f.write_str(if names.is_empty() { "none".to_owned() } else { names.join(",") }.as_str())
     }

@@ -95,14 +95,14 @@ pub enum Outage {
 
 /// A node whose removal may cause a failover.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Suspect {
+pub enum PossibleLeader {
     /// The current leader among these nodes.
     Leader(Vec<NodeId>),
     /// A serving node of a system that does not identify its leader.
     Node(NodeId),
 }
 
-impl Suspect {
+impl PossibleLeader {
     /// Returns the nodes that must each be removed to guarantee a failover of `group`, or of the main leader.
     pub fn all(groups: &[Group], group: Option<&str>) -> Vec<Self> {
         let electing = Group::electing_for(groups, group);
@@ -125,16 +125,16 @@ impl TimedFault {
     }
 
     /// Returns true if this fault is planned to remove only `suspect` from a cluster with these groups.
-    pub fn removes(&self, suspect: &Suspect, groups: &[Group]) -> bool {
+    pub fn removes(&self, suspect: &PossibleLeader, groups: &[Group]) -> bool {
         if self.outage().is_none() || self.trigger.is_some() {
             return false;
         }
         match suspect {
-            Suspect::Leader(electing) => {
+            PossibleLeader::Leader(electing) => {
                 self.fault.role() == Some(Role::Leader)
                     && Group::electing_for(groups, self.group.as_deref()) == *electing
             }
-            Suspect::Node(node) => {
+            PossibleLeader::Node(node) => {
                 let mut cluster = Vec::from_iter(groups.iter().flat_map(|group| group.nodes.iter().copied()));
                 cluster.sort_unstable();
                 match self.fault.resolve(&Roles::default(), &cluster) {

@@ -3,7 +3,7 @@
 use ordalia_node::NodeId;
 use serde::{Deserialize, Serialize};
 
-use crate::{Fault, FaultRequest, Injection, Role, Until};
+use crate::{Fault, FaultRequest, HealTrigger, Injection, Role};
 
 /// A fault with its time.
 ///
@@ -22,7 +22,7 @@ pub struct TimedFault {
     /// The condition that this fault and all later ones wait for. Absent if the fault starts at a fixed
     /// offset from the earlier ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub wait: Option<crate::Wait>,
+    pub wait: Option<crate::WaitCondition>,
     /// The leader that this stage's faults assume. If a different node is the leader when the wait for
     /// recovery ends, the two are swapped in all of those faults. Ignored without such a [wait](Self::wait).
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -39,7 +39,7 @@ pub struct TimedFault {
     pub trigger_delay_ms: u64,
     /// The trigger that heals the fault early. Absent if the fault lasts for its full duration.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub until: Option<Until>,
+    pub until: Option<HealTrigger>,
     /// The group that the fault targets. The `leader` role and the `new-leader` trigger refer to the group's
     /// own leader if it has one, and to the main leader otherwise.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -132,7 +132,7 @@ impl TimedFault {
 
     /// Heals the fault early if the given trigger fires.
     #[must_use]
-    pub fn until(self, until: Until) -> Self {
+    pub fn until(self, until: HealTrigger) -> Self {
         Self { until: Some(until), ..self }
     }
 

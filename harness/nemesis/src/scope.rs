@@ -5,11 +5,13 @@ use thiserror::Error;
 
 use crate::check::check_damage;
 use crate::definition::Trait;
-use crate::{Fault, FaultKind, Role, Schedule, Support, TimedFault, Upgrade, Version, Versions};
+use crate::{
+    Fault, FaultCapabilities, FaultKind, Role, Schedule, TimedFault, Upgrade, UpgradeSupport, Version,
+};
 
 /// The fault kinds that a target supports. Each list is in [`FaultKind::ALL`] order.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Scope {
+pub struct AllowedFaults {
     /// All supported kinds.
     pub possible: Vec<FaultKind>,
     /// The kinds that may be used: those under which the guarantees of the target hold, or all supported kinds.
@@ -24,12 +26,12 @@ pub struct Scope {
     has_links: bool,
     /// The groups of its nodes.
     pub(crate) groups: Vec<Group>,
-    pub(crate) support: Support,
+    pub(crate) support: FaultCapabilities,
 }
 
 /// Why a kind of fault cannot be used.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
-pub enum ScopeError {
+pub enum UnsupportedFaultError {
     /// The target does not support this kind of fault.
     #[error("{kind} faults are not supported by this target{hint}")]
     Impossible {
@@ -96,7 +98,7 @@ pub enum ScopeError {
     },
 }
 
-impl Scope {
+impl AllowedFaults {
     /// Creates the scope for a target with these supported kinds and assumptions.
     pub fn new(kinds: &[FaultKind], assumes: Assumptions, has_links: bool) -> Self {
         let possible = FaultKind::ALL.iter().filter(|kind| kinds.contains(kind));
@@ -113,13 +115,14 @@ impl Scope {
             is_beyond: false,
             has_links,
             groups: Group::all_electing(1),
-            support: Support::default(),
+            support: FaultCapabilities::default(),
         }
     }
 
     /// Creates a scope that allows every fault kind.
     pub fn everything() -> Self {
-        let support = Support { versions: Versions::UpAndDown, ..Support::default() };
+        let support =
+            FaultCapabilities { versions: UpgradeSupport::UpAndDown, ..FaultCapabilities::default() };
         Self::new(FaultKind::ALL, Assumptions::ASYNCHRONOUS, true).beyond(true).supporting(support)
     }
 
@@ -142,7 +145,7 @@ impl Scope {
 
     /// Sets the details of the target's fault support.
     #[must_use]
-    pub fn supporting(self, support: Support) -> Self {
+    pub fn supporting(self, support: FaultCapabilities) -> Self {
         Self { support, ..self }
     }
 
@@ -203,12 +206,15 @@ impl Scope {
     ///
     /// # Errors
     /// Fails with the first fault that may not be used, and the reason.
-    pub fn check_schedule<'a>(&self, schedule: &'a Schedule) -> Result<(), (&'a TimedFault, ScopeError)> {
+    pub fn check_schedule<'a>(
+        &self,
+        schedule: &'a Schedule,
+    ) -> Result<(), (&'a TimedFault, UnsupportedFaultError)> {
         for timed in &schedule.faults {
             self.check_fault(timed).map_err(|why| (timed, why))?;
         }
         let damaged = check_damage(schedule, self.support.damaged_nodes);
-        damaged.map_err(|(timed, why)| (timed, ScopeError::Damage(why.to_string())))?;
+        damaged.map_err(|(timed, why)| (timed, UnsupportedFaultError::Damage(why.to_string())))?;
         if !self.is_beyond
             && let Some(timed) = schedule.exceeds(&self.assumes)
         {
@@ -218,15 +224,15 @@ impl Scope {
     }
 
     /// Checks whether a variant may be requested by name.
-    pub(crate) fn check_variant(&self, kind: FaultKind, variant: &str) -> Result<(), ScopeError> {
+    pub(crate) fn check_variant(&self, kind: FaultKind, variant: &str) -> Result<(), UnsupportedFaultError> {
         if self.support.is_simulated
             && kind.info().variants.iter().any(|known| known.name == variant && known.needs_files)
         {
-            return Err(ScopeError::NoFiles);
+            return Err(UnsupportedFaultError::NoFiles);
         }
         self.support.variants.check_name(kind, variant)?;
         if kind == FaultKind::Upgrade {
-            self.check_versions(Versions::from_variant(variant))?;
+            self.check_versions(UpgradeSupport::from_variant(variant))?;
         }
         let of_many = kind == FaultKind::PowerLoss && !["one", "leader"].contains(&variant);
         let is_over = self.crash_limit.is_some()
@@ -235,34 +241,34 @@ impl Scope {
         if is_over { Err(self.too_many()) } else { Ok(()) }
     }
 
-    pub(crate) fn check_versions(&self, needed: Versions) -> Result<(), ScopeError> {
+    pub(crate) fn check_versions(&self, needed: UpgradeSupport) -> Result<(), UnsupportedFaultError> {
         match self.support.versions {
             versions if versions >= needed => Ok(()),
-            Versions::One => Err(ScopeError::OneVersion),
-            _ => Err(ScopeError::NoDowngrade),
+            UpgradeSupport::One => Err(UnsupportedFaultError::OneVersion),
+            _ => Err(UnsupportedFaultError::NoDowngrade),
         }
     }
 
-    fn too_many(&self) -> ScopeError {
-        ScopeError::TooMany { assumes: self.assumes.to_string() }
+    fn too_many(&self) -> UnsupportedFaultError {
+        UnsupportedFaultError::TooMany { assumes: self.assumes.to_string() }
     }
 
     /// Checks whether a fault of a recorded schedule may be used.
     ///
     /// # Errors
-    /// Fails like [`Scope::check`], or if the fault needs a leader and there is none.
-    pub fn check_fault(&self, timed: &TimedFault) -> Result<(), ScopeError> {
+    /// Fails like [`AllowedFaults::check`], or if the fault needs a leader and there is none.
+    pub fn check_fault(&self, timed: &TimedFault) -> Result<(), UnsupportedFaultError> {
         let awaits_leader = timed.triggers().any(|trigger| trigger == TimedFault::NEW_LEADER);
         let needs_leader = awaits_leader || timed.fault.role() == Some(Role::Leader);
         if needs_leader && !self.groups.iter().any(|group| group.elects) {
-            return Err(ScopeError::NoLeader);
+            return Err(UnsupportedFaultError::NoLeader);
         }
         // Without a leader, the name of a group only labels the nodes that the fault names.
         if timed.fault.role() == Some(Role::Leader)
             && let Some(name) = &timed.group
             && !self.groups.iter().any(|group| group.name == *name && group.has_own_leader())
         {
-            return Err(ScopeError::Aim {
+            return Err(UnsupportedFaultError::Aim {
                 aim: name.clone(),
                 why: "the target has no group of that name with its own leader",
             });
@@ -273,18 +279,18 @@ impl Scope {
             Fault::Crash(crash)
                 if !self.support.is_external && (crash.point.is_some() || crash.loses.is_some()) =>
             {
-                Err(ScopeError::NoCrashPoints)
+                Err(UnsupportedFaultError::NoCrashPoints)
             }
             Fault::Crash(crash) if crash.loses.is_some() => self.check(FaultKind::PowerLoss),
             Fault::Disk(disk) if self.support.is_simulated && disk.fault.needs_files() => {
-                Err(ScopeError::NoFiles)
+                Err(UnsupportedFaultError::NoFiles)
             }
-            Fault::Upgrade(Upgrade { to: Some(Version::New), .. }) => self.check_versions(Versions::Up),
+            Fault::Upgrade(Upgrade { to: Some(Version::New), .. }) => self.check_versions(UpgradeSupport::Up),
             Fault::Upgrade(Upgrade { to: Some(Version::Old), .. }) => {
-                self.check_versions(Versions::UpAndDown)
+                self.check_versions(UpgradeSupport::UpAndDown)
             }
             Fault::Custom(custom) if self.support.custom.iter().all(|known| known.name != custom.name) => {
-                Err(ScopeError::NoSuchCustom(custom.name.clone()))
+                Err(UnsupportedFaultError::NoSuchCustom(custom.name.clone()))
             }
             _ => Ok(()),
         }
@@ -294,12 +300,12 @@ impl Scope {
     ///
     /// # Errors
     /// Fails if the target does not support the kind, or assumes that such faults do not happen.
-    pub fn check(&self, kind: FaultKind) -> Result<(), ScopeError> {
+    pub fn check(&self, kind: FaultKind) -> Result<(), UnsupportedFaultError> {
         if self.claimed.contains(&kind) {
             return Ok(());
         }
         if self.possible.contains(&kind) {
-            return Err(ScopeError::Beyond { kind, assumes: self.assumes.to_string() });
+            return Err(UnsupportedFaultError::Beyond { kind, assumes: self.assumes.to_string() });
         }
         let is_built_in = !self.support.is_external && self.possible.contains(&FaultKind::Crash);
         let hint = match kind {
@@ -320,7 +326,7 @@ impl Scope {
             FaultKind::ClientCut if self.support.is_simulated => " in the simulator; use ordalia run",
             _ => "",
         };
-        Err(ScopeError::Impossible { kind, hint: self.support.missing_kind_hint.unwrap_or(hint) })
+        Err(UnsupportedFaultError::Impossible { kind, hint: self.support.missing_kind_hint.unwrap_or(hint) })
     }
 }
 
@@ -336,25 +342,25 @@ impl Schedule {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_node::{Crashes, Links, NodeId, Timing};
+    use ordalia_node::{CrashModel, LinkModel, NodeId, TimingModel};
 
     use super::*;
     use crate::{Kill, Profile, ProfileError, Targets};
 
-    fn real() -> Scope {
-        Scope::new(FaultKind::ALL, Assumptions::ASYNCHRONOUS, true)
+    fn real() -> AllowedFaults {
+        AllowedFaults::new(FaultKind::ALL, Assumptions::ASYNCHRONOUS, true)
     }
 
-    fn refused(names: &str, scope: &Scope) -> String {
+    fn refused(names: &str, scope: &AllowedFaults) -> String {
         Profile::parse_for(names, scope).unwrap_err().to_string()
     }
 
     #[test]
     fn all_means_all_supported_kinds_and_others_are_refused() {
-        let all = |scope: &Scope| Profile::parse_for("all", scope).unwrap().kinds;
+        let all = |scope: &AllowedFaults| Profile::parse_for("all", scope).unwrap().kinds;
         let left_out =
             |scope| Vec::from_iter(FaultKind::ALL.iter().filter(|kind| !all(scope).contains_key(kind)));
-        let simulated = real().supporting(Support::for_simulator());
+        let simulated = real().supporting(FaultCapabilities::for_simulator());
         let real = real();
         use FaultKind::{Byzantine, ClientCut, Custom, Membership, PowerLoss, Upgrade};
         assert_eq!(left_out(&real), [&Byzantine, &ClientCut, &Membership, &Upgrade, &Custom]);
@@ -364,9 +370,9 @@ mod tests {
         );
         assert_eq!(
             Profile::parse_for("all,disk:wipe", &simulated),
-            Err(ProfileError::Scope(ScopeError::NoFiles))
+            Err(ProfileError::Scope(UnsupportedFaultError::NoFiles))
         );
-        let kills = Scope::new(&[FaultKind::Kill], Assumptions::ASYNCHRONOUS, true);
+        let kills = AllowedFaults::new(&[FaultKind::Kill], Assumptions::ASYNCHRONOUS, true);
         assert_eq!(refused("loss", &kills), "loss faults are not supported by this target");
         assert!(refused("churn", &kills).starts_with("partition faults are not supported"));
     }
@@ -375,10 +381,10 @@ mod tests {
     fn damage_hits_only_so_many_nodes_any_number_of_times() {
         for (nodes, damaged_nodes) in [(1, 1), (5, 3)] {
             let default_variants = [(FaultKind::Disk, vec!["flip", "truncate"])].into();
-            let scope = real().supporting(Support {
+            let scope = real().supporting(FaultCapabilities {
                 default_variants,
                 damaged_nodes: Some(damaged_nodes),
-                ..Support::default()
+                ..FaultCapabilities::default()
             });
             let schedule = crate::generate(1, nodes, 60_000, &Profile::parse_for("disk", &scope).unwrap());
             assert!(
@@ -398,23 +404,28 @@ mod tests {
 
     #[test]
     fn versions_change_only_as_the_target_allows() {
-        let with = |versions| real().supporting(Support { versions, ..Support::default() });
+        let with =
+            |versions| real().supporting(FaultCapabilities { versions, ..FaultCapabilities::default() });
         let drawn = |names, versions| Profile::parse_for(names, &with(versions)).map(|it| it.to_string());
-        assert_eq!(drawn("upgrade", Versions::One), Err(ScopeError::OneVersion.into()));
-        assert_eq!(drawn("upgrade:restart", Versions::One).unwrap(), "upgrade:restart");
-        assert_eq!(drawn("upgrade", Versions::Up).unwrap(), "upgrade:up");
-        assert_eq!(drawn("upgrade:down", Versions::Up), Err(ScopeError::NoDowngrade.into()));
+        assert_eq!(drawn("upgrade", UpgradeSupport::One), Err(UnsupportedFaultError::OneVersion.into()));
+        assert_eq!(drawn("upgrade:restart", UpgradeSupport::One).unwrap(), "upgrade:restart");
+        assert_eq!(drawn("upgrade", UpgradeSupport::Up).unwrap(), "upgrade:up");
+        assert_eq!(drawn("upgrade:down", UpgradeSupport::Up), Err(UnsupportedFaultError::NoDowngrade.into()));
         let both_ways = crate::generate(1, 3, 30_000, &Profile::parse("upgrade").unwrap());
-        assert_eq!(with(Versions::Up).check_schedule(&both_ways).unwrap_err().1, ScopeError::NoDowngrade);
-        assert_eq!(with(Versions::UpAndDown).check_schedule(&both_ways), Ok(()));
+        assert_eq!(
+            with(UpgradeSupport::Up).check_schedule(&both_ways).unwrap_err().1,
+            UnsupportedFaultError::NoDowngrade
+        );
+        assert_eq!(with(UpgradeSupport::UpAndDown).check_schedule(&both_ways), Ok(()));
     }
 
     #[test]
     fn custom_faults_are_named_like_kinds_and_take_turns() {
-        let kind = |name: &str| crate::CustomKind { name: name.to_owned(), selection: crate::Selection::One };
+        let kind =
+            |name: &str| crate::CustomKind { name: name.to_owned(), selection: crate::NodeSelection::One };
         let custom = vec![kind("compact"), kind("failover")];
         let declared = vec![FaultKind::Custom];
-        let scope = real().supporting(Support { custom, declared, ..Support::default() });
+        let scope = real().supporting(FaultCapabilities { custom, declared, ..FaultCapabilities::default() });
         let profile = |names| Profile::parse_for(names, &scope).unwrap();
         assert_eq!(profile("failover,kill").to_string(), "kill,failover");
         assert_eq!(Profile::usual(&scope), "kill,partition,custom");
@@ -424,7 +435,7 @@ mod tests {
         assert_eq!(scope.check_schedule(&schedule), Ok(()));
         assert_eq!(
             real().check_schedule(&schedule).unwrap_err().1,
-            ScopeError::NoSuchCustom("compact".into())
+            UnsupportedFaultError::NoSuchCustom("compact".into())
         );
         assert!(refused("compacts", &scope).ends_with("compact, failover"));
     }
@@ -437,17 +448,17 @@ mod tests {
         assert_eq!(equals.check_fault(&TimedFault::new(0, 9, one.clone())), Ok(()));
         for fault in [leader, TimedFault::new(0, 9, one).on(TimedFault::NEW_LEADER, 0)] {
             assert_eq!(real().check_fault(&fault), Ok(()));
-            assert_eq!(equals.check_fault(&fault), Err(ScopeError::NoLeader));
+            assert_eq!(equals.check_fault(&fault), Err(UnsupportedFaultError::NoLeader));
         }
     }
 
     #[test]
     fn the_default_faults_do_not_violate_assumptions() {
-        let usual = |kinds| Profile::usual(&Scope::new(kinds, Assumptions::ASYNCHRONOUS, true));
+        let usual = |kinds| Profile::usual(&AllowedFaults::new(kinds, Assumptions::ASYNCHRONOUS, true));
         assert_eq!(usual(FaultKind::ALL), "kill,partition");
         assert_eq!(usual(&[FaultKind::Pause, FaultKind::Kill]), "kill");
         assert_eq!(usual(&[FaultKind::Loss]), "none");
-        let silent = Scope::new(FaultKind::ALL, Assumptions::ASYNCHRONOUS, false);
+        let silent = AllowedFaults::new(FaultKind::ALL, Assumptions::ASYNCHRONOUS, false);
         assert_eq!(Profile::usual(&silent), "kill");
         assert!(refused("loss", &silent).ends_with("because its nodes exchange no messages"));
     }
@@ -455,12 +466,12 @@ mod tests {
     #[test]
     fn faults_beyond_the_assumptions_are_used_only_on_request() {
         let synchronous = Assumptions {
-            crashes: Crashes::Stop,
-            links: Links::Reliable,
-            delays: Timing::Bounded,
+            crashes: CrashModel::Stop,
+            links: LinkModel::Reliable,
+            delays: TimingModel::Bounded,
             ..Assumptions::ASYNCHRONOUS
         };
-        let scope = Scope::new(FaultKind::ALL, synchronous, true);
+        let scope = AllowedFaults::new(FaultKind::ALL, synchronous, true);
         assert_eq!(scope.claimed, [FaultKind::Reorder, FaultKind::Clock, FaultKind::Custom]);
         let why = refused("partition", &scope);
         assert!(

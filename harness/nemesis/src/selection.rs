@@ -7,7 +7,7 @@ use crate::definition::Variant;
 /// How a process fault selects its nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Selection {
+pub enum NodeSelection {
     /// One node.
     #[default]
     One,
@@ -21,7 +21,7 @@ pub enum Selection {
     Leader,
 }
 
-/// The variants of process faults, with the names of [`Selection::named`].
+/// The variants of process faults, with the names of [`NodeSelection::named`].
 pub(crate) const VARIANTS: &[Variant] = &[
     Variant::new("one", 1, "one random node"),
     Variant::new("minority", 3, "a random minority of the nodes"),
@@ -30,7 +30,7 @@ pub(crate) const VARIANTS: &[Variant] = &[
     Variant { leader: true, ..Variant::new("leader", 1, "the current leader") },
 ];
 
-impl Selection {
+impl NodeSelection {
     /// All selections.
     pub const ALL: [Self; 5] = [Self::One, Self::Minority, Self::Majority, Self::All, Self::Leader];
 

@@ -24,8 +24,8 @@ const REPLAYED: usize = 16;
 const SPLIT_PROBABILITY: f64 = 0.2;
 const SPLIT_GAP: Duration = Duration::from_millis(4);
 
-/// The packet interface that a [`Shaper`] requires.
-pub trait Shapeable: Clone {
+/// The packet interface that a [`TrafficShaper`] requires.
+pub trait ShaperPacket: Clone {
     /// Returns the packet's size on the wire, in bytes.
     fn size(&self) -> usize;
 
@@ -48,7 +48,7 @@ pub trait Shapeable: Clone {
 
 /// The action to take when a packet is due.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Release<P> {
+pub enum PacketAction<P> {
     /// The packet is forwarded.
     Pass(P),
     /// The packet is dropped, because its link has been cut since it arrived.
@@ -59,7 +59,7 @@ pub enum Release<P> {
 
 /// Counts of the packets on a link that faults have affected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Shaped {
+pub struct ShaperStats {
     /// The number of delayed packets.
     pub delayed: u64,
     /// The number of packets overtaken by the next packet.
@@ -75,9 +75,9 @@ type Turn = (Duration, u64);
 
 /// The packet queue for one directed link.
 #[derive(Debug)]
-pub struct Shaper<P> {
+pub struct TrafficShaper<P> {
     state: LinkState,
-    shaped: Shaped,
+    shaped: ShaperStats,
     /// When a link of limited bandwidth has carried all its packets so far. `None` before the first one.
     free_at: Option<Duration>,
     /// The time between the two parts of the last split segment.
@@ -86,12 +86,12 @@ pub struct Shaper<P> {
     postponed: Option<Turn>,
     /// The packets that are kept for a replay.
     kept: Vec<P>,
-    waiting: BTreeMap<Turn, Release<P>>,
+    waiting: BTreeMap<Turn, PacketAction<P>>,
     turns: u64,
     rng: ChaCha8Rng,
 }
 
-impl<P: Shapeable> Shaper<P> {
+impl<P: ShaperPacket> TrafficShaper<P> {
     /// Creates a fault-free link. Links with the same seed but different numbers make independent random
     /// choices.
     pub fn new(seed: u64, link_number: u64) -> Self {
@@ -99,7 +99,7 @@ impl<P: Shapeable> Shaper<P> {
         rng.set_stream(link_number);
         Self {
             state: LinkState::default(),
-            shaped: Shaped::default(),
+            shaped: ShaperStats::default(),
             free_at: None,
             split_gap: Range::default(),
             postponed: None,
@@ -125,13 +125,13 @@ impl<P: Shapeable> Shaper<P> {
         if state.replay == 0.0 {
             for packet in std::mem::take(&mut self.kept) {
                 self.shaped.replayed += u64::from(state.cut.is_none());
-                self.put(now, Release::Copy(packet));
+                self.put(now, PacketAction::Copy(packet));
             }
         }
     }
 
     /// Returns the counts of affected packets so far.
-    pub fn shaped(&self) -> Shaped {
+    pub fn shaped(&self) -> ShaperStats {
         self.shaped
     }
 
@@ -145,9 +145,9 @@ impl<P: Shapeable> Shaper<P> {
 
         let overtaken = self.postponed.take().and_then(|turn| self.waiting.remove(&turn));
         if overtaken.is_none() && self.happens(self.state.reorder) {
-            self.postponed = Some(self.put(due + REORDER_TIMEOUT, Release::Pass(packet.clone())));
+            self.postponed = Some(self.put(due + REORDER_TIMEOUT, PacketAction::Pass(packet.clone())));
         } else {
-            self.put(due, Release::Pass(packet.clone()));
+            self.put(due, PacketAction::Pass(packet.clone()));
         }
         if let Some(release) = overtaken {
             self.shaped.overtaken += u64::from(is_whole);
@@ -156,7 +156,7 @@ impl<P: Shapeable> Shaper<P> {
 
         if self.happens(self.state.duplicate) {
             self.shaped.duplicated += u64::from(is_whole);
-            self.put(due, Release::Copy(packet.clone()));
+            self.put(due, PacketAction::Copy(packet.clone()));
         }
         if is_whole && self.kept.len() < REPLAYED && self.happens(self.state.replay) {
             self.kept.push(packet);
@@ -174,7 +174,7 @@ impl<P: Shapeable> Shaper<P> {
             return due;
         }
         let Some(prefix) = packet.prefix(self.rng.random_range(1..packet.stream_bytes())) else { return due };
-        self.put(due, Release::Copy(prefix));
+        self.put(due, PacketAction::Copy(prefix));
         self.split_gap = due..due + SPLIT_GAP;
         self.split_gap.end
     }
@@ -185,15 +185,15 @@ impl<P: Shapeable> Shaper<P> {
     }
 
     /// Takes the next packet that is due.
-    pub fn take_due(&mut self, now: Duration) -> Option<Release<P>> {
+    pub fn take_due(&mut self, now: Duration) -> Option<PacketAction<P>> {
         loop {
             let release = self.waiting.first_entry().filter(|first| first.key().0 <= now)?.remove();
             match (release, self.state.cut) {
                 (release, None) => return Some(release),
-                (Release::Pass(packet) | Release::Drop(packet), Some(_)) => {
-                    return Some(Release::Drop(packet));
+                (PacketAction::Pass(packet) | PacketAction::Drop(packet), Some(_)) => {
+                    return Some(PacketAction::Drop(packet));
                 }
-                (Release::Copy(_), Some(_)) => {}
+                (PacketAction::Copy(_), Some(_)) => {}
             }
         }
     }
@@ -208,7 +208,7 @@ impl<P: Shapeable> Shaper<P> {
         *self.free_at.insert(start + Duration::from_secs_f64(bytes as f64 / bytes_per_s.max(1) as f64))
     }
 
-    fn put(&mut self, due: Duration, release: Release<P>) -> Turn {
+    fn put(&mut self, due: Duration, release: PacketAction<P>) -> Turn {
         self.turns += 1;
         self.waiting.insert((due, self.turns), release);
         (due, self.turns)
@@ -221,22 +221,22 @@ impl<P: Shapeable> Shaper<P> {
 
 #[cfg(test)]
 mod tests {
-    use super::Release::{Copy, Drop, Pass};
+    use super::PacketAction::{Copy, Drop, Pass};
     use super::*;
     use crate::{CutMode, LinkChange, compose};
 
-    impl Shapeable for u8 {
+    impl ShaperPacket for u8 {
         fn size(&self) -> usize {
             100
         }
     }
 
     /// A link that has got packets 0, 1 and 2 of 100 bytes each at the start.
-    struct Test(Shaper<u8>);
+    struct Test(TrafficShaper<u8>);
 
     impl Test {
         fn under(change: LinkChange) -> Self {
-            let mut test = Self(Shaper::new(1, 0));
+            let mut test = Self(TrafficShaper::new(1, 0));
             test.set(0, &[change]);
             for packet in 0..3 {
                 test.0.offer(packet, Duration::ZERO);
@@ -248,7 +248,7 @@ mod tests {
             self.0.set(compose(changes), Duration::from_millis(ms));
         }
 
-        fn until(&mut self, ms: u64) -> Vec<Release<u8>> {
+        fn until(&mut self, ms: u64) -> Vec<PacketAction<u8>> {
             std::iter::from_fn(|| self.0.take_due(Duration::from_millis(ms))).collect()
         }
     }
@@ -257,7 +257,7 @@ mod tests {
     fn a_delay_keeps_the_order_and_jitter_stays_within_its_bound() {
         let mut test = Test::under(LinkChange::Delay { delay_ms: 10, jitter_ms: 0 });
         assert_eq!([test.until(9), test.until(10)], [vec![], vec![Pass(0), Pass(1), Pass(2)]]);
-        assert_eq!(test.0.shaped(), Shaped { delayed: 3, ..Shaped::default() });
+        assert_eq!(test.0.shaped(), ShaperStats { delayed: 3, ..ShaperStats::default() });
         let mut test = Test::under(LinkChange::Delay { delay_ms: 10, jitter_ms: 20 });
         assert_eq!([test.until(10).len(), test.until(30).len()], [0, 3]);
     }

@@ -6,7 +6,7 @@ use ordalia_node::{Group, NodeId};
 
 /// The cluster for which a schedule is generated.
 #[derive(Clone, Debug)]
-pub struct Subject {
+pub struct ClusterUnderTest {
     /// The groups of the cluster's nodes. Each node is in one group.
     pub groups: Vec<Group>,
     /// Whether partitions may divide the first of several groups alone. If its members exchange no messages, that
@@ -20,14 +20,14 @@ pub struct Subject {
     pub byzantine_nodes: u16,
 }
 
-impl Subject {
+impl ClusterUnderTest {
     /// Creates a single-group cluster with a leader, but no triggers or election timeout.
     pub fn new(nodes: u16) -> Self {
         let groups = Group::all_electing(nodes);
         Self { groups, within_first: true, triggers: Vec::new(), election_timeout: None, byzantine_nodes: 1 }
     }
 
-    /// A cluster like [`Subject::new`], with three triggers and the election timeout for which the tables are written.
+    /// A cluster like [`ClusterUnderTest::new`], with three triggers and the election timeout for which the tables are written.
     #[cfg(test)]
     pub(crate) fn electing(nodes: u16) -> Self {
         let triggers = ["election", "append", "snapshot"].map(str::to_owned).into();

@@ -2,17 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use crate::{CustomKind, FaultKind, Variants};
+use crate::{CustomKind, FaultKind, SupportedFaultVariants};
 
 /// What the names in a list of faults mean for one target. The default suits real processes of a built-in target.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Support {
+pub struct FaultCapabilities {
     /// The kinds that are not in `all`.
     pub on_request: Vec<FaultKind>,
     /// The kinds that the target expressly claims to tolerate. They are among its default faults, and in `all`.
     pub declared: Vec<FaultKind>,
     /// The version changes that the target supports.
-    pub versions: Versions,
+    pub versions: UpgradeSupport,
     /// The target's custom faults.
     pub custom: Vec<CustomKind>,
     /// The variants to sample when a kind is listed without one, for kinds that override the default.
@@ -25,7 +25,7 @@ pub struct Support {
     /// Whether the nodes are unmodified programs, which crash at [points](crate::CrashPoint) between their system calls.
     pub is_external: bool,
     /// The forms of partitions and power losses that can be injected.
-    pub variants: Variants,
+    pub variants: SupportedFaultVariants,
     /// The kinds that sweeps use by default in addition to the usual ones.
     pub swept: Vec<FaultKind>,
     /// The suffix for the unsupported-kind error, if the reason is the same for all kinds.
@@ -34,7 +34,7 @@ pub struct Support {
 
 /// The version changes that a target supports. Each variant includes the earlier ones.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Versions {
+pub enum UpgradeSupport {
     /// There is only one version.
     #[default]
     One,
@@ -44,7 +44,7 @@ pub enum Versions {
     UpAndDown,
 }
 
-impl Versions {
+impl UpgradeSupport {
     /// What a variant of `upgrade` needs.
     pub(crate) fn from_variant(variant: &str) -> Self {
         match variant {
@@ -55,7 +55,7 @@ impl Versions {
     }
 }
 
-impl Support {
+impl FaultCapabilities {
     /// Returns the simulator's capabilities. Simulated kills already discard unsynced data, so `all` omits
     /// power loss.
     pub fn for_simulator() -> Self {

@@ -8,7 +8,7 @@ use ordalia_node::Group;
 use crate::deck::Deck;
 use crate::definition::{Variant, Weighted};
 use crate::rng::Rng;
-use crate::{Aim, FaultKind, Profile};
+use crate::{FaultKind, GroupFault, Profile};
 
 /// A profile's faults. The kind is sampled first, then the fault.
 #[derive(Clone, Debug)]
@@ -111,7 +111,7 @@ impl FaultTable {
 }
 
 /// The rows for the faults that are aimed at a group, in a cluster of this size.
-pub(crate) fn aimed_rows(aim: &Aim, groups: &[Group], nodes: u16) -> Vec<Weighted> {
+pub(crate) fn aimed_rows(aim: &GroupFault, groups: &[Group], nodes: u16) -> Vec<Weighted> {
     let Some(position) = groups.iter().position(|group| group.name == aim.group) else { return Vec::new() };
     let info = aim.kind.info();
     // Lasting damage is left out, because it is limited to a minority of the first group.

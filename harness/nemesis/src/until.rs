@@ -14,7 +14,7 @@ use crate::schedule::is_zero;
 /// re-elected.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Until {
+pub struct HealTrigger {
     /// `new-leader`, `restart`, or a trigger that the target declares. Only what happens after the fault has begun counts.
     pub trigger: String,
     /// The node that must fire the trigger. Absent for any node.
@@ -25,7 +25,7 @@ pub struct Until {
     pub delay_ms: u64,
 }
 
-impl Until {
+impl HealTrigger {
     /// The field of the evidence in the record [`Heal`](ordalia_history::FaultPhase::Heal) that says whether the trigger fired.
     pub const FIRED: &str = "trigger_fired";
 
@@ -50,7 +50,7 @@ impl Until {
     }
 }
 
-impl fmt::Display for Until {
+impl fmt::Display for HealTrigger {
     /// `until new-leader`, or `until 5 ms after snapshot at n2`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.delay_ms {
@@ -68,7 +68,7 @@ mod tests {
 
     fn schedule(node: u16) -> Schedule {
         let pause = TimedFault::new(5, 90, Pause { targets: Targets::Nodes(vec![NodeId::new(1)]) });
-        let until = Until { delay_ms: 7, ..Until::at(NodeId::new(node), "snapshot") };
+        let until = HealTrigger { delay_ms: 7, ..HealTrigger::at(NodeId::new(node), "snapshot") };
         Schedule::new(3, None, vec![pause.until(until)])
     }
 

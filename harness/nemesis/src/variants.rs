@@ -1,29 +1,34 @@
 //! The variants of faults that an engine supports. Real processes and our simulator have all of them.
 
-use crate::{CutMode, Fault, FaultKind, ScopeError, Unsynced};
+use crate::{CutMode, Fault, FaultKind, UnsupportedFaultError, UnsyncedDataLoss};
 
 /// The forms of partitions and power losses that an engine can inject. The default has all.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Variants {
+pub struct SupportedFaultVariants {
     /// The supported cut modes. The first is substituted for any unsupported mode.
     pub cuts: Vec<CutMode>,
     /// The supported kinds of data loss. The first is substituted for any unsupported kind.
-    pub losses: Vec<Unsynced>,
+    pub losses: Vec<UnsyncedDataLoss>,
     /// Whether every power loss also discards unsynced directory entries.
     pub always_loses_names: bool,
 }
 
-impl Default for Variants {
+impl Default for SupportedFaultVariants {
     fn default() -> Self {
         Self {
             cuts: vec![CutMode::Drop, CutMode::Reject],
-            losses: vec![Unsynced::Everything, Unsynced::Suffix, Unsynced::Torn, Unsynced::Blocks],
+            losses: vec![
+                UnsyncedDataLoss::Everything,
+                UnsyncedDataLoss::Suffix,
+                UnsyncedDataLoss::Torn,
+                UnsyncedDataLoss::Blocks,
+            ],
             always_loses_names: false,
         }
     }
 }
 
-impl Variants {
+impl SupportedFaultVariants {
     /// Keeps the variants that another engine has too.
     pub(crate) fn intersect(&mut self, other: &Self) {
         self.cuts.retain(|mode| other.cuts.contains(mode));
@@ -46,7 +51,7 @@ impl Variants {
     }
 
     /// Checks a fault of a recorded schedule.
-    pub(crate) fn check(&self, fault: &Fault) -> Result<(), ScopeError> {
+    pub(crate) fn check(&self, fault: &Fault) -> Result<(), UnsupportedFaultError> {
         match fault {
             Fault::Partition(partition) => self.check_cut(partition.mode),
             Fault::PowerLoss(loss) => self.check_loss(loss.loses),
@@ -55,30 +60,30 @@ impl Variants {
     }
 
     /// Checks a variant that is requested by name.
-    pub(crate) fn check_name(&self, kind: FaultKind, variant: &str) -> Result<(), ScopeError> {
+    pub(crate) fn check_name(&self, kind: FaultKind, variant: &str) -> Result<(), UnsupportedFaultError> {
         match (kind, variant) {
-            (FaultKind::PowerLoss, "torn") => self.check_loss(Unsynced::Torn),
-            (FaultKind::PowerLoss, "blocks") => self.check_loss(Unsynced::Blocks),
+            (FaultKind::PowerLoss, "torn") => self.check_loss(UnsyncedDataLoss::Torn),
+            (FaultKind::PowerLoss, "blocks") => self.check_loss(UnsyncedDataLoss::Blocks),
             _ => Ok(()),
         }
     }
 
-    fn check_cut(&self, mode: CutMode) -> Result<(), ScopeError> {
+    fn check_cut(&self, mode: CutMode) -> Result<(), UnsupportedFaultError> {
         if self.cuts.contains(&mode) {
             return Ok(());
         }
-        Err(ScopeError::UnsupportedVariant(match mode {
+        Err(UnsupportedFaultError::UnsupportedVariant(match mode {
             CutMode::Reject => "reset connections; its partitions hold all packets (`drop` mode)",
             CutMode::Drop => "hold packets; its partitions reset connections (`reject` mode)",
         }))
     }
 
-    fn check_loss(&self, loss: Unsynced) -> Result<(), ScopeError> {
+    fn check_loss(&self, loss: UnsyncedDataLoss) -> Result<(), UnsupportedFaultError> {
         if self.losses.contains(&loss) {
             return Ok(());
         }
-        Err(ScopeError::UnsupportedVariant(match self.losses[..] {
-            [Unsynced::Everything] => {
+        Err(UnsupportedFaultError::UnsupportedVariant(match self.losses[..] {
+            [UnsyncedDataLoss::Everything] => {
                 "keep part of the unsynced data; a power loss always discards all of it"
             }
             _ => "discard this part of the unsynced data",
@@ -97,15 +102,15 @@ fn replace_unless_among<T: Copy + PartialEq>(value: &mut T, supported: &[T]) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Profile, Scope, Support, generate};
+    use crate::{AllowedFaults, FaultCapabilities, Profile, generate};
 
-    fn limited() -> Scope {
-        let variants = Variants {
+    fn limited() -> AllowedFaults {
+        let variants = SupportedFaultVariants {
             cuts: vec![CutMode::Drop],
-            losses: vec![Unsynced::Everything],
+            losses: vec![UnsyncedDataLoss::Everything],
             always_loses_names: true,
         };
-        Scope::everything().supporting(Support { variants, ..Support::default() })
+        AllowedFaults::everything().supporting(FaultCapabilities { variants, ..FaultCapabilities::default() })
     }
 
     #[test]

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 /// their relative timing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
-pub enum Wait {
+pub enum WaitCondition {
     /// All earlier faults have been healed, possibly early by a trigger: `"earlier-faults"`.
     EarlierFaults,
     /// All earlier faults are over, the cluster works, and it has acknowledged a write since: `{"recovery":{"limit_ms":30000}}`.
@@ -22,7 +22,7 @@ pub enum Wait {
 
 /// The outcome of a wait for recovery, stored as evidence in the waiting fault's first record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Waited {
+pub struct RecoveryWaitOutcome {
     /// The end of the wait, in nanoseconds since the start of the load.
     pub waited_until_ns: u64,
     /// False if the wait timed out.

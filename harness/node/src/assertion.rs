@@ -146,7 +146,7 @@ impl Assertions {
 /// writes one record per assertion at startup, with `hit` set to false. Unused fields, such as the source
 /// location, are omitted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Asserted {
+pub struct AssertionEvent {
     /// `always`, `sometimes` or `reachability`.
     pub assert_type: AssertType,
     /// The value of the condition. Meaningless if `hit` is false.
@@ -166,13 +166,13 @@ pub struct Asserted {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AssertionLine {
     /// The assertion, under the field name that the SDK uses.
-    pub antithesis_assert: Asserted,
+    pub antithesis_assert: AssertionEvent,
     /// When the assertion was violated. Written by Ordalia's hosts, but not by the SDK.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time: Option<std::time::SystemTime>,
 }
 
-impl Asserted {
+impl AssertionEvent {
     fn new(message: &str, assertion: Assertion, details: Value) -> Self {
         let Assertion { assert_type, must_hit, passed: condition, .. } = assertion;
         Self {
@@ -230,7 +230,7 @@ const RULE: &str = "rule";
 #[derive(Debug, Default)]
 pub(crate) struct Recorder {
     known: Vec<(&'static str, Assertion)>,
-    pub new: Vec<Asserted>,
+    pub new: Vec<AssertionEvent>,
 }
 
 impl Recorder {
@@ -243,7 +243,7 @@ impl Recorder {
             None => self.known.push((message, assertion)),
         }
         let details = if details.is_empty() { Value::Null } else { details.into() };
-        self.new.push(Asserted::new(message, assertion, details));
+        self.new.push(AssertionEvent::new(message, assertion, details));
     }
 
     pub fn note_violation(&mut self, violation: &crate::Violation) {
@@ -251,7 +251,7 @@ impl Recorder {
         let failed = Assertion::ALWAYS.hit(false);
         if self.known.iter().all(|(known, _)| *known != name) {
             self.known.push((name, failed));
-            self.new.push(Asserted::new(
+            self.new.push(AssertionEvent::new(
                 name,
                 failed,
                 serde_json::json!({ VIOLATION: violation.facts, RULE: violation.invariant.rule() }),
@@ -259,7 +259,7 @@ impl Recorder {
         }
     }
 
-    pub fn take(&mut self) -> Vec<Asserted> {
+    pub fn take(&mut self) -> Vec<AssertionEvent> {
         std::mem::take(&mut self.new)
     }
 }
@@ -335,7 +335,7 @@ mod tests {
         let sentence =
             r#"on n2 "Never extra votes" did not hold, but must always be true: {"voters":3,"votes":4}"#;
         assert_eq!(asserted.describe(NodeId::new(2)), sentence);
-        let own = AssertionLine { antithesis_assert: Asserted::declare("elected"), time: None };
+        let own = AssertionLine { antithesis_assert: AssertionEvent::declare("elected"), time: None };
         let text = serde_json::to_string(&own).unwrap();
         assert_eq!(serde_json::from_str::<AssertionLine>(&text).unwrap(), own);
         assert_eq!(own.antithesis_assert.assertion(), Assertion::REACHABLE);

@@ -10,20 +10,20 @@ use std::fmt;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Assumptions {
     /// Whether nodes may crash, and whether they restart.
-    pub crashes: Crashes,
+    pub crashes: CrashModel,
     /// Whether links may drop, duplicate or reorder messages.
-    pub links: Links,
+    pub links: LinkModel,
     /// Whether message, processing and write delays have a known bound.
-    pub delays: Timing,
+    pub delays: TimingModel,
     /// Whether clock drift has a known bound.
-    pub clocks: Timing,
+    pub clocks: TimingModel,
     /// How many nodes may be Byzantine.
-    pub byzantine_nodes: ByzantineNodes,
+    pub byzantine_nodes: ByzantineTolerance,
 }
 
 /// The crashes that an algorithm tolerates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Crashes {
+pub enum CrashModel {
     /// No node crashes.
     None,
     /// Nodes crash and never restart (crash-stop).
@@ -45,7 +45,7 @@ pub struct CrashLimit {
 
 /// What links may do to messages. Each variant also allows everything that the earlier variants allow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Links {
+pub enum LinkModel {
     /// Every message is delivered exactly once, in the order sent.
     Fifo,
     /// Every message is delivered exactly once, in any order.
@@ -59,7 +59,7 @@ pub enum Links {
 
 /// An algorithm's assumption about delays or clock drift.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Timing {
+pub enum TimingModel {
     /// There is a bound, and the algorithm knows it.
     Bounded,
     /// There is no known bound.
@@ -68,7 +68,7 @@ pub enum Timing {
 
 /// How many nodes may be Byzantine, that is, send false messages or stay silent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ByzantineNodes {
+pub enum ByzantineTolerance {
     /// All nodes follow the protocol.
     None,
     /// Fewer than one in n nodes are Byzantine: `FewerThanOneIn(3)` allows 1 of 4 nodes.
@@ -77,20 +77,20 @@ pub enum ByzantineNodes {
     AtMost(u16),
 }
 
-impl ByzantineNodes {
+impl ByzantineTolerance {
     /// Returns the number of Byzantine nodes tolerated in a cluster of the given size.
     pub fn count(self, nodes: u16) -> u16 {
         match self {
-            ByzantineNodes::None => 0,
-            ByzantineNodes::FewerThanOneIn(number) => nodes.saturating_sub(1) / number.max(1),
-            ByzantineNodes::AtMost(number) => number,
+            ByzantineTolerance::None => 0,
+            ByzantineTolerance::FewerThanOneIn(number) => nodes.saturating_sub(1) / number.max(1),
+            ByzantineTolerance::AtMost(number) => number,
         }
     }
 }
 
 /// A failure mode that an algorithm's assumptions may rule out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Hazard {
+pub enum FailureMode {
     /// A node crashes and restarts with its disk intact.
     Restart,
     /// All nodes are down at the same time.
@@ -113,39 +113,46 @@ impl Assumptions {
     /// The asynchronous model with recovery: delays have no bound, nodes restart with their disks, and links may be cut.
     /// Most consensus algorithms are safe under it.
     pub const ASYNCHRONOUS: Self = Self {
-        crashes: Crashes::Recovery,
-        links: Links::Cuts,
-        delays: Timing::Any,
-        clocks: Timing::Any,
-        byzantine_nodes: ByzantineNodes::None,
+        crashes: CrashModel::Recovery,
+        links: LinkModel::Cuts,
+        delays: TimingModel::Any,
+        clocks: TimingModel::Any,
+        byzantine_nodes: ByzantineTolerance::None,
     };
 
     /// The synchronous model with recovery: no message is lost or late, so a missing response implies a
     /// crash.
-    pub const SYNCHRONOUS: Self =
-        Self { links: Links::Fifo, delays: Timing::Bounded, clocks: Timing::Bounded, ..Self::ASYNCHRONOUS };
+    pub const SYNCHRONOUS: Self = Self {
+        links: LinkModel::Fifo,
+        delays: TimingModel::Bounded,
+        clocks: TimingModel::Bounded,
+        ..Self::ASYNCHRONOUS
+    };
 
     /// Returns the limit on concurrent crashes, if any.
     pub fn crash_limit(&self) -> Option<CrashLimit> {
         match self.crashes {
-            Crashes::Limited(limit) => Some(limit),
+            CrashModel::Limited(limit) => Some(limit),
             _ => None,
         }
     }
 
     /// Returns true if the algorithm's guarantees hold under `hazard`.
-    pub fn allow(&self, hazard: Hazard) -> bool {
+    pub fn allow(&self, hazard: FailureMode) -> bool {
         match hazard {
-            Hazard::Restart => {
-                matches!(self.crashes, Crashes::Recovery | Crashes::Limited(CrashLimit { nodes: 1.., .. }))
+            FailureMode::Restart => {
+                matches!(
+                    self.crashes,
+                    CrashModel::Recovery | CrashModel::Limited(CrashLimit { nodes: 1.., .. })
+                )
             }
-            Hazard::Blackout => self.crashes == Crashes::Recovery,
-            Hazard::Loss => self.links >= Links::FairLossy,
-            Hazard::Reorder => self.links >= Links::Reliable,
-            Hazard::Cut => self.links >= Links::Cuts,
-            Hazard::Delay => self.delays == Timing::Any,
-            Hazard::Byzantine => self.byzantine_nodes != ByzantineNodes::None,
-            Hazard::Clock => self.clocks == Timing::Any,
+            FailureMode::Blackout => self.crashes == CrashModel::Recovery,
+            FailureMode::Loss => self.links >= LinkModel::FairLossy,
+            FailureMode::Reorder => self.links >= LinkModel::Reliable,
+            FailureMode::Cut => self.links >= LinkModel::Cuts,
+            FailureMode::Delay => self.delays == TimingModel::Any,
+            FailureMode::Byzantine => self.byzantine_nodes != ByzantineTolerance::None,
+            FailureMode::Clock => self.clocks == TimingModel::Any,
         }
     }
 }
@@ -154,25 +161,27 @@ impl Assumptions {
 impl fmt::Display for Assumptions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let crashes = match self.crashes {
-            Crashes::None => "no crashes",
-            Crashes::Stop => "crashes without restarts",
-            Crashes::Limited(CrashLimit { nodes, repair_ms }) => {
+            CrashModel::None => "no crashes",
+            CrashModel::Stop => "crashes without restarts",
+            CrashModel::Limited(CrashLimit { nodes, repair_ms }) => {
                 &format!("at most {nodes} of the nodes down or restarted within {repair_ms} ms")
             }
-            Crashes::Recovery => "crashes and restarts",
+            CrashModel::Recovery => "crashes and restarts",
         };
         let links = match self.links {
-            Links::Fifo => "reliable FIFO links",
-            Links::Reliable => "reliable links",
-            Links::FairLossy => "links that may drop or duplicate messages",
-            Links::Cuts => "links that may drop or duplicate messages, temporary partitions",
+            LinkModel::Fifo => "reliable FIFO links",
+            LinkModel::Reliable => "reliable links",
+            LinkModel::FairLossy => "links that may drop or duplicate messages",
+            LinkModel::Cuts => "links that may drop or duplicate messages, temporary partitions",
         };
-        let bound = |timing| if timing == Timing::Bounded { "bounded" } else { "any" };
+        let bound = |timing| if timing == TimingModel::Bounded { "bounded" } else { "any" };
         write!(f, "{crashes}, {links}, {} delays, {} clock drift", bound(self.delays), bound(self.clocks))?;
         match self.byzantine_nodes {
-            ByzantineNodes::None => Ok(()),
-            ByzantineNodes::AtMost(number) => write!(f, ", at most {number} of the nodes Byzantine"),
-            ByzantineNodes::FewerThanOneIn(number) => write!(f, ", fewer than 1 Byzantine node in {number}"),
+            ByzantineTolerance::None => Ok(()),
+            ByzantineTolerance::AtMost(number) => write!(f, ", at most {number} of the nodes Byzantine"),
+            ByzantineTolerance::FewerThanOneIn(number) => {
+                write!(f, ", fewer than 1 Byzantine node in {number}")
+            }
         }
     }
 }
@@ -185,26 +194,26 @@ mod tests {
     fn each_link_allows_what_those_before_it_allow() {
         let allowed = |links| {
             let assumed = Assumptions { links, ..Assumptions::ASYNCHRONOUS };
-            [Hazard::Reorder, Hazard::Loss, Hazard::Cut].map(|hazard| assumed.allow(hazard))
+            [FailureMode::Reorder, FailureMode::Loss, FailureMode::Cut].map(|hazard| assumed.allow(hazard))
         };
-        assert_eq!(allowed(Links::Fifo), [false, false, false]);
-        assert_eq!(allowed(Links::Reliable), [true, false, false]);
-        assert_eq!(allowed(Links::FairLossy), [true, true, false]);
-        assert_eq!(allowed(Links::Cuts), [true, true, true]);
+        assert_eq!(allowed(LinkModel::Fifo), [false, false, false]);
+        assert_eq!(allowed(LinkModel::Reliable), [true, false, false]);
+        assert_eq!(allowed(LinkModel::FairLossy), [true, true, false]);
+        assert_eq!(allowed(LinkModel::Cuts), [true, true, true]);
     }
 
     #[test]
     fn they_are_told_in_words() {
         let synchronous = Assumptions {
-            crashes: Crashes::Stop,
-            links: Links::Reliable,
-            delays: Timing::Bounded,
-            clocks: Timing::Any,
-            byzantine_nodes: ByzantineNodes::FewerThanOneIn(3),
+            crashes: CrashModel::Stop,
+            links: LinkModel::Reliable,
+            delays: TimingModel::Bounded,
+            clocks: TimingModel::Any,
+            byzantine_nodes: ByzantineTolerance::FewerThanOneIn(3),
         };
         let expected = "crashes without restarts, reliable links, bounded delays, any clock drift, fewer than 1 Byzantine node in 3";
         assert_eq!(synchronous.to_string(), expected);
-        assert!(!synchronous.allow(Hazard::Restart) && !synchronous.allow(Hazard::Delay));
-        assert!(synchronous.allow(Hazard::Clock));
+        assert!(!synchronous.allow(FailureMode::Restart) && !synchronous.allow(FailureMode::Delay));
+        assert!(synchronous.allow(FailureMode::Clock));
     }
 }

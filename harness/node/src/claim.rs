@@ -21,12 +21,12 @@ pub struct Claim {
     /// The target options under which the claim holds, in command-line syntax. Empty for the defaults.
     pub options: &'static str,
     /// Conditions under which the claim fails. `None` if no fault makes it fail.
-    pub beyond: Option<Beyond>,
+    pub beyond: Option<ExpectedFailure>,
 }
 
 /// Conditions that violate a claim's assumptions, and under which it is expected to fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Beyond {
+pub struct ExpectedFailure {
     /// The faults, in command-line syntax.
     pub faults: &'static str,
     /// The target options, in command-line syntax.
@@ -62,7 +62,7 @@ impl Claim {
     /// Declares the options and faults under which the claim is expected to fail.
     #[must_use]
     pub const fn fails_with(self, options: &'static str, faults: &'static str, about: &'static str) -> Self {
-        Self { beyond: Some(Beyond { faults, options, about }), ..self }
+        Self { beyond: Some(ExpectedFailure { faults, options, about }), ..self }
     }
 }
 
@@ -75,7 +75,7 @@ impl crate::InvariantInfo {
 
 /// A metric's theoretically predicted value. `ordalia compare --by` plots it alongside the measured value.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Theory {
+pub struct PredictedMetric {
     /// The name of the metric: `messages_per_op`.
     pub metric: &'static str,
     /// The formula as text, such as `2(n−1)`.
@@ -87,7 +87,7 @@ pub struct Theory {
 /// Why a message is sent. Papers exclude heartbeats from message counts, so the simulator counts each purpose
 /// separately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Purpose {
+pub enum MessagePurpose {
     /// The message helps to execute a client's request.
     Operation,
     /// The message helps to elect a leader, or announces one.

@@ -11,24 +11,24 @@ use std::ops::{Bound, RangeBounds};
 
 use serde::{Deserialize, Serialize};
 
-use crate::{BugInfo, Draw, NodeConfig, NodeInfo, OptionInfo, StartError};
+use crate::{BugInfo, NodeConfig, NodeInfo, OptionDistribution, OptionInfo, StartError};
 
 impl OptionInfo {
     /// Declares a numeric option. The simulator does not randomize it.
     pub const fn new(name: &'static str, default: &'static str, about: &'static str) -> Self {
-        Self { name, values: &[], default, draw: None, extremes: &[], about }
+        Self { name, values: &[], default, distribution: None, extremes: &[], about }
     }
 
     /// Declares an option that accepts one of `values`, the first of which is the default. The simulator does
     /// not randomize it.
     pub const fn one_of(name: &'static str, values: &'static [&'static str], about: &'static str) -> Self {
-        Self { name, values, default: values[0], draw: None, extremes: &[], about }
+        Self { name, values, default: values[0], distribution: None, extremes: &[], about }
     }
 
     /// Lets the simulator sample the option from `values`.
     #[must_use]
-    pub const fn drawn(self, values: &'static [&'static str]) -> Self {
-        Self { draw: Some(Draw::OneOf(values)), ..self }
+    pub const fn sampled_from(self, values: &'static [&'static str]) -> Self {
+        Self { distribution: Some(OptionDistribution::OneOf(values)), ..self }
     }
 
     /// Declares the [`extremes`](Self::extremes) of the option.

@@ -5,7 +5,7 @@ use crate::{DeclaredOption, OptionInfo};
 /// The distribution from which the simulator samples an option. About half of all seeds keep the default,
 /// which need not be in the distribution. No value may weaken the target's guarantees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Draw {
+pub enum OptionDistribution {
     /// One of these values, chosen uniformly.
     OneOf(&'static [&'static str]),
     /// A uniformly distributed integer between the two bounds.
@@ -25,23 +25,25 @@ impl OptionInfo {
     /// # Errors
     /// Fails if the option rejects one of the values, or if there are none. The message describes what was
     /// expected.
-    pub fn check_draw(&self) -> Result<(), DrawError> {
-        match self.draw.and_then(|draw| self.why_not(draw)) {
+    pub fn check_distribution(&self) -> Result<(), DrawError> {
+        match self.distribution.and_then(|draw| self.why_not(draw)) {
             Some(why) => Err(DrawError { option: self.name, why }),
             None => Ok(()),
         }
     }
 
     /// Returns the reason why `draw` is not valid for this option, or `None` if it is valid.
-    fn why_not(&self, draw: Draw) -> Option<String> {
+    fn why_not(&self, draw: OptionDistribution) -> Option<String> {
         let (min, max, widest) = match draw {
-            Draw::OneOf([]) => return Some("expected at least one value to sample, found none".to_owned()),
-            Draw::OneOf(values) => {
+            OptionDistribution::OneOf([]) => {
+                return Some("expected at least one value to sample, found none".to_owned());
+            }
+            OptionDistribution::OneOf(values) => {
                 let wrong = values.iter().find(|value| !self.takes(value))?;
                 return Some(format!("{wrong:?} can be sampled, but is not a valid value for this option"));
             }
-            Draw::Uniform(min, max) => (min, max, WIDEST_UNIFORM),
-            Draw::LogUniform(min, max) => (min, max, WIDEST_LOG),
+            OptionDistribution::Uniform(min, max) => (min, max, WIDEST_UNIFORM),
+            OptionDistribution::LogUniform(min, max) => (min, max, WIDEST_LOG),
         };
         let range = format!("the range from {min} to {max}");
         if !self.values.is_empty() {
@@ -49,7 +51,9 @@ impl OptionInfo {
         }
         match draw {
             _ if min >= max => Some(format!("{range} is empty")),
-            Draw::LogUniform(0, _) => Some(format!("{range} cannot be logarithmic, because it starts at 0")),
+            OptionDistribution::LogUniform(0, _) => {
+                Some(format!("{range} cannot be logarithmic, because it starts at 0"))
+            }
             _ if max / min.max(1) > widest => Some(format!("{range} is too wide to sample from")),
             _ => None,
         }
@@ -65,7 +69,7 @@ impl OptionInfo {
     }
 }
 
-/// An option's [`Draw`] is inconsistent with the option's declaration.
+/// An option's [`OptionDistribution`] is inconsistent with the option's declaration.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("option {option}: {why}")]
 pub struct DrawError {
@@ -81,32 +85,49 @@ mod tests {
 
     const NUMBER: &[&str] = &[];
 
-    fn refused(values: &'static [&'static str], draw: Draw) -> String {
-        let option = OptionInfo { values, draw: Some(draw), ..OptionInfo::new("pace", "7", "how fast") };
-        option.check_draw().err().map(|error| error.to_string()).unwrap_or_default()
+    fn refused(values: &'static [&'static str], draw: OptionDistribution) -> String {
+        let option =
+            OptionInfo { values, distribution: Some(draw), ..OptionInfo::new("pace", "7", "how fast") };
+        option.check_distribution().err().map(|error| error.to_string()).unwrap_or_default()
     }
 
     #[test]
     fn what_can_be_drawn_is_accepted() {
-        assert_eq!(OptionInfo::new("pace", "7", "how fast").check_draw(), Ok(()));
-        for draw in [Draw::OneOf(&["1", "9"]), Draw::Uniform(0, 9), Draw::LogUniform(1, 1_000_000)] {
+        assert_eq!(OptionInfo::new("pace", "7", "how fast").check_distribution(), Ok(()));
+        for draw in [
+            OptionDistribution::OneOf(&["1", "9"]),
+            OptionDistribution::Uniform(0, 9),
+            OptionDistribution::LogUniform(1, 1_000_000),
+        ] {
             assert_eq!(refused(NUMBER, draw), "");
         }
-        assert_eq!(refused(&["slow", "fast"], Draw::OneOf(&["fast"])), "");
+        assert_eq!(refused(&["slow", "fast"], OptionDistribution::OneOf(&["fast"])), "");
     }
 
     #[test]
     fn what_cannot_be_drawn_is_refused_in_words() {
         for (values, draw, why) in [
-            (NUMBER, Draw::OneOf(&[]), "expected at least one value"),
-            (NUMBER, Draw::OneOf(&["fast"]), "\"fast\" can be sampled, but is not a valid value"),
-            (&["slow"], Draw::OneOf(&["fast"]), "\"fast\" can be sampled, but is not a valid value"),
-            (&["slow"], Draw::Uniform(1, 9), "expected to sample from slow, found the range from 1 to 9"),
-            (NUMBER, Draw::Uniform(9, 9), "the range from 9 to 9 is empty"),
-            (NUMBER, Draw::LogUniform(9, 1), "the range from 9 to 1 is empty"),
-            (NUMBER, Draw::Uniform(1, 9_999), "too wide"),
-            (NUMBER, Draw::LogUniform(1, u64::MAX), "too wide"),
-            (NUMBER, Draw::LogUniform(0, 9), "starts at 0"),
+            (NUMBER, OptionDistribution::OneOf(&[]), "expected at least one value"),
+            (
+                NUMBER,
+                OptionDistribution::OneOf(&["fast"]),
+                "\"fast\" can be sampled, but is not a valid value",
+            ),
+            (
+                &["slow"],
+                OptionDistribution::OneOf(&["fast"]),
+                "\"fast\" can be sampled, but is not a valid value",
+            ),
+            (
+                &["slow"],
+                OptionDistribution::Uniform(1, 9),
+                "expected to sample from slow, found the range from 1 to 9",
+            ),
+            (NUMBER, OptionDistribution::Uniform(9, 9), "the range from 9 to 9 is empty"),
+            (NUMBER, OptionDistribution::LogUniform(9, 1), "the range from 9 to 1 is empty"),
+            (NUMBER, OptionDistribution::Uniform(1, 9_999), "too wide"),
+            (NUMBER, OptionDistribution::LogUniform(1, u64::MAX), "too wide"),
+            (NUMBER, OptionDistribution::LogUniform(0, 9), "starts at 0"),
         ] {
             let refused = refused(values, draw);
             assert!(refused.starts_with("option pace: ") && refused.contains(why), "{draw:?}: {refused}");

@@ -6,7 +6,7 @@
 //! one-word change.
 //!
 //! # A core emits the same effects as a node
-//! Any type that declares its message, record, timer and reply types (`Emits`) can write `Effects`, so a
+//! Any type that declares its message, record, timer and reply types (`EffectTypes`) can write `Effects`, so a
 //! consensus algorithm and the service that embeds it do not need their own effect types. The enclosing node
 //! forwards the core's effects with `Effects::embed`, which preserves their order and the durability rule.
 //! Options and bugs work the same way: a core reads its part of the configuration, and the node adds the
@@ -15,12 +15,12 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
-use crate::{ErrorCode, Node, NodeEvent, NodeId, Refusal, Ticket, Value};
+use crate::{ErrorCode, ErrorReply, Node, NodeEvent, NodeId, Ticket, Value};
 
 /// The types that appear in a node's effects. Every [`Node`] implements this trait. An embedded core declares
 /// its own types and writes [`Effects`] like a node, and the enclosing node forwards them with
 /// [`Effects::embed`].
-pub trait Emits {
+pub trait EffectTypes {
     /// A message to a peer.
     type Message: Debug;
     /// A record in durable storage.
@@ -31,7 +31,7 @@ pub trait Emits {
     type Reply: Debug;
 }
 
-impl<N: Node> Emits for N {
+impl<N: Node> EffectTypes for N {
     type Message = N::Message;
     type Record = N::Record;
     type Timer = N::Timer;
@@ -41,7 +41,7 @@ impl<N: Node> Emits for N {
 /// An action that the driver performs on a node's behalf. Drivers execute effects in the order in which the
 /// node emitted them.
 #[derive(Clone, Debug)]
-pub enum Effect<E: Emits> {
+pub enum Effect<E: EffectTypes> {
     /// Send a message to a peer. It may be lost, delayed, duplicated or reordered. Messages addressed to the
     /// sender itself or to an unknown node are dropped.
     Send {
@@ -55,7 +55,7 @@ pub enum Effect<E: Emits> {
         /// The ticket with which the request arrived.
         ticket: Ticket,
         /// The response or error.
-        result: Result<E::Reply, Refusal>,
+        result: Result<E::Reply, ErrorReply>,
     },
     /// Set a timer, replacing any timer with the same name. It fires as [`Input::Timer`](crate::Input::Timer)
     /// once the duration has elapsed on the node's local clock. Expired timers fire after any inputs that are
@@ -111,17 +111,17 @@ pub enum Effect<E: Emits> {
 /// Order matters: effects before a [`persist`](Effects::persist) are executed immediately, while those after
 /// it wait until the record is durable.
 #[derive(Debug)]
-pub struct Effects<E: Emits> {
+pub struct Effects<E: EffectTypes> {
     list: Vec<Effect<E>>,
 }
 
-impl<E: Emits> Default for Effects<E> {
+impl<E: EffectTypes> Default for Effects<E> {
     fn default() -> Self {
         Self { list: Vec::new() }
     }
 }
 
-impl<E: Emits> Effects<E> {
+impl<E: EffectTypes> Effects<E> {
     /// Creates an empty list of effects.
     pub fn new() -> Self {
         Self::default()
@@ -144,11 +144,11 @@ impl<E: Emits> Effects<E> {
 
     /// Replies to a request with an error; see [`Effect::Reply`].
     pub fn refuse(&mut self, ticket: Ticket, code: ErrorCode, text: impl Into<String>) {
-        self.reply(ticket, Err(Refusal::new(code, text)));
+        self.reply(ticket, Err(ErrorReply::new(code, text)));
     }
 
     /// Replies to a client's request; see [`Effect::Reply`].
-    pub fn reply(&mut self, ticket: Ticket, result: Result<E::Reply, Refusal>) {
+    pub fn reply(&mut self, ticket: Ticket, result: Result<E::Reply, ErrorReply>) {
         self.list.push(Effect::Reply { ticket, result });
     }
 
@@ -199,10 +199,10 @@ impl<E: Emits> Effects<E> {
     ///
     /// ```
     /// use std::convert::identity;
-    /// use ordalia_node::{Effect, Effects, Emits, NodeId, Ticket};
+    /// use ordalia_node::{Effect, Effects, EffectTypes, NodeId, Ticket};
     ///
     /// struct Core;
-    /// impl Emits for Core {
+    /// impl EffectTypes for Core {
     ///     type Message = u8;
     ///     type Record = String;
     ///     type Timer = ();
@@ -210,7 +210,7 @@ impl<E: Emits> Effects<E> {
     /// }
     ///
     /// struct Owner;
-    /// impl Emits for Owner {
+    /// impl EffectTypes for Owner {
     ///     type Message = Option<u8>;
     ///     type Record = String;
     ///     type Timer = &'static str;
@@ -227,13 +227,13 @@ impl<E: Emits> Effects<E> {
     ///     panic!("expected the core's order");
     /// };
     /// ```
-    pub fn embed<C: Emits>(
+    pub fn embed<C: EffectTypes>(
         &mut self,
         core: &mut Effects<C>,
         message: impl Fn(C::Message) -> E::Message,
         record: impl Fn(C::Record) -> E::Record,
         timer: impl Fn(C::Timer) -> E::Timer,
-        mut reply: impl FnMut(&mut Self, Ticket, Result<C::Reply, Refusal>),
+        mut reply: impl FnMut(&mut Self, Ticket, Result<C::Reply, ErrorReply>),
     ) {
         for effect in core.drain() {
             let own = match effect {

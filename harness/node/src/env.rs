@@ -7,7 +7,7 @@ use std::time::Duration;
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 
-use crate::assertion::{Asserted, Assertion, Recorder};
+use crate::assertion::{Assertion, AssertionEvent, Recorder};
 use crate::{InvariantInfo, Violation};
 
 /// A reading of a node's local monotonic clock, in nanoseconds since an arbitrary origin.
@@ -146,7 +146,7 @@ impl Env {
     }
 
     /// For drivers: takes the assertion outcomes that were first observed since the last call.
-    pub fn take_asserted(&mut self) -> Vec<Asserted> {
+    pub fn take_asserted(&mut self) -> Vec<AssertionEvent> {
         self.asserted.as_mut().map_or_else(Vec::new, |recorder| recorder.take())
     }
 }

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// The error code of a [`Refusal`]. The numbers below 1000 are Maelstrom's (`resources/errors.edn`).
+/// The error code of an [`ErrorReply`]. The numbers below 1000 are Maelstrom's (`resources/errors.edn`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(from = "u32", into = "u32")]
 pub enum ErrorCode {
@@ -86,7 +86,7 @@ impl From<ErrorCode> for u32 {
 
 /// A node's error response to a request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Refusal {
+pub struct ErrorReply {
     /// The error code, which also determines whether the error is definite.
     pub code: ErrorCode,
     /// A human-readable explanation, recorded in the history.
@@ -94,20 +94,20 @@ pub struct Refusal {
     pub text: String,
 }
 
-impl Refusal {
+impl ErrorReply {
     /// Creates an error response from a code and an explanation.
     pub fn new(code: ErrorCode, text: impl Into<String>) -> Self {
         Self { code, text: text.into() }
     }
 }
 
-impl fmt::Display for Refusal {
+impl fmt::Display for ErrorReply {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} ({}): {}", self.code.name(), self.code.number(), self.text)
     }
 }
 
-impl std::error::Error for Refusal {}
+impl std::error::Error for ErrorReply {}
 
 /// An error of any type, returned by callbacks and trait methods whose failures the harness only reports.
 ///

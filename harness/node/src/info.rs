@@ -2,7 +2,7 @@
 
 use serde::de::DeserializeOwned;
 
-use crate::{Body, Draw, ErrorCode, Refusal};
+use crate::{Body, ErrorCode, ErrorReply, OptionDistribution};
 
 /// A target's command-line option, such as `--reads lease`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -14,7 +14,7 @@ pub struct OptionInfo {
     /// The default value, in command-line syntax.
     pub default: &'static str,
     /// The distribution that the simulator samples from. If `None`, it always uses the default.
-    pub draw: Option<Draw>,
+    pub distribution: Option<OptionDistribution>,
     /// Values that exercise rare code paths but are too slow under heavy load, such as one entry per message.
     /// The simulator samples them only for tests with few operations and fast links.
     pub extremes: &'static [&'static str],
@@ -71,7 +71,7 @@ impl NodeInfo {
     ///
     /// # Errors
     /// Fails with the error to send to the client if the request is unsupported or malformed.
-    pub fn read<R: DeserializeOwned>(&self, body: &Body) -> Result<R, Refusal> {
+    pub fn read<R: DeserializeOwned>(&self, body: &Body) -> Result<R, ErrorReply> {
         self.read_with(body, Body::read)
     }
 
@@ -80,20 +80,20 @@ impl NodeInfo {
         &self,
         body: &Body,
         parse: fn(&Body) -> Result<R, crate::BodyError>,
-    ) -> Result<R, Refusal> {
+    ) -> Result<R, ErrorReply> {
         let kind = body.kind();
         if !Self::includes(self.supports, kind) {
             let text = format!("{} supports no requests of type {kind:?}", self.name);
-            return Err(Refusal::new(ErrorCode::NotSupported, text));
+            return Err(ErrorReply::new(ErrorCode::NotSupported, text));
         }
-        parse(body).map_err(|error| Refusal::new(ErrorCode::MalformedRequest, format!("{kind}: {error}")))
+        parse(body).map_err(|error| ErrorReply::new(ErrorCode::MalformedRequest, format!("{kind}: {error}")))
     }
 }
 
 /// An owned description of a target. Unlike a [`NodeInfo`], it can be created at run time, for example from a
 /// file.
 #[derive(Clone, Debug, Default)]
-pub struct Declaration {
+pub struct TargetDeclaration {
     /// The target's name on the command line.
     pub name: String,
     /// A one-line description of the target.
@@ -106,7 +106,7 @@ pub struct Declaration {
     pub bugs: &'static [BugInfo],
 }
 
-/// An option of a [`Declaration`].
+/// An option of a [`TargetDeclaration`].
 #[derive(Clone, Debug)]
 pub struct DeclaredOption {
     /// The name of the option, without dashes.
@@ -134,7 +134,7 @@ impl From<OptionInfo> for DeclaredOption {
     }
 }
 
-impl From<NodeInfo> for Declaration {
+impl From<NodeInfo> for TargetDeclaration {
     fn from(NodeInfo { name, about, supports, options, bugs }: NodeInfo) -> Self {
         let supports = supports.iter().map(ToString::to_string).collect();
         let options = options.iter().copied().map(DeclaredOption::from).collect();

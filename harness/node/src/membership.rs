@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::NodeId;
 
-/// A request to change the cluster's membership to exactly these nodes. Listing [`Reconfigure::TYPE`] in
+/// A request to change the cluster's membership to exactly these nodes. Listing [`ReconfigureRequest::TYPE`] in
 /// [`NodeInfo::supports`](crate::NodeInfo::supports) enables the `membership` fault, both in the simulator
 /// and in real runs.
 ///
@@ -13,7 +13,7 @@ use crate::NodeId;
 /// complete and durable, and must otherwise return an error.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "reconfigure")]
-pub struct Reconfigure {
+pub struct ReconfigureRequest {
     /// The change's sequence number, starting at 1. Changes may overlap and requests may arrive late, so a
     /// cluster must not start a change after one with a higher number.
     pub number: u64,
@@ -21,7 +21,7 @@ pub struct Reconfigure {
     pub members: Vec<NodeId>,
 }
 
-impl Reconfigure {
+impl ReconfigureRequest {
     /// The type of the request.
     pub const TYPE: &str = "reconfigure";
 }

@@ -9,8 +9,8 @@ use thiserror::Error;
 
 use crate::byzantine::Behaviour;
 use crate::{
-    Body, BodyError, Claim, Effects, Env, ExternalService, FaultModel, Group, HttpCallError, Inspection,
-    Invariant, NodeId, NodeInfo, Purpose, Status, Theory,
+    Body, BodyError, Claim, Effects, Env, ExternalService, FaultModel, Group, HttpCallError, Invariant,
+    MessagePurpose, NodeId, NodeInfo, PredictedMetric, ReplicaDump, Status,
 };
 
 /// A program under test, written as a state machine.
@@ -70,7 +70,7 @@ pub trait Node: Sized + Debug + 'static {
     /// empty.
     fn start(
         config: &NodeConfig,
-        disk: Recovered<Self::Record>,
+        disk: RecoveredState<Self::Record>,
         env: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError>;
@@ -103,7 +103,7 @@ pub trait Node: Sized + Debug + 'static {
 
     /// Returns the state machine and log length, or `None` if the node does not expose them. Used by `GET
     /// /status` in `ordalia cluster up --http`, and never by tests.
-    fn inspect(&self) -> Option<Inspection> {
+    fn inspect(&self) -> Option<ReplicaDump> {
         None
     }
 
@@ -164,13 +164,13 @@ pub trait Node: Sized + Debug + 'static {
     }
 
     /// Classifies a message, so that the simulator can count messages by their purpose.
-    fn purpose(message: &Self::Message) -> Purpose {
+    fn purpose(message: &Self::Message) -> MessagePurpose {
         let _ = message;
-        Purpose::Operation
+        MessagePurpose::Operation
     }
 
     /// Returns the theoretically predicted metrics for a cluster of `n` nodes with these options.
-    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
         let _ = (n, options);
         Vec::new()
     }
@@ -253,14 +253,14 @@ impl NodeConfig {
 
 /// The durable state that a node starts from: the last snapshot, and the records after it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Recovered<R> {
+pub struct RecoveredState<R> {
     /// The state saved by the last [`Effect::Snapshot`](crate::Effect::Snapshot).
     pub snapshot: Option<Vec<u8>>,
     /// The records after the snapshot, or all records if there is none, in the order in which they were written.
     pub records: Vec<R>,
 }
 
-impl<R> Default for Recovered<R> {
+impl<R> Default for RecoveredState<R> {
     fn default() -> Self {
         Self { snapshot: None, records: Vec::new() }
     }

@@ -27,7 +27,7 @@ pub struct Status {
 /// A dump of a replica's data, for comparing replicas manually. It can be large, so it is read only on
 /// demand.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Inspection {
+pub struct ReplicaDump {
     /// The state that results from all entries that this node has applied, such as a map from keys to values.
     pub state_machine: Value,
     /// The number of entries appended to the node's log, including uncommitted entries and those compacted

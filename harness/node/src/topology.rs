@@ -2,14 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{ExternalService, FaultModel, Group, InvariantInfo, Node, NodeConfig, NodeId, SizeError, Theory};
+use crate::{
+    ExternalService, FaultModel, Group, InvariantInfo, Node, NodeConfig, NodeId, PredictedMetric, SizeError,
+};
 
 /// A function that creates a cluster's external service from options, bugs and a seed.
-pub type MakeExternalService =
+pub type ExternalServiceFactory =
     fn(&BTreeMap<String, String>, &BTreeSet<String>, u64) -> Option<Box<dyn ExternalService>>;
 
 /// A function that checks whether a number of nodes is valid with these options.
-pub type CheckSize = fn(u16, &BTreeMap<String, String>) -> Result<(), SizeError>;
+pub type ClusterSizeValidator = fn(u16, &BTreeMap<String, String>) -> Result<(), SizeError>;
 
 /// The [`Node`] functions that describe a whole cluster, for code that does not know the node type.
 #[derive(Clone, Copy, Debug)]
@@ -21,13 +23,13 @@ pub struct Topology {
     /// Returns the assumptions and triggers for the given options; see [`Node::fault_model`].
     pub fault_model: fn(&BTreeMap<String, String>) -> FaultModel,
     /// Creates the service that the nodes call; see [`Node::external_service`].
-    pub external_service: MakeExternalService,
+    pub external_service: ExternalServiceFactory,
     /// Validates a cluster size; see [`Node::check_size`].
-    pub check_size: CheckSize,
+    pub check_size: ClusterSizeValidator,
     /// Lists the cluster sizes that sweeps sample from; see [`Node::sizes`].
     pub sizes: fn() -> &'static [u16],
     /// Returns the predicted metrics; see [`Node::theory`].
-    pub theory: fn(f64, &BTreeMap<String, String>) -> Vec<Theory>,
+    pub theory: fn(f64, &BTreeMap<String, String>) -> Vec<PredictedMetric>,
     /// The descriptions of [`Node::invariants`].
     pub invariants: fn() -> Vec<InvariantInfo>,
     /// False if [`Node::Record`] is `()`. Such a node stores no records.

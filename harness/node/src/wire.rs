@@ -18,7 +18,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Body, BodyError, Inspection, Key, NodeEvent, NodeEventKind, NodeId, Refusal, Status, Value};
+use crate::{Body, BodyError, ErrorReply, Key, NodeEvent, NodeEventKind, NodeId, ReplicaDump, Status, Value};
 
 /// A message with its sender and receiver.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,12 +63,12 @@ const ERROR: &str = "error";
 
 impl ReplyBody {
     /// Creates a reply to the request with the given `msg_id`.
-    pub fn new(in_reply_to: u64, result: Result<Body, Refusal>) -> Self {
+    pub fn new(in_reply_to: u64, result: Result<Body, ErrorReply>) -> Self {
         #[derive(Serialize)]
         struct Error {
             r#type: &'static str,
             #[serde(flatten)]
-            refusal: Refusal,
+            refusal: ErrorReply,
         }
         let reply = result.unwrap_or_else(|refusal| Body::new(&Error { r#type: ERROR, refusal }));
         Self { in_reply_to, reply }
@@ -78,7 +78,7 @@ impl ReplyBody {
     ///
     /// # Errors
     /// Fails if the reply's type is `error` but it lacks the required error fields.
-    pub fn result(self) -> Result<Result<Body, Refusal>, BodyError> {
+    pub fn result(self) -> Result<Result<Body, ErrorReply>, BodyError> {
         if self.reply.kind() == ERROR { self.reply.read().map(Err) } else { Ok(Ok(self.reply)) }
     }
 }
@@ -106,7 +106,7 @@ pub struct StatusBody {
 #[serde(tag = "type", rename = "inspect_ok")]
 pub struct InspectBody {
     /// The node's data, or `None` if it does not expose any.
-    pub inspection: Option<Inspection>,
+    pub inspection: Option<ReplicaDump>,
 }
 
 /// A line in a node's `events.jsonl`. Times are read from the system's monotonic clock, in nanoseconds.
@@ -180,7 +180,7 @@ mod tests {
         for (result, text) in [
             (Ok(written), r#"{"in_reply_to":7,"type":"write_ok"}"#),
             (
-                Err(Refusal::new(ErrorCode::PreconditionFailed, "had 3")),
+                Err(ErrorReply::new(ErrorCode::PreconditionFailed, "had 3")),
                 r#"{"in_reply_to":7,"type":"error","code":22,"text":"had 3"}"#,
             ),
         ] {

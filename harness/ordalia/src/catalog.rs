@@ -2,7 +2,7 @@
 //!
 //! # A catalog owns its names
 //! Compiled nodes and workloads describe themselves with constants (`NodeInfo`, `WorkloadInfo`). The catalog
-//! converts them to a `Declaration` and a `WorkloadEntry`, which can also be created at run time, for example
+//! converts them to a `TargetDeclaration` and a `WorkloadEntry`, which can also be created at run time, for example
 //! from a target file.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,7 +11,7 @@ use std::sync::Arc;
 use ordalia_checker::CheckerInfo;
 use ordalia_checker::properties::PROPERTIES;
 use ordalia_generator::unsupported;
-use ordalia_node::{Claim, Declaration, Node, NodeInfo, StartError, Topology};
+use ordalia_node::{Claim, Node, NodeInfo, StartError, TargetDeclaration, Topology};
 use ordalia_report::Section;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{Programs, TargetSettings};
@@ -28,25 +28,28 @@ mod startable;
 mod workload;
 
 #[cfg(feature = "real")]
-pub use real::{ENSEMBLE, Files, MakeMixed, MixedEntry, RunNode, StoreEntry, SystemEntry};
+pub use real::{
+    BackingStoreEntry, ENSEMBLE, EnsembleTargetFactory, ExternalEnsembleEntry, NodeMainFn, SystemEntry,
+    TargetFileSupport,
+};
 use simulator::NodeSimulator;
-pub use simulator::{Abilities, Simulator};
+pub use simulator::{Simulator, SimulatorCapabilities};
 #[cfg(feature = "real")]
-pub use startable::{Startable, is_required};
-pub use workload::{MakeWorkload, WorkloadEntry};
+pub use startable::{RunnableTarget, is_required};
+pub use workload::{WorkloadEntry, WorkloadFactory};
 
 /// The targets and workloads available in a binary. Names are unique, and the first target is the default.
 #[derive(Clone, Debug, Default)]
 pub struct Catalog {
     targets: Vec<TargetEntry>,
     /// The declarations of `targets`, in the same order.
-    declarations: Vec<Declaration>,
+    declarations: Vec<TargetDeclaration>,
     #[cfg(feature = "real")]
     systems: Vec<SystemEntry>,
     #[cfg(feature = "real")]
-    files: Option<Files>,
+    files: Option<TargetFileSupport>,
     #[cfg(feature = "real")]
-    mixed: Vec<MixedEntry>,
+    mixed: Vec<ExternalEnsembleEntry>,
     workloads: Vec<Arc<WorkloadEntry>>,
     sections: Vec<Section>,
     program: Option<String>,
@@ -63,13 +66,13 @@ pub struct TargetEntry {
     pub topology: Topology,
     /// Runs one node in this process until it exits. `None` for simulation-only targets.
     #[cfg(feature = "real")]
-    pub host: Option<RunNode>,
+    pub host: Option<NodeMainFn>,
     /// Creates the clients of real runs. `None` if they use the built-in wire protocol.
     #[cfg(feature = "real")]
-    pub own_transport: Option<ordalia_runner::target::OwnTransport>,
+    pub own_transport: Option<ordalia_runner::target::CustomTransport>,
     /// An installed store that can back the target's external service, if there is one.
     #[cfg(feature = "real")]
-    pub store: Option<StoreEntry>,
+    pub store: Option<BackingStoreEntry>,
     /// The simulator that runs the target's tests.
     pub simulator: &'static dyn Simulator,
     /// Whether this program can also run the nodes as real processes.
@@ -170,7 +173,7 @@ impl Catalog {
     }
 
     /// Returns the names of the workloads whose requests a target supports.
-    pub fn workloads_for(&self, info: &Declaration) -> String {
+    pub fn workloads_for(&self, info: &TargetDeclaration) -> String {
         let possible = self
             .workloads
             .iter()
@@ -236,7 +239,7 @@ impl Catalog {
     }
 
     /// Iterates over every target's name, requests, options and bugs.
-    pub fn infos(&self) -> impl Iterator<Item = &Declaration> {
+    pub fn infos(&self) -> impl Iterator<Item = &TargetDeclaration> {
         let infos = self.declarations.iter();
         #[cfg(feature = "real")]
         let infos = infos.chain(self.systems.iter().map(|system| system.info()));
@@ -283,7 +286,11 @@ impl Catalog {
     ///
     /// # Errors
     /// Fails if an option or a value is unknown. The message lists what the target supports.
-    pub fn check_options(&self, info: &Declaration, options: &BTreeMap<String, String>) -> Result<(), Error> {
+    pub fn check_options(
+        &self,
+        info: &TargetDeclaration,
+        options: &BTreeMap<String, String>,
+    ) -> Result<(), Error> {
         for (name, value) in options {
             let names = || info.options.iter().map(|option| option.name.as_str());
             let Some(option) = info.options.iter().find(|option| option.name == *name) else {
@@ -313,7 +320,7 @@ impl Catalog {
 ///
 /// # Errors
 /// Fails if the target does not have one of the bugs. The message lists its bugs.
-pub fn check_bugs(info: &Declaration, requested: &[String]) -> Result<(), Error> {
+pub fn check_bugs(info: &TargetDeclaration, requested: &[String]) -> Result<(), Error> {
     let names = || info.bugs.iter().map(|bug| bug.name);
     let what = format!("{} bug", info.name);
     match requested.iter().find(|requested| !names().any(|name| name == requested.as_str())) {

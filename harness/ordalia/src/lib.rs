@@ -92,7 +92,7 @@ pub use builder::{FailedRun, Simulated, Test, TestReport, sim};
 #[cfg(feature = "real")]
 pub use builder::{Real, real, system};
 #[doc(inline)]
-pub use catalog::{Catalog, MakeWorkload, WorkloadEntry};
+pub use catalog::{Catalog, WorkloadEntry, WorkloadFactory};
 #[doc(hidden)]
 pub use error::InvalidCalibration;
 pub use error::{Error, HarnessError};

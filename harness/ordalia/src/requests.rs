@@ -11,7 +11,7 @@ use std::time::Duration;
 use ordalia_checker::Checker;
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, unsupported};
 use ordalia_node::Body;
-use ordalia_sim::Watch;
+use ordalia_sim::RecordingOptions;
 use ordalia_store::plan::TestPlan;
 
 use crate::Catalog;
@@ -93,7 +93,7 @@ fn record(
     for seed in SEEDS {
         let test = tests.test(seed);
         let recorder = Recorder { workload: test.workload(), made: Mutex::default() };
-        target.simulator.simulate(&test.settings, &workload.name, &recorder, Watch::default())?;
+        target.simulator.simulate(&test.settings, &workload.name, &recorder, RecordingOptions::default())?;
         made.append(&mut recorder.made.into_inner().unwrap_or_else(PoisonError::into_inner));
         if workload.requires.iter().all(|name| made.contains(name)) {
             break;

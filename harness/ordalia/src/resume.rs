@@ -7,32 +7,32 @@ use std::time::Duration;
 use ordalia_campaign::Checkpoint;
 use ordalia_campaign::shard::checksum;
 use ordalia_store::plan::TestPlan;
-use ordalia_store::record::{Fingerprint, Portability, Stale};
+use ordalia_store::record::{Fingerprint, Portability, StaleReason};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::Error;
 
 /// Receives a message for the user.
-pub type Note<'a> = &'a dyn Fn(&str);
+pub type NoteCallback<'a> = &'a dyn Fn(&str);
 
 /// Where a batch keeps its [`Checkpoint`].
 #[derive(Clone, Copy, Debug)]
-pub struct Resume<'a> {
+pub struct ResumeOptions<'a> {
     /// A results directory, or a shard's work directory.
     pub directory: &'a Path,
     /// True to drop the results of earlier processes.
     pub fresh: bool,
 }
 
-impl<'a> Resume<'a> {
+impl<'a> ResumeOptions<'a> {
     /// Locates the stored state of the batch with these settings. `kind` begins the names of its files.
     pub(crate) fn batch(
         self,
         kind: &str,
         settings: &impl Serialize,
         system: Fingerprint,
-        note: Note<'a>,
+        note: NoteCallback<'a>,
     ) -> Result<StoredBatch<'a>, Error> {
         let name = format!("{kind}-{}", checksum(&serde_json::to_vec(settings)?));
         Ok(StoredBatch { directory: self.directory, fresh: self.fresh, name, system, note })
@@ -47,7 +47,7 @@ pub(crate) struct StoredBatch<'a> {
     pub name: String,
     pub system: Fingerprint,
     /// Receives the reason when state is discarded.
-    pub note: Note<'a>,
+    pub note: NoteCallback<'a>,
 }
 
 impl StoredBatch<'_> {
@@ -91,7 +91,7 @@ impl StoredBatch<'_> {
 }
 
 /// The notice that the results of earlier processes are not used.
-pub fn discarded(stale: &Stale) -> String {
+pub fn discarded(stale: &StaleReason) -> String {
     format!("{stale}, so the earlier test results are discarded")
 }
 

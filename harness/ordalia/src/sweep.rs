@@ -10,18 +10,18 @@ use std::time::{Duration, Instant};
 
 use ordalia_campaign::junit::TestCase;
 use ordalia_campaign::pool::{self, JobSource};
-use ordalia_campaign::shard::Gap;
+use ordalia_campaign::shard::MissingResults;
 use ordalia_campaign::{CheckerVerdict, Checkpoint, not_valid};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
-use ordalia_judge::{BatchVerdict, Coverage, Pool, Requirement};
+use ordalia_judge::{BatchVerdict, Coverage, CoveragePool, Requirement};
 use ordalia_node::Assertions;
-use ordalia_sim::Watch;
+use ordalia_sim::RecordingOptions;
 use ordalia_store::plan::span;
 use serde::{Deserialize, Serialize};
 
 use crate::Error;
-use crate::resume::{Note, Resume, StoredBatch, plan_fingerprint};
+use crate::resume::{NoteCallback, ResumeOptions, StoredBatch, plan_fingerprint};
 use crate::run::SimTests;
 
 /// The least time between two lines of the journal.
@@ -48,7 +48,7 @@ pub struct Sweep<'a> {
     /// Whether the sweep is valid only if it reached every coverage point of the nodes.
     pub requires_points: bool,
     /// Where the sweep keeps its journal. Without a journal it cannot be resumed.
-    pub resume: Option<Resume<'a>>,
+    pub resume: Option<ResumeOptions<'a>>,
 }
 
 /// Hooks for monitoring and stopping a sweep.
@@ -57,9 +57,9 @@ pub struct SweepWatcher<'a> {
     /// Stops the sweep cleanly when it returns true.
     pub is_interrupted: &'a dyn Fn() -> bool,
     /// Called after each seed, with the result so far.
-    pub on_progress: &'a dyn Fn(&Swept),
+    pub on_progress: &'a dyn Fn(&SweepSummary),
     /// Receives messages about the journal.
-    pub note: Note<'a>,
+    pub note: NoteCallback<'a>,
 }
 
 impl SweepWatcher<'_> {
@@ -70,7 +70,7 @@ impl SweepWatcher<'_> {
 
 /// The result of a sweep.
 #[derive(Debug, Default, Serialize)]
-pub struct Swept {
+pub struct SweepSummary {
     /// The target's name.
     pub target: String,
     /// The names of the workloads, separated by commas.
@@ -88,7 +88,7 @@ pub struct Swept {
     /// The pooled evidence of all seeds, with the verdict. It is set when the sweep ends.
     pub coverage: BatchVerdict,
     #[serde(skip)]
-    pool: Pool,
+    pool: CoveragePool,
     /// The duration of the sweep, in seconds of wall time.
     pub wall_s: f64,
     /// The total virtual time across all tests, in seconds.
@@ -110,7 +110,7 @@ pub struct Swept {
     pub interrupted: bool,
     /// Why the results of a sweep that was merged from shards are incomplete.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub gaps: Vec<Gap>,
+    pub gaps: Vec<MissingResults>,
 }
 
 /// The result of one test.
@@ -164,18 +164,18 @@ impl Sweep<'_> {
     ///
     /// # Errors
     /// Fails if a test recorded no history, if the threads cannot be started, or if the journal is damaged.
-    pub fn run(&self, watcher: SweepWatcher<'_>) -> Result<Swept, Error> {
+    pub fn run(&self, watcher: SweepWatcher<'_>) -> Result<SweepSummary, Error> {
         self.run_each(watcher, &mut |_| {})
     }
 
     /// The result before any seed was run.
-    pub(crate) fn empty(&self) -> Swept {
-        Swept {
+    pub(crate) fn empty(&self) -> SweepSummary {
+        SweepSummary {
             target: self.tests.plan().target.clone(),
             workload: self.tests.workload_names().join(","),
             seeds: [self.seeds.start, self.seeds.end],
             requires_points: self.requires_points,
-            ..Swept::default()
+            ..SweepSummary::default()
         }
     }
 
@@ -185,7 +185,7 @@ impl Sweep<'_> {
         &self,
         watcher: SweepWatcher<'_>,
         on_result: &mut dyn FnMut(&SeedResult),
-    ) -> Result<Swept, Error> {
+    ) -> Result<SweepSummary, Error> {
         let mut source = SeedSource {
             sweep: self,
             watcher,
@@ -217,7 +217,7 @@ impl Sweep<'_> {
         let test = self.tests.test(seed);
         let difference = if self.check_determinism { test.difference()? } else { None };
 
-        let (verdict, run, _) = test.judged(Watch::default(), &self.tests.plan().budget())?;
+        let (verdict, run, _) = test.judged(RecordingOptions::default(), &self.tests.plan().budget())?;
         let mut result = SeedResult {
             seed,
             verdict: verdict.valid,
@@ -240,7 +240,7 @@ struct SeedSource<'a> {
     sweep: &'a Sweep<'a>,
     watcher: SweepWatcher<'a>,
     on_result: &'a mut dyn FnMut(&SeedResult),
-    swept: Swept,
+    swept: SweepSummary,
     next_seed: u64,
     /// The seeds that earlier processes have finished, and that this one has not passed yet.
     done_before: BTreeSet<u64>,
@@ -255,7 +255,7 @@ struct SeedSource<'a> {
 
 impl<'a> SeedSource<'a> {
     /// Takes over the results of earlier processes.
-    fn resume(&mut self, resume: Resume<'a>) -> Result<(), Error> {
+    fn resume(&mut self, resume: ResumeOptions<'a>) -> Result<(), Error> {
         let plan = self.sweep.tests.plan();
         let settings = (self.sweep.identity(), plan);
         let batch = resume.batch(CHECKPOINT_KIND, &settings, plan_fingerprint([plan]), self.watcher.note)?;
@@ -308,7 +308,7 @@ impl<'a> SeedSource<'a> {
         }
     }
 
-    fn conclude(mut self) -> Result<Swept, Error> {
+    fn conclude(mut self) -> Result<SweepSummary, Error> {
         let seeds = &self.sweep.seeds;
         let has_all_seeds = self.swept.ran == seeds.end - seeds.start;
         let has_holes = !self.done_before.is_empty();
@@ -385,7 +385,7 @@ impl JobSource for SeedSource<'_> {
     }
 }
 
-impl Swept {
+impl SweepSummary {
     /// Summarizes the whole sweep as a single test case. `tests` supplies the commands that reproduce its
     /// seeds.
     pub fn test_case(&self, tests: &SimTests) -> TestCase {

@@ -1,6 +1,6 @@
 //! The claim of a run in words: what was chosen, and what holds instead.
 
-use ordalia_checker::properties::PerhapsLost;
+use ordalia_checker::properties::PossiblyLostValues;
 use ordalia_history::verdict::{JudgedClaim, WeakerClaims};
 
 use crate::format;
@@ -18,7 +18,7 @@ pub(crate) fn chosen(loaded: &Loaded) -> Option<String> {
 
     // A reader must know how much of the claim rests on operations whose outcome is unknown.
     for judgement in claim.checkers.iter().filter_map(|name| verdict.checkers.get(name)) {
-        if let Some(PerhapsLost { perhaps_lost_count: count @ 1.. }) = judgement.get() {
+        if let Some(PossiblyLostValues { perhaps_lost_count: count @ 1.. }) = judgement.get() {
             let values = format::many(count, "missing value");
             text.push_str(&format!("; indeterminate dequeues may account for {values}"));
         }

@@ -1,6 +1,6 @@
 //! The simulator records messages and replies with `Debug`, because any node type has it. Readers need not know Rust.
 
-use ordalia_store::record::{Happened, TraceEvent};
+use ordalia_store::record::{TraceEvent, TraceEventKind};
 
 /// Variants with uninformative names, including the JSON value variants.
 const WRAPPERS: [&str; 5] = ["Some", "Ok", "String", "Number", "Bool"];
@@ -8,7 +8,7 @@ const WRAPPERS: [&str; 5] = ["Some", "Ok", "String", "Number", "Bool"];
 /// Rewrites the texts of messages and replies in a trace.
 pub(crate) fn simplify(trace: &mut [TraceEvent]) {
     for event in trace {
-        if let Happened::Sent { text, .. } | Happened::Replied { text, .. } = &mut event.what {
+        if let TraceEventKind::Sent { text, .. } | TraceEventKind::Replied { text, .. } = &mut event.what {
             *text = crate::format::unpadded(&plain(text));
         }
     }

@@ -3,5 +3,5 @@
 
 pub use crate::bands::text_width;
 pub use crate::plots::frame::{
-    Axis, Frame, LEFT, Mark, RIGHT, SMALL, cross, legend, px, triangle, with_legend,
+    Axis, Frame, LEFT, LegendSymbol, RIGHT, SMALL, cross, legend, px, triangle, with_legend,
 };

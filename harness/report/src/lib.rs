@@ -55,7 +55,7 @@ pub use campaign::render_campaign;
 pub use comparison::{render as render_comparison, render_curves};
 pub use error::ReportError;
 use error::write;
-pub use finding::Story;
+pub use finding::FindingSummary;
 pub use isolation::isolation_page;
 use linearization::LINEARIZATION;
 pub use linearization::LinearizationPage;
@@ -64,7 +64,7 @@ use ordalia_store::record::RunDirectory;
 pub use page::HistoryReport;
 pub use plots::Plot;
 pub use reporter::Reporter;
-pub use section::{Drawn, Run, Section};
+pub use section::{RenderedSection, Run, Section};
 
 impl Reporter<'_> {
     /// Renders a stored run's report and returns the path to `report/index.html`.
@@ -112,10 +112,10 @@ impl Reporter<'_> {
             };
             write(&directory.join(LINEARIZATION), &page.render())?;
         }
-        let story = run.file(Story::FILE);
+        let story = run.file(FindingSummary::FILE);
         match finding::Explanation::new(&loaded) {
             Some(finding) => {
-                write(&story, &format!("{:#}\n", serde_json::json!(Story::new(&finding, self))))?
+                write(&story, &format!("{:#}\n", serde_json::json!(FindingSummary::new(&finding, self))))?
             }
             // An earlier check, with other limits, may have left one.
             None => drop(story.remove()),
@@ -140,9 +140,13 @@ impl Reporter<'_> {
 
     /// Summarizes the finding for a run in progress, given a verdict on its history so far. Returns `None`
     /// unless the verdict is invalid.
-    pub fn story(&self, run: &RunDirectory, verdict: ordalia_history::verdict::TestVerdict) -> Option<Story> {
+    pub fn story(
+        &self,
+        run: &RunDirectory,
+        verdict: ordalia_history::verdict::TestVerdict,
+    ) -> Option<FindingSummary> {
         let loaded = Loaded { verdict: Some(verdict), ..Loaded::read(run) };
-        Some(Story::new(&finding::Explanation::new(&loaded)?, self))
+        Some(FindingSummary::new(&finding::Explanation::new(&loaded)?, self))
     }
 
     /// Returns the plain-text summary printed after a run: the verdict and its reasons, operations by

@@ -8,8 +8,8 @@ use ordalia_history::verdict::{History, OperationSource, TestVerdict, Visualizat
 use ordalia_history::{FaultWindow, Operation};
 use ordalia_node::NodeId;
 use ordalia_store::record::{
-    ConfinedPath, Experiment, FaultRecord, Happened, LinkTotals, RecordError, RunDirectory, RunInfo,
-    StatusSample, StoredHistory, read_fault_records, read_json, read_json_lines,
+    ConfinedPath, FaultRecord, LinkTotals, RecordError, RunDirectory, RunInfo, ShrinkExperiment,
+    StatusSample, StoredHistory, TraceEventKind, read_fault_records, read_json, read_json_lines,
 };
 use serde::de::DeserializeOwned;
 
@@ -46,7 +46,7 @@ pub(crate) struct Loaded {
     /// The result of the linearizability checker, for its page.
     pub visualization: Option<Visualization>,
     /// What repetitions have shown about the finding, if the run was shrunk.
-    pub experiment: Option<Experiment>,
+    pub experiment: Option<ShrinkExperiment>,
     /// The file with the minimal failing history, if there is one.
     pub minimal: Option<ConfinedPath>,
     /// Whether there is a space–time diagram. Only simulated runs have one.
@@ -93,8 +93,8 @@ impl Loaded {
             loaded.visualization =
                 loaded.single(&run.linearization(), "the result of the linearizability checker");
         }
-        if run.file(Experiment::FILE).exists() {
-            loaded.experiment = loaded.single(&run.file(Experiment::FILE), "the result of shrinking");
+        if run.file(ShrinkExperiment::FILE).exists() {
+            loaded.experiment = loaded.single(&run.file(ShrinkExperiment::FILE), "the result of shrinking");
         }
         loaded.minimal = Some(run.minimal()).filter(ConfinedPath::is_file);
         loaded.links = loaded.single(&run.links(), "a list of link totals").unwrap_or_default();
@@ -157,12 +157,13 @@ impl Loaded {
     /// When the load began on the clock of the trace. The first operation of a client, or else the first fault, has a time
     /// on both.
     pub(crate) fn load_start(&self) -> u64 {
-        let first =
-            |is: fn(&Happened) -> bool| self.trace.iter().find(|event| is(&event.what)).map(|event| event.at);
+        let first = |is: fn(&TraceEventKind) -> bool| {
+            self.trace.iter().find(|event| is(&event.what)).map(|event| event.at)
+        };
         let by_client =
-            first(|what| matches!(what, Happened::Asked { .. })).zip(self.statistics.first_request_ns);
+            first(|what| matches!(what, TraceEventKind::Asked { .. })).zip(self.statistics.first_request_ns);
         let by_fault = || {
-            first(|what| matches!(what, Happened::Fault { .. }))
+            first(|what| matches!(what, TraceEventKind::Fault { .. }))
                 .zip(self.faults.first().map(|fault| fault.time))
         };
         by_client.or_else(by_fault).map_or(0, |(traced, recorded)| traced.saturating_sub(recorded))

@@ -1,10 +1,10 @@
 //! The logs of nodes, with the time of the run on each line.
 //!
 //! A log has times in any format, or none. So the runner recorded its length whenever it had grown, and a line gets the time
-//! at which it was first seen. That is late by at most [`LogMark::PERIOD_NS`].
+//! at which it was first seen. That is late by at most [`LogSizeSample::PERIOD_NS`].
 
 use ordalia_node::NodeId;
-use ordalia_store::record::{LogMark, last_lines, read_json_lines};
+use ordalia_store::record::{LogSizeSample, last_lines, read_json_lines};
 
 use crate::format;
 use crate::load::Loaded;
@@ -15,20 +15,21 @@ const LONGEST_LINE: usize = 400;
 /// The logs of a real run.
 pub(crate) struct Logs<'a> {
     loaded: &'a Loaded,
-    marks: Vec<LogMark>,
+    marks: Vec<LogSizeSample>,
 }
 
 impl<'a> Logs<'a> {
     /// Reads the recorded lengths of the logs. Without them, lines have no times.
     pub fn new(loaded: &'a Loaded) -> Self {
-        let marks = read_json_lines(&loaded.root.join(LogMark::FILE), "the length of a log");
+        let marks = read_json_lines(&loaded.root.join(LogSizeSample::FILE), "the length of a log");
         Self { loaded, marks: marks.unwrap_or_default() }
     }
 
     /// The last lines that a node had written at about that time. `None` if no length was recorded until then.
     pub fn until(&self, node: NodeId, at_ns: u64, lines: usize) -> Option<Vec<String>> {
-        let seen =
-            |mark: &&LogMark| mark.node == node && mark.time <= at_ns.saturating_add(LogMark::PERIOD_NS);
+        let seen = |mark: &&LogSizeSample| {
+            mark.node == node && mark.time <= at_ns.saturating_add(LogSizeSample::PERIOD_NS)
+        };
         Some(self.lines(node, self.marks.iter().rfind(seen)?.bytes, lines))
     }
 
@@ -60,14 +61,14 @@ impl<'a> Logs<'a> {
     fn lines(&self, node: NodeId, end: u64, lines: usize) -> Vec<String> {
         let path = self.loaded.root.join(format!("nodes/{node}/log"));
         let length = path.bytes().unwrap_or(0);
-        let marks: Vec<LogMark> = self.marks.iter().filter(|mark| mark.node == node).copied().collect();
+        let marks: Vec<LogSizeSample> = self.marks.iter().filter(|mark| mark.node == node).copied().collect();
         timed(&last_lines(&path, end, lines).unwrap_or_default(), end.min(length), &marks)
     }
 }
 
 /// Prefixes each line with its time. `end` is the offset after the last line, and `marks` holds this log's
 /// marks.
-fn timed(lines: &[String], mut end: u64, marks: &[LogMark]) -> Vec<String> {
+fn timed(lines: &[String], mut end: u64, marks: &[LogSizeSample]) -> Vec<String> {
     let mut stamp = |line: &String| {
         let time = match marks.get(marks.partition_point(|mark| mark.bytes < end)) {
             Some(mark) => format!("{:>6.1} s  ", mark.time as f64 / 1e9),
@@ -88,7 +89,7 @@ mod tests {
 
     #[test]
     fn a_line_has_the_time_at_which_it_was_first_seen() {
-        let mark = |time, bytes| LogMark { time, node: NodeId::new(1), bytes };
+        let mark = |time, bytes| LogSizeSample { time, node: NodeId::new(1), bytes };
         let marks = [mark(0, 3), mark(1_500_000_000, 12), mark(2_000_000_000, 15)];
         let lines = ["up", "vote", "won", "io", "bye"].map(str::to_owned);
         let expected = ["   0.0 s  up", "   1.5 s  vote", "   1.5 s  won", "   2.0 s  io", "     end  bye"];

@@ -8,7 +8,7 @@ use plotters::style::RGBColor;
 
 /// A colour and the name of its CSS variable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Ink {
+pub struct ThemeColour {
     pub(crate) name: &'static str,
     light: u32,
     dark: u32,
@@ -18,10 +18,10 @@ pub struct Ink {
 macro_rules! inks {
     ($($constant:ident $name:literal $light:literal $dark:literal;)*) => {
         $(#[doc = concat!("The colour `", $name, "`.")]
-        pub const $constant: Ink = Ink { name: $name, light: $light, dark: $dark };)*
+        pub const $constant: ThemeColour = ThemeColour { name: $name, light: $light, dark: $dark };)*
         /// All colours. Their light variants must be distinct, because `with_variables` uses them as lookup
         /// keys.
-        const ALL: &[Ink] = &[$($constant),*];
+        const ALL: &[ThemeColour] = &[$($constant),*];
     };
 }
 
@@ -53,7 +53,7 @@ inks! {
     ON_DARK "on-dark" 0xFEFEFE 0x0B0D11;
 }
 
-impl Ink {
+impl ThemeColour {
     /// Returns the light variant as `#RRGGBB`.
     pub fn hex(self) -> String {
         format!("#{:06X}", self.light)
@@ -73,7 +73,8 @@ impl Ink {
 
 /// The declarations of all variables, for the light or the dark scheme.
 fn declarations(dark: bool) -> String {
-    let declare = |ink: &Ink| format!("--{}:#{:06x};", ink.name, if dark { ink.dark } else { ink.light });
+    let declare =
+        |ink: &ThemeColour| format!("--{}:#{:06x};", ink.name, if dark { ink.dark } else { ink.light });
     ALL.iter().map(declare).collect()
 }
 
@@ -95,8 +96,8 @@ pub(crate) fn with_variables(svg: &str) -> String {
 }
 
 /// Returns a fault's colour, determined by whichever of its effects comes first in this list.
-pub(crate) fn fault(fault: &FaultWindow) -> Ink {
-    const INKS: [(FaultEffect, Ink); 10] = [
+pub(crate) fn fault(fault: &FaultWindow) -> ThemeColour {
+    const INKS: [(FaultEffect, ThemeColour); 10] = [
         (FaultEffect::ChangesMembers, OTHER),
         (FaultEffect::ChangesVersion, OTHER),
         (FaultEffect::DisturbsDisk, OTHER),
@@ -112,7 +113,7 @@ pub(crate) fn fault(fault: &FaultWindow) -> Ink {
 }
 
 /// The colour of an operation: fixed for common names, else by its `position` among the names.
-pub(crate) fn operation(f: &str, position: usize) -> Ink {
+pub(crate) fn operation(f: &str, position: usize) -> ThemeColour {
     match f {
         "read" => BLUE,
         "write" => ORANGE,

@@ -16,7 +16,7 @@ pub struct Section {
     /// The heading of the section, and the text of its link in the table of contents.
     pub heading: &'static str,
     /// Renders the section, or returns `None` if the run has no data for it.
-    pub draw: fn(&Run<'_>) -> Result<Option<Drawn>, ReportError>,
+    pub draw: fn(&Run<'_>) -> Result<Option<RenderedSection>, ReportError>,
 }
 
 /// The data of a run. Times are in nanoseconds since the start of the load.
@@ -50,7 +50,7 @@ impl<'a> Run<'a> {
 
 /// A rendered section.
 #[derive(Debug)]
-pub struct Drawn {
+pub struct RenderedSection {
     /// The content below the heading, including the [figures](Plot::figure) of the plots.
     pub body: Markup,
     /// The plots. Each is also written to its own file.
@@ -60,7 +60,7 @@ pub struct Drawn {
 /// A section for which the run has data.
 pub(crate) struct Shown {
     section: Section,
-    pub drawn: Drawn,
+    pub drawn: RenderedSection,
 }
 
 impl Shown {

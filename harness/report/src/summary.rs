@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use ordalia_checker::transactions::{Isolation, IsolationDetails};
 use ordalia_history::verdict::Recoveries;
-use ordalia_history::verdict::details::{Levels, Note};
+use ordalia_history::verdict::details::{LevelVerdicts, Note};
 use ordalia_history::verdict::{self, Judgement, TestVerdict};
 use ordalia_judge::{
-    CLIENTS, ClientExceptions, Coverage, FailingKinds, FaultLimits, LIVENESS, STATUS, Stats, StatusGaps,
-    WriteDetails,
+    CLIENTS, ClientExceptions, Coverage, FailingOperationTypes, FaultLimitations, LIVENESS, STATUS, Stats,
+    StatusCheckCaveats, WriteDetails,
 };
-use ordalia_store::record::{ConfinedPath, Determinism, RunInfo, UNOPTIMISED_NOTE};
+use ordalia_store::record::{ConfinedPath, DeterministicRunInfo, RunInfo, UNOPTIMISED_NOTE};
 
 use crate::finding::Explanation;
 use crate::format::{self, one_line};
@@ -22,7 +22,9 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     let mut lines = Vec::new();
     let explanation = Explanation::new(loaded);
     lines.push(format!("verdict     {}", one_line(&headline(loaded, explanation.as_ref()))));
-    lines.extend(explanation.as_ref().map(|finding| crate::Story::new(finding, reporter).to_string()));
+    lines.extend(
+        explanation.as_ref().map(|finding| crate::FindingSummary::new(finding, reporter).to_string()),
+    );
     other_reasons(loaded, explanation.as_ref(), &mut lines);
     let unresponsive = loaded.info.iter().map(|info| &info.unresponsive).filter(|logs| !logs.is_empty());
     lines.extend(unresponsive.map(|logs| ordalia_store::record::NodeLog::describe_all(logs)));
@@ -31,7 +33,7 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     lines.extend(loaded.verdict.as_ref().map(tested).unwrap_or_default());
     if let Some(determinism) = loaded.info.as_ref().and_then(|info| info.determinism.as_ref()) {
         lines.push(format!("engine      {}", one_line(&determinism.to_string())));
-        lines.push(format!("            it does not model {}", Determinism::LIMITS));
+        lines.push(format!("            it does not model {}", DeterministicRunInfo::LIMITS));
     }
     lines.extend(loaded.info.as_ref().and_then(groups));
     // What a workload measures says more than its operations, of which it may have only a few.
@@ -206,7 +208,7 @@ fn exceptions(verdict: &TestVerdict) -> Option<String> {
 
 /// What the faults could not do.
 fn fault_limits(verdict: &TestVerdict) -> Vec<String> {
-    let FaultLimits { never_fired, spared } = FaultLimits::from_verdict(verdict);
+    let FaultLimitations { never_fired, spared } = FaultLimitations::from_verdict(verdict);
     let mut lines = Vec::new();
     if !never_fired.is_empty() {
         let names = Vec::from_iter(never_fired).join(", ");
@@ -223,7 +225,7 @@ fn fault_limits(verdict: &TestVerdict) -> Vec<String> {
 }
 
 fn not_compared(verdict: &TestVerdict) -> Option<String> {
-    let gaps: StatusGaps = verdict.get(STATUS)?;
+    let gaps: StatusCheckCaveats = verdict.get(STATUS)?;
     [
         (gaps.states_not_compared, "replica states were not compared"),
         (gaps.state_left_out, "not all replicas were compared"),
@@ -352,7 +354,7 @@ pub(crate) struct Recovery {
 /// The recoveries in the verdict.
 pub(crate) fn recoveries(verdict: &TestVerdict) -> Vec<Recovery> {
     let Some(Recoveries { recoveries }) = verdict.get(verdict::Recovery::NAME) else { return Vec::new() };
-    let failing = verdict.get::<FailingKinds>(LIVENESS).unwrap_or_default().failing_kinds;
+    let failing = verdict.get::<FailingOperationTypes>(LIVENESS).unwrap_or_default().failing_kinds;
     let mut listed = Vec::new();
     for recovery in recoveries {
         let has_recovered = !recovery.unconfirmed.iter().any(|kind| failing.contains(kind));
@@ -370,7 +372,7 @@ pub(crate) fn recoveries(verdict: &TestVerdict) -> Vec<Recovery> {
 fn isolation(loaded: &Loaded) -> Option<String> {
     let verdict = loaded.verdict.as_ref()?;
     let IsolationDetails { level, .. } = verdict.get(Isolation::NAME)?;
-    let Levels { strongest, .. } = verdict.get(Isolation::NAME)?;
+    let LevelVerdicts { strongest, .. } = verdict.get(Isolation::NAME)?;
     let holds = if strongest.is_empty() { "no level".to_owned() } else { strongest.join(", ") };
     Some(format!("isolation   required: {level}; holds: {holds}"))
 }

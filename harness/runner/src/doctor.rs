@@ -7,14 +7,14 @@ use std::time::{Duration, SystemTime};
 
 use ordalia_nemesis::{Link, LinkChange};
 use ordalia_node::NodeId;
-use ordalia_supervisor::{Disturbance, Entrance, Loss, Skew, Supervisor, Watched};
+use ordalia_supervisor::{AttachHandle, DataLossMode, InterceptOptions, Skew, Supervisor, SyscallFault};
 use tokio::net::TcpListener;
 
 pub use crate::network::namespaces::acquire;
-use crate::network::namespaces::{End, Path, Router, Rule};
+use crate::network::namespaces::{Path, PathEndpoint, Router, Rule};
 use crate::network::proxy::{self, Proxies};
 use crate::network::{NamespaceNetwork, Network};
-use crate::placement::{LaunchSpec, Local, Placement};
+use crate::placement::{LaunchSpec, LocalPlacement, Placement};
 
 const ONE: NodeId = NodeId::new(1);
 const TWO: NodeId = NodeId::new(2);
@@ -27,7 +27,7 @@ pub async fn processes() -> Diagnosis {
     let data_directory = std::env::temp_dir();
     let log_file = "/dev/null".into();
     let spec = LaunchSpec { program: "cat".into(), data_directory, log_file, ..LaunchSpec::default() };
-    let local = Local::new()?;
+    let local = LocalPlacement::new()?;
     local.start(ONE, &spec).await?;
     let state = local.pause(ONE).await?.state;
     Ok(format!("a process was paused (state {state}) and then {}", local.kill(ONE).await?.exit))
@@ -35,9 +35,10 @@ pub async fn processes() -> Diagnosis {
 
 /// Tests power loss with a process that writes two files to an empty directory and syncs only one of them.
 pub fn files(directory: &std::path::Path) -> Diagnosis {
-    let supervisor = Supervisor::start(directory, Watched { files: true, ..Watched::default() })?;
+    let supervisor =
+        Supervisor::start(directory, InterceptOptions { files: true, ..InterceptOptions::default() })?;
     shell(&supervisor, directory, "printf kept >synced && printf lost >unsynced && sync synced")?;
-    let lost = supervisor.lose_power(Loss::Everything, false, 0)?;
+    let lost = supervisor.lose_power(DataLossMode::Everything, false, 0)?;
     match (lost.bytes, std::fs::read(directory.join("synced"))?.len()) {
         (4, 4) => Ok("an unsynced write was lost and a synced write survived".to_owned()),
         _ => Err("cannot see a process's files in /proc; is ptrace restricted?".into()),
@@ -47,8 +48,9 @@ pub fn files(directory: &std::path::Path) -> Diagnosis {
 /// Tests clock skew by setting a process's clock one day ahead.
 pub fn clock(directory: &std::path::Path) -> Diagnosis {
     const DAY_S: u64 = 86_400;
-    let supervisor = Supervisor::start(directory, Watched { clock: true, ..Watched::default() })?;
-    supervisor.begin(0, Disturbance::Clock(Skew { offset_ms: DAY_S as i64 * 1000, ..Skew::default() }));
+    let supervisor =
+        Supervisor::start(directory, InterceptOptions { clock: true, ..InterceptOptions::default() })?;
+    supervisor.begin(0, SyscallFault::Clock(Skew { offset_ms: DAY_S as i64 * 1000, ..Skew::default() }));
     let now_s = SystemTime::UNIX_EPOCH.elapsed()?.as_secs();
     let read = shell(&supervisor, directory, "date +%s")?;
     supervisor.end(0)?;
@@ -62,7 +64,7 @@ pub fn clock(directory: &std::path::Path) -> Diagnosis {
 fn shell(supervisor: &Supervisor, directory: &std::path::Path, script: &str) -> Diagnosis {
     let mut command = Command::new("/bin/sh");
     supervisor.entrance().admit(command.args(["-c", script]).current_dir(directory));
-    let output = command.output().map_err(|error| Entrance::refusal(&error).unwrap_or(error.into()))?;
+    let output = command.output().map_err(|error| AttachHandle::refusal(&error).unwrap_or(error.into()))?;
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
@@ -103,7 +105,7 @@ pub async fn commands() -> Diagnosis {
     let data_directory = std::env::temp_dir();
     let log_file = "/dev/null".into();
     let spec = LaunchSpec { program: "true".into(), data_directory, log_file, ..LaunchSpec::default() };
-    let (exit, _) = Local::new()?.exec(ONE, spec).await?;
+    let (exit, _) = LocalPlacement::new()?.exec(ONE, spec).await?;
     Ok(format!("a command {exit}; the target file must define the commands"))
 }
 
@@ -111,7 +113,7 @@ pub async fn commands() -> Diagnosis {
 pub async fn namespaces() -> Diagnosis {
     acquire()?;
     let router = Router::enter(&[ONE, TWO])?;
-    let path = Path(End::Node(ONE), End::Node(TWO));
+    let path = Path(PathEndpoint::Node(ONE), PathEndpoint::Node(TWO));
     router.set(&[(path, Rule::Lose(0.5))]).await?;
     for rule in [Rule::Drop, Rule::Reject, Rule::Pass] {
         router.set(&[(path, rule)]).await?;

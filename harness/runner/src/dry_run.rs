@@ -7,8 +7,10 @@ use ordalia_nemesis::Schedule;
 use ordalia_node::NodeId;
 use ordalia_store::plan::{Command, span};
 
-use crate::placement::{HostDirectory, HostsPlan, LEASE, LaunchSpec, Project, RunningPlan, Site, split_host};
-use crate::target::{NodePlace, Ports, Target};
+use crate::placement::{
+    ExistingClusterPlan, HostDirectory, HostsPlan, LEASE, LaunchSpec, Project, Site, split_host,
+};
+use crate::target::{NodeEnvironment, Ports, Target};
 use crate::world::wires::Wires;
 use crate::{RunError, TestSettings};
 
@@ -39,7 +41,7 @@ pub fn dry_run(
     let has_link_faults = settings.schedule.faults.iter().any(|timed| timed.fault.kind().is_of_links());
 
     // Each node gets a section: how it is started at its site, and then the other commands that concern it.
-    let node_section = |place: &NodePlace| {
+    let node_section = |place: &NodeEnvironment| {
         let node = place.node;
         let index = place.node.index();
         let commands = target
@@ -94,7 +96,7 @@ pub fn dry_run(
 }
 
 /// The places of the nodes. Addresses that only a real run knows are from a block for documentation (RFC 5737).
-fn stand_ins(target: &dyn Target, site: &Site, nodes: &[NodeId]) -> Vec<NodePlace> {
+fn stand_ins(target: &dyn Target, site: &Site, nodes: &[NodeId]) -> Vec<NodeEnvironment> {
     let address = |node: NodeId| {
         let unknown = Ipv4Addr::new(192, 0, 2, 100 + node.number() as u8);
         match site {
@@ -111,16 +113,16 @@ fn stand_ins(target: &dyn Target, site: &Site, nodes: &[NodeId]) -> Vec<NodePlac
         matches!(site, Site::Hosts(_)).then(|| HostDirectory("/var/tmp/ordalia.XXXXXXXX".into()));
     let place = |node: &NodeId| {
         let records = format!("/dev/null/RUN/nodes/{node}").into();
-        NodePlace {
+        NodeEnvironment {
             token: "TOKEN".to_owned(),
-            ..NodePlace::new(*node, &addresses, &peers, records, host_directory.clone())
+            ..NodeEnvironment::new(*node, &addresses, &peers, records, host_directory.clone())
         }
     };
     nodes.iter().map(place).collect()
 }
 
 /// Replaces the stand-ins.
-fn with_names(line: &str, places: &[NodePlace], site: &Site) -> String {
+fn with_names(line: &str, places: &[NodeEnvironment], site: &Site) -> String {
     let unknown = places.iter().filter(|place| place.listen.ip().to_string().starts_with("192.0.2.1"));
     unknown.fold(line.replace("/dev/null/RUN", "RUN"), |line, place| {
         let name = match site {
@@ -171,7 +173,7 @@ fn in_container(project: &Project, node: NodeId, has_link_faults: bool) -> (Stri
     (format!("{node} as the service {}", own.service), lines)
 }
 
-fn at_address(plan: &RunningPlan, node: NodeId) -> (String, Vec<String>) {
+fn at_address(plan: &ExistingClusterPlan, node: NodeId) -> (String, Vec<String>) {
     let own = &plan.nodes[node.index()];
     let line =
         |what: &str, words: &[String]| format!("{what}: {}", Command::new(words.iter().map(String::as_str)));

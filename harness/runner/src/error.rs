@@ -38,7 +38,7 @@ pub enum RunError {
         /// The node that was being started.
         node: NodeId,
         /// What happened to the node's process.
-        why: NotReady,
+        why: NotReadyReason,
         /// The last lines of the node's log.
         log_tail: Vec<String>,
     },
@@ -80,7 +80,7 @@ impl RunError {
 
 /// Why a node did not come up. The text continues the sentence of [`RunError::NotReady`].
 #[derive(Debug, Error)]
-pub enum NotReady {
+pub enum NotReadyReason {
     /// The node's process exited.
     #[error(": its process {0}{hint}", hint = if .0.code == Some(0) { "; a node must stay in the foreground" } else { "" })]
     Exited(Exit),

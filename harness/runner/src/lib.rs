@@ -41,19 +41,21 @@ mod world;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use dry_run::{Section, dry_run};
-pub use error::{NotReady, RunError};
-pub use interactive::{Done, Order, OrderError, Orders, Remote};
+pub use error::{NotReadyReason, RunError};
+pub use interactive::{
+    CommandReceiver, CommandSender, InteractiveCommand, InteractiveError, InteractiveResponse,
+};
 pub use live_check::LiveCheck;
 pub use ordalia_supervisor::FilePatterns;
 pub use recording::recorder::Recorder;
 pub use run::check::{check_rotate_leaders, check_test};
 pub use run::node_state::{Health, NodeState};
-pub use run::observer::{Observer, Progress, Silent};
+pub use run::observer::{NoopObserver, Observer, Progress};
 pub use run::settings::TestSettings;
 pub use run::{create_run, requirements, run_test};
-pub use target::builtin::BuiltIn;
+pub use target::builtin::BuiltInTarget;
 pub use world::PANICKED;
-pub use world::live::Live;
+pub use world::live::LiveCluster;
 
 /// Locks a mutex, and ignores poisoning: the data is consistent after every statement.
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

@@ -16,10 +16,10 @@ use ordalia_host::{HostError, HostSettings};
 use ordalia_nemesis::{Kill, Schedule, Targets, TimedFault};
 use ordalia_node::{
     Body, Effects, Env, ExternalService, Group, Input, Node, NodeConfig, NodeEvent, NodeEventKind, NodeId,
-    NodeInfo, Recovered, ServiceReply, StartError, Status, Topology, Value,
+    NodeInfo, RecoveredState, ServiceReply, StartError, Status, Topology, Value,
 };
 use ordalia_runner::target::Target;
-use ordalia_runner::{BuiltIn, PANICKED, RunError, Silent, TestSettings, run_test};
+use ordalia_runner::{BuiltInTarget, NoopObserver, PANICKED, RunError, TestSettings, run_test};
 use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan};
 use ordalia_store::record::{LinkTotals, NodeEventsInfo, RunDirectory, RunInfo, TargetSettings, read_json};
 use tokio::sync::watch;
@@ -55,7 +55,7 @@ impl Node for Sensor {
 
     fn start(
         config: &NodeConfig,
-        _: Recovered<u64>,
+        _: RecoveredState<u64>,
         _: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -146,8 +146,8 @@ impl Workload for Writes {
     }
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
         match reply {
-            Reply::Answer(_) => Completion::ok(op.value.clone()),
-            reply => Completion::unanswered(op, reply),
+            Reply::Response(_) => Completion::ok(op.value.clone()),
+            reply => Completion::without_response(op, reply),
         }
     }
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
@@ -230,8 +230,8 @@ fn settings(results: &std::path::Path) -> TestSettings {
 }
 
 /// A target that runs this program as its nodes.
-fn sensors() -> BuiltIn {
-    BuiltIn {
+fn sensors() -> BuiltInTarget {
+    BuiltInTarget {
         own_transport: None,
         new_executable: None,
         hosts: Vec::new(),
@@ -276,7 +276,7 @@ fn tried(
 ) -> Result<RunDirectory, RunError> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().unwrap();
     let (_go_on, interrupt) = watch::channel(false);
-    runtime.block_on(run_test(target, workload, settings, &Silent, interrupt))
+    runtime.block_on(run_test(target, workload, settings, &NoopObserver, interrupt))
 }
 
 fn examine(directory: &RunDirectory) {

@@ -7,11 +7,11 @@ use ordalia_store::plan::span;
 use crate::{Latency, SimSettings};
 
 /// Maps each of a test's settings to its value, or to several values, as with fault kinds.
-pub type Choices = BTreeMap<String, BTreeSet<String>>;
+pub type SampledSettings = BTreeMap<String, BTreeSet<String>>;
 
 impl SimSettings {
     /// Lists all settings that a seed can randomize. Settings with their default value may be omitted.
-    pub fn choices(&self) -> Choices {
+    pub fn choices(&self) -> SampledSettings {
         let shape = self.shape();
         let environment = &self.environment;
         let number = |number: Option<u64>| number.map(|number| number.to_string());
@@ -35,7 +35,7 @@ impl SimSettings {
         let options = self.plan.options.clone().into_iter();
         let kinds = self.schedule.faults.iter().map(|fault| fault.fault.kind().name().to_owned());
         let kinds = kinds.map(|kind| ("faults".to_owned(), kind));
-        let mut choices = Choices::new();
+        let mut choices = SampledSettings::new();
         for (name, value) in own.chain(options).chain(kinds) {
             choices.entry(name).or_default().insert(value);
         }

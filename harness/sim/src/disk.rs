@@ -1,6 +1,6 @@
 //! The simulated disk of a node. It decides which writes survive a crash.
 
-use ordalia_node::Recovered;
+use ordalia_node::RecoveredState;
 
 use crate::rng::Rng;
 
@@ -8,7 +8,7 @@ use crate::rng::Rng;
 /// knows how the checksums of the real storage treat a torn or damaged record, and does the same.
 #[derive(Clone, Debug)]
 pub(crate) struct Disk<R> {
-    durable: Recovered<R>,
+    durable: RecoveredState<R>,
     /// Not durable yet, in order.
     staged: Vec<R>,
     /// How many of `staged` the next commit makes durable.
@@ -24,7 +24,7 @@ pub(crate) struct Disk<R> {
 impl<R> Default for Disk<R> {
     fn default() -> Self {
         Self {
-            durable: Recovered::default(),
+            durable: RecoveredState::default(),
             staged: Vec::new(),
             to_sync: 0,
             staged_snapshot: None,
@@ -105,7 +105,7 @@ impl<R> Disk<R> {
     }
 
     /// What the node recovers at its start. `None` if the checksums show damage.
-    pub(crate) fn recover(&self) -> Option<&Recovered<R>> {
+    pub(crate) fn recover(&self) -> Option<&RecoveredState<R>> {
         (!self.damaged).then_some(&self.durable)
     }
 }

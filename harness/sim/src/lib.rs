@@ -41,21 +41,21 @@ mod trace;
 mod verdict;
 mod world;
 
-pub use choices::Choices;
+pub use choices::SampledSettings;
 use ordalia_generator::Workload;
 use ordalia_node::Node;
 use ordalia_node::process::{Program, program};
 pub use rng::Rng;
-pub use run::{Effort, SimRun, first_difference};
+pub use run::{SimRun, SimStats, first_difference};
 pub use settings::{Environment, Latency, SimSettings};
-pub use shrink::{ShrinkBudget, ShrinkEnd, Shrunk, Tried, shrink};
+pub use shrink::{ShrinkAttempt, ShrinkBudget, SimShrinkResult, SimShrinkStopReason, shrink};
 pub use swarm::Swarm;
-pub use trace::{Happened, TraceEvent};
+pub use trace::{TraceEvent, TraceEventKind};
 pub use world::options::check_options;
 
 /// What to record in addition to the history. Each option costs time and memory, but none changes the run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-pub struct Watch {
+pub struct RecordingOptions {
     /// Whether to sample the status of the nodes, five times per second.
     pub status: bool,
     /// Whether to record the trace of all events.
@@ -63,10 +63,10 @@ pub struct Watch {
 }
 
 /// A function that simulates one kind of node. A target passes it to the command line.
-pub type Simulate = fn(&SimSettings, &dyn Workload, Watch) -> SimRun;
+pub type SimulateFn = fn(&SimSettings, &dyn Workload, RecordingOptions) -> SimRun;
 
 /// Runs one test with nodes of type `N`.
-pub fn simulate<N: Node>(settings: &SimSettings, workload: &dyn Workload, watch: Watch) -> SimRun {
+pub fn simulate<N: Node>(settings: &SimSettings, workload: &dyn Workload, watch: RecordingOptions) -> SimRun {
     simulate_program(program::<N>(), settings, workload, watch)
 }
 
@@ -75,7 +75,7 @@ pub fn simulate_program(
     program: &dyn Program,
     settings: &SimSettings,
     workload: &dyn Workload,
-    watch: Watch,
+    watch: RecordingOptions,
 ) -> SimRun {
     world::World::new(program, settings, workload, watch).run()
 }

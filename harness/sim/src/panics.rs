@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, catch_unwind, set_hook, take_hook};
 use std::sync::Once;
 
-use ordalia_store::record::Ending;
+use ordalia_store::record::ExitReason;
 
 thread_local! {
     /// Whether this thread executes code of a node.
@@ -14,7 +14,7 @@ thread_local! {
 }
 
 /// Calls a node. If it panics, the error says where.
-pub(crate) fn guarded<T>(call: impl FnOnce() -> T) -> Result<T, Ending> {
+pub(crate) fn guarded<T>(call: impl FnOnce() -> T) -> Result<T, ExitReason> {
     static HOOK: Once = Once::new();
     HOOK.call_once(install_hook);
     GUARDED.set(true);
@@ -24,7 +24,10 @@ pub(crate) fn guarded<T>(call: impl FnOnce() -> T) -> Result<T, Ending> {
     outcome.map_err(|payload| {
         let text = payload.downcast_ref::<String>().map(String::as_str);
         let text = text.or_else(|| payload.downcast_ref::<&str>().copied());
-        Ending::Panic { location: LOCATION.take(), message: text.unwrap_or("without a message").to_owned() }
+        ExitReason::Panic {
+            location: LOCATION.take(),
+            message: text.unwrap_or("without a message").to_owned(),
+        }
     })
 }
 

@@ -30,7 +30,7 @@ pub struct SimRun {
     /// A checksum over all events in order. Equal runs have equal checksums.
     pub digest: u64,
     /// The amount of virtual time, events, messages and operations that was simulated.
-    pub effort: Effort,
+    pub effort: SimStats,
     /// What the nodes printed. Only an engine that runs in another process records it, together with the trace.
     #[serde(skip)]
     pub output: String,
@@ -38,7 +38,7 @@ pub struct SimRun {
 
 /// How much was simulated in a test.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Effort {
+pub struct SimStats {
     /// Virtual time, in nanoseconds.
     pub virtual_ns: u64,
     /// The number of events that the simulator handled.

@@ -1,9 +1,9 @@
 //! The trace of a run, event by event. It is shown as a space–time diagram, and compared to find where two runs of
 //! one seed differ.
 
-pub use ordalia_store::record::{Happened, TraceEvent};
+pub use ordalia_store::record::{TraceEvent, TraceEventKind};
 
-use crate::Watch;
+use crate::RecordingOptions;
 
 /// Keeps the events, if the trace is wanted.
 #[derive(Debug, Default)]
@@ -12,12 +12,12 @@ pub(crate) struct Tracer {
 }
 
 impl Tracer {
-    pub(crate) fn new(watch: Watch) -> Self {
+    pub(crate) fn new(watch: RecordingOptions) -> Self {
         Self { events: watch.trace.then(Vec::new) }
     }
 
     /// Adds an event. It is created only if the trace is kept.
-    pub(crate) fn note(&mut self, at: u64, what: impl FnOnce() -> Happened) {
+    pub(crate) fn note(&mut self, at: u64, what: impl FnOnce() -> TraceEventKind) {
         if let Some(events) = &mut self.events {
             events.push(TraceEvent { at, what: what() });
         }

@@ -4,7 +4,7 @@
 use ordalia_generator::Workload;
 use ordalia_history::PairError;
 use ordalia_history::verdict::{Budget, History, TestVerdict};
-use ordalia_judge::{Recorded, RunVerdict, judge};
+use ordalia_judge::{RecordedRun, RunVerdict, judge};
 
 use crate::{SimRun, SimSettings};
 
@@ -29,7 +29,7 @@ impl SimRun {
         budget: &Budget,
     ) -> RunVerdict {
         let Self { info, faults, .. } = self;
-        let run = Recorded { info, schedule: &settings.schedule, faults, history, is_torn: false };
+        let run = RecordedRun { info, schedule: &settings.schedule, faults, history, is_torn: false };
         let criteria = workload.criteria(settings.plan.claim.as_deref(), &info.target.options);
         judge(&run, &self.status, &criteria, budget)
     }

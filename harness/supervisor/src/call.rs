@@ -5,7 +5,7 @@ use nix::libc;
 use crate::clock::{self, Reading, Stat, Timer, Wait};
 use crate::seccomp::{Condition, Notification, Rule};
 use crate::write::{Length, Offset, SENDFILE, WRITES, Write};
-use crate::{Watched, interruptions};
+use crate::{InterceptOptions, interruptions};
 
 /// ARM64 has only `openat`.
 const OPEN: Option<i64> = if cfg!(target_arch = "x86_64") { Some(2) } else { None };
@@ -22,7 +22,7 @@ const RENAMEAT: i64 = if cfg!(target_arch = "x86_64") { 264 } else { 38 };
 pub(crate) const HANDOVER_FLAG: i32 = libc::MSG_DONTROUTE;
 
 /// The rules for these things.
-pub(crate) fn rules(watched: Watched) -> Vec<Rule> {
+pub(crate) fn rules(watched: InterceptOptions) -> Vec<Rule> {
     let mut rules = if watched.clock { clock::rules() } else { Vec::new() };
     rules.extend(interruptions::rules());
     if watched.steps {

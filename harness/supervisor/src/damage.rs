@@ -84,7 +84,7 @@ pub enum Damage {
 
 /// What was damaged.
 #[derive(Clone, Debug)]
-pub struct Damaged {
+pub struct DamageRecord {
     /// The damaged file, relative to the data directory, or `None` if the whole directory is affected.
     pub file: Option<String>,
     /// The offset of the flipped bit, or the new length, in bytes.
@@ -114,7 +114,7 @@ impl Damage {
         data: &DataDirectory,
         backup: PathBuf,
         seed: u64,
-    ) -> io::Result<Option<Damaged>> {
+    ) -> io::Result<Option<DamageRecord>> {
         let rng = &mut ChaCha8Rng::seed_from_u64(seed);
         let is_spared = |spared: &[PathBuf], path: &Path| spared.iter().any(|name| name == path);
         match self {
@@ -135,7 +135,7 @@ impl Damage {
                 data.copy_to(&backup).and_then(|()| data.remove(|path| !is_spared(spared, path)))?
             }
         }
-        Ok(Some(Damaged { file: None, offset: None, former: Former::Contents { backup } }))
+        Ok(Some(DamageRecord { file: None, offset: None, former: Former::Contents { backup } }))
     }
 }
 
@@ -158,7 +158,7 @@ impl Victim {
         Ok(None)
     }
 
-    fn flip(self, rng: &mut ChaCha8Rng) -> io::Result<Damaged> {
+    fn flip(self, rng: &mut ChaCha8Rng) -> io::Result<DamageRecord> {
         let offset = rng.random_range(0..self.used);
         let mut byte = [0];
         self.file.read_exact_at(&mut byte, offset)?;
@@ -169,7 +169,7 @@ impl Victim {
         Ok(self.damaged(offset, Former::Byte { inode, offset, right, wrong }))
     }
 
-    fn truncate(self, rng: &mut ChaCha8Rng) -> io::Result<Damaged> {
+    fn truncate(self, rng: &mut ChaCha8Rng) -> io::Result<DamageRecord> {
         let mut used = vec![0; rng.random_range(1..=self.used.min(MAX_CUT)) as usize];
         let inode = Inode::new(&self.entry.metadata);
         let offset = self.used - used.len() as u64;
@@ -178,8 +178,8 @@ impl Victim {
         Ok(self.damaged(offset, Former::Tail { inode, offset, used, length: self.entry.metadata.len() }))
     }
 
-    fn damaged(&self, offset: u64, former: Former) -> Damaged {
-        Damaged { file: Some(self.entry.path.display().to_string()), offset: Some(offset), former }
+    fn damaged(&self, offset: u64, former: Former) -> DamageRecord {
+        DamageRecord { file: Some(self.entry.path.display().to_string()), offset: Some(offset), former }
     }
 }
 
@@ -204,7 +204,7 @@ fn used_length(file: &File, mut end: u64) -> io::Result<u64> {
     Ok(0)
 }
 
-impl Damaged {
+impl DamageRecord {
     /// Only the damage is undone, so all that the node has written since stays.
     pub(crate) fn repair(&self, data: &DataDirectory) -> io::Result<bool> {
         let open = |inode: Inode| {

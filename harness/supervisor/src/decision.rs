@@ -11,17 +11,17 @@ use serde::{Deserialize, Serialize};
 use crate::call::{Call, ContentChange, FileName};
 use crate::caller::Caller;
 use crate::clock::{FileTimes, Patch, Progress, Reading, Skew, Stat, Wait, true_time_ns};
-use crate::crash_points::{Countdown, Points, Step, Steps};
+use crate::crash_points::{CrashCountdown, CrashPointFilter, Step, Steps};
 use crate::data::path_of;
 use crate::interruptions::Interruptions;
 use crate::seccomp::{Answer, Notification};
 use crate::unsynced::Unsynced;
 use crate::write::Write;
-use crate::{AioOperation, AioRequest, DataDirectory, SupervisorError, Watched};
+use crate::{AioOperation, AioRequest, DataDirectory, InterceptOptions, SupervisorError};
 
 /// A fault that alters a running node's system calls. Disk faults apply only to the node's data directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Disturbance {
+pub enum SyscallFault {
     /// Every sync and synchronous write is delayed by this duration.
     SlowSyncs(Duration),
     /// Writes and allocations fail with `ENOSPC`.
@@ -33,12 +33,12 @@ pub enum Disturbance {
     /// The wall clock is skewed.
     Clock(Skew),
     /// Once the node reaches a crash point, all intercepted calls block. The caller must then kill the node.
-    Stop(Countdown),
+    Stop(CrashCountdown),
 }
 
-/// The observed effect of a [`Disturbance`].
+/// The observed effect of a [`SyscallFault`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Effect {
+pub struct SyscallFaultEffect {
     /// The number of calls that were delayed, failed, read the skewed clock, or timed out according to it.
     pub calls: u64,
     /// The last skewed time that the node read, in milliseconds since the Unix epoch.
@@ -54,16 +54,16 @@ pub struct Effect {
 
 #[derive(Debug)]
 struct InForce {
-    disturbance: Disturbance,
+    disturbance: SyscallFault,
     since: Instant,
-    effect: Effect,
+    effect: SyscallFaultEffect,
 }
 
 impl InForce {
     /// How far this fault sets the wall clock ahead now, in nanoseconds.
     fn ahead_ns(&self) -> i64 {
         match self.disturbance {
-            Disturbance::Clock(skew) => skew.ahead_ns(self.since.elapsed()),
+            SyscallFault::Clock(skew) => skew.ahead_ns(self.since.elapsed()),
             _ => 0,
         }
     }
@@ -98,7 +98,7 @@ pub(crate) struct State {
     pub interruptions: Interruptions,
     pub steps: Steps,
     data: DataDirectory,
-    watched: Watched,
+    watched: InterceptOptions,
     faults: BTreeMap<u64, InForce>,
     /// Present if the clock is watched.
     patch: Option<Patch>,
@@ -113,7 +113,7 @@ pub(crate) struct State {
 }
 
 impl State {
-    pub(crate) fn new(data: &DataDirectory, watched: Watched) -> Result<Self, SupervisorError> {
+    pub(crate) fn new(data: &DataDirectory, watched: InterceptOptions) -> Result<Self, SupervisorError> {
         Ok(Self {
             unsynced: Unsynced::new(data, watched.directories),
             interruptions: Interruptions::default(),
@@ -130,25 +130,28 @@ impl State {
         })
     }
 
-    pub(crate) fn begin(&mut self, fault: u64, disturbance: Disturbance) {
-        if let Disturbance::Clock(skew) = disturbance {
+    pub(crate) fn begin(&mut self, fault: u64, disturbance: SyscallFault) {
+        if let SyscallFault::Clock(skew) = disturbance {
             self.file_times.begin(fault, skew);
         }
-        self.faults.insert(fault, InForce { disturbance, since: Instant::now(), effect: Effect::default() });
+        self.faults.insert(
+            fault,
+            InForce { disturbance, since: Instant::now(), effect: SyscallFaultEffect::default() },
+        );
     }
 
-    pub(crate) fn effect(&self, fault: u64) -> Effect {
+    pub(crate) fn effect(&self, fault: u64) -> SyscallFaultEffect {
         self.faults.get(&fault).map(|fault| fault.effect.clone()).unwrap_or_default()
     }
 
-    pub(crate) fn end(&mut self, fault: u64) -> Result<Effect, SupervisorError> {
+    pub(crate) fn end(&mut self, fault: u64) -> Result<SyscallFaultEffect, SupervisorError> {
         self.file_times.end(fault);
         let ended = self.faults.remove(&fault);
         if let Some(why) = &self.failure {
             return Err(SupervisorError::Ended(why.clone()));
         }
-        let Some(ended) = ended else { return Ok(Effect::default()) };
-        if matches!(ended.disturbance, Disturbance::Clock(_)) {
+        let Some(ended) = ended else { return Ok(SyscallFaultEffect::default()) };
+        if matches!(ended.disturbance, SyscallFault::Clock(_)) {
             if let Some(why) = &self.unpatched {
                 return Err(SupervisorError::Clock(why.clone()));
             }
@@ -228,11 +231,11 @@ impl State {
         let Some(step) = Step::inspect(call, caller, &self.data) else { return false };
         self.steps.advance(step);
         for fault in self.faults.values_mut() {
-            if let Disturbance::Stop(countdown) = &mut fault.disturbance
+            if let SyscallFault::Stop(countdown) = &mut fault.disturbance
                 && let Some(point) = self.steps.reach(countdown)
             {
                 fault.effect.point = Some(point);
-                return countdown.points != Points::AfterSend;
+                return countdown.points != CrashPointFilter::AfterSend;
             }
         }
         false
@@ -403,10 +406,10 @@ impl State {
         let mut delay = Duration::ZERO;
         for fault in self.faults.values_mut() {
             let errno = match fault.disturbance {
-                Disturbance::FullDisk if writes || access == Access::Allocation => Errno::ENOSPC,
-                Disturbance::FailingWrites if writes => Errno::EIO,
-                Disturbance::FailingSyncs if syncs && access != Access::SilentSync => Errno::EIO,
-                Disturbance::SlowSyncs(more) if syncs => {
+                SyscallFault::FullDisk if writes || access == Access::Allocation => Errno::ENOSPC,
+                SyscallFault::FailingWrites if writes => Errno::EIO,
+                SyscallFault::FailingSyncs if syncs && access != Access::SilentSync => Errno::EIO,
+                SyscallFault::SlowSyncs(more) if syncs => {
                     delay = delay.saturating_add(more);
                     fault.effect.calls += u64::from(since.is_none());
                     continue;

@@ -52,17 +52,17 @@ use std::thread::{self, JoinHandle};
 
 pub use aio::{AioOperation, AioRequest};
 pub use clock::{Skew, auxiliary_value, vdso_function};
-pub use crash_points::{Countdown, Operation, Points};
-pub use damage::{Damage, Damaged, FilePatterns};
+pub use crash_points::{CrashCountdown, CrashPointFilter, Operation};
+pub use damage::{Damage, DamageRecord, FilePatterns};
 pub use data::DataDirectory;
 use decision::State;
-pub use decision::{Disturbance, Effect};
+pub use decision::{SyscallFault, SyscallFaultEffect};
 pub use error::SupervisorError;
 pub use mappings::Mapping;
 pub use memory::{Buffers, Memory};
-pub use seccomp::{Entrance, bpf};
-pub use unsynced::{Loss, Lost};
-pub use watched::Watched;
+pub use seccomp::{AttachHandle, bpf};
+pub use unsynced::{DataLossMode, PowerLossReport};
+pub use watched::InterceptOptions;
 
 /// Supervises all incarnations of one node. Once it is dropped, intercepted calls from any remaining
 /// processes fail.
@@ -70,7 +70,7 @@ pub use watched::Watched;
 pub struct Supervisor {
     data: DataDirectory,
     state: Arc<Mutex<State>>,
-    entrance: Entrance,
+    entrance: AttachHandle,
     thread: Option<JoinHandle<()>>,
 }
 
@@ -80,7 +80,7 @@ impl Supervisor {
     /// # Errors
     /// Fails if the directory is not a valid [`DataDirectory`], or if this machine cannot intercept the
     /// requested calls.
-    pub fn start(data: &Path, watched: Watched) -> Result<Self, SupervisorError> {
+    pub fn start(data: &Path, watched: InterceptOptions) -> Result<Self, SupervisorError> {
         let data = if watched.files {
             DataDirectory::open(data)?
         } else if watched.steps {
@@ -89,7 +89,7 @@ impl Supervisor {
             DataDirectory::unused()
         };
         let (outer, inner) = UnixDatagram::pair()?;
-        let entrance = Entrance::new(outer, watched)?;
+        let entrance = AttachHandle::new(outer, watched)?;
         let state = Arc::new(Mutex::new(State::new(&data, watched)?));
         let shared = Arc::clone(&state);
         let thread = thread::Builder::new().name("supervisor".to_owned());
@@ -98,7 +98,7 @@ impl Supervisor {
     }
 
     /// Returns a handle for starting processes under this supervisor.
-    pub fn entrance(&self) -> Entrance {
+    pub fn entrance(&self) -> AttachHandle {
         self.entrance.clone()
     }
 
@@ -146,12 +146,12 @@ impl Supervisor {
 
     /// Starts a fault with the given number. Overlapping faults are combined, and they persist across node
     /// restarts.
-    pub fn begin(&self, fault: u64, disturbance: Disturbance) {
+    pub fn begin(&self, fault: u64, disturbance: SyscallFault) {
         lock(&self.state).begin(fault, disturbance);
     }
 
     /// Returns a fault's effect so far.
-    pub fn effect(&self, fault: u64) -> Effect {
+    pub fn effect(&self, fault: u64) -> SyscallFaultEffect {
         lock(&self.state).effect(fault)
     }
 
@@ -159,7 +159,7 @@ impl Supervisor {
     ///
     /// # Errors
     /// Fails if the supervisor thread has exited or failed to handle a call.
-    pub fn end(&self, fault: u64) -> Result<Effect, SupervisorError> {
+    pub fn end(&self, fault: u64) -> Result<SyscallFaultEffect, SupervisorError> {
         let effect = lock(&self.state).end(fault);
         self.entrance.wake()?;
         effect
@@ -170,7 +170,12 @@ impl Supervisor {
     ///
     /// # Errors
     /// Fails if a file cannot be modified.
-    pub fn lose_power(&self, loss: Loss, directories: bool, seed: u64) -> io::Result<Lost> {
+    pub fn lose_power(
+        &self,
+        loss: DataLossMode,
+        directories: bool,
+        seed: u64,
+    ) -> io::Result<PowerLossReport> {
         lock(&self.state).unsynced.lose(loss, directories, seed)
     }
 
@@ -180,7 +185,7 @@ impl Supervisor {
     ///
     /// # Errors
     /// Fails if a file cannot be read or modified.
-    pub fn damage(&self, damage: &Damage, backup: PathBuf, seed: u64) -> io::Result<Option<Damaged>> {
+    pub fn damage(&self, damage: &Damage, backup: PathBuf, seed: u64) -> io::Result<Option<DamageRecord>> {
         let damaged = damage.apply(&self.data, backup, seed);
         self.declare_durable();
         damaged
@@ -191,7 +196,7 @@ impl Supervisor {
     ///
     /// # Errors
     /// Fails if a file cannot be read or modified.
-    pub fn repair(&self, damaged: &Damaged) -> io::Result<bool> {
+    pub fn repair(&self, damaged: &DamageRecord) -> io::Result<bool> {
         let repaired = damaged.repair(&self.data);
         self.declare_durable();
         repaired

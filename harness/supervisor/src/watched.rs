@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 /// Selects what a supervisor intercepts. Each option slows the node down slightly, so a test enables only
 /// what its faults require.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Watched {
+pub struct InterceptOptions {
     /// Whether to track writes to the node's files, and their syncs.
     pub files: bool,
     /// Whether to also track directory entries. This keeps one descriptor open per file.

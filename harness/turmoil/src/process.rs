@@ -13,7 +13,7 @@ use std::sync::OnceLock;
 use std::{env, thread};
 
 use anyhow::{Context, anyhow, ensure};
-use ordalia_sim::{SimRun, SimSettings, Watch};
+use ordalia_sim::{SimRun, SimSettings, RecordingOptions};
 use serde::{Deserialize, Serialize};
 
 /// The environment variable with the directory of the three files below.
@@ -35,7 +35,7 @@ pub(crate) struct Job {
     pub test: String,
     pub workload: String,
     pub settings: SimSettings,
-    pub watch: Watch,
+    pub watch: RecordingOptions,
 }
 
 impl Job {

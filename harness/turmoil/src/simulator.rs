@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use ordalia::Catalog;
-use ordalia::catalog::{Abilities, Simulator, TargetEntry};
+use ordalia::catalog::{SimulatorCapabilities, Simulator, TargetEntry};
 use ordalia::generator::Workload;
 use ordalia::node::{SizeError, Topology, at_least};
-use ordalia_nemesis::{CutMode, FaultKind, Support, Unsynced, Variants};
-use ordalia_sim::{SimRun, SimSettings, Watch};
+use ordalia_nemesis::{CutMode, FaultKind, FaultCapabilities, UnsyncedDataLoss, SupportedFaultVariants};
+use ordalia_sim::{SimRun, SimSettings, RecordingOptions};
 
 use crate::process::{Job, Launcher};
 use crate::service::{fault_model, groups};
@@ -89,19 +89,19 @@ impl Turmoil {
 }
 
 impl Simulator for Turmoil {
-    fn abilities(&self) -> Abilities {
-        let support = Support {
-            variants: Variants {
+    fn abilities(&self) -> SimulatorCapabilities {
+        let support = FaultCapabilities {
+            variants: SupportedFaultVariants {
                 cuts: vec![CutMode::Drop],
-                losses: vec![Unsynced::Everything],
+                losses: vec![UnsyncedDataLoss::Everything],
                 always_loses_names: true,
             },
             // A kill keeps the unsynced data, so sweeps need power losses too.
             swept: vec![FaultKind::PowerLoss],
             missing_kind_hint: Some(" in its simulator, which supports kill, power-loss, partition and delay"),
-            ..Support::default()
+            ..FaultCapabilities::default()
         };
-        Abilities {
+        SimulatorCapabilities {
             faults: vec![FaultKind::Kill, FaultKind::PowerLoss, FaultKind::Partition, FaultKind::Delay],
             support,
             triggers: &[],
@@ -116,7 +116,7 @@ impl Simulator for Turmoil {
         settings: &SimSettings,
         name: &str,
         _: &dyn Workload,
-        watch: Watch,
+        watch: RecordingOptions,
     ) -> anyhow::Result<SimRun> {
         let test = self.test();
         let workload = name.to_owned();

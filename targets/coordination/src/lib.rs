@@ -32,5 +32,5 @@ pub use ensemble::Ensemble;
 pub use invariants::invariants;
 pub use message::Message;
 pub use node::{Coordination, Timer};
-pub use request::{Answer, Request};
+pub use request::{Request, ServiceResponse};
 pub use tree::Tree;

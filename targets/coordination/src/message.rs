@@ -1,10 +1,10 @@
 //! The messages between the nodes of the cluster.
 
-use ordalia_node::Refusal;
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, Event, SessionNumber};
+use ordalia_node::ErrorReply;
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, Event, SessionNumber};
 use serde::{Deserialize, Serialize};
 
-use crate::{Answer, Request, Tree};
+use crate::{Request, ServiceResponse, Tree};
 
 /// A message. The members of the ensemble use Raft among themselves. Other nodes send requests to any member; each
 /// sender numbers its own requests.
@@ -25,7 +25,7 @@ pub enum Message {
         /// The request's number.
         id: u64,
         /// The response or error.
-        result: Result<CoordinationAnswer, Refusal>,
+        result: Result<CoordinationResponse, ErrorReply>,
     },
     /// A client request that the sender forwards to a member.
     Relay {
@@ -51,7 +51,7 @@ pub enum Message {
         /// The request's number.
         id: u64,
         /// The response or error.
-        result: Result<Answer, Refusal>,
+        result: Result<ServiceResponse, ErrorReply>,
     },
     /// Watch events pushed by a member. If this message is lost, a heartbeat response redelivers the events.
     Events {

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::convert::identity;
 
 use ordalia_node::{
-    Claim, Effects, Env, FaultModel, Group, Input, Invariant, Node, NodeConfig, NodeId, NodeInfo, Purpose,
-    Recovered, StartError, Status,
+    Claim, Effects, Env, FaultModel, Group, Input, Invariant, MessagePurpose, Node, NodeConfig, NodeId,
+    NodeInfo, RecoveredState, StartError, Status,
 };
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, SessionNumber};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, SessionNumber};
 
 use crate::agent::{self, Agent};
 use crate::ensemble::{self, Ensemble};
-use crate::{Answer, Message, Request, embed, options, points};
+use crate::{Message, Request, ServiceResponse, embed, options, points};
 
 /// A coordination service node: either an ensemble member or an agent.
 #[derive(Debug)]
@@ -56,7 +56,7 @@ impl Node for Coordination {
     type Record = ensemble::Record;
     type Timer = Timer;
     type Request = Request;
-    type Reply = Answer;
+    type Reply = ServiceResponse;
 
     const INFO: NodeInfo = NodeInfo {
         name: "coordination",
@@ -109,7 +109,7 @@ impl Node for Coordination {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<Self::Record>,
+        disk: RecoveredState<Self::Record>,
         env: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -152,12 +152,14 @@ impl Node for Coordination {
         ordalia_raft::fault_model(given, options::INFO)
     }
 
-    fn purpose(message: &Message) -> Purpose {
+    fn purpose(message: &Message) -> MessagePurpose {
         match message {
             Message::Raft(message) => message.purpose(),
             Message::Ask { request: CoordinationRequest::Heartbeat { .. }, .. }
-            | Message::Answer { result: Ok(CoordinationAnswer::Alive { .. }), .. } => Purpose::Maintenance,
-            _ => Purpose::Operation,
+            | Message::Answer { result: Ok(CoordinationResponse::Alive { .. }), .. } => {
+                MessagePurpose::Maintenance
+            }
+            _ => MessagePurpose::Operation,
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_node::{BugInfo, Draw, NodeConfig, NodeId, OptionInfo, StartError, joined};
+use ordalia_node::{BugInfo, NodeConfig, NodeId, OptionDistribution, OptionInfo, StartError, joined};
 use ordalia_vocabulary::coordination::CoordinationRequest;
 use ordalia_vocabulary::kv::KvRequest;
 use ordalia_vocabulary::leader::LeaderRequest;
@@ -12,7 +12,7 @@ use crate::bugs::{self, Bugs};
 use crate::ensemble::Settings;
 
 const ENSEMBLE: OptionInfo = OptionInfo {
-    draw: Some(Draw::OneOf(&["4", "5"])),
+    distribution: Some(OptionDistribution::OneOf(&["4", "5"])),
     ..OptionInfo::new(
         "ensemble",
         "3",

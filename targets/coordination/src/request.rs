@@ -1,10 +1,10 @@
 //! Client requests and responses, combining four vocabularies.
 
 use ordalia_node::{Body, BodyError};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
-use ordalia_vocabulary::leader::{LeaderAnswer, LeaderRequest};
-use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse};
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
+use ordalia_vocabulary::leader::{LeaderRequest, LeaderResponse};
+use ordalia_vocabulary::recipes::{RecipeRequest, RecipeResponse};
 use serde::{Deserialize, Serialize};
 
 /// A client's request.
@@ -24,15 +24,15 @@ pub enum Request {
 /// The response to a client's request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
-pub enum Answer {
+pub enum ServiceResponse {
     /// The response to a [`Request::Kv`].
-    Kv(KvAnswer),
+    Kv(KvResponse),
     /// The response to a [`Request::Leader`].
-    Leader(LeaderAnswer),
+    Leader(LeaderResponse),
     /// The response to a [`Request::Coordination`].
-    Coordination(CoordinationAnswer),
+    Coordination(CoordinationResponse),
     /// The response to a [`Request::Recipe`].
-    Recipe(RecipeAnswer),
+    Recipe(RecipeResponse),
 }
 
 impl Request {

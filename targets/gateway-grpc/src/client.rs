@@ -6,8 +6,8 @@ use std::time::Duration;
 use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::Body;
-use ordalia_runner::target::{Async, Client};
-use ordalia_vocabulary::kv::{Guarantee, Qualified};
+use ordalia_runner::target::{BoxedFuture, Client};
+use ordalia_vocabulary::kv::{Guarantee, ResponseWithGuarantee};
 use tonic::transport::Channel;
 
 use crate::convert;
@@ -43,12 +43,15 @@ impl Caller {
         self.connection = Some(connection);
         let served_by = convert::node(response.served_by);
         let answer = convert::outcome(response).map_err(lost)?.map_err(Reply::Refused)?;
-        Ok(Reply::Answer(Body::new(&Qualified { served_by, ..answer.with(Guarantee::Monotonic) })))
+        Ok(Reply::Response(Body::new(&ResponseWithGuarantee {
+            served_by,
+            ..answer.with(Guarantee::Monotonic)
+        })))
     }
 }
 
 impl Client for Caller {
-    fn call<'a>(&'a mut self, request: &'a Body, timeout: Duration) -> Async<'a, Reply> {
+    fn call<'a>(&'a mut self, request: &'a Body, timeout: Duration) -> BoxedFuture<'a, Reply> {
         Box::pin(async move {
             match tokio::time::timeout(timeout, self.try_call(request)).await {
                 Ok(Ok(reply) | Err(reply)) => reply,

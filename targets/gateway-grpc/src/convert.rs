@@ -2,9 +2,9 @@
 
 use ordalia_algorithms::gateway::Message;
 use ordalia_algorithms::state_machine::{Command, CommandId, Outcome};
-use ordalia_node::{Key, NodeId, Refusal, Value};
+use ordalia_node::{ErrorReply, Key, NodeId, Value};
 use ordalia_raft::message::{AppendEntries, Heartbeat, Message as Raft, RequestVote};
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -68,12 +68,14 @@ pub(crate) fn kv_request(request: proto::Request) -> Result<KvRequest, String> {
 pub(crate) fn response(outcome: Outcome) -> proto::Response {
     let of = |operation: Operation| proto::Response { operation: operation.into(), ..Default::default() };
     match outcome {
-        Ok(KvAnswer::ReadOk { value }) => proto::Response { value: value.to_string(), ..of(Operation::Read) },
-        Ok(KvAnswer::WriteOk) => of(Operation::Write),
-        Ok(KvAnswer::CasOk) => of(Operation::Cas),
-        Ok(KvAnswer::DeleteOk) => of(Operation::Delete),
-        Ok(KvAnswer::TransferOk) => of(Operation::Unspecified),
-        Err(Refusal { code, text }) => {
+        Ok(KvResponse::ReadOk { value }) => {
+            proto::Response { value: value.to_string(), ..of(Operation::Read) }
+        }
+        Ok(KvResponse::WriteOk) => of(Operation::Write),
+        Ok(KvResponse::CasOk) => of(Operation::Cas),
+        Ok(KvResponse::DeleteOk) => of(Operation::Delete),
+        Ok(KvResponse::TransferOk) => of(Operation::Unspecified),
+        Err(ErrorReply { code, text }) => {
             proto::Response { error: Some(proto::Error { code: code.into(), text }), ..Default::default() }
         }
     }
@@ -81,11 +83,11 @@ pub(crate) fn response(outcome: Outcome) -> proto::Response {
 
 pub(crate) fn outcome(response: proto::Response) -> Result<Outcome, String> {
     Ok(match (response.operation(), response.error) {
-        (_, Some(error)) => Err(Refusal::new(error.code.into(), error.text)),
-        (Operation::Read, _) => Ok(KvAnswer::ReadOk { value: json("value", &response.value)? }),
-        (Operation::Write, _) => Ok(KvAnswer::WriteOk),
-        (Operation::Cas, _) => Ok(KvAnswer::CasOk),
-        (Operation::Delete, _) => Ok(KvAnswer::DeleteOk),
+        (_, Some(error)) => Err(ErrorReply::new(error.code.into(), error.text)),
+        (Operation::Read, _) => Ok(KvResponse::ReadOk { value: json("value", &response.value)? }),
+        (Operation::Write, _) => Ok(KvResponse::WriteOk),
+        (Operation::Cas, _) => Ok(KvResponse::CasOk),
+        (Operation::Delete, _) => Ok(KvResponse::DeleteOk),
         (Operation::Unspecified, _) => return Err("expected an operation or an error".to_owned()),
     })
 }

@@ -29,7 +29,7 @@ use std::net::SocketAddr;
 
 use ordalia_algorithms::gateway::Gateway;
 use ordalia_host::{HostError, HostSettings};
-use ordalia_runner::target::OwnTransport;
+use ordalia_runner::target::CustomTransport;
 use tokio::net::TcpListener;
 use tokio::runtime::Runtime;
 
@@ -39,7 +39,7 @@ const PORT: u16 = 50_051;
 const LONGEST_MESSAGE: usize = 32 << 20;
 
 /// How clients and peers reach a node.
-pub const TRANSPORT: OwnTransport = OwnTransport { address: grpc_address, client: client::client };
+pub const TRANSPORT: CustomTransport = CustomTransport { address: grpc_address, client: client::client };
 
 /// The gRPC address of the node that listens on this one.
 fn grpc_address(listen: SocketAddr) -> SocketAddr {

@@ -6,7 +6,7 @@ use ordalia_host::HostSettings;
 use ordalia_host::client::{ClientError, WireClient};
 use ordalia_node::wire::peer_head;
 use ordalia_node::{Body, NodeId};
-use ordalia_vocabulary::kv::Qualified;
+use ordalia_vocabulary::kv::ResponseWithGuarantee;
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Mutex;
@@ -60,7 +60,7 @@ impl Node for Sidecar {
         };
         let response = match node.call(&Body::new(&request), TIMEOUT).await {
             Ok(body) => {
-                let Qualified { answer, served_by, .. } =
+                let ResponseWithGuarantee { response: answer, served_by, .. } =
                     body.read().map_err(|error| Status::internal(error.to_string()))?;
                 proto::Response { served_by: convert::number(served_by), ..convert::response(Ok(answer)) }
             }

@@ -3,7 +3,7 @@
 //!
 //! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
 //!
-//! A [`Library`] only orders commands. [`Embedded`] adds the key-value store and client handling.
+//! A [`Library`] only orders commands. [`LibraryNode`] adds the key-value store and client handling.
 //!
 //! Not implemented: snapshots (the logs grow without bound), membership changes, and fast reads (every read
 //! goes through the log).
@@ -18,16 +18,16 @@ use std::time::Duration;
 use ordalia_algorithms::state_machine::{AGREEMENT, Clients, Command, Machine, REQUESTS, agreement};
 use ordalia_node::{
     Claim, Effects, Env, FaultModel, Input, Invariant, Node, NodeConfig, NodeId, NodeInfo, OptionInfo,
-    Recovered, SizeError, StartError, Status, Theory,
+    PredictedMetric, RecoveredState, SizeError, StartError, Status,
 };
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 /// The `raft-rs` target.
-pub type RaftRs = Embedded<raft_rs::Core>;
+pub type RaftRs = LibraryNode<raft_rs::Core>;
 /// The `omnipaxos` target.
-pub type OmniPaxos = Embedded<omni_paxos::Core>;
+pub type OmniPaxos = LibraryNode<omni_paxos::Core>;
 
 /// The interval of the ticks by which the libraries measure time.
 const TICK: Duration = Duration::from_millis(25);
@@ -57,7 +57,7 @@ pub trait Library: Sized + 'static {
     /// Proposes a command, which may be lost.
     fn propose(&mut self, command: Command);
     /// Stores and sends what the library has produced, and returns the next entries of the log.
-    fn drain(&mut self, out: &mut Effects<Embedded<Self>>) -> Vec<Option<Command>>;
+    fn drain(&mut self, out: &mut Effects<LibraryNode<Self>>) -> Vec<Option<Command>>;
     /// Returns the library's current term and known leader.
     fn leader(&self) -> (u64, Option<NodeId>);
 }
@@ -76,14 +76,14 @@ pub enum Record<C> {
 pub struct Tick;
 
 /// A node that embeds a consensus library.
-pub struct Embedded<L> {
+pub struct LibraryNode<L> {
     id: NodeId,
     library: L,
     machine: Machine,
     clients: Clients,
 }
 
-impl<L> Debug for Embedded<L> {
+impl<L> Debug for LibraryNode<L> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.machine.fmt(f)
     }
@@ -94,12 +94,12 @@ fn node(number: u64) -> Option<NodeId> {
     u16::try_from(number).ok().filter(|number| *number > 0).map(NodeId::new)
 }
 
-impl<L: Library> Node for Embedded<L> {
+impl<L: Library> Node for LibraryNode<L> {
     type Message = L::Message;
     type Record = Record<L::Change>;
     type Timer = Tick;
     type Request = KvRequest;
-    type Reply = KvAnswer;
+    type Reply = KvResponse;
 
     const INFO: NodeInfo =
         NodeInfo { name: L::NAME, about: L::ABOUT, supports: REQUESTS, options: L::OPTIONS, bugs: &[] };
@@ -112,7 +112,7 @@ impl<L: Library> Node for Embedded<L> {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<Self::Record>,
+        disk: RecoveredState<Self::Record>,
         _: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -177,8 +177,8 @@ impl<L: Library> Node for Embedded<L> {
         FaultModel { election_timeout: Some(TICK * 12), ..FaultModel::default() }
     }
 
-    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<Theory> {
-        vec![Theory { metric: "messages_per_op", formula: "2(n−1)", value: 2.0 * (n - 1.0) }]
+    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
+        vec![PredictedMetric { metric: "messages_per_op", formula: "2(n−1)", value: 2.0 * (n - 1.0) }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

@@ -3,14 +3,14 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use ordalia_node::{ErrorCode, Key, Refusal, Value};
+use ordalia_node::{ErrorCode, ErrorReply, Key, Value};
 use ordalia_raft::StateMachine;
-use ordalia_vocabulary::kv::KvAnswer;
+use ordalia_vocabulary::kv::KvResponse;
 use ordalia_vocabulary::scan::{Row, ScanOk};
 use ordalia_vocabulary::txn::{MicroOp, TxnOk};
 use serde::{Deserialize, Serialize};
 
-use crate::Answer;
+use crate::RaftKvResponse;
 use crate::scan::RangeQuery;
 use crate::txn::Proposal;
 
@@ -79,20 +79,20 @@ impl Response {
     /// # Errors
     /// Fails with `TxnConflict`, `KeyDoesNotExist` or `PreconditionFailed` if the command had no effect.
     /// These errors are definite.
-    pub fn into_answer(self) -> Result<Answer, Refusal> {
+    pub fn into_answer(self) -> Result<RaftKvResponse, ErrorReply> {
         match self {
-            Response::Value(value) => Ok(Answer::Kv(KvAnswer::ReadOk { value })),
-            Response::Rows(rows) => Ok(Answer::Scan(ScanOk { rows })),
-            Response::Written => Ok(Answer::Kv(KvAnswer::WriteOk)),
-            Response::Swapped => Ok(Answer::Kv(KvAnswer::CasOk)),
-            Response::Deleted => Ok(Answer::Kv(KvAnswer::DeleteOk)),
-            Response::Committed(txn) => Ok(Answer::Txn(TxnOk { txn })),
+            Response::Value(value) => Ok(RaftKvResponse::Kv(KvResponse::ReadOk { value })),
+            Response::Rows(rows) => Ok(RaftKvResponse::Scan(ScanOk { rows })),
+            Response::Written => Ok(RaftKvResponse::Kv(KvResponse::WriteOk)),
+            Response::Swapped => Ok(RaftKvResponse::Kv(KvResponse::CasOk)),
+            Response::Deleted => Ok(RaftKvResponse::Kv(KvResponse::DeleteOk)),
+            Response::Committed(txn) => Ok(RaftKvResponse::Txn(TxnOk { txn })),
             Response::Aborted => {
-                Err(Refusal::new(ErrorCode::TxnConflict, "a key has changed since the snapshot"))
+                Err(ErrorReply::new(ErrorCode::TxnConflict, "a key has changed since the snapshot"))
             }
-            Response::Absent => Err(Refusal::new(ErrorCode::KeyDoesNotExist, "no such key")),
+            Response::Absent => Err(ErrorReply::new(ErrorCode::KeyDoesNotExist, "no such key")),
             Response::Mismatch(found) => {
-                Err(Refusal::new(ErrorCode::PreconditionFailed, format!("the value is {found}")))
+                Err(ErrorReply::new(ErrorCode::PreconditionFailed, format!("the value is {found}")))
             }
         }
     }

@@ -13,4 +13,4 @@ pub mod scan;
 pub mod txn;
 
 pub use node::RaftKv;
-pub use request::{Answer, ReconfigureOk, Request};
+pub use request::{RaftKvResponse, ReconfigureOk, Request};

@@ -4,19 +4,20 @@ use std::collections::BTreeMap;
 use std::convert::identity;
 
 use ordalia_node::{
-    Body, BodyError, Claim, Effects, Env, ErrorCode, FaultModel, Input, Inspection, Invariant, Node,
-    NodeConfig, NodeInfo, Purpose, Recovered, Refusal, StartError, Status, Theory, Ticket, joined,
+    Body, BodyError, Claim, Effects, Env, ErrorCode, ErrorReply, FaultModel, Input, Invariant,
+    MessagePurpose, Node, NodeConfig, NodeInfo, PredictedMetric, RecoveredState, ReplicaDump, StartError,
+    Status, Ticket, joined,
 };
 use ordalia_raft::message::{Message, Op, Outcome};
 use ordalia_raft::{Cx, Event, MAX_COMMAND_BYTES, Raft, Record, StateMachine, Timer, bugs, options};
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
-use ordalia_vocabulary::leader::{LeaderAnswer, LeaderRequest};
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
+use ordalia_vocabulary::leader::{LeaderRequest, LeaderResponse};
 use ordalia_vocabulary::txn::{EXPECTED_RANGE, MicroOp};
 
 use crate::kv::{Command, Kv, Query, Response};
 use crate::scan::{self, RangeQuery};
 use crate::txn::{self, Proposer};
-use crate::{Answer, ReconfigureOk, Request};
+use crate::{RaftKvResponse, ReconfigureOk, Request};
 
 /// One node of the store.
 #[derive(Debug)]
@@ -40,7 +41,7 @@ impl Node for RaftKv {
     type Record = Record<Command>;
     type Timer = Timer;
     type Request = Request;
-    type Reply = Answer;
+    type Reply = RaftKvResponse;
 
     const INFO: NodeInfo = NodeInfo {
         name: "raft-kv",
@@ -82,7 +83,7 @@ impl Node for RaftKv {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<Self::Record>,
+        disk: RecoveredState<Self::Record>,
         env: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -103,8 +104,8 @@ impl Node for RaftKv {
             // It makes no HTTP calls.
             Input::HttpReply { .. } => return,
             Input::Request { ticket, request: Request::Leader(LeaderRequest::ClusterLeader) } => {
-                let answer = LeaderAnswer::new(self.raft.leader(), self.raft.term());
-                return out.reply(ticket, answer.map(Answer::Leader));
+                let answer = LeaderResponse::new(self.raft.leader(), self.raft.term());
+                return out.reply(ticket, answer.map(RaftKvResponse::Leader));
             }
             Input::Request { ticket, request: Request::Scan(request) } => {
                 let query = RangeQuery::new(request, &self.raft.machine().values, self.scan_bugs);
@@ -112,7 +113,8 @@ impl Node for RaftKv {
             }
             Input::Request { ticket, request: Request::Txn(request) } => {
                 if request.txn.iter().any(MicroOp::is_malformed) {
-                    return out.reply(ticket, Err(Refusal::new(ErrorCode::MalformedRequest, EXPECTED_RANGE)));
+                    return out
+                        .reply(ticket, Err(ErrorReply::new(ErrorCode::MalformedRequest, EXPECTED_RANGE)));
                 }
                 let begun = self.proposer.begin(request.txn, &self.raft.machine().values);
                 match begun.map(|proposal| bounded(Command::Txn(Box::new(proposal)))) {
@@ -137,14 +139,14 @@ impl Node for RaftKv {
         ordalia_raft::fault_model(given, options::INFO)
     }
 
-    fn purpose(message: &Self::Message) -> Purpose {
+    fn purpose(message: &Self::Message) -> MessagePurpose {
         message.purpose()
     }
 
-    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<Theory> {
+    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
         vec![
-            Theory { metric: "messages_per_op", formula: "2(n−1)", value: 2.0 * (n - 1.0) },
-            Theory {
+            PredictedMetric { metric: "messages_per_op", formula: "2(n−1)", value: 2.0 * (n - 1.0) },
+            PredictedMetric {
                 metric: "messages_per_election",
                 formula: "4(n−1), with pre-vote",
                 value: 4.0 * (n - 1.0),
@@ -164,9 +166,9 @@ impl Node for RaftKv {
         self.raft.brief_status()
     }
 
-    fn inspect(&self) -> Option<Inspection> {
+    fn inspect(&self) -> Option<ReplicaDump> {
         let values = self.raft.machine().values.iter().map(|(key, value)| (key.to_string(), value.clone()));
-        Some(Inspection { state_machine: values.collect(), log_length: self.raft.log().last_index() })
+        Some(ReplicaDump { state_machine: values.collect(), log_length: self.raft.log().last_index() })
     }
 
     fn invariants() -> Vec<Invariant<Self>> {
@@ -175,7 +177,7 @@ impl Node for RaftKv {
 }
 
 /// A client's request as an operation of the protocol.
-fn op(request: KvRequest) -> Result<Op<Kv>, Refusal> {
+fn op(request: KvRequest) -> Result<Op<Kv>, ErrorReply> {
     let command = match request {
         KvRequest::Read { key } => return Ok(Op::Query(Query::Read(key))),
         KvRequest::Transfer { to } => return Ok(Op::Transfer(to)),
@@ -188,21 +190,21 @@ fn op(request: KvRequest) -> Result<Op<Kv>, Refusal> {
     bounded(command)
 }
 
-fn bounded(command: Command) -> Result<Op<Kv>, Refusal> {
+fn bounded(command: Command) -> Result<Op<Kv>, ErrorReply> {
     let weight = Kv::weight(&command);
     if weight > MAX_COMMAND_BYTES {
         let text = format!("expected at most {MAX_COMMAND_BYTES} bytes, found about {weight}");
-        return Err(Refusal::new(ErrorCode::MalformedRequest, text));
+        return Err(ErrorReply::new(ErrorCode::MalformedRequest, text));
     }
     Ok(Op::Command(command))
 }
 
 /// Converts the protocol's outcome into the store's response.
-fn reply(out: &mut Effects<RaftKv>, ticket: Ticket, result: Result<Outcome<Response>, Refusal>) {
+fn reply(out: &mut Effects<RaftKv>, ticket: Ticket, result: Result<Outcome<Response>, ErrorReply>) {
     let result = result.and_then(|outcome| match outcome {
         Outcome::Response(response) => response.into_answer(),
-        Outcome::Transferring => Ok(Answer::Kv(KvAnswer::TransferOk)),
-        Outcome::Reconfigured => Ok(Answer::Reconfigure(ReconfigureOk {})),
+        Outcome::Transferring => Ok(RaftKvResponse::Kv(KvResponse::TransferOk)),
+        Outcome::Reconfigured => Ok(RaftKvResponse::Reconfigure(ReconfigureOk {})),
         Outcome::Refused(refusal) => Err(refusal),
     });
     out.reply(ticket, result);

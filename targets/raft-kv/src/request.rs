@@ -1,8 +1,8 @@
 //! Client requests and responses for store operations, leader queries and membership changes.
 
-use ordalia_node::{Body, BodyError, Reconfigure, joined};
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
-use ordalia_vocabulary::leader::{LeaderAnswer, LeaderRequest};
+use ordalia_node::{Body, BodyError, ReconfigureRequest, joined};
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
+use ordalia_vocabulary::leader::{LeaderRequest, LeaderResponse};
 use ordalia_vocabulary::scan::{Scan, ScanOk};
 use ordalia_vocabulary::txn::{Txn, TxnOk};
 use serde::{Deserialize, Serialize};
@@ -20,21 +20,21 @@ pub enum Request {
     /// A request about the leader of the cluster.
     Leader(LeaderRequest),
     /// A membership change request.
-    Reconfigure(Reconfigure),
+    Reconfigure(ReconfigureRequest),
 }
 
 /// The response to a client's request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
-pub enum Answer {
+pub enum RaftKvResponse {
     /// The response to a [`Request::Kv`].
-    Kv(KvAnswer),
+    Kv(KvResponse),
     /// The response to a [`Request::Scan`].
     Scan(ScanOk),
     /// The response to a [`Request::Txn`].
     Txn(TxnOk),
     /// The response to a [`Request::Leader`].
-    Leader(LeaderAnswer),
+    Leader(LeaderResponse),
     /// The response to a [`Request::Reconfigure`].
     Reconfigure(ReconfigureOk),
 }
@@ -47,7 +47,7 @@ pub struct ReconfigureOk {}
 impl Request {
     /// The types on the wire.
     pub const TYPES: &'static [&'static str] =
-        joined!(KvRequest::TYPES, LeaderRequest::TYPES, Txn::TYPES, &[Reconfigure::TYPE, Scan::TYPE]);
+        joined!(KvRequest::TYPES, LeaderRequest::TYPES, Txn::TYPES, &[ReconfigureRequest::TYPE, Scan::TYPE]);
 }
 
 impl TryFrom<Body> for Request {
@@ -65,7 +65,7 @@ impl TryFrom<&Body> for Request {
         match LeaderRequest::TYPES.contains(&body.kind()) {
             true => body.read().map(Self::Leader),
             false if Txn::TYPES.contains(&body.kind()) => body.read().map(Self::Txn),
-            false if body.kind() == Reconfigure::TYPE => body.read().map(Self::Reconfigure),
+            false if body.kind() == ReconfigureRequest::TYPE => body.read().map(Self::Reconfigure),
             false if body.kind() == Scan::TYPE => body.read().map(Self::Scan),
             false => body.read().map(Self::Kv),
         }

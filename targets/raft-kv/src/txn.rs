@@ -17,7 +17,7 @@ use std::collections::btree_map::Entry;
 
 use ordalia_node::{Key, NodeConfig, OptionInfo, Value};
 use ordalia_vocabulary::scan::listed;
-use ordalia_vocabulary::txn::{self, MicroOp, Verb};
+use ordalia_vocabulary::txn::{self, MicroOp, MicroOpType};
 use serde::{Deserialize, Serialize};
 
 use crate::kv::Response;
@@ -165,7 +165,7 @@ impl Proposal {
             let is_lost = self.validation == Validation::HalfCommit && written.first() != Some(&step.key());
             let value = seen.entry(key.clone()).or_default();
             // An append needs no read, so even without validation it goes to the current list.
-            if step.0 == Verb::Append && !is_lost {
+            if step.0 == MicroOpType::Append && !is_lost {
                 *value = state.get(&key).cloned().unwrap_or_default();
             }
             step.apply(value);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use ordalia_node::NodeId;
 
 use crate::bugs::Bug;
-use crate::message::{Answers, Entry, Message, Outcome};
+use crate::message::{Entry, ForwardResponses, Message, Outcome};
 use crate::record::parse_state;
 use crate::role::Role;
 use crate::session::Sessions;
@@ -31,7 +31,7 @@ impl<S: StateMachine> Raft<S> {
         }
 
         for ((node, incarnation), list) in answers {
-            cx.out.send(node, Message::Answers(Answers { incarnation, list }));
+            cx.out.send(node, Message::Answers(ForwardResponses { incarnation, list }));
         }
 
         // Reads may have waited for these entries.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia_node::{Effects, Emits, Env, Time};
+use ordalia_node::{EffectTypes, Effects, Env, Time};
 use rand::RngExt;
 
 use crate::message::{Message, Outcome};
@@ -11,7 +11,7 @@ use crate::{Raft, StateMachine, Timer};
 
 /// The core's effects, which a target's node adopts with [`Effects::embed`]. A request rejected locally
 /// receives an error; any other receives the leader's outcome.
-impl<S: StateMachine> Emits for Raft<S> {
+impl<S: StateMachine> EffectTypes for Raft<S> {
     type Message = Message<S>;
     type Record = Record<S::Command>;
     type Timer = Timer;

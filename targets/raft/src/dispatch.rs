@@ -1,6 +1,6 @@
 //! Node startup, and dispatch of each event to the part of the protocol that handles it.
 
-use ordalia_node::{NodeId, Recovered, StartError};
+use ordalia_node::{NodeId, RecoveredState, StartError};
 
 use crate::bugs::membership::Bug;
 use crate::event::Work;
@@ -21,7 +21,7 @@ impl<S: StateMachine> Raft<S> {
         id: NodeId,
         peers: Vec<NodeId>,
         settings: Settings,
-        disk: Recovered<Record<S::Command>>,
+        disk: RecoveredState<Record<S::Command>>,
         cx: &mut Cx<'_, S>,
     ) -> Result<Self, StartError> {
         let mut stored = Stored::<S>::recover(disk)?;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_node::{Assumptions, FaultModel, OptionInfo, Status, Timing, Trigger, Value};
+use ordalia_node::{Assumptions, FaultModel, OptionInfo, Status, TimingModel, Trigger, Value};
 
 /// The triggers: protocol steps at which a fault can be injected.
 pub const TRIGGERS: &[Trigger] = &[
@@ -27,7 +27,7 @@ pub fn fault_model(options: &BTreeMap<String, String>, known: &[OptionInfo]) -> 
         let default = known.iter().find(|info| info.name == name).map(|info| info.default);
         options.get(name).map(String::as_str).or(default).unwrap_or_default()
     };
-    let clocks = if value("reads") == "lease" { Timing::Bounded } else { Timing::Any };
+    let clocks = if value("reads") == "lease" { TimingModel::Bounded } else { TimingModel::Any };
     FaultModel {
         has_terms: true,
         needs_all_disks: false,
@@ -46,7 +46,7 @@ fn leads_with_uncommitted(status: &Status) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_node::Hazard;
+    use ordalia_node::FailureMode;
 
     use super::*;
     use crate::options::INFO;
@@ -55,7 +55,7 @@ mod tests {
     fn only_leases_depend_on_clocks() {
         let allows = |reads: &str| {
             let options = BTreeMap::from([("reads".to_owned(), reads.to_owned())]);
-            fault_model(&options, INFO).assumes.allow(Hazard::Clock)
+            fault_model(&options, INFO).assumes.allow(FailureMode::Clock)
         };
         assert!(allows("read-index") && !allows("lease"));
         let usual = fault_model(&BTreeMap::new(), INFO);

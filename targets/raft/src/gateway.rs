@@ -8,9 +8,9 @@
 //! A request that was never sent to a leader fails with a definite error. A request that was sent is
 //! indeterminate when it times out.
 
-use ordalia_node::{ErrorCode, NodeId, Refusal, Ticket, Time};
+use ordalia_node::{ErrorCode, ErrorReply, NodeId, Ticket, Time};
 
-use crate::message::{Answers, Forward, Message, Op, Outcome, Proposal, SessionId};
+use crate::message::{Forward, ForwardResponses, Message, Op, Outcome, Proposal, SessionId};
 use crate::pending::{Gateway, Pending, Sent};
 use crate::role::{Requester, Role};
 use crate::settings::{GATEWAY_TICK, NO_LEADER_TIMEOUT, REQUEST_TIMEOUT, RETRY_AFTER};
@@ -38,8 +38,8 @@ impl<S: StateMachine> Gateway<S> {
         for seq in expired {
             let Some(pending) = self.forget(seq) else { continue };
             let refusal = match pending.sent {
-                None => Refusal::new(ErrorCode::TemporarilyUnavailable, "no leader is known"),
-                Some(_) => Refusal::new(ErrorCode::Timeout, "the leader did not answer"),
+                None => ErrorReply::new(ErrorCode::TemporarilyUnavailable, "no leader is known"),
+                Some(_) => ErrorReply::new(ErrorCode::Timeout, "the leader did not answer"),
             };
             cx.out.reply(pending.ticket, Err(refusal));
         }
@@ -54,7 +54,7 @@ impl<S: StateMachine> Raft<S> {
             return cx.out.reply(ticket, Ok(Outcome::Response(self.machine.query(query))));
         }
         if self.gateway.pending.len() >= self.settings.max_requests {
-            let refusal = Refusal::new(ErrorCode::TemporarilyUnavailable, "too many requests are waiting");
+            let refusal = ErrorReply::new(ErrorCode::TemporarilyUnavailable, "too many requests are waiting");
             return cx.out.reply(ticket, Err(refusal));
         }
         let seq = self.gateway.add(ticket, op, cx.now());
@@ -143,7 +143,7 @@ impl<S: StateMachine> Raft<S> {
         self.lead(Requester { node: from, session, seq }, oldest, op, cx);
     }
 
-    pub(crate) fn on_answers(&mut self, answers: Answers<S::Response>, cx: &mut Cx<'_, S>) {
+    pub(crate) fn on_answers(&mut self, answers: ForwardResponses<S::Response>, cx: &mut Cx<'_, S>) {
         if answers.incarnation != self.gateway.session.incarnation {
             return;
         }

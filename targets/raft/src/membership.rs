@@ -21,7 +21,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_node::{ErrorCode, NodeId, Reconfigure, Refusal, Time};
+use ordalia_node::{ErrorCode, ErrorReply, NodeId, ReconfigureRequest, Time};
 
 use crate::bugs::membership::Bug;
 use crate::configuration::{Configuration, names};
@@ -36,7 +36,7 @@ impl<S: StateMachine> Raft<S> {
     pub(crate) fn lead_change(
         &mut self,
         requester: Requester,
-        request: Reconfigure,
+        request: ReconfigureRequest,
         cx: &mut Cx<'_, S>,
     ) -> bool {
         let number = request.number;
@@ -57,21 +57,21 @@ impl<S: StateMachine> Raft<S> {
 
         if let Some(superseded) = superseded {
             // The code is an indefinite one, because a part of the change may be done.
-            let refusal = Refusal::new(ErrorCode::Timeout, format!("change {number} has superseded it"));
+            let refusal = ErrorReply::new(ErrorCode::Timeout, format!("change {number} has superseded it"));
             self.answer_change(superseded, &Outcome::Refused(refusal), cx);
         }
         true
     }
 
-    fn check_change(&self, number: u64, members: &BTreeSet<NodeId>) -> Result<(), Refusal> {
+    fn check_change(&self, number: u64, members: &BTreeSet<NodeId>) -> Result<(), ErrorReply> {
         if members.is_empty() {
-            return Err(Refusal::new(
+            return Err(ErrorReply::new(
                 ErrorCode::MalformedRequest,
                 "expected at least one member, found none",
             ));
         }
         if let Some(node) = members.iter().find(|node| **node != self.id && !self.peers.contains(node)) {
-            return Err(Refusal::new(ErrorCode::NodeNotFound, format!("{node} is not in this cluster")));
+            return Err(ErrorReply::new(ErrorCode::NodeNotFound, format!("{node} is not in this cluster")));
         }
 
         // Refuse a request that is older than the latest change, or that reuses the number of the current change for
@@ -83,7 +83,7 @@ impl<S: StateMachine> Raft<S> {
         let latest = current.map_or(self.configuration_number(), |change| change.number);
         let is_other = current.is_some_and(|change| change.number == number && change.members != *members);
         if number < latest || is_other {
-            return Err(Refusal::new(ErrorCode::PreconditionFailed, format!("change {latest} has begun")));
+            return Err(ErrorReply::new(ErrorCode::PreconditionFailed, format!("change {latest} has begun")));
         }
         Ok(())
     }

@@ -5,7 +5,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use ordalia_node::{NodeId, Purpose, Reconfigure, Refusal};
+use ordalia_node::{ErrorReply, MessagePurpose, NodeId, ReconfigureRequest};
 use serde::{Deserialize, Serialize};
 
 use crate::{Configuration, StateMachine};
@@ -104,17 +104,17 @@ pub enum Message<S: StateMachine> {
     /// A client's request, forwarded to the leader.
     Forward(Forward<S>),
     /// The leader's responses to forwarded requests.
-    Answers(Answers<S::Response>),
+    Answers(ForwardResponses<S::Response>),
 }
 
 impl<S: StateMachine> Message<S> {
     /// Returns the message's purpose. All heartbeats are classified as maintenance, including those that
     /// confirm reads.
-    pub fn purpose(&self) -> Purpose {
+    pub fn purpose(&self) -> MessagePurpose {
         match self {
-            Self::RequestVote(_) | Self::VoteResponse(_) | Self::TimeoutNow(_) => Purpose::Election,
-            Self::Heartbeat(_) | Self::HeartbeatResponse(_) => Purpose::Maintenance,
-            _ => Purpose::Operation,
+            Self::RequestVote(_) | Self::VoteResponse(_) | Self::TimeoutNow(_) => MessagePurpose::Election,
+            Self::Heartbeat(_) | Self::HeartbeatResponse(_) => MessagePurpose::Maintenance,
+            _ => MessagePurpose::Operation,
         }
     }
 }
@@ -301,12 +301,12 @@ pub enum Op<S: StateMachine> {
     Transfer(Option<NodeId>),
     /// Changes the membership.
     #[serde(rename = "m")]
-    Reconfigure(Reconfigure),
+    Reconfigure(ReconfigureRequest),
 }
 
 /// The leader's responses to forwarded requests.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Answers<R> {
+pub struct ForwardResponses<R> {
     /// The receiver's incarnation that sent the requests.
     pub incarnation: u64,
     /// The requests' numbers and outcomes.
@@ -328,5 +328,5 @@ pub enum Outcome<R> {
     Reconfigured,
     /// The request was rejected.
     #[serde(rename = "no")]
-    Refused(Refusal),
+    Refused(ErrorReply),
 }

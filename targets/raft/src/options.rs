@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia_node::{Draw, NodeConfig, OptionInfo, StartError};
+use ordalia_node::{NodeConfig, OptionDistribution, OptionInfo, StartError};
 
 use crate::bugs::{Bugs, membership};
 use crate::{Reads, Settings};
@@ -10,7 +10,7 @@ use crate::{Reads, Settings};
 const READS: OptionInfo = OptionInfo {
     values: &[Reads::ReadIndex.name(), Reads::Lease.name(), Reads::Local.name()],
     // Never local, which is not linearizable.
-    draw: Some(Draw::OneOf(&[Reads::Lease.name()])),
+    distribution: Some(OptionDistribution::OneOf(&[Reads::Lease.name()])),
     ..OptionInfo::new(
         "reads",
         Reads::ReadIndex.name(),
@@ -18,7 +18,7 @@ const READS: OptionInfo = OptionInfo {
     )
 };
 const ELECTION_TIMEOUT: OptionInfo = OptionInfo {
-    draw: Some(Draw::LogUniform(100, 600)),
+    distribution: Some(OptionDistribution::LogUniform(100, 600)),
     ..OptionInfo::new(
         "election-timeout-ms",
         "300",
@@ -27,12 +27,12 @@ const ELECTION_TIMEOUT: OptionInfo = OptionInfo {
     )
 };
 const SNAPSHOT_EVERY: OptionInfo = OptionInfo {
-    draw: Some(Draw::LogUniform(3, 300)),
+    distribution: Some(OptionDistribution::LogUniform(3, 300)),
     extremes: &["2", "3", "8"],
     ..OptionInfo::new("snapshot-every", "1000", "the number of entries applied between snapshots")
 };
 const CATCH_UP: OptionInfo = OptionInfo {
-    draw: Some(Draw::OneOf(&["0", "1", "10"])),
+    distribution: Some(OptionDistribution::OneOf(&["0", "1", "10"])),
     ..OptionInfo::new(
         "snapshot-catchup-entries",
         "100",
@@ -40,17 +40,17 @@ const CATCH_UP: OptionInfo = OptionInfo {
     )
 };
 const CHUNK: OptionInfo = OptionInfo {
-    draw: Some(Draw::LogUniform(256, 4096)),
+    distribution: Some(OptionDistribution::LogUniform(256, 4096)),
     ..OptionInfo::new("snapshot-chunk-bytes", "65536", "the maximum size of a snapshot chunk")
 };
 // With less than this the followers cannot keep up with the load on slow links.
 const MAX_ENTRIES: OptionInfo = OptionInfo {
-    draw: Some(Draw::LogUniform(32, 256)),
+    distribution: Some(OptionDistribution::LogUniform(32, 256)),
     extremes: &["1", "2", "4"],
     ..OptionInfo::new("max-append-entries", "512", "the maximum number of entries per AppendEntries message")
 };
 const MAX_BYTES: OptionInfo = OptionInfo {
-    draw: Some(Draw::LogUniform(16_384, 65_536)),
+    distribution: Some(OptionDistribution::LogUniform(16_384, 65_536)),
     ..OptionInfo::new(
         "max-append-bytes",
         "1048576",
@@ -58,7 +58,7 @@ const MAX_BYTES: OptionInfo = OptionInfo {
     )
 };
 const MAX_IN_FLIGHT: OptionInfo = OptionInfo {
-    draw: Some(Draw::OneOf(&["1", "8"])),
+    distribution: Some(OptionDistribution::OneOf(&["1", "8"])),
     ..OptionInfo::new(
         "max-inflight-appends",
         "2",
@@ -66,7 +66,7 @@ const MAX_IN_FLIGHT: OptionInfo = OptionInfo {
     )
 };
 const MAX_REQUESTS: OptionInfo = OptionInfo {
-    draw: Some(Draw::LogUniform(64, 1024)),
+    distribution: Some(OptionDistribution::LogUniform(64, 1024)),
     ..OptionInfo::new(
         "max-requests",
         "20000",
@@ -74,7 +74,7 @@ const MAX_REQUESTS: OptionInfo = OptionInfo {
     )
 };
 const MAX_READS: OptionInfo = OptionInfo {
-    draw: Some(Draw::LogUniform(4, 128)),
+    distribution: Some(OptionDistribution::LogUniform(4, 128)),
     ..OptionInfo::new(
         "max-reads",
         "50000",
@@ -108,7 +108,7 @@ pub const INFO: &[OptionInfo] = ordalia_node::joined!(COMMON, &[MAX_READS, RULES
 /// A variant of [`INFO`] for services whose guarantees depend on timely reads. Randomization never selects a
 /// small `max-reads`.
 pub const INFO_FOR_TIMELY_READS: &[OptionInfo] =
-    ordalia_node::joined!(COMMON, &[OptionInfo { draw: None, ..MAX_READS }, RULES]);
+    ordalia_node::joined!(COMMON, &[OptionInfo { distribution: None, ..MAX_READS }, RULES]);
 
 /// Parses the Raft core's options and planted bugs from a node's configuration.
 ///
@@ -165,17 +165,19 @@ mod tests {
     #[test]
     fn all_drawn_values_are_accepted() {
         let parsed = |name, value: &str| assert!(parse_with(&[(name, value)]).is_ok(), "{name} {value}");
-        for OptionInfo { name, draw, extremes, .. } in INFO {
+        for OptionInfo { name, distribution: draw, extremes, .. } in INFO {
             for value in *extremes {
                 parsed(*name, value);
             }
             match draw {
-                Some(Draw::OneOf(values)) => {
+                Some(OptionDistribution::OneOf(values)) => {
                     for value in *values {
                         parsed(*name, value);
                     }
                 }
-                Some(Draw::Uniform(least, most) | Draw::LogUniform(least, most)) => {
+                Some(
+                    OptionDistribution::Uniform(least, most) | OptionDistribution::LogUniform(least, most),
+                ) => {
                     for value in &[least, most] {
                         parsed(*name, &value.to_string());
                     }

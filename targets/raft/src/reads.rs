@@ -10,7 +10,7 @@
 //! will not vote for another node until the minimum election timeout has elapsed.
 
 use crate::bugs::Bug;
-use crate::message::{Answers, Message, Outcome};
+use crate::message::{ForwardResponses, Message, Outcome};
 use crate::replication::{majority_of, sent_at};
 use crate::role::{Requester, Role, Waiting};
 use crate::{Cx, Raft, Reads, StateMachine};
@@ -133,7 +133,7 @@ impl<S: StateMachine> Raft<S> {
         let list = vec![(requester.seq, outcome)];
         cx.out.send(
             requester.node,
-            Message::Answers(Answers { incarnation: requester.session.incarnation, list }),
+            Message::Answers(ForwardResponses { incarnation: requester.session.incarnation, list }),
         );
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use ordalia_node::{NodeId, Recovered, StartError};
+use ordalia_node::{NodeId, RecoveredState, StartError};
 use serde::{Deserialize, Serialize};
 
 use crate::log::Log;
@@ -94,7 +94,7 @@ impl<S: StateMachine> Stored<S> {
     ///
     /// # Errors
     /// Fails if the storage is corrupt: it has a gap, a decreasing term, or an invalid snapshot.
-    pub fn recover(disk: Recovered<Record<S::Command>>) -> Result<Self, StartError> {
+    pub fn recover(disk: RecoveredState<Record<S::Command>>) -> Result<Self, StartError> {
         let mut stored = Self::from_snapshot(disk.snapshot)?;
         let configuration = stored.log.configuration().cloned();
         for (position, record) in disk.records.into_iter().enumerate() {
@@ -195,7 +195,7 @@ mod tests {
     }
 
     fn recover(snapshot: Option<&str>, records: Vec<R>) -> Result<Stored<Register>, String> {
-        let disk = Recovered { snapshot: snapshot.map(|text| text.as_bytes().to_vec()), records };
+        let disk = RecoveredState { snapshot: snapshot.map(|text| text.as_bytes().to_vec()), records };
         Stored::recover(disk).map_err(|error| error.to_string())
     }
 

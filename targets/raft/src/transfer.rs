@@ -5,7 +5,7 @@
 //! timeout, the old leader resumes. It does not use its lease for the rest of the term, because leader
 //! stickiness does not apply to this election and the TimeoutNow may arrive at any time.
 
-use ordalia_node::{ErrorCode, NodeId, Refusal, Time};
+use ordalia_node::{ErrorCode, ErrorReply, NodeId, Time};
 
 use crate::message::{Message, Outcome, TimeoutNow};
 use crate::progress::Progress;
@@ -98,5 +98,5 @@ impl<S: StateMachine> Raft<S> {
 }
 
 fn refused<R>(code: ErrorCode, text: &str) -> Outcome<R> {
-    Outcome::Refused(Refusal::new(code, text))
+    Outcome::Refused(ErrorReply::new(code, text))
 }

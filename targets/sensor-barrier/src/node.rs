@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::identity;
 
-use ordalia_coordination::{Answer, Ensemble, Message, Request, embed, ensemble};
+use ordalia_coordination::{Ensemble, Message, Request, ServiceResponse, embed, ensemble};
 use ordalia_node::{
-    Claim, Effects, Env, ErrorCode, ExternalService, FaultModel, Group, Input, Invariant, Node, NodeConfig,
-    NodeId, NodeInfo, Recovered, Refusal, SizeError, StartError, Status,
+    Claim, Effects, Env, ErrorCode, ErrorReply, ExternalService, FaultModel, Group, Input, Invariant, Node,
+    NodeConfig, NodeId, NodeInfo, RecoveredState, SizeError, StartError, Status,
 };
 
 use crate::options;
@@ -61,7 +61,7 @@ impl Node for SensorBarrier {
     type Record = ensemble::Record;
     type Timer = Timer;
     type Request = Request;
-    type Reply = Answer;
+    type Reply = ServiceResponse;
 
     const INFO: NodeInfo = NodeInfo {
         name: "sensor-barrier",
@@ -81,7 +81,7 @@ impl Node for SensorBarrier {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<Self::Record>,
+        disk: RecoveredState<Self::Record>,
         env: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -120,7 +120,7 @@ impl Node for SensorBarrier {
                     Input::Message { from, message } => sensor.on_message(from, message, env, &mut part),
                     Input::Request { ticket, .. } => {
                         let text = "sensors do not accept clients; connect to a member of the ensemble";
-                        out.reply(ticket, Err(Refusal::new(ErrorCode::NotSupported, text)));
+                        out.reply(ticket, Err(ErrorReply::new(ErrorCode::NotSupported, text)));
                     }
                     Input::Timer(Timer::Sensor(timer)) => sensor.on_timer(timer, env, &mut part),
                     Input::Timer(Timer::Member(_)) => {}

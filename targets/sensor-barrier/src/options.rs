@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use ordalia_node::{BugInfo, Draw, NodeConfig, OptionInfo, StartError, joined};
+use ordalia_node::{BugInfo, NodeConfig, OptionDistribution, OptionInfo, StartError, joined};
 
 use crate::bugs::{self, Bugs};
 use crate::sink;
@@ -15,7 +15,7 @@ const DEFAULT_API: &str = "http://127.0.0.1:8080";
 const SESSIONS_MS: RangeInclusive<u64> = 200..=600_000;
 
 const SESSION_TIMEOUT: OptionInfo = OptionInfo {
-    draw: Some(Draw::LogUniform(700, 2000)),
+    distribution: Some(OptionDistribution::LogUniform(700, 2000)),
     ..OptionInfo::new(
         "session-timeout-ms",
         "2000",
@@ -29,7 +29,7 @@ const SINK: OptionInfo = OptionInfo::one_of(
 );
 
 const SAMPLING_PERIOD: OptionInfo = OptionInfo {
-    draw: Some(Draw::LogUniform(100, 3000)),
+    distribution: Some(OptionDistribution::LogUniform(100, 3000)),
     ..OptionInfo::new(
         "sampling-period-ms",
         "300",
@@ -39,7 +39,7 @@ const SAMPLING_PERIOD: OptionInfo = OptionInfo {
 /// How the API fails.
 pub(crate) const API: OptionInfo = OptionInfo {
     values: &["ok", "slow", "errors", "breaks", "mixed"],
-    draw: Some(Draw::OneOf(&["slow", "errors", "breaks", "mixed"])),
+    distribution: Some(OptionDistribution::OneOf(&["slow", "errors", "breaks", "mixed"])),
     ..OptionInfo::new(
         "api",
         "ok",

@@ -8,7 +8,7 @@ use ordalia_runner::placement::{NodeService, Project, Site};
 use ordalia_runner::target::TargetError;
 use ordalia_store::plan::TestPlan;
 
-use crate::WithZookeeper;
+use crate::ZookeeperBackedTarget;
 
 /// The name of the service that is the sink, and its port.
 const SINK: (&str, u16) = ("redis", 6379);
@@ -32,8 +32,11 @@ impl Containers {
         let server =
             |node: &NodeService| Some(SocketAddrV4::new(project.address(&node.service)?, node.port?));
         let servers = Vec::from_iter(project.settings.nodes.iter().filter_map(server));
-        if servers.len() != usize::from(WithZookeeper::SERVERS) {
-            return Err(wrong(&format!("{} nodes to act as the ZooKeeper servers", WithZookeeper::SERVERS)));
+        if servers.len() != usize::from(ZookeeperBackedTarget::SERVERS) {
+            return Err(wrong(&format!(
+                "{} nodes to act as the ZooKeeper servers",
+                ZookeeperBackedTarget::SERVERS
+            )));
         }
         if project.keeps_data {
             return Err(wrong(

@@ -12,18 +12,19 @@ use ordalia_nemesis::FaultKind;
 use ordalia_node::{ExternalService, Group, NodeId};
 use ordalia_runner::placement::{LaunchSpec, Placement, Site};
 use ordalia_runner::target::{
-    Async, Client, Companion, Layout, NodePlace, NodeReport, Setup, Target, TargetError, TargetInfo,
+    BoxedFuture, Client, CompanionHandle, Layout, NodeEnvironment, NodeReport, Setup, Target, TargetError,
+    TargetInfo,
 };
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::TargetSettings;
 use ordalia_vocabulary::coordination::CoordinationRequest;
 
-use crate::bridge::{Bridge, EndpointPlace};
+use crate::bridge::{Bridge, EndpointConfig};
 use crate::containers::Containers;
 use crate::target::{Zookeeper, client_address};
 
 /// A target with ZooKeeper as its ensemble.
-pub struct WithZookeeper {
+pub struct ZookeeperBackedTarget {
     /// The target as it runs with its own ensemble instead of ZooKeeper.
     own: Box<dyn Target>,
     servers: Zookeeper,
@@ -35,12 +36,12 @@ pub struct WithZookeeper {
     endpoints: Mutex<BTreeMap<SocketAddr, SocketAddrV4>>,
 }
 
-impl WithZookeeper {
+impl ZookeeperBackedTarget {
     /// The number of servers, which are the first nodes of the cluster.
     pub const SERVERS: u16 = 3;
 
     /// Creates the target, provided that ZooKeeper is installed or the `ensemble` option specifies a Compose
-    /// file. `own` is the target with its built-in ensemble of [`WithZookeeper::SERVERS`] nodes, and
+    /// file. `own` is the target with its built-in ensemble of [`ZookeeperBackedTarget::SERVERS`] nodes, and
     /// `settings` is stored in the run record.
     ///
     /// # Errors
@@ -58,7 +59,7 @@ impl WithZookeeper {
     }
 }
 
-impl Layout for WithZookeeper {
+impl Layout for ZookeeperBackedTarget {
     fn groups(&self, nodes: u16) -> Vec<Group> {
         self.own.layout().groups(nodes)
     }
@@ -71,12 +72,12 @@ impl Layout for WithZookeeper {
     }
 }
 
-impl Setup for WithZookeeper {
+impl Setup for ZookeeperBackedTarget {
     fn external_service<'a>(
         &'a self,
         seed: u64,
         directory: &'a Path,
-    ) -> Async<'a, io::Result<Option<Box<dyn ExternalService>>>> {
+    ) -> BoxedFuture<'a, io::Result<Option<Box<dyn ExternalService>>>> {
         Box::pin(async move {
             let service = self.own.setup().external_service(seed, directory).await?;
             match (service, self.containers.as_ref().and_then(|containers| containers.sink)) {
@@ -88,13 +89,13 @@ impl Setup for WithZookeeper {
 
     fn start_companion(
         &self,
-        places: &[NodePlace],
+        places: &[NodeEnvironment],
         _: Option<Weak<dyn Placement>>,
-    ) -> io::Result<Option<Companion>> {
-        let places: Vec<EndpointPlace> = places
+    ) -> io::Result<Option<CompanionHandle>> {
+        let places: Vec<EndpointConfig> = places
             .iter()
             .filter(|place| Self::is_server(place.node))
-            .map(|place| EndpointPlace {
+            .map(|place| EndpointConfig {
                 node: place.node,
                 listen: place.listen,
                 server: self.containers.as_ref().map_or(client_address(place.listen), |containers| {
@@ -111,7 +112,7 @@ impl Setup for WithZookeeper {
     }
 }
 
-impl Target for WithZookeeper {
+impl Target for ZookeeperBackedTarget {
     fn info(&self) -> TargetInfo {
         // The servers have no host that could change their clock or end a step, and nobody has said which files are their data.
         let mut faults = self.own.info().faults;
@@ -137,7 +138,7 @@ impl Target for WithZookeeper {
         self
     }
 
-    fn launch_spec(&self, place: &NodePlace) -> LaunchSpec {
+    fn launch_spec(&self, place: &NodeEnvironment) -> LaunchSpec {
         if !Self::is_server(place.node) {
             return self.own.launch_spec(place);
         }
@@ -146,7 +147,11 @@ impl Target for WithZookeeper {
         self.servers.server(place, &servers)
     }
 
-    fn status(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<NodeReport, TargetError>> {
+    fn status(
+        &self,
+        address: SocketAddr,
+        timeout: Duration,
+    ) -> BoxedFuture<'_, Result<NodeReport, TargetError>> {
         let endpoints = self.endpoints.lock().unwrap_or_else(PoisonError::into_inner);
         match endpoints.get(&address) {
             Some(server) => self.servers.status(*server, timeout),

@@ -1,4 +1,4 @@
-//! Uses Apache ZooKeeper servers as the ensemble for built-in targets ([`WithZookeeper`]).
+//! Uses Apache ZooKeeper servers as the ensemble for built-in targets ([`ZookeeperBackedTarget`]).
 //!
 //! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
 //!
@@ -10,11 +10,11 @@
 //! that accepts Ordalia's messages. Proxies can therefore inject faults into the links between sensors and
 //! servers, and only the servers are killed. If the sensors spoke ZooKeeper's protocol directly, they would
 //! differ from the simulated sensors, and a closed connection would reveal a server crash, which a lost
-//! message does not. `Companion` is the component that a target starts for this purpose.
+//! message does not. `CompanionHandle` is the component that a target starts for this purpose.
 
 pub mod bridge;
 mod containers;
 mod ensemble;
 mod target;
 
-pub use ensemble::WithZookeeper;
+pub use ensemble::ZookeeperBackedTarget;

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use ordalia_node::{NodeId, Status};
-use ordalia_runner::placement::{LaunchSpec, Listeners, installed_program, own_address};
-use ordalia_runner::target::{Async, NodePlace, NodeReport, TargetError};
+use ordalia_runner::placement::{LaunchSpec, ListenerLookup, installed_program, own_address};
+use ordalia_runner::target::{BoxedFuture, NodeEnvironment, NodeReport, TargetError};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -27,7 +27,7 @@ const MAX_REPORT: u64 = 64 << 10;
 #[derive(Debug, Default)]
 pub(crate) struct Zookeeper {
     java: PathBuf,
-    listeners: Listeners,
+    listeners: ListenerLookup,
 }
 
 impl Zookeeper {
@@ -46,7 +46,7 @@ impl Zookeeper {
                 "ZooKeeper is not installed: cannot find {ARCHIVE} (Debian: zookeeper)"
             )));
         }
-        Ok(Self { java, listeners: Listeners::default() })
+        Ok(Self { java, listeners: ListenerLookup::default() })
     }
 }
 
@@ -60,7 +60,7 @@ const TIMING: &str =
     "tickTime=100\ninitLimit=100\nsyncLimit=30\nminSessionTimeout=200\nmaxSessionTimeout=600000\n";
 
 /// The configuration of a server. `servers` are all servers with their reserved ports.
-fn configuration(place: &NodePlace, servers: &BTreeMap<NodeId, SocketAddr>) -> String {
+fn configuration(place: &NodeEnvironment, servers: &BTreeMap<NodeId, SocketAddr>) -> String {
     let data = place.data.display();
     let mut text = TIMING.to_owned();
     text += &format!(
@@ -85,7 +85,7 @@ impl Zookeeper {
         &self,
         server: SocketAddrV4,
         within: Duration,
-    ) -> Async<'_, Result<NodeReport, TargetError>> {
+    ) -> BoxedFuture<'_, Result<NodeReport, TargetError>> {
         Box::pin(async move {
             let report = timeout(within, report(server)).await;
             let status = report.map_err(|_| TargetError::Timeout(within))??;
@@ -94,7 +94,11 @@ impl Zookeeper {
     }
 
     /// How to start a server.
-    pub(crate) fn server(&self, place: &NodePlace, servers: &BTreeMap<NodeId, SocketAddr>) -> LaunchSpec {
+    pub(crate) fn server(
+        &self,
+        place: &NodeEnvironment,
+        servers: &BTreeMap<NodeId, SocketAddr>,
+    ) -> LaunchSpec {
         let data = place.data.display();
         let class_path = format!("{data}:{ARCHIVE}");
         let arguments = [

@@ -6,7 +6,7 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSett
 use ordalia_history::Event;
 use ordalia_judge::Stats;
 use ordalia_node::Body;
-use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
+use ordalia_vocabulary::recipes::{RecipeRequest, RecipeResponse};
 
 use crate::shared::claims;
 use crate::shared::keys::{Draws, Keys, keyed};
@@ -56,11 +56,11 @@ impl Workload for Counter {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        match (op.f, reply.answer()) {
-            ("increment", Some(RecipeAnswer::Added { value }))
-            | ("read", Some(RecipeAnswer::TotalIs { value })) => Completion::ok(value.into()),
+        match (op.f, reply.response()) {
+            ("increment", Some(RecipeResponse::Added { value }))
+            | ("read", Some(RecipeResponse::TotalIs { value })) => Completion::ok(value.into()),
             ("read", _) => Completion::unread(op, reply),
-            _ => Completion::unanswered(op, reply),
+            _ => Completion::without_response(op, reply),
         }
     }
 

@@ -12,7 +12,7 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSett
 use ordalia_history::{Event, EventType, OpError, Operation, Outcome, Value};
 use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode, WriteOp};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, CreateMode, WriteOp};
 use serde_json::json;
 
 use crate::shared::keys::{Draws, Keys, key};
@@ -116,8 +116,8 @@ impl Workload for Nodes {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        use CoordinationAnswer::{Created, Got, MultiDone, Removed, SessionClosed, SessionOpened};
-        match (op.f, reply.answer()) {
+        use CoordinationResponse::{Created, Got, MultiDone, Removed, SessionClosed, SessionOpened};
+        match (op.f, reply.response()) {
             ("open", Some(SessionOpened { session })) => Completion::ok(session.into()),
             ("read", Some(Got { value, .. })) => Completion::ok(value),
             ("read", _) if reply.refusal() == Some(ErrorCode::KeyDoesNotExist) => Completion::ok(Value::Null),
@@ -126,7 +126,7 @@ impl Workload for Nodes {
             | ("remove", Some(Removed))
             | ("replace", Some(MultiDone { .. }))
             | ("close", Some(SessionClosed)) => Completion::ok(op.value.clone()),
-            _ => Completion::unanswered(op, reply),
+            _ => Completion::without_response(op, reply),
         }
     }
 

@@ -11,7 +11,7 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSett
 use ordalia_history::{Event, EventType, Operation, Outcome, Value};
 use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, CreateMode};
 
 use crate::shared::keys::{Draws, Keys, keyed};
 use crate::shared::settings::{has_elements, key_text, with_general};
@@ -104,19 +104,19 @@ impl Workload for Sequence {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        use CoordinationAnswer::{Created, Listing, Removed, SetDone};
+        use CoordinationResponse::{Created, Listing, Removed, SetDone};
         let number = |path: &str| path.rsplit('/').next()?.parse::<u64>().ok();
-        match (op.f, reply.answer()) {
+        match (op.f, reply.response()) {
             ("create", Some(Created { path, .. })) => match number(&path) {
                 Some(number) => Completion::ok(number.into()),
-                None => Completion::unanswered(op, reply),
+                None => Completion::without_response(op, reply),
             },
             ("list", Some(Listing { names, .. })) => {
                 Completion::ok(names.iter().filter_map(|name| number(name)).collect())
             }
             ("list", _) => Completion::unread(op, reply),
             ("remove", Some(Removed)) | ("parent", Some(SetDone { .. })) => Completion::ok(op.value.clone()),
-            _ => Completion::unanswered(op, reply),
+            _ => Completion::without_response(op, reply),
         }
     }
 

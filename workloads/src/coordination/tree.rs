@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use ordalia_checker::wording::{describe, expected, found, show, wrong};
-use ordalia_checker::{Budget, Checker, Judgement, Verdict, View, message};
+use ordalia_checker::{Budget, Checker, HistoryView, Judgement, Verdict, message};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Operation, Outcome, Value};
@@ -163,7 +163,7 @@ impl Workload for Tree {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        reply.answer().map_or_else(|| Completion::unanswered(op, reply), Completion::ok)
+        reply.response().map_or_else(|| Completion::without_response(op, reply), Completion::ok)
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
@@ -198,7 +198,7 @@ impl Checker for OneValue {
         "one-value"
     }
 
-    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut judgement = Judgement::new(Verdict::Valid);
         let mut first: BTreeMap<_, &Operation> = BTreeMap::new();
         let written = written(&seen.operations);

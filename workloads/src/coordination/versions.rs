@@ -13,7 +13,7 @@ use ordalia_generator::{Completion, Generator, LoadShape, Op, Reply, Workload, W
 use ordalia_history::{Event, EventType, Value};
 use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, WriteOp};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, WriteOp};
 use serde_json::json;
 
 use crate::shared::keys::{Draws, Keys, key};
@@ -124,8 +124,8 @@ impl Workload for Versions {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        use CoordinationAnswer::{Got, MultiDone, SetDone};
-        match (op.f, reply.answer()) {
+        use CoordinationResponse::{Got, MultiDone, SetDone};
+        match (op.f, reply.response()) {
             ("read", Some(Got { value, stat })) => Completion::ok(vec![value, stat.version.into()].into()),
             // A node that was never set does not exist: its value is null.
             ("read", _) if reply.refusal() == Some(ErrorCode::KeyDoesNotExist) => Completion::ok(Value::Null),
@@ -133,9 +133,9 @@ impl Workload for Versions {
             ("write" | "cas", Some(SetDone { stat })) => Completion::ok(stat.version.into()),
             ("cas", Some(MultiDone { results })) => match results.as_slice() {
                 [SetDone { stat }, ..] => Completion::ok(stat.version.into()),
-                _ => Completion::unanswered(op, reply),
+                _ => Completion::without_response(op, reply),
             },
-            _ => Completion::unanswered(op, reply),
+            _ => Completion::without_response(op, reply),
         }
     }
 

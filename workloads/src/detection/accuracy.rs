@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::wrong;
 use ordalia_checker::{
-    Budget, Checker, Findings, Judgement, Measured, Message, Metric, View, message, wording,
+    Budget, Checker, Findings, HistoryView, Judgement, Message, Metric, MetricInputs, message, wording,
 };
 use ordalia_history::FaultWindow;
 use ordalia_history::verdict::text::time;
@@ -28,7 +28,7 @@ impl Checker for Accuracy {
         true
     }
 
-    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         let outages = Outages::new(seen.events);
         let queries = queries(&seen.operations);
         let mut monitored = monitored(&queries);
@@ -57,7 +57,7 @@ impl Checker for Accuracy {
         findings.conclude()
     }
 
-    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
+    fn metrics(&self, run: &MetricInputs<'_>) -> Vec<Metric> {
         super::quality::metrics(run)
     }
 }

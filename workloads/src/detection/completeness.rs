@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::wrong;
 use ordalia_checker::{
-    Budget, Checker, Findings, Judgement, Measured, Message, Metric, Unit, View, message, wording,
+    Budget, Checker, Findings, HistoryView, Judgement, Message, Metric, MetricInputs, Unit, message, wording,
 };
 use ordalia_history::verdict::details::Details;
 use ordalia_history::verdict::text::{duration, time};
@@ -44,7 +44,7 @@ impl Checker for Completeness {
         true
     }
 
-    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         let outages = Outages::new(seen.events);
         let queries = queries(&seen.operations);
         let monitored = monitored(&queries);
@@ -71,7 +71,7 @@ impl Checker for Completeness {
     }
 
     /// A short kill proves nothing, so each run says how many it could judge.
-    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
+    fn metrics(&self, run: &MetricInputs<'_>) -> Vec<Metric> {
         let judgement = self.check(run.history, &Budget::default());
         let judged = judgement.get::<KillsJudged>().unwrap_or_default().kills_judged as f64;
         vec![Metric::quality(

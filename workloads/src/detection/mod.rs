@@ -13,7 +13,7 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSett
 use ordalia_history::Value;
 use ordalia_judge::Stats;
 use ordalia_node::{Body, Key};
-use ordalia_vocabulary::detection::{DetectionRequest, NODES, Trusted};
+use ordalia_vocabulary::detection::{DetectionRequest, DetectionResponse, NODES};
 use serde_json::json;
 
 use crate::shared::settings::with_general;
@@ -69,8 +69,8 @@ impl Workload for Detection {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        match reply.answer() {
-            Some(Trusted { nodes, within_ms, is_perfect }) => {
+        match reply.response() {
+            Some(DetectionResponse { nodes, within_ms, is_perfect }) => {
                 Completion::ok(json!({ "nodes": nodes, "within_ms": within_ms, "is_perfect": is_perfect }))
             }
             None => Completion::unread(op, reply),

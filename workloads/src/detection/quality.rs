@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::{Measured, Metric, Unit};
+use ordalia_checker::{Metric, MetricInputs, Unit};
 
 use super::queries::{Query, monitored, queries};
 use crate::shared::averages::{mean, quantile_ms};
@@ -36,7 +36,7 @@ struct Totals {
     wrong_answers: u32,
 }
 
-pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
+pub(super) fn metrics(run: &MetricInputs<'_>) -> Vec<Metric> {
     let outages = Outages::new(&run.history.events);
     let mut queries = queries(&run.history.operations);
     queries.retain(|query| query.invoked_ns < run.load_ns);

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::{at, by_key, describe, wrong};
-use ordalia_checker::{Budget, Checker, Judgement, Message, Verdict, View, message};
+use ordalia_checker::{Budget, Checker, HistoryView, Judgement, Message, Verdict, message};
 use ordalia_history::verdict::Finding;
 use ordalia_history::verdict::text::{count, many, time};
 use ordalia_history::{Operation, Outcome};
@@ -209,7 +209,7 @@ impl Checker for JobEffects {
         Self::NAME
     }
 
-    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         let submits = seen.operations.iter().filter(|operation| operation.f == "submit");
         let final_ns = submits.filter_map(|submit| submit.completed_ns).max().unwrap_or(0);
         let mut fates = Fates::default();
@@ -303,7 +303,7 @@ mod tests {
             complete_index: Some(2 * step + 1),
         };
         let operations = Vec::from_iter((0..).zip(submits.into_iter().chain(reads)).map(operation));
-        let seen = View { events: &[], operations: operations.as_slice().into() };
+        let seen = HistoryView { events: &[], operations: operations.as_slice().into() };
         let findings = checker.judge(&seen, &Budget::default()).findings;
         Vec::from_iter(findings.into_iter().map(|finding| finding.kind)).join(" ")
     }

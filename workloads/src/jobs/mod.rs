@@ -13,7 +13,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use checker::JobEffects;
 use ordalia_checker::{Checker, CheckerInfo, ClaimInfo};
-use ordalia_generator::{Backlog, Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
+use ordalia_generator::{
+    Completion, FinalReadBacklog, Generator, Op, Reply, Workload, WorkloadSettings, generators,
+};
 use ordalia_history::{Operation, Value};
 use ordalia_judge::Stats;
 use ordalia_node::Body;
@@ -121,16 +123,16 @@ impl Workload for Jobs {
         (0..lock(&self.progress).submitted.max(1)).step_by(BATCH as usize).map(read).collect()
     }
 
-    fn backlog(&self, read: &Op, result: &Value) -> Backlog {
+    fn backlog(&self, read: &Op, result: &Value) -> FinalReadBacklog {
         let Effects { values, pending } = Effects::deserialize(result).unwrap_or_default();
         let progress = lock(&self.progress);
         let batch =
             (0..progress.submitted).step_by(BATCH as usize).find(|first| read.key == Some(batch_key(*first)));
-        let Some(first) = batch else { return Backlog::default() };
+        let Some(first) = batch else { return FinalReadBacklog::default() };
         let missing = progress.accepted.range(first..first + BATCH).filter(|job| !values.contains(job));
         // A pending job may yet take effect a second time.
         let pending = pending.unwrap_or_default();
-        Backlog::missing((missing.count() + pending.range(first..first + BATCH).count()) as u64)
+        FinalReadBacklog::missing((missing.count() + pending.range(first..first + BATCH).count()) as u64)
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
@@ -143,11 +145,11 @@ impl Workload for Jobs {
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
         let mut progress = lock(&self.progress);
         if op.f == "submit" {
-            let Reply::Answer(_) = reply else { return Completion::unanswered(op, reply) };
+            let Reply::Response(_) = reply else { return Completion::without_response(op, reply) };
             progress.accepted.extend(op.value.as_u64());
             return Completion::ok(op.value.clone());
         }
-        let Some(effects) = reply.answer::<Effects>() else { return Completion::unread(op, reply) };
+        let Some(effects) = reply.response::<Effects>() else { return Completion::unread(op, reply) };
         if let Some(highest) = effects.values.iter().filter(|job| **job < progress.submitted).max() {
             progress.frontier = progress.frontier.max(highest + 1);
         }

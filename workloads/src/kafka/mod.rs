@@ -17,7 +17,9 @@ use committed::CommittedOffsets;
 use logs::Logs;
 use ordalia_checker::{Checker, CheckerInfo, ClaimInfo};
 use ordalia_generator::generators::{self, ClientGenerator};
-use ordalia_generator::{Agreement, Backlog, Completion, Generator, Op, Reply, Workload, WorkloadSettings};
+use ordalia_generator::{
+    Completion, FinalReadBacklog, Generator, Op, ReplicaAgreement, Reply, Workload, WorkloadSettings,
+};
 use ordalia_history::{Event, EventType, Value};
 use ordalia_node::Body;
 use rand::RngExt;
@@ -166,15 +168,15 @@ impl Workload for Kafka {
     }
 
     /// A poll is continued until it returns nothing new. The replicas of a log must end at the same offset.
-    fn backlog(&self, poll: &Op, result: &Value) -> Backlog {
+    fn backlog(&self, poll: &Op, result: &Value) -> FinalReadBacklog {
         let Some((log, from)) = Offsets::deserialize(&poll.value).unwrap_or_default().pop_first() else {
-            return Backlog::default();
+            return FinalReadBacklog::default();
         };
         let next =
             highest(result).remove(&log).and_then(|last| last.checked_add(1)).filter(|next| *next > from);
         let position = next.unwrap_or(from);
         let missing = self.acknowledged().get(&log).map_or(0, |offsets| offsets.range(position..).count());
-        Backlog {
+        FinalReadBacklog {
             missing: missing as u64,
             next: next.map(|next| poll_from(&log, next)),
             state: Some(position.into()),
@@ -182,8 +184,8 @@ impl Workload for Kafka {
     }
 
     /// The checker is content if any node has returned a message.
-    fn agreement(&self, _: Option<&str>) -> Agreement {
-        Agreement::Required
+    fn agreement(&self, _: Option<&str>) -> ReplicaAgreement {
+        ReplicaAgreement::Required
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
@@ -195,7 +197,7 @@ impl Workload for Kafka {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        match (op.f, reply.answer()) {
+        match (op.f, reply.response()) {
             ("send", Some(Answer::SendOk { offset })) => {
                 self.acknowledged().entry(key_text(op)).or_default().insert(offset);
                 Completion::ok(offset.into())
@@ -206,7 +208,7 @@ impl Workload for Kafka {
             (COMMIT, Some(Answer::CommitOffsetsOk)) => Completion::ok(op.value.clone()),
             (LIST, Some(Answer::ListCommittedOffsetsOk { offsets })) => Completion::ok(json!(offsets)),
             ("poll" | LIST, _) => Completion::unread(op, reply),
-            _ => Completion::unanswered(op, reply),
+            _ => Completion::without_response(op, reply),
         }
     }
 

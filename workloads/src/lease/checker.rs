@@ -18,8 +18,8 @@
 
 use std::time::Duration;
 
-use ordalia_checker::wording::{OfKey, at, by_key, key_prefix, wrong};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, View, message};
+use ordalia_checker::wording::{KeyOperations, at, by_key, key_prefix, wrong};
+use ordalia_checker::{Budget, Checker, Findings, HistoryView, Judgement, message};
 use ordalia_history::{FaultEffect, FaultWindow, OpError, Operation, Outcome, Value, fault_windows, nanos};
 use ordalia_node::ErrorCode;
 
@@ -39,7 +39,7 @@ pub(super) struct TimeToLive;
 
 /// The operations on a lease that was granted.
 struct Granted<'a> {
-    of: &'a OfKey<'a>,
+    of: &'a KeyOperations<'a>,
     grant: &'a Operation,
     ttl_ms: u64,
     /// Of the reads that began after the grant and missed the lease, the one that completed first.
@@ -55,7 +55,7 @@ fn done_ns(operation: &Operation) -> u64 {
 
 impl<'a> Granted<'a> {
     /// `None` if no grant has succeeded.
-    fn new(of: &'a OfKey<'a>) -> Option<Self> {
+    fn new(of: &'a KeyOperations<'a>) -> Option<Self> {
         let ok = |f| {
             of.operations
                 .iter()
@@ -176,7 +176,7 @@ impl Checker for TimeToLive {
         NAME
     }
 
-    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut findings = Findings::new(&["early", "returned", "lingering"]);
         let faults = fault_windows(seen.events);
         let keys = by_key(&seen.operations);

@@ -11,7 +11,7 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSett
 use ordalia_history::{Event, EventType, Value};
 use ordalia_judge::Stats;
 use ordalia_node::Body;
-use ordalia_vocabulary::lease::{LeaseAnswer, LeaseRequest};
+use ordalia_vocabulary::lease::{LeaseRequest, LeaseResponse};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
@@ -122,13 +122,12 @@ impl Workload for Lease {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        match (op.f, reply.answer()) {
-            ("grant", Some(LeaseAnswer::GrantLeaseOk)) | ("keep-alive", Some(LeaseAnswer::KeepAliveOk)) => {
-                Completion::ok(op.value.clone())
-            }
-            ("read", Some(LeaseAnswer::ReadLeaseOk { exists })) => Completion::ok(exists.into()),
+        match (op.f, reply.response()) {
+            ("grant", Some(LeaseResponse::GrantLeaseOk))
+            | ("keep-alive", Some(LeaseResponse::KeepAliveOk)) => Completion::ok(op.value.clone()),
+            ("read", Some(LeaseResponse::ReadLeaseOk { exists })) => Completion::ok(exists.into()),
             ("read", _) => Completion::unread(op, reply),
-            _ => Completion::unanswered(op, reply),
+            _ => Completion::without_response(op, reply),
         }
     }
 

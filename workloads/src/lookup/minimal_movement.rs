@@ -4,8 +4,10 @@
 //! treated as a leave and a restart as a join. Without this property, adding or removing a single node moves
 //! almost all keys.
 
-use ordalia_checker::wording::{OfKey, at, by_key, describe, key_prefix, wrong};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Measured, Metric, Unit, View, message};
+use ordalia_checker::wording::{KeyOperations, at, by_key, describe, key_prefix, wrong};
+use ordalia_checker::{
+    Budget, Checker, Findings, HistoryView, Judgement, Metric, MetricInputs, Unit, message,
+};
 use ordalia_history::{Operation, Outcome};
 
 use super::REPAIR_NS;
@@ -15,7 +17,7 @@ use crate::shared::outages::Outages;
 pub(super) struct MinimalMovement;
 
 /// Returns the responses for a key, each with the owner that it reports.
-fn owners<'a>(of: &OfKey<'a>) -> Vec<(&'a Operation, &'a str)> {
+fn owners<'a>(of: &KeyOperations<'a>) -> Vec<(&'a Operation, &'a str)> {
     let answered = of.operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
     answered.filter_map(|operation| Some((*operation, operation.output["owner"].as_str()?))).collect()
 }
@@ -25,7 +27,7 @@ impl Checker for MinimalMovement {
         "minimal-movement"
     }
 
-    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         let outages = Outages::new(seen.events);
         let is_away = |node: &str, during: &Operation| {
             outages.may_be_down(
@@ -56,7 +58,7 @@ impl Checker for MinimalMovement {
         findings.conclude()
     }
 
-    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
+    fn metrics(&self, run: &MetricInputs<'_>) -> Vec<Metric> {
         let hops = mean(run.load("lookup").filter_map(|operation| operation.output["hops"].as_f64()));
         let requests = run.load("lookup").count() + run.load("insert").count();
         vec![
@@ -74,7 +76,7 @@ impl Checker for MinimalMovement {
 
 /// Returns the fraction of responses, while exactly one node is down, that report a different owner from the
 /// last response.
-fn moved(run: &Measured<'_>) -> f64 {
+fn moved(run: &MetricInputs<'_>) -> f64 {
     /// How long the other nodes take to detect a crash. Until then, requests for the keys that move are not
     /// served.
     const NOTICED_NS: u64 = 600_000_000;

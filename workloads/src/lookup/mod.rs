@@ -10,7 +10,7 @@ use ordalia_checker::{Checker, CheckerInfo};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_judge::Stats;
 use ordalia_node::Body;
-use ordalia_vocabulary::lookup::{Located, LookupRequest, REPAIR_MS};
+use ordalia_vocabulary::lookup::{LookupRequest, LookupResponse, REPAIR_MS};
 use rand::RngExt;
 use serde_json::json;
 
@@ -78,12 +78,12 @@ impl Workload for Lookup {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        match reply.answer() {
-            Some(Located { owner, hops, value }) => {
+        match reply.response() {
+            Some(LookupResponse { owner, hops, value }) => {
                 Completion::ok(json!({ "value": value, "owner": owner, "hops": hops }))
             }
             None if op.f == "lookup" => Completion::unread(op, reply),
-            None => Completion::unanswered(op, reply),
+            None => Completion::without_response(op, reply),
         }
     }
 

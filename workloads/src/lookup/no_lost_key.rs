@@ -3,7 +3,7 @@
 //! During a fault and the repair after it, a lookup may miss a key (Stoica et al., *Chord*, SIGCOMM 2001, §5.1).
 
 use ordalia_checker::wording::{at, by_key, events, found, key_prefix, wrong};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, View, message};
+use ordalia_checker::{Budget, Checker, Findings, HistoryView, Judgement, message};
 use ordalia_history::{Operation, Outcome, fault_windows};
 
 use super::REPAIR_NS;
@@ -15,7 +15,7 @@ impl Checker for NoLostKey {
         "no-lost-key"
     }
 
-    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         let faults = fault_windows(seen.events);
         let is_calm = |operation: &Operation| {
             let from_ns = operation.invoked_ns.saturating_sub(REPAIR_NS);

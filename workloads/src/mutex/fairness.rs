@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::{Budget, Checker, Judgement, Measured, Metric, Unit, Verdict, View};
+use ordalia_checker::{Budget, Checker, HistoryView, Judgement, Metric, MetricInputs, Unit, Verdict};
 use ordalia_history::{Operation, Outcome};
 
 use crate::shared::averages::{mean, quantile_ms};
@@ -21,11 +21,11 @@ impl Checker for Fairness {
         "fairness"
     }
 
-    fn judge(&self, _: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, _: &HistoryView<'_>, _: &Budget) -> Judgement {
         Judgement::new(Verdict::Valid)
     }
 
-    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
+    fn metrics(&self, run: &MetricInputs<'_>) -> Vec<Metric> {
         let entries: Vec<&Operation> =
             run.load("acquire").filter(|operation| operation.outcome == Outcome::Ok).collect();
         let wait_ms = |q| quantile_ms(entries.iter().filter_map(|operation| operation.latency_ns()), q);

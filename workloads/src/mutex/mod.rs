@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use ordalia_checker::{Checker, ClaimInfo};
 use ordalia_generator::{
-    Completion, Context, Generator, Next, Op, Reply, Workload, WorkloadSettings, generators,
+    Completion, Context, Generator, NextOp, Op, Reply, Workload, WorkloadSettings, generators,
 };
 use ordalia_history::{Event, EventType, Process};
 use ordalia_node::Body;
@@ -108,14 +108,14 @@ impl Client {
 const SECOND: &str = "second";
 
 impl Generator for Client {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         if self.open.is_some() {
-            return Next::Pending { until: None };
+            return NextOp::Pending { until: None };
         }
         match context.free.first() {
-            None => Next::Pending { until: None },
-            Some(_) if context.time < self.due_ns => Next::Pending { until: Some(self.due_ns) },
-            Some(thread) => Next::Op { op: self.op(), thread: *thread, intended: context.time },
+            None => NextOp::Pending { until: None },
+            Some(_) if context.time < self.due_ns => NextOp::Pending { until: Some(self.due_ns) },
+            Some(thread) => NextOp::Op { op: self.op(), thread: *thread, intended: context.time },
         }
     }
 

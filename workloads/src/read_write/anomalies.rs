@@ -5,9 +5,10 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use ordalia_checker::wording::{OfKey, by_key, describe, expected, found, key_prefix, wrong};
+use ordalia_checker::wording::{KeyOperations, by_key, describe, expected, found, key_prefix, wrong};
 use ordalia_checker::{
-    Budget, Checker, Findings, Inputs, Judgement, Measured, Message, Metric, Unit, Verdict, View, message,
+    Budget, Checker, CheckerInputs, Findings, HistoryView, Judgement, Message, Metric, MetricInputs, Unit,
+    Verdict, message,
 };
 use ordalia_history::verdict::OnlineChecker;
 use ordalia_history::{Operation, Outcome, Value};
@@ -32,7 +33,7 @@ pub(super) fn value(operation: &Operation) -> &Value {
 
 /// The reads that violate a guarantee. For `Atomic` these are the *inversions*, in which a read has an older value than an
 /// earlier read; linearizability rules out more.
-fn anomalies<'a>(of: &OfKey<'a>, guarantee: Guarantee) -> Vec<Anomaly<'a>> {
+fn anomalies<'a>(of: &KeyOperations<'a>, guarantee: Guarantee) -> Vec<Anomaly<'a>> {
     let operations = || of.operations.iter().copied();
     let writes: HashMap<&Value, &Operation> = operations()
         .filter(|operation| operation.f == "write" && operation.outcome != Outcome::Fail)
@@ -104,11 +105,11 @@ impl Checker for Promised {
         }
     }
 
-    fn inputs(&self) -> Inputs {
-        Inputs { budget: self.0 == Guarantee::Atomic, ..Inputs::default() }
+    fn inputs(&self) -> CheckerInputs {
+        CheckerInputs { budget: self.0 == Guarantee::Atomic, ..CheckerInputs::default() }
     }
 
-    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["anomaly"]);
         let reads = seen.operations.iter().filter(|operation| is_read(operation));
         if reads.clone().next().is_none_or(|read| !read.output.is_array()) {
@@ -130,7 +131,8 @@ impl Checker for Promised {
             return judgement;
         }
         if self.0 == Guarantee::Atomic {
-            return LINEARIZABLE.judge(&View { events: seen.events, operations: promised.into() }, budget);
+            return LINEARIZABLE
+                .judge(&HistoryView { events: seen.events, operations: promised.into() }, budget);
         }
         for anomaly in by_key(&promised).iter().flat_map(|of| anomalies(of, self.0)) {
             findings.broken("anomaly", || sentence(anomaly));
@@ -147,7 +149,7 @@ impl Checker for Promised {
         matches!(self.0, Guarantee::Authentic | Guarantee::Atomic)
     }
 
-    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
+    fn metrics(&self, run: &MetricInputs<'_>) -> Vec<Metric> {
         let (name, title) = match self.0 {
             Guarantee::Authentic => ("fabricated", "reads of values never written"),
             Guarantee::Regular => ("stale", "stale reads"),

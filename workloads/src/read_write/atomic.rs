@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::sync::LazyLock;
 
 use ordalia_checker::{Budget, Checker, Judgement, Verdict, models};
-use ordalia_history::verdict::{EvidenceFile, OnlineChecker, OnlineStatus, Reread};
+use ordalia_history::verdict::{EvidenceFile, HistoryReloader, OnlineChecker, OnlineStatus};
 use ordalia_history::{Operation, Value};
 use ordalia_vocabulary::kv::Guarantee;
 use serde::Deserialize;
@@ -71,7 +71,7 @@ impl OnlineChecker for OnlineAtomic {
         status
     }
 
-    fn finish(self: Box<Self>, reread: &Reread<'_>) -> (Judgement, Vec<EvidenceFile>) {
+    fn finish(self: Box<Self>, reread: &HistoryReloader<'_>) -> (Judgement, Vec<EvidenceFile>) {
         let Self { inner, keys, budget, .. } = *self;
         if let Some(inner) = inner
             && keys.values().any(|is_promised| *is_promised)

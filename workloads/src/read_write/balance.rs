@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use ordalia_checker::{Measured, Metric, Unit};
+use ordalia_checker::{Metric, MetricInputs, Unit};
 use ordalia_history::Operation;
 
 use crate::shared::averages::mean;
@@ -11,7 +11,7 @@ use crate::shared::outages::Outages;
 /// The time after a crash or a restart by which the balancer has noticed it.
 const NOTICED_NS: u64 = 500_000_000;
 
-pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
+pub(super) fn metrics(run: &MetricInputs<'_>) -> Vec<Metric> {
     let outages = Outages::new(&run.history.events);
     let reads: Vec<(&Operation, &str)> =
         run.load("read").filter_map(|read| Some((read, read.output[2].as_str()?))).collect();

@@ -13,7 +13,7 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::Value;
 use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode};
-use ordalia_vocabulary::kv::{Guarantee, KvAnswer, Qualified};
+use ordalia_vocabulary::kv::{Guarantee, KvResponse, ResponseWithGuarantee};
 use serde_json::json;
 
 use crate::register::{Register, Variant};
@@ -73,8 +73,8 @@ impl Workload for ReadWrite {
 
     /// The result of a read is its value, its guarantee, and the replica that served it.
     fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {
-        match reply.answer() {
-            Some(Qualified { answer: KvAnswer::ReadOk { value }, guarantee, served_by })
+        match reply.response() {
+            Some(ResponseWithGuarantee { response: KvResponse::ReadOk { value }, guarantee, served_by })
                 if op.f == "read" =>
             {
                 Completion::ok(json!([value, guarantee, served_by]))

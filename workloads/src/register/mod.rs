@@ -13,12 +13,12 @@ mod variants;
 
 use ordalia_checker::{Checker, ClaimInfo};
 use ordalia_generator::{
-    Agreement, Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators,
+    Completion, Generator, Op, ReplicaAgreement, Reply, Workload, WorkloadSettings, generators,
 };
 use ordalia_history::Value;
 use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode};
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use plan::Plan;
 pub(crate) use variants::Variant;
 
@@ -58,8 +58,8 @@ impl Workload for Register {
     }
 
     /// The weaker claims allow stale reads, so their checkers cannot tell a lagging replica from one that has diverged.
-    fn agreement(&self, claim: Option<&str>) -> Agreement {
-        if claim.is_some() { Agreement::Required } else { Agreement::Ignored }
+    fn agreement(&self, claim: Option<&str>) -> ReplicaAgreement {
+        if claim.is_some() { ReplicaAgreement::Required } else { ReplicaAgreement::Ignored }
     }
 
     fn read_back(&self, op: &Op) -> Option<Op> {
@@ -77,16 +77,16 @@ impl Workload for Register {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        match (op.f, reply.answer()) {
-            ("read", Some(KvAnswer::ReadOk { value })) => Completion::ok(value),
+        match (op.f, reply.response()) {
+            ("read", Some(KvResponse::ReadOk { value })) => Completion::ok(value),
             // A key that was never written does not exist: its value is null.
             ("read", _) if reply.refusal() == Some(ErrorCode::KeyDoesNotExist) => Completion::ok(Value::Null),
             ("read", _) => Completion::unread(op, reply),
-            ("write", Some(KvAnswer::WriteOk)) | ("cas", Some(KvAnswer::CasOk)) => {
+            ("write", Some(KvResponse::WriteOk)) | ("cas", Some(KvResponse::CasOk)) => {
                 Completion::ok(op.value.clone())
             }
             // If a cas finds another value, it is a `fail` with that error. The checker uses it as an observation.
-            _ => Completion::unanswered(op, reply),
+            _ => Completion::without_response(op, reply),
         }
     }
 

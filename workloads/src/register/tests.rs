@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::{Budget, History, TestVerdict, Verdict};
-use ordalia_generator::{Interpreter, Poll};
+use ordalia_generator::{Interpreter, InterpreterAction};
 use ordalia_history::{Event, EventType, OpError};
-use ordalia_node::Refusal;
+use ordalia_node::ErrorReply;
 use serde_json::json;
 
 use super::*;
@@ -37,15 +37,15 @@ fn play(
             interpreter.finish();
         }
         let until = match interpreter.poll(now) {
-            Poll::Invoke(invocation) => {
+            InterpreterAction::Invoke(invocation) => {
                 let (takes, lost) = behaviour(invoked);
                 open.push((now + takes, invocation.thread, invocation.op, lost));
                 events.push(Event { time: now, ..invocation.event });
                 invoked += 1;
                 continue;
             }
-            Poll::Wait { until } => until,
-            Poll::Finished => break,
+            InterpreterAction::Wait { until } => until,
+            InterpreterAction::Finished => break,
         };
         let first = open.iter().map(|(end, ..)| *end).min();
         now = [until, first].into_iter().flatten().min().unwrap();
@@ -65,30 +65,30 @@ fn play(
 }
 
 fn serve(store: &mut BTreeMap<String, Value>, request: KvRequest) -> Reply {
-    let refuse = |code| Reply::Refused(Refusal::new(code, ""));
+    let refuse = |code| Reply::Refused(ErrorReply::new(code, ""));
     match request {
         KvRequest::Read { key } => match store.get(&key.0) {
-            Some(value) => answer(&KvAnswer::ReadOk { value: value.clone() }),
+            Some(value) => answer(&KvResponse::ReadOk { value: value.clone() }),
             None => refuse(ErrorCode::KeyDoesNotExist),
         },
         KvRequest::Write { key, value } => {
             store.insert(key.0, value);
-            answer(&KvAnswer::WriteOk)
+            answer(&KvResponse::WriteOk)
         }
         KvRequest::Cas { key, from, to, .. } => match store.get_mut(&key.0) {
             None => refuse(ErrorCode::KeyDoesNotExist),
             Some(value) if *value != from => refuse(ErrorCode::PreconditionFailed),
             Some(value) => {
                 *value = to;
-                answer(&KvAnswer::CasOk)
+                answer(&KvResponse::CasOk)
             }
         },
         other => panic!("unexpected request: {other:?}"),
     }
 }
 
-fn answer(answer: &KvAnswer) -> Reply {
-    Reply::Answer(Body::new(answer))
+fn answer(answer: &KvResponse) -> Reply {
+    Reply::Response(Body::new(answer))
 }
 
 /// The invocations as text, in order.
@@ -212,7 +212,7 @@ fn each_reply_has_its_outcome() {
         let Completion { kind, value, error } = workload.complete(&op, &request, reply);
         (kind, value, error.map(|error| error.kind))
     };
-    let refused = |code| Reply::Refused(Refusal::new(code, ""));
+    let refused = |code| Reply::Refused(ErrorReply::new(code, ""));
     let lost = || Reply::Lost(OpError::new("timeout"));
     let named = |name: &str| Some(name.to_owned());
     let null = Value::Null;
@@ -221,7 +221,7 @@ fn each_reply_has_its_outcome() {
         (EventType::Ok, null.clone(), None)
     );
     assert_eq!(
-        outcome("read", null.clone(), answer(&KvAnswer::ReadOk { value: json!(3) })),
+        outcome("read", null.clone(), answer(&KvResponse::ReadOk { value: json!(3) })),
         (EventType::Ok, json!(3), None)
     );
     assert_eq!(outcome("read", null.clone(), lost()), (EventType::Fail, null, named("timeout")));
@@ -231,7 +231,7 @@ fn each_reply_has_its_outcome() {
         (EventType::Fail, json!([1, 2]), named("precondition-failed"))
     );
     // The answer to another request does not prove the outcome.
-    assert_eq!(outcome("cas", json!([1, 2]), answer(&KvAnswer::WriteOk)).0, EventType::Info);
+    assert_eq!(outcome("cas", json!([1, 2]), answer(&KvResponse::WriteOk)).0, EventType::Info);
     assert_eq!(
         outcome("write", json!(3), refused(ErrorCode::Crash)),
         (EventType::Info, json!(3), named("crash"))

@@ -2,7 +2,7 @@
 //! keys.
 
 use ordalia_checker::{Checker, ClaimInfo};
-use ordalia_generator::{Agreement, Completion, Generator, Op, Reply, Workload, generators};
+use ordalia_generator::{Completion, Generator, Op, ReplicaAgreement, Reply, Workload, generators};
 use ordalia_history::Value;
 use ordalia_node::Body;
 use serde_json::json;
@@ -46,7 +46,7 @@ impl Workload for Variant {
         self.register().final_reads(invoked).into_iter().map(|op| self.adapt(op)).collect()
     }
 
-    fn agreement(&self, claim: Option<&str>) -> Agreement {
+    fn agreement(&self, claim: Option<&str>) -> ReplicaAgreement {
         self.register().agreement(claim)
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_generator::{Backlog, Op};
+use ordalia_generator::{FinalReadBacklog, Op};
 use ordalia_history::{EventType, Value};
 
 use super::final_sum::{counted, possible_sums};
@@ -26,18 +26,20 @@ impl Acknowledged {
     }
 
     /// Counts the acknowledged elements that a read of a set lacks.
-    pub(super) fn of_set(&self, result: &Value) -> Backlog {
+    pub(super) fn of_set(&self, result: &Value) -> FinalReadBacklog {
         let shown: BTreeSet<i64> =
             result.as_array().into_iter().flatten().filter_map(Value::as_i64).collect();
-        Backlog::missing(self.certain.iter().filter(|element| !shown.contains(element)).count() as u64)
+        FinalReadBacklog::missing(
+            self.certain.iter().filter(|element| !shown.contains(element)).count() as u64
+        )
     }
 
     /// Measures how far a read of a counter is from the nearest sum that the additions can give.
-    pub(super) fn of_counter(&self, result: &Value) -> Backlog {
+    pub(super) fn of_counter(&self, result: &Value) -> FinalReadBacklog {
         let sums = possible_sums(self.certain.iter().copied(), self.uncertain.iter().copied());
-        let Some((value, sums)) = counted(result).zip(sums) else { return Backlog::default() };
+        let Some((value, sums)) = counted(result).zip(sums) else { return FinalReadBacklog::default() };
         let distance = sums.iter().map(|sum| sum.abs_diff(value)).min().unwrap_or(0);
-        Backlog { state: Some(value.into()), ..Backlog::missing(distance) }
+        FinalReadBacklog { state: Some(value.into()), ..FinalReadBacklog::missing(distance) }
     }
 }
 

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use ordalia_checker::properties::SetFull;
-use ordalia_checker::{Budget, Checker, Judgement, Measured, Metric, View, message, wording};
+use ordalia_checker::{Budget, Checker, HistoryView, Judgement, Metric, MetricInputs, message, wording};
 use ordalia_history::{Name, Operation, Value};
 
 use super::final_reads;
@@ -28,11 +28,11 @@ impl Checker for AtEachNode {
         finding.kind == "lost"
     }
 
-    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
+    fn metrics(&self, run: &MetricInputs<'_>) -> Vec<Metric> {
         [super::stable_latency::metrics(run), super::spread::metrics(run)].concat()
     }
 
-    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         let nodes: BTreeSet<&Name> =
             final_reads(&seen.operations).filter_map(|read| read.node.as_ref()).collect();
         let at = |operation: &Operation, node: &Name| {
@@ -48,7 +48,7 @@ impl Checker for AtEachNode {
                 .collect(),
             _ => Vec::new(),
         });
-        let view = View { events: seen.events, operations: Cow::Owned(operations.collect()) };
+        let view = HistoryView { events: seen.events, operations: Cow::Owned(operations.collect()) };
         let add = if seen.operations.iter().any(|operation| operation.f == "broadcast") {
             "broadcast"
         } else {

@@ -11,7 +11,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use ordalia_checker::wording::{at, events, wrong};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, View, message, wording};
+use ordalia_checker::{Budget, Checker, Findings, HistoryView, Judgement, message, wording};
 use ordalia_history::{Operation, Outcome, Value};
 
 use crate::shared::outages::Outages;
@@ -23,7 +23,7 @@ impl Checker for CausalOrder {
         "causal-order"
     }
 
-    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         let named = |f: &'static str| seen.operations.iter().filter(move |operation| operation.f == f);
         let senders: HashMap<&Value, &str> = named("broadcast")
             .filter_map(|operation| Some((&operation.input, operation.node.as_deref()?)))
@@ -61,7 +61,7 @@ let read = cited(read).with(read.map(wrong));
 /// A message's causes are whatever the last read on its sender returned before the broadcast. A read that
 /// contains the message but lacks a cause is reported as `cause-missing`. Operations are visited in
 /// invocation order.
-fn check_causes(seen: &View<'_>, findings: &mut Findings) {
+fn check_causes(seen: &HistoryView<'_>, findings: &mut Findings) {
     let outages = Outages::new(seen.events);
     let mut last_reads: BTreeMap<&str, (&Operation, &[Value])> = BTreeMap::new();
     // For each sender, its messages in the order of their broadcasts, each with its causes.

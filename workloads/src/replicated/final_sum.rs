@@ -7,7 +7,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::{events, expected, found, wrong};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Measured, Metric, View, message, wording};
+use ordalia_checker::{
+    Budget, Checker, Findings, HistoryView, Judgement, Metric, MetricInputs, message, wording,
+};
 use ordalia_history::{Operation, Outcome};
 
 use super::final_reads;
@@ -30,7 +32,7 @@ impl Checker for FinalSum {
         true
     }
 
-    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut findings = Findings::new(&["wrong-sum", "diverged"]);
         let reads = final_reads(&seen.operations).filter(|read| read.outcome == Outcome::Ok);
         let last: BTreeMap<_, _> = reads.map(|read| (replica(read), read)).collect();
@@ -70,7 +72,7 @@ impl Checker for FinalSum {
         findings.conclude()
     }
 
-    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
+    fn metrics(&self, run: &MetricInputs<'_>) -> Vec<Metric> {
         super::spread::metrics(run)
     }
 }
@@ -81,7 +83,7 @@ fn replica(read: &Operation) -> String {
 }
 
 /// The deltas of the additions with this outcome.
-fn deltas<'a>(seen: &'a View<'_>, outcome: Outcome) -> impl Iterator<Item = i64> + 'a {
+fn deltas<'a>(seen: &'a HistoryView<'_>, outcome: Outcome) -> impl Iterator<Item = i64> + 'a {
     let additions =
         seen.operations.iter().filter(move |operation| operation.f == "add" && operation.outcome == outcome);
     additions.filter_map(|add| whole(&add.input))

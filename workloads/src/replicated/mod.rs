@@ -21,12 +21,13 @@ use causal_order::CausalOrder;
 use final_sum::FinalSum;
 use ordalia_checker::{Checker, CheckerInfo, ClaimInfo};
 use ordalia_generator::{
-    Agreement, Backlog, Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators,
+    Completion, FinalReadBacklog, Generator, Op, ReplicaAgreement, Reply, Workload, WorkloadSettings,
+    generators,
 };
 use ordalia_history::{Operation, Value};
 use ordalia_judge::Stats;
 use ordalia_node::{Body, NodeId};
-use ordalia_vocabulary::replicated::{Addition, ReplicaAnswer, ReplicaRequest};
+use ordalia_vocabulary::replicated::{Addition, ReplicaRequest, ReplicaResponse};
 use rand::RngExt;
 use serde_json::json;
 
@@ -182,14 +183,14 @@ impl Workload for Replicated {
         vec![read()]
     }
 
-    fn backlog(&self, _: &Op, result: &Value) -> Backlog {
+    fn backlog(&self, _: &Op, result: &Value) -> FinalReadBacklog {
         let acknowledged = self.acknowledged();
         if self.data.is_counter() { acknowledged.of_counter(result) } else { acknowledged.of_set(result) }
     }
 
     /// `final-sum` also requires that all nodes count the same additions with an unknown outcome.
-    fn agreement(&self, _: Option<&str>) -> Agreement {
-        if self.data.is_counter() { Agreement::Awaited } else { Agreement::Ignored }
+    fn agreement(&self, _: Option<&str>) -> ReplicaAgreement {
+        if self.data.is_counter() { ReplicaAgreement::Awaited } else { ReplicaAgreement::Ignored }
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
@@ -204,8 +205,8 @@ impl Workload for Replicated {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        let completion = match (op.f, reply.answer()) {
-            ("read", Some(ReplicaAnswer::ReadOk { messages, value })) => {
+        let completion = match (op.f, reply.response()) {
+            ("read", Some(ReplicaResponse::ReadOk { messages, value })) => {
                 Completion::ok(match (self.data, value) {
                     // Go writes an empty list as null.
                     (Data::Broadcast | Data::Causal, _) if messages.is_null() => json!([]),
@@ -217,16 +218,16 @@ impl Workload for Replicated {
             }
             ("read", _) => Completion::unread(op, reply),
             // A target that gives its nodes another topology says so.
-            ("topology", Some(ReplicaAnswer::TopologyOk)) => Completion::ok(
+            ("topology", Some(ReplicaResponse::TopologyOk)) => Completion::ok(
                 reply
-                    .answer::<Value>()
+                    .response::<Value>()
                     .and_then(|answer| answer.get("topology").cloned())
                     .unwrap_or_else(|| op.value.clone()),
             ),
-            ("broadcast", Some(ReplicaAnswer::BroadcastOk)) | ("add", Some(ReplicaAnswer::AddOk)) => {
+            ("broadcast", Some(ReplicaResponse::BroadcastOk)) | ("add", Some(ReplicaResponse::AddOk)) => {
                 Completion::ok(op.value.clone())
             }
-            _ => Completion::unanswered(op, reply),
+            _ => Completion::without_response(op, reply),
         };
         if op.f == self.data.update() {
             self.acknowledged().note(op, completion.kind);

@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_checker::{Measured, Metric, Unit};
+use ordalia_checker::{Metric, MetricInputs, Unit};
 use ordalia_history::Operation;
 use ordalia_vocabulary::replicated::LEARN;
 
 use crate::shared::averages::mean;
 
 /// The metrics of the updates that the nodes report with [`LEARN`].
-pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
+pub(super) fn metrics(run: &MetricInputs<'_>) -> Vec<Metric> {
     let mut by_update: BTreeMap<&str, Vec<&Operation>> = BTreeMap::new();
     for event in run.history.operations.iter().filter(|operation| operation.f == LEARN) {
         let update = event.key.as_ref().and_then(|key| key.as_str()).unwrap_or_default();

@@ -10,7 +10,7 @@
 
 use std::collections::HashMap;
 
-use ordalia_checker::{Measured, Metric, Unit};
+use ordalia_checker::{Metric, MetricInputs, Unit};
 use ordalia_history::verdict::quantile;
 use ordalia_history::{Operation, Outcome, Value};
 
@@ -31,7 +31,7 @@ struct Element {
 }
 
 /// Quantiles of the stable latencies. Empty if no element is stable.
-pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
+pub(super) fn metrics(run: &MetricInputs<'_>) -> Vec<Metric> {
     let latencies_ns = latencies_ns(&run.history.operations);
     let metric = |(name, title, q)| {
         Some(Metric::cost(name, title, Unit::Milliseconds, quantile(&latencies_ns, q)? as f64 / 1e6))

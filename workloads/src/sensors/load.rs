@@ -1,7 +1,7 @@
 //! The load phase: concurrent clients read the counter and the configuration, and occasionally change a
 //! setting.
 
-use ordalia_generator::{Context, Generator, Next, Op};
+use ordalia_generator::{Context, Generator, NextOp, Op};
 use ordalia_history::{Event, Value};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -35,9 +35,9 @@ impl Load {
 }
 
 impl Generator for Load {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         if context.free.is_empty() {
-            return Next::Pending { until: None };
+            return NextOp::Pending { until: None };
         }
         // The clients take turns, so that consecutive reads go to different nodes.
         let thread = context.free[self.invoked % context.free.len()];
@@ -52,7 +52,7 @@ impl Generator for Load {
                 _ => counter_read(),
             }
         };
-        Next::Op { op, thread, intended: context.time }
+        NextOp::Op { op, thread, intended: context.time }
     }
 
     fn update(&mut self, _: &Context<'_>, event: &Event) {

@@ -20,7 +20,7 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSett
 use ordalia_history::nanos;
 use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode, Status};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse};
 use polling::UntilCounterGrows;
 
 use crate::shared::settings::{key_text, retried, with_general};
@@ -92,10 +92,10 @@ impl Workload for Sensors {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        use CoordinationAnswer::{Got, SetDone};
-        match (op.f, reply.answer()) {
+        use CoordinationResponse::{Got, SetDone};
+        match (op.f, reply.response()) {
             ("configure", Some(SetDone { stat })) => Completion::ok(stat.version.into()),
-            ("configure", _) => Completion::unanswered(op, reply),
+            ("configure", _) => Completion::without_response(op, reply),
             ("configuration_read", Some(Got { value, stat })) => {
                 Completion::ok(vec![value, stat.version.into()].into())
             }
@@ -113,13 +113,13 @@ impl Workload for Sensors {
         with_general(
             vec![
                 Box::new(checkers::BarrierSafety),
-                Box::new(checkers::OneLeader),
-                Box::new(checkers::Means),
-                Box::new(checkers::PassesCounted::default()),
+                Box::new(checkers::SingleLeaderChecker),
+                Box::new(checkers::MeansChecker),
+                Box::new(checkers::PassCountChecker::default()),
                 Box::new(checkers::Configuration { bound: ARRIVAL }),
                 Box::new(checkers::LinearizableCounter),
                 Box::new(checkers::LinearizableConfiguration),
-                Box::new(checkers::SessionsKept::default()),
+                Box::new(checkers::SessionExpiryChecker::default()),
                 Box::new(checkers::Progress { bound: ROUND, min_rounds: MIN_ROUNDS }),
             ],
             stats.expecting(["configure", "counter_read"]).exempting(["configuration_read"]),

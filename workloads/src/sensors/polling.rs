@@ -1,6 +1,6 @@
 //! Waits for the sensors to pass the barrier, by polling their counter.
 
-use ordalia_generator::{Context, Generator, Next};
+use ordalia_generator::{Context, Generator, NextOp};
 use ordalia_history::{Event, EventType};
 
 use super::load::counter_read;
@@ -28,22 +28,22 @@ impl UntilCounterGrows {
 }
 
 impl Generator for UntilCounterGrows {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         let grown_ns = *self.grown_ns.get_or_insert(context.time);
         if let Some(last_read_ns) = self.last_read_ns {
             // Checkers know only the times of events, so the last read must come after the timeout.
             let has_stopped = last_read_ns.saturating_sub(grown_ns) >= self.timeout_ns;
             if self.increases_left == 0 || has_stopped {
-                return Next::Done;
+                return NextOp::Done;
             }
             let due_ns = last_read_ns.saturating_add(INTERVAL_NS);
             if context.time < due_ns {
-                return Next::Pending { until: Some(due_ns) };
+                return NextOp::Pending { until: Some(due_ns) };
             }
         }
-        let Some(&thread) = context.free.first() else { return Next::Pending { until: None } };
+        let Some(&thread) = context.free.first() else { return NextOp::Pending { until: None } };
         self.last_read_ns = Some(context.time);
-        Next::Op { op: counter_read(), thread, intended: context.time }
+        NextOp::Op { op: counter_read(), thread, intended: context.time }
     }
 
     fn update(&mut self, context: &Context<'_>, event: &Event) {

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_generator::{Context, Next};
+use ordalia_generator::{Context, NextOp};
 use ordalia_history::{Event, EventType, OpError, Process, Value};
-use ordalia_node::Refusal;
+use ordalia_node::ErrorReply;
 use ordalia_vocabulary::coordination::Stat;
 use serde_json::json;
 
@@ -43,7 +43,7 @@ fn operations(seed: u64, count: usize) -> Vec<Op> {
     let context = Context { time: 0, free: &[0], threads: 1 };
     let mut ops = Vec::new();
     while ops.len() < count {
-        let Next::Op { op, .. } = load.next(&context) else { panic!("the load has paused") };
+        let NextOp::Op { op, .. } = load.next(&context) else { panic!("the load has paused") };
         load.update(&context, &ended(&op, EventType::Ok, json!(["http://api.sim/means?configured=9", 3])));
         ops.push(op);
     }
@@ -86,19 +86,19 @@ fn each_operation_has_its_request_and_each_reply_its_outcome() {
         let Completion { kind, value, error } = workload.complete(op, &request, reply);
         (kind, value, error.map(|error| error.kind))
     };
-    let answer = |answer: CoordinationAnswer| Reply::Answer(Body::new(&answer));
+    let answer = |answer: CoordinationResponse| Reply::Response(Body::new(&answer));
     let set_period = plan::short_period();
     let set = workload.request(&set_period, 0);
     let sent = serde_json::to_value(&set).unwrap();
     assert_eq!(sent, json!({"type": "set", "path": format!("/config/{PERIOD}"), "value": 200}));
-    let done = answer(CoordinationAnswer::SetDone { stat });
+    let done = answer(CoordinationResponse::SetDone { stat });
     assert_eq!(outcome(&set_period, done), (EventType::Ok, json!(4), None));
     let lost = Reply::Lost(OpError::new("timeout"));
     assert_eq!(outcome(&set_period, lost), (EventType::Info, json!(200), Some("timeout".to_owned())));
     let read = Op { f: "counter_read", key: None, value: Value::Null };
-    let got = answer(CoordinationAnswer::Got { value: json!(70), stat });
+    let got = answer(CoordinationResponse::Got { value: json!(70), stat });
     assert_eq!(outcome(&read, got), (EventType::Ok, json!(70), None));
-    let absent = Reply::Refused(Refusal::new(ErrorCode::KeyDoesNotExist, ""));
+    let absent = Reply::Refused(ErrorReply::new(ErrorCode::KeyDoesNotExist, ""));
     assert_eq!(outcome(&read, absent).1, json!(0));
     let lost = Reply::Lost(OpError::new("timeout"));
     assert_eq!(outcome(&read, lost).0, EventType::Fail);
@@ -111,20 +111,20 @@ fn final_phase_length(counter: impl Fn(Duration) -> u128) -> Duration {
     let mut last = Duration::ZERO;
     loop {
         match generator.next(&context) {
-            Next::Op { op, .. } => {
+            NextOp::Op { op, .. } => {
                 last = Duration::from_nanos(context.time);
                 generator.update(&context, &ended(&op, EventType::Invoke, Value::Null));
                 generator.update(&context, &ended(&op, EventType::Ok, json!(counter(last))));
             }
-            Next::Pending { until } => context.time = until.unwrap(),
-            Next::Done => return last,
+            NextOp::Pending { until } => context.time = until.unwrap(),
+            NextOp::Done => return last,
         }
     }
 }
 
 #[test]
 fn the_final_phase_of_working_sensors_is_just_long_enough_to_judge_their_sessions() {
-    let needed = 3 * checkers::SessionsKept::default().timeout;
+    let needed = 3 * checkers::SessionExpiryChecker::default().timeout;
     let length = final_phase_length(|time| time.as_millis());
     assert!(length > needed && length < needed + Duration::from_secs(1), "{length:?}");
 }

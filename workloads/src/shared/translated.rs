@@ -3,8 +3,8 @@
 //! A workload uses the service's operation names, and some operations do not involve any object in the model.
 //! The relevant operations are translated, and the rest are dropped.
 
-use ordalia_checker::{Budget, Checker, History, Judgement, View, clients};
-use ordalia_history::verdict::{EvidenceFile, OnlineChecker, OnlineStatus, Reread};
+use ordalia_checker::{Budget, Checker, History, HistoryView, Judgement, clients};
+use ordalia_history::verdict::{EvidenceFile, HistoryReloader, OnlineChecker, OnlineStatus};
 use ordalia_history::{Operation, Outcome, Value};
 
 /// Translates one operation to some on the same key, with the same invocation. One that is open must become those that it may
@@ -35,12 +35,12 @@ impl Checker for Translated {
         self.name
     }
 
-    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
         let operations = match self.translate {
             Translation::Each(translate) => seen.operations.iter().flat_map(translate).collect(),
             Translation::Whole(translate) => translate(&seen.operations),
         };
-        self.checker.judge(&View { events: seen.events, operations: operations.into() }, budget)
+        self.checker.judge(&HistoryView { events: seen.events, operations: operations.into() }, budget)
     }
 
     fn online(&self, budget: &Budget) -> Option<Box<dyn OnlineChecker + '_>> {
@@ -92,7 +92,7 @@ impl OnlineChecker for Online<'_> {
         status
     }
 
-    fn finish(self: Box<Self>, reread: &Reread<'_>) -> (Judgement, Vec<EvidenceFile>) {
+    fn finish(self: Box<Self>, reread: &HistoryReloader<'_>) -> (Judgement, Vec<EvidenceFile>) {
         let Self { name, translate, inner, .. } = *self;
         let (judgement, _) = inner.finish(&|keys| {
             let History { events, operations } = reread(keys)?;

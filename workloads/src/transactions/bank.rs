@@ -6,7 +6,7 @@ use ordalia_checker::{Checker, properties};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Value};
 use ordalia_node::Body;
-use ordalia_vocabulary::txn::{MicroOp, Txn, Verb};
+use ordalia_vocabulary::txn::{MicroOp, MicroOpType, Txn};
 use rand::RngExt;
 use serde_json::json;
 
@@ -48,7 +48,8 @@ impl Workload for Bank {
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
-        let add = |account: &str, amount: i64| MicroOp(Verb::Add, op.value[account].clone(), amount.into());
+        let add =
+            |account: &str, amount: i64| MicroOp(MicroOpType::Add, op.value[account].clone(), amount.into());
         let transfer =
             op.value["amount"].as_i64().map(|amount| vec![add("from", -amount), add("to", amount)]);
         Body::new(&Txn { txn: transfer.unwrap_or_else(|| (0..self.accounts()).map(read).collect()) })
@@ -60,7 +61,7 @@ impl Workload for Bank {
             ("read", Some(steps)) => Completion::ok(steps.into_iter().map(balance).collect()),
             ("read", None) => Completion::unread(op, reply),
             (_, Some(_)) => Completion::ok(op.value.clone()),
-            (_, None) => Completion::unanswered(op, reply),
+            (_, None) => Completion::without_response(op, reply),
         }
     }
 

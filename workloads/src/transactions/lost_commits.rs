@@ -9,11 +9,11 @@
 use std::collections::BTreeMap;
 
 use ordalia_checker::wording::{at, describe, wrong};
-use ordalia_checker::{Budget, Checker, Judgement, Verdict, View, message};
+use ordalia_checker::{Budget, Checker, HistoryView, Judgement, Verdict, message};
 use ordalia_generator::MAX_WRITES_PER_KEY;
 use ordalia_history::verdict::text::many;
 use ordalia_history::{Operation, Outcome, Value};
-use ordalia_vocabulary::txn::{MicroOp, Verb};
+use ordalia_vocabulary::txn::{MicroOp, MicroOpType};
 
 use super::plan::read;
 
@@ -45,11 +45,11 @@ impl Ledger {
         for MicroOp(verb, key, value) in steps {
             let Some(key) = key.as_u64() else { continue };
             match (verb, value.as_u64()) {
-                (Verb::Append, Some(FIRST_MARKER..)) => _ = self.suspects.insert(key, true),
-                (Verb::Append, Some(element)) if !self.is_final => {
+                (MicroOpType::Append, Some(FIRST_MARKER..)) => _ = self.suspects.insert(key, true),
+                (MicroOpType::Append, Some(element)) if !self.is_final => {
                     self.committed.entry(key).or_default().push(element)
                 }
-                (Verb::R, _) if self.is_final && self.lacks_commit(key, value) => {
+                (MicroOpType::R, _) if self.is_final && self.lacks_commit(key, value) => {
                     _ = self.suspects.entry(key).or_default()
                 }
                 _ => {}
@@ -72,9 +72,10 @@ impl Ledger {
         // An earlier marker may have taken effect without a response, and a list must not contain duplicates.
         let marker = FIRST_MARKER + self.rounds;
         let open = self.suspects.iter().take(MAX_SUSPECTS).filter(|(_, is_settled)| !**is_settled);
-        let markers = Vec::from_iter(
-            open.map(|(key, _)| vec![MicroOp(Verb::Append, (*key).into(), marker.into()), read(*key)]),
-        );
+        let markers =
+            Vec::from_iter(open.map(|(key, _)| {
+                vec![MicroOp(MicroOpType::Append, (*key).into(), marker.into()), read(*key)]
+            }));
         self.rounds += u64::from(!markers.is_empty());
         markers
     }
@@ -96,7 +97,7 @@ impl Checker for LostCommits {
         Self::NAME
     }
 
-    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         // For each key with a marker, the transaction that has read it, if one has committed.
         let mut markers: BTreeMap<u64, Option<&Operation>> = BTreeMap::new();
         for txn in seen.operations.iter() {

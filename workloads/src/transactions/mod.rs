@@ -9,10 +9,10 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub(crate) use bank::Bank;
 use lost_commits::{Ledger, LostCommits};
-use ordalia_checker::transactions::{Base, Isolation, Level};
+use ordalia_checker::transactions::{BaseLevel, Isolation, Level};
 use ordalia_checker::{Checker, CheckerInfo, ClaimInfo, WRITING_TXN};
 use ordalia_generator::{
-    Agreement, Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators,
+    Completion, Generator, Op, ReplicaAgreement, Reply, Workload, WorkloadSettings, generators,
 };
 use ordalia_history::verdict::{is_read_step, rows_read};
 use ordalia_history::{Operation, Value};
@@ -85,7 +85,7 @@ fn operation(steps: &[MicroOp]) -> Op {
 /// The steps of a request with what they have read; `None` if the reply is not that.
 fn results(request: &Body, reply: &Reply) -> Option<Vec<MicroOp>> {
     let Txn { txn: asked } = request.read().ok()?;
-    let TxnOk { txn: done } = reply.answer()?;
+    let TxnOk { txn: done } = reply.response()?;
     let result = |(asked, done): (&MicroOp, MicroOp)| {
         (asked.0 == done.0 && asked.key() == done.key())
             .then(|| if asked.writes() { asked.clone() } else { MicroOp(done.0, asked.1.clone(), done.2) })
@@ -130,15 +130,15 @@ impl Workload for Transactions {
     /// Most levels allow stale reads, so the checker cannot tell a lagging replica from one that has diverged. Below snapshot
     /// isolation, replicas may keep different concurrent writes of a register, but each list has a single order. Under read
     /// uncommitted, a replica may show aborted writes for good.
-    fn agreement(&self, claim: Option<&str>) -> Agreement {
+    fn agreement(&self, claim: Option<&str>) -> ReplicaAgreement {
         let Some(level) = claim.and_then(|name| name.parse::<Level>().ok()) else {
-            return Agreement::Ignored;
+            return ReplicaAgreement::Ignored;
         };
-        let orders_writes = level.0 >= Base::SnapshotIsolation || self.ledger.is_some();
-        if orders_writes && level.0 > Base::ReadUncommitted {
-            Agreement::Required
+        let orders_writes = level.0 >= BaseLevel::SnapshotIsolation || self.ledger.is_some();
+        if orders_writes && level.0 > BaseLevel::ReadUncommitted {
+            ReplicaAgreement::Required
         } else {
-            Agreement::Ignored
+            ReplicaAgreement::Ignored
         }
     }
 
@@ -157,7 +157,7 @@ impl Workload for Transactions {
     }
 
     fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {
-        let Some(steps) = results(request, &reply) else { return Completion::unanswered(op, reply) };
+        let Some(steps) = results(request, &reply) else { return Completion::without_response(op, reply) };
         if let Some(mut ledger) = self.ledger() {
             ledger.note(&steps);
         }

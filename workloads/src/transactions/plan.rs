@@ -2,7 +2,7 @@
 
 use ordalia_generator::{LoadShape, WorkloadSettings};
 use ordalia_history::Value;
-use ordalia_vocabulary::txn::{MicroOp, Verb};
+use ordalia_vocabulary::txn::{MicroOp, MicroOpType};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
@@ -40,14 +40,14 @@ pub(super) struct Plan {
 }
 
 pub(super) fn read(key: u64) -> MicroOp {
-    MicroOp(Verb::R, key.into(), Value::Null)
+    MicroOp(MicroOpType::R, key.into(), Value::Null)
 }
 
 /// Reads a group as a range, and then each of its keys alone, so that the two ways to a row must agree.
 fn read_group(group: Group) -> Vec<MicroOp> {
     let mut steps = vec![MicroOp::reading(group.whole())];
     for position in 0..GROUP_KEYS {
-        steps.push(MicroOp(Verb::R, group.key(position).0.into(), Value::Null));
+        steps.push(MicroOp(MicroOpType::R, group.key(position).0.into(), Value::Null));
     }
     steps
 }
@@ -81,7 +81,7 @@ impl Plan {
         &mut self.active[at]
     }
 
-    fn step(&mut self, verb: Verb, chance: f64) -> MicroOp {
+    fn step(&mut self, verb: MicroOpType, chance: f64) -> MicroOp {
         let writes = self.rng.random_bool(chance);
         let active = self.choose();
         active.written += u64::from(writes);
@@ -89,7 +89,7 @@ impl Plan {
     }
 
     /// A transaction of random reads and writes. One in five only reads, so that a replica can serve it.
-    fn mixed(&mut self, verb: Verb) -> Vec<MicroOp> {
+    fn mixed(&mut self, verb: MicroOpType) -> Vec<MicroOp> {
         let chance = if self.rng.random_bool(0.2) { 0.0 } else { 0.55 };
         let longest = self.shape.max_txn_length.unwrap_or(LENGTH) as u32;
         (0..self.rng.random_range(1..=longest)).map(|_| self.step(verb, chance)).collect()
@@ -97,8 +97,8 @@ impl Plan {
 
     /// Two reads, and writes of these keys only. So the reads give the order of all versions (Wei et al., ICDE 2025).
     fn mini(&mut self) -> Vec<MicroOp> {
-        let steps = [self.step(Verb::W, 0.5), self.step(Verb::W, 0.5)];
-        let reads = steps.iter().map(|step| MicroOp(Verb::R, step.1.clone(), Value::Null));
+        let steps = [self.step(MicroOpType::W, 0.5), self.step(MicroOpType::W, 0.5)];
+        let reads = steps.iter().map(|step| MicroOp(MicroOpType::R, step.1.clone(), Value::Null));
         reads.chain(steps.iter().filter(|step| step.writes()).cloned()).collect()
     }
 
@@ -106,7 +106,7 @@ impl Plan {
     fn long_fork(&mut self) -> Vec<MicroOp> {
         if self.rng.random_bool(0.3) {
             self.keys += 1;
-            return vec![MicroOp(Verb::W, (self.keys - 1).into(), 1.into())];
+            return vec![MicroOp(MicroOpType::W, (self.keys - 1).into(), 1.into())];
         }
         let first = self.keys.saturating_sub(self.rng.random_range(1..=GROUP)) / GROUP * GROUP;
         (first..first + GROUP).map(read).collect()
@@ -117,7 +117,7 @@ impl Plan {
         let own = self.turn;
         self.turn = own + 1;
         self.keys = own + 1;
-        vec![read(own), read(own ^ 1), MicroOp(Verb::W, own.into(), 1.into())]
+        vec![read(own), read(own ^ 1), MicroOp(MicroOpType::W, own.into(), 1.into())]
     }
 
     /// The next transaction of `txn-scan`: it reads a range, and most then insert a key of the same group.
@@ -138,7 +138,7 @@ impl Plan {
         if inserts {
             // The number of keys is a prime, so these steps reach each key once, and often one between two earlier ones.
             let position = (number + 3 * written) % GROUP_KEYS;
-            steps.push(MicroOp(Verb::W, group.key(position).0.into(), (written + 1).into()));
+            steps.push(MicroOp(MicroOpType::W, group.key(position).0.into(), (written + 1).into()));
             self.active[at].written += 1;
         }
 
@@ -160,8 +160,8 @@ impl Plan {
 
     pub fn transaction(&mut self) -> Vec<MicroOp> {
         match self.pattern {
-            Pattern::ListAppend => self.mixed(Verb::Append),
-            Pattern::RwRegister => self.mixed(Verb::W),
+            Pattern::ListAppend => self.mixed(MicroOpType::Append),
+            Pattern::RwRegister => self.mixed(MicroOpType::W),
             Pattern::Mini => self.mini(),
             Pattern::LongFork => self.long_fork(),
             Pattern::WriteSkew => self.write_skew(),

@@ -6,73 +6,73 @@
 use std::fmt::Write;
 use std::path::Path;
 
-use ordalia_generator::{Generator, Interpreter, Poll, Reply, Workload, WorkloadSettings};
+use ordalia_generator::{Generator, Interpreter, InterpreterAction, Reply, Workload, WorkloadSettings};
 use ordalia_history::EventType;
-use ordalia_node::{Body, ErrorCode, Refusal};
-use ordalia_vocabulary::coordination::{Change, CoordinationAnswer, CoordinationRequest, Event, Stat};
-use ordalia_vocabulary::recipes::{Leadership, RecipeAnswer, RecipeRequest};
-use ordalia_vocabulary::revisions::RevisionAnswer;
+use ordalia_node::{Body, ErrorCode, ErrorReply};
+use ordalia_vocabulary::coordination::{Change, CoordinationRequest, CoordinationResponse, Event, Stat};
+use ordalia_vocabulary::recipes::{Leadership, RecipeRequest, RecipeResponse};
+use ordalia_vocabulary::revisions::RevisionResponse;
 use serde_json::json;
 
 /// The answer of a simulated system. `number` is the number of the request.
 fn answer(request: &Body, number: u64) -> Reply {
     let stat = Stat { version: number, children_version: 0, created: 1, modified: number, owner: None };
     let of_recipe = |request: &RecipeRequest| match request {
-        RecipeRequest::Acquire { .. } => RecipeAnswer::Acquired { token: number },
-        RecipeRequest::Release { .. } => RecipeAnswer::Released,
-        RecipeRequest::Campaign { .. } => RecipeAnswer::Elected { epoch: number },
-        RecipeRequest::Resign { .. } => RecipeAnswer::Resigned,
+        RecipeRequest::Acquire { .. } => RecipeResponse::Acquired { token: number },
+        RecipeRequest::Release { .. } => RecipeResponse::Released,
+        RecipeRequest::Campaign { .. } => RecipeResponse::Elected { epoch: number },
+        RecipeRequest::Resign { .. } => RecipeResponse::Resigned,
         RecipeRequest::Leader { .. } => {
-            RecipeAnswer::Leads { leader: Some(Leadership { owner: "c9".into(), epoch: number }) }
+            RecipeResponse::Leads { leader: Some(Leadership { owner: "c9".into(), epoch: number }) }
         }
-        RecipeRequest::Add { .. } => RecipeAnswer::Added { value: number as i64 },
-        RecipeRequest::Total { .. } => RecipeAnswer::TotalIs { value: number as i64 },
-        RecipeRequest::Enqueue { .. } => RecipeAnswer::Enqueued,
-        RecipeRequest::Dequeue { .. } => RecipeAnswer::Dequeued { value: json!(number) },
-        RecipeRequest::WatchLog { .. } => RecipeAnswer::Seen { versions: vec![number] },
-        RecipeRequest::Hold { .. } => RecipeAnswer::Held { session: number },
-        RecipeRequest::Holders { .. } => RecipeAnswer::Holding { owners: vec!["c0.1".into()] },
-        RecipeRequest::Join { .. } => RecipeAnswer::Joined,
-        RecipeRequest::Leave { .. } => RecipeAnswer::Left,
+        RecipeRequest::Add { .. } => RecipeResponse::Added { value: number as i64 },
+        RecipeRequest::Total { .. } => RecipeResponse::TotalIs { value: number as i64 },
+        RecipeRequest::Enqueue { .. } => RecipeResponse::Enqueued,
+        RecipeRequest::Dequeue { .. } => RecipeResponse::Dequeued { value: json!(number) },
+        RecipeRequest::WatchLog { .. } => RecipeResponse::Seen { versions: vec![number] },
+        RecipeRequest::Hold { .. } => RecipeResponse::Held { session: number },
+        RecipeRequest::Holders { .. } => RecipeResponse::Holding { owners: vec!["c0.1".into()] },
+        RecipeRequest::Join { .. } => RecipeResponse::Joined,
+        RecipeRequest::Leave { .. } => RecipeResponse::Left,
         RecipeRequest::Members { key } if key.0 == "nodes" => {
-            RecipeAnswer::MembersAre { owners: vec!["n1".into()] }
+            RecipeResponse::MembersAre { owners: vec!["n1".into()] }
         }
-        RecipeRequest::Members { .. } => RecipeAnswer::MembersAre { owners: vec!["c0.1".into()] },
+        RecipeRequest::Members { .. } => RecipeResponse::MembersAre { owners: vec!["c0.1".into()] },
     };
     let of_tree = |request: &CoordinationRequest| match request {
         CoordinationRequest::Get { path, .. } if path.ends_with("api_url") => {
-            CoordinationAnswer::Got { value: json!("http://api.sim/means"), stat }
+            CoordinationResponse::Got { value: json!("http://api.sim/means"), stat }
         }
-        CoordinationRequest::Get { .. } => CoordinationAnswer::Got { value: json!(number), stat },
-        CoordinationRequest::Sync {} => CoordinationAnswer::Synced { zxid: number },
-        CoordinationRequest::OpenSession { .. } => CoordinationAnswer::SessionOpened { session: number },
-        CoordinationRequest::CloseSession { .. } => CoordinationAnswer::SessionClosed,
+        CoordinationRequest::Get { .. } => CoordinationResponse::Got { value: json!(number), stat },
+        CoordinationRequest::Sync {} => CoordinationResponse::Synced { zxid: number },
+        CoordinationRequest::OpenSession { .. } => CoordinationResponse::SessionOpened { session: number },
+        CoordinationRequest::CloseSession { .. } => CoordinationResponse::SessionClosed,
         CoordinationRequest::Create { path, .. } => {
-            CoordinationAnswer::Created { path: format!("{path}{number}"), stat }
+            CoordinationResponse::Created { path: format!("{path}{number}"), stat }
         }
         CoordinationRequest::Remove { .. } | CoordinationRequest::SimpleDelete { .. } => {
-            CoordinationAnswer::Removed
+            CoordinationResponse::Removed
         }
-        CoordinationRequest::SimpleGet { .. } => CoordinationAnswer::Got { value: json!(number), stat },
-        CoordinationRequest::Exists { .. } => CoordinationAnswer::Existence { stat: None },
+        CoordinationRequest::SimpleGet { .. } => CoordinationResponse::Got { value: json!(number), stat },
+        CoordinationRequest::Exists { .. } => CoordinationResponse::Existence { stat: None },
         CoordinationRequest::Children { .. } | CoordinationRequest::SimpleList { .. } => {
-            CoordinationAnswer::Listing { names: vec![number.to_string()], stat }
+            CoordinationResponse::Listing { names: vec![number.to_string()], stat }
         }
-        CoordinationRequest::Unwatch { .. } => CoordinationAnswer::Unwatched,
+        CoordinationRequest::Unwatch { .. } => CoordinationResponse::Unwatched,
         CoordinationRequest::Events { .. }
         | CoordinationRequest::Heartbeat { .. }
         | CoordinationRequest::SimpleWatch { .. } => {
             let path = "/a".to_owned();
             let what = Change::Created;
             let version = Some(0);
-            CoordinationAnswer::Alive { events: vec![Event { number, zxid: number, path, what, version }] }
+            CoordinationResponse::Alive { events: vec![Event { number, zxid: number, path, what, version }] }
         }
         CoordinationRequest::Multi { .. } => {
-            CoordinationAnswer::MultiDone { results: vec![CoordinationAnswer::SetDone { stat }] }
+            CoordinationResponse::MultiDone { results: vec![CoordinationResponse::SetDone { stat }] }
         }
-        _ => CoordinationAnswer::SetDone { stat },
+        _ => CoordinationResponse::SetDone { stat },
     };
-    let refuse = |code| Reply::Refused(Refusal::new(code, ""));
+    let refuse = |code| Reply::Refused(ErrorReply::new(code, ""));
     match request.kind() {
         // Some requests are refused, and some time out.
         _ if number % 11 == 7 => return refuse(ErrorCode::TemporarilyUnavailable),
@@ -80,9 +80,9 @@ fn answer(request: &Body, number: u64) -> Reply {
         "dequeue" if number.is_multiple_of(3) => return refuse(ErrorCode::KeyDoesNotExist),
         _ => {}
     }
-    Reply::Answer(match (request.kind(), request.read(), request.read()) {
-        ("change", ..) => Body::new(&RevisionAnswer::ChangeOk { revision: number }),
-        ("watch_changes", ..) => Body::new(&RevisionAnswer::WatchChangesOk { responses: Vec::new() }),
+    Reply::Response(match (request.kind(), request.read(), request.read()) {
+        ("change", ..) => Body::new(&RevisionResponse::ChangeOk { revision: number }),
+        ("watch_changes", ..) => Body::new(&RevisionResponse::WatchChangesOk { responses: Vec::new() }),
         (_, Ok(request), _) => Body::new(&of_recipe(&request)),
         (.., Ok(request)) => Body::new(&of_tree(&request)),
         (other, ..) => Body::new(&json!({
@@ -102,7 +102,7 @@ fn play(workload: &dyn Workload, phase: Box<dyn Generator>, most: u64) -> String
     let mut text = String::new();
     while number < most {
         match interpreter.poll(now) {
-            Poll::Invoke(invocation) => {
+            InterpreterAction::Invoke(invocation) => {
                 number += 1;
                 let request = workload.request(&invocation.op, invocation.process);
                 let done = workload.complete(&invocation.op, &request, answer(&request, number));
@@ -120,8 +120,8 @@ fn play(workload: &dyn Workload, phase: Box<dyn Generator>, most: u64) -> String
                 writeln!(text, "{process:>2} {f:10} {sent}\n     {how} {value}")
                     .expect("writing to a string cannot fail");
             }
-            Poll::Wait { until } => now = until.expect("there are no open operations"),
-            Poll::Finished => break,
+            InterpreterAction::Wait { until } => now = until.expect("there are no open operations"),
+            InterpreterAction::Finished => break,
         }
     }
     text

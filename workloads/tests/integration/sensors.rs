@@ -2,9 +2,9 @@
 //! reported as a violation, even if sensors crash, lose their sessions, join late and change their leader. Each
 //! injected violation must be found, and the message must name the sensor.
 
-use ordalia_checker::{Budget, Checker, History, Judgement, Measured, Verdict};
+use ordalia_checker::{Budget, Checker, History, Judgement, MetricInputs, Verdict};
 use ordalia_history::{Event, EventType, Process};
-use ordalia_workloads::sensors::checkers::{Configuration, PassesCounted, Progress, SessionsKept};
+use ordalia_workloads::sensors::checkers::{Configuration, PassCountChecker, Progress, SessionExpiryChecker};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
@@ -17,7 +17,7 @@ const NAMES: [&str; 7] =
 fn checker(name: &str) -> Box<dyn Checker> {
     match name {
         // The simulation has many faults, so the times without faults are short.
-        "sessions-kept" => Box::new(SessionsKept { timeout: simulation::TIMEOUT }),
+        "sessions-kept" => Box::new(SessionExpiryChecker { timeout: simulation::TIMEOUT }),
         "progress" => Box::new(Progress { bound: simulation::BOUND, min_rounds: 3 }),
         "configuration" => Box::new(Configuration { bound: simulation::BOUND }),
         _ => {
@@ -477,7 +477,7 @@ fn a_lost_increment_is_found_in_a_history_that_begins_late() {
         assert_eq!(judgement.valid, Verdict::Invalid, "{seed}");
         assert!(judgement.reasons()[0].contains("since round "), "{:?}", judgement.reasons());
     }
-    let read_high = PassesCounted { initial: Some(7) };
+    let read_high = PassCountChecker { initial: Some(7) };
     let history = History::new(Simulation::run(1, 8, false)).unwrap();
     assert_eq!(read_high.check(&history, &Budget::default()).valid, Verdict::Invalid);
 }
@@ -587,7 +587,7 @@ fn the_metrics_count_the_rounds_and_the_waits_of_the_load() {
     let rounds = std::collections::BTreeSet::from_iter(waits.iter().map(|wait| wait.value["round"].as_u64()));
     let history = History::new(events.clone()).unwrap();
     let metrics =
-        checker("progress").metrics(&Measured { history: &history, nodes: 7, load_ns, messages: None });
+        checker("progress").metrics(&MetricInputs { history: &history, nodes: 7, load_ns, messages: None });
     assert_eq!([metrics[0].value, metrics[1].value], [rounds.len() as f64, waits.len() as f64]);
 }
 

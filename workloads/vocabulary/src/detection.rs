@@ -28,7 +28,7 @@ impl DetectionRequest {
 /// A failure detector's response, including its guarantees.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "members_are")]
-pub struct Trusted {
+pub struct DetectionResponse {
     /// The nodes that are not suspected.
     #[serde(rename = "owners")]
     pub nodes: Vec<NodeId>,

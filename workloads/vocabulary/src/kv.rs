@@ -65,7 +65,7 @@ impl KvRequest {
 /// A response from a key-value store.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum KvAnswer {
+pub enum KvResponse {
     /// The key's value.
     ReadOk {
         /// The value that the key holds.
@@ -95,10 +95,10 @@ mod tests {
     }
 }
 
-impl KvAnswer {
+impl KvResponse {
     /// Attaches a guarantee to the response.
-    pub fn with(self, guarantee: Guarantee) -> Qualified {
-        Qualified { answer: self, guarantee, served_by: None }
+    pub fn with(self, guarantee: Guarantee) -> ResponseWithGuarantee {
+        ResponseWithGuarantee { response: self, guarantee, served_by: None }
     }
 }
 
@@ -120,12 +120,12 @@ pub enum Guarantee {
     Atomic,
 }
 
-/// A response that declares its guarantee. It is serialized as a [`KvAnswer`] with extra fields.
+/// A response that declares its guarantee. It is serialized as a [`KvResponse`] with extra fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Qualified {
+pub struct ResponseWithGuarantee {
     /// The store's response.
     #[serde(flatten)]
-    pub answer: KvAnswer,
+    pub response: KvResponse,
     /// The consistency that the store guarantees for this response.
     #[serde(default)]
     pub guarantee: Guarantee,

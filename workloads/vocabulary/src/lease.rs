@@ -34,7 +34,7 @@ impl LeaseRequest {
 /// A response to a [`LeaseRequest`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum LeaseAnswer {
+pub enum LeaseResponse {
     /// The lease and its data exist.
     GrantLeaseOk,
     /// The lease was renewed for another TTL.

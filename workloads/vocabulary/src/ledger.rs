@@ -31,7 +31,7 @@ impl LedgerRequest {
 /// A response to a [`LedgerRequest`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum LedgerAnswer {
+pub enum LedgerResponse {
     /// Either this payment or another that spends the same coin will be confirmed.
     PayOk,
     /// The part of the ledger that the node considers final.

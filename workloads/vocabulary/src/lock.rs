@@ -21,7 +21,7 @@ pub enum LockRequest {
         key: Key,
         /// The client that holds the lock.
         owner: String,
-        /// The token from [`LockAnswer::Acquired`].
+        /// The token from [`LockResponse::Acquired`].
         token: u64,
     },
 }
@@ -35,7 +35,7 @@ impl LockRequest {
 /// request, as in Maelstrom.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum LockAnswer {
+pub enum LockResponse {
     /// The client holds the lock.
     #[serde(alias = "acquire_ok")]
     Acquired {

@@ -32,7 +32,7 @@ impl LookupRequest {
 /// The response to an insert or a lookup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "located")]
-pub struct Located {
+pub struct LookupResponse {
     /// The node that is responsible for the key.
     pub owner: NodeId,
     /// The number of hops taken to reach the key's owner.

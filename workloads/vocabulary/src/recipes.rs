@@ -25,7 +25,7 @@ pub enum RecipeRequest {
         key: Key,
         /// The client that holds the lock.
         owner: String,
-        /// The token from [`RecipeAnswer::Acquired`].
+        /// The token from [`RecipeResponse::Acquired`].
         token: u64,
     },
     /// Becomes a candidate, and waits to be elected.
@@ -146,7 +146,7 @@ pub struct Leadership {
 /// Maelstrom.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum RecipeAnswer {
+pub enum RecipeResponse {
     /// The lock was acquired.
     #[serde(alias = "acquire_ok")]
     Acquired {
@@ -233,7 +233,7 @@ mod tests {
         for request in RecipeRequest::TYPES {
             let fields = r#""token": 1, "epoch": 1, "value": 1, "session": 1, "versions": [], "owners": []"#;
             let answer = format!(r#"{{"type": "{request}_ok", {fields}}}"#);
-            assert!(serde_json::from_str::<RecipeAnswer>(&answer).is_ok(), "{answer}");
+            assert!(serde_json::from_str::<RecipeResponse>(&answer).is_ok(), "{answer}");
         }
     }
 }

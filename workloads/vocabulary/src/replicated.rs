@@ -51,7 +51,7 @@ impl ReplicaRequest {
 /// A response to a [`ReplicaRequest`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum ReplicaAnswer {
+pub enum ReplicaResponse {
     /// The topology was received.
     TopologyOk,
     /// The message will reach all nodes.

@@ -59,7 +59,7 @@ pub struct WatchRequest {
 /// A response to a [`RevisionRequest`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum RevisionAnswer {
+pub enum RevisionResponse {
     /// The keys were changed.
     ChangeOk {
         /// The revision of the change.

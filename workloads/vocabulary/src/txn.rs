@@ -35,12 +35,12 @@ pub struct TxnOk {
 
 /// One step of a transaction: an operation, a key and a value.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct MicroOp(pub Verb, pub Value, pub Value);
+pub struct MicroOp(pub MicroOpType, pub Value, pub Value);
 
 /// The operation that a transaction step performs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Verb {
+pub enum MicroOpType {
     /// Reads the value of a key.
     R,
     /// Writes a value to a key.
@@ -58,13 +58,13 @@ impl MicroOp {
     /// Creates a step that reads all rows in a range.
     pub fn reading(range: Scan) -> Self {
         let predicate = vec!["range".to_owned(), range.start_key.0, range.end_key.0];
-        Self(Verb::Rp, predicate.into(), Value::Null)
+        Self(MicroOpType::Rp, predicate.into(), Value::Null)
     }
 
     /// Returns the range that the step reads, or `None` unless it is a predicate read with two string bounds.
     pub fn range(&self) -> Option<Scan> {
         match (self.0, self.1.as_array()?.as_slice()) {
-            (Verb::Rp, [name, Value::String(start), Value::String(end)]) if name == "range" => {
+            (MicroOpType::Rp, [name, Value::String(start), Value::String(end)]) if name == "range" => {
                 Some(Scan { start_key: Key::new(start), end_key: Key::new(end) })
             }
             _ => None,
@@ -74,7 +74,7 @@ impl MicroOp {
     /// Returns whether the step is a predicate read without a valid [range](Self::range), which cannot be
     /// executed.
     pub fn is_malformed(&self) -> bool {
-        self.0 == Verb::Rp && self.range().is_none()
+        self.0 == MicroOpType::Rp && self.range().is_none()
     }
 
     /// Returns the step's key as a string.
@@ -84,7 +84,7 @@ impl MicroOp {
 
     /// Returns whether the step modifies its key.
     pub fn writes(&self) -> bool {
-        !matches!(self.0, Verb::R | Verb::Rp)
+        !matches!(self.0, MicroOpType::R | MicroOpType::Rp)
     }
 
     /// Applies the step to its key's stored value. Does nothing for a predicate read, which has no single
@@ -93,12 +93,12 @@ impl MicroOp {
         let Self(verb, _, value) = self;
         let number = |value: &Value| value.as_i64().unwrap_or(0);
         match (verb, stored) {
-            (Verb::R, stored) => value.clone_from(stored),
-            (Verb::Rp, _) => {}
-            (Verb::W, stored) => stored.clone_from(value),
-            (Verb::Append, Value::Array(list)) => list.push(value.clone()),
-            (Verb::Append, stored) => *stored = vec![value.clone()].into(),
-            (Verb::Add, stored) => *stored = number(stored).wrapping_add(number(value)).into(),
+            (MicroOpType::R, stored) => value.clone_from(stored),
+            (MicroOpType::Rp, _) => {}
+            (MicroOpType::W, stored) => stored.clone_from(value),
+            (MicroOpType::Append, Value::Array(list)) => list.push(value.clone()),
+            (MicroOpType::Append, stored) => *stored = vec![value.clone()].into(),
+            (MicroOpType::Add, stored) => *stored = number(stored).wrapping_add(number(value)).into(),
         }
     }
 }

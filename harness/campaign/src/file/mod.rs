@@ -23,7 +23,7 @@ use setting::{Choice, Key, Reader, integer};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use crate::{Cell, FailFast, Plan, PlanCatalog, Schedulers};
+use crate::{Cell, FailFast, Plan, PlanCatalog, SchedulerSettings};
 use ordalia_store::plan::{PlanError, ValueError, span, unknown};
 use ordalia_store::record::read_text;
 
@@ -80,7 +80,7 @@ pub fn parse_plan(text: &str, path: &Path, catalog: &dyn PlanCatalog) -> Result<
 ///
 /// # Errors
 /// Fails if the file cannot be read, or if one of these tables is invalid.
-pub fn read_schedulers(path: &Path, catalog: &dyn PlanCatalog) -> Result<Schedulers, FileError> {
+pub fn read_schedulers(path: &Path, catalog: &dyn PlanCatalog) -> Result<SchedulerSettings, FileError> {
     let text = read_text(path)?;
     let source = Source { path, text: &text };
     let document = parse_document(source)?;
@@ -164,8 +164,8 @@ impl<'i> File<'_, 'i> {
         Ok(())
     }
 
-    fn schedulers(&self) -> Result<Schedulers, FileError> {
-        let mut schedulers = Schedulers::default();
+    fn schedulers(&self) -> Result<SchedulerSettings, FileError> {
+        let mut schedulers = SchedulerSettings::default();
         if let Some(table) = self.table.get("slurm") {
             schedulers.slurm = Some(scheduled::slurm(&self.reader, table)?);
         }

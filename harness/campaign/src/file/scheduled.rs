@@ -5,7 +5,7 @@ use toml::de::DeTable;
 use super::setting::{Reader, integer};
 use super::{FileError, MAX_PARALLEL_JOBS, Value};
 use crate::shard::Shard;
-use crate::{KubernetesSettings, SlurmSettings, Workers};
+use crate::{KubernetesSettings, SlurmSettings, WorkerResources};
 use ordalia_store::plan::{ValueError, bytes, span, unknown};
 
 /// The keys of both tables.
@@ -70,9 +70,9 @@ impl<'a, 'i> Table<'a, 'i> {
         Ok(Self { reader, name, line: reader.line(value), entries })
     }
 
-    fn workers(&self) -> Result<Workers, FileError> {
+    fn workers(&self) -> Result<WorkerResources, FileError> {
         let max_shards = u64::from(Shard::MAX);
-        Ok(Workers {
+        Ok(WorkerResources {
             shards: self.required("shards", self.number("shards", max_shards)?)?,
             parallel: self.number("parallel", max_shards)?,
             cpus: self.number("cpus", MAX_PARALLEL_JOBS)?.unwrap_or(1),

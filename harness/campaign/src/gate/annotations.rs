@@ -5,7 +5,7 @@
 
 use ordalia_history::verdict::Verdict;
 
-use crate::gate::concern::{Concern, GateReport};
+use crate::gate::concern::{GateIssue, GateReport};
 use crate::gate::words::{Words, short};
 
 /// Returns one annotation per concern: an error for a regression, or a warning for an unknown result.
@@ -13,7 +13,7 @@ pub fn annotations(report: &GateReport) -> Vec<String> {
     report.concerns.iter().map(annotation).collect()
 }
 
-fn annotation(concern: &Concern) -> String {
+fn annotation(concern: &GateIssue) -> String {
     let words = Words::new(concern);
     let level = if concern.verdict() == Verdict::Invalid { "error" } else { "warning" };
     let repeat = words.repeat.map(|command| format!("\nto reproduce: {command}")).unwrap_or_default();

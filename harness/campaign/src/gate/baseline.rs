@@ -10,7 +10,7 @@ use thiserror::Error;
 use crate::Finding;
 use crate::gate::cell_runs::CellRuns;
 use crate::gate::metric::Metric;
-use crate::gate::noise::BySeed;
+use crate::gate::noise::ValuesBySeed;
 use crate::gate::rates::{RateChange, RateTest};
 use ordalia_store::metrics::Proportion;
 use ordalia_store::plan::{SettingsTable, TestPlan};
@@ -57,7 +57,7 @@ pub struct CellBaseline {
     /// The number of runs that were not valid. Cells with many of them run first if time is limited.
     pub failed: u64,
     /// The metrics for each seed, in repetition order.
-    pub metrics: BTreeMap<Metric, BySeed>,
+    pub metrics: BTreeMap<Metric, ValuesBySeed>,
 }
 
 /// A known violation. An unknown verdict cannot be accepted.

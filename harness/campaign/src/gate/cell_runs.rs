@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::verdict::Verdict;
-use ordalia_judge::{BatchVerdict, Pool};
+use ordalia_judge::{BatchVerdict, CoveragePool};
 
 use crate::gate::metric::Metric;
-use crate::gate::noise::BySeed;
-use crate::{CellSummary, CheckerVerdict, Finding, First, JobResult, Summary};
+use crate::gate::noise::ValuesBySeed;
+use crate::{CellSummary, CheckerVerdict, Finding, FirstOccurrence, JobResult, Summary};
 use ordalia_store::plan::Mode;
 
 /// A campaign cell's completed runs, from one or more rounds.
@@ -75,7 +75,7 @@ impl<'a> CellRuns<'a> {
     /// Returns `None` if every run has a violation, because a violation may end a run before it has any
     /// evidence.
     pub fn coverage(&self) -> Option<BatchVerdict> {
-        let mut pool = Pool::default();
+        let mut pool = CoveragePool::default();
         let mut has_passing_run = false;
         for runs in self.decided().runs.values() {
             let Some(run) = runs.iter().find(|run| run.verdict == Verdict::Valid).or(runs.last()) else {
@@ -131,7 +131,7 @@ impl<'a> CellRuns<'a> {
                 verdict,
                 seeds: Vec::new(),
                 count: 0,
-                first: First::new(seed, result, checked),
+                first: FirstOccurrence::new(seed, result, checked),
             });
             finding.seeds.push(seed);
             finding.count += 1;
@@ -153,7 +153,7 @@ impl<'a> CellRuns<'a> {
     }
 
     /// Returns a metric's values, keyed by seed.
-    pub fn metric(&self, metric: Metric) -> BySeed {
+    pub fn metric(&self, metric: Metric) -> ValuesBySeed {
         let value = |run: &&JobResult| metric.of_run(run);
         let values = |runs: &Vec<&JobResult>| runs.iter().filter_map(value).collect::<Vec<f64>>();
         let by_seed = self.runs.iter().map(|(seed, runs)| (*seed, values(runs)));

@@ -6,9 +6,9 @@ use ordalia_judge::{TOO_FEW, may_hide_violation};
 
 use crate::gate::baseline::{Baseline, CellBaseline};
 use crate::gate::cell_runs::CellRuns;
-use crate::gate::concern::{Concern, GateReport};
+use crate::gate::concern::{GateIssue, GateReport};
 use crate::gate::metric::{Conditions, Metric};
-use crate::gate::noise::{self, Change, SeedLimits};
+use crate::gate::noise::{self, MetricChange, SeedLimits};
 use crate::gate::rates::RateTest;
 use crate::{CheckerVerdict, Finding, JobResult, Summary};
 use ordalia_store::metrics::Proportion;
@@ -43,7 +43,7 @@ pub fn compare(
             baseline.machine
         ));
     }
-    report.concerns.extend(summary.gaps.iter().cloned().map(Concern::Gap));
+    report.concerns.extend(summary.gaps.iter().cloned().map(GateIssue::Gap));
     report.concerns.sort_by_key(|concern| std::cmp::Reverse(concern.verdict()));
     report
 }
@@ -64,7 +64,7 @@ impl<'a> Comparison<'a> {
         let ran = self.ran;
         let cell = self.cell();
         if ran.runs.is_empty() {
-            return self.report.concerns.push(Concern::NotRun { cell });
+            return self.report.concerns.push(GateIssue::NotRun { cell });
         }
         self.report.cells.push(cell.clone());
         let wall_ms = ran.runs.values().flatten().map(|run| run.wall_ms).fold(0, u64::saturating_add);
@@ -77,7 +77,8 @@ impl<'a> Comparison<'a> {
 
         // A run that ends at a violation has bad metrics, and leaves other checkers undecided.
         self.compare_violations();
-        let has_failed = |concern: &Concern| concern.cell() == cell && concern.verdict() == Verdict::Invalid;
+        let has_failed =
+            |concern: &GateIssue| concern.cell() == cell && concern.verdict() == Verdict::Invalid;
         if self.report.concerns.iter().any(has_failed) {
             return self.report.reruns.retain(|(name, _)| *name != cell);
         }
@@ -105,12 +106,12 @@ impl<'a> Comparison<'a> {
         &mut self,
         what: &str,
         runs: impl IntoIterator<Item = (u64, Vec<&'a JobResult>)>,
-        change: impl Fn(u64, &JobResult) -> Option<Concern>,
+        change: impl Fn(u64, &JobResult) -> Option<GateIssue>,
     ) {
         let mut cleared = Vec::new();
         let mut unconfirmed = Vec::new();
         for (seed, runs) in runs {
-            let concerns: Vec<Concern> = runs.iter().filter_map(|run| change(seed, run)).collect();
+            let concerns: Vec<GateIssue> = runs.iter().filter_map(|run| change(seed, run)).collect();
             let is_cleared = concerns.len() < runs.len();
             let Some(concern) = concerns.into_iter().next() else { continue };
             if is_cleared {
@@ -131,14 +132,14 @@ impl<'a> Comparison<'a> {
         }
         self.report.reruns.extend(unconfirmed.iter().map(|(seed, _)| (cell.clone(), *seed)));
         if let Some((_, concern)) = unconfirmed.into_iter().next() {
-            self.report.concerns.push(Concern::Unconfirmed(Box::new(concern)));
+            self.report.concerns.push(GateIssue::Unconfirmed(Box::new(concern)));
         }
     }
 
     /// The concern about a finding that the baseline does not accept.
-    pub fn new_finding(ran: &CellRuns<'_>, finding: Finding, kind: Option<String>) -> Concern {
+    pub fn new_finding(ran: &CellRuns<'_>, finding: Finding, kind: Option<String>) -> GateIssue {
         let cell = ran.name().to_owned();
-        Concern::NewFinding {
+        GateIssue::NewFinding {
             cell,
             target: ran.cell.cell.plan.target.clone(),
             finding,
@@ -153,7 +154,7 @@ impl<'a> Comparison<'a> {
         let cell = self.cell();
         let seeds = Proportion::new(ran.runs.len() as u64, ran.cell.cell.plan.seeds.len());
         if seeds.complement().count() > 0 {
-            return self.report.concerns.push(Concern::TooFewRuns { cell, seeds });
+            return self.report.concerns.push(GateIssue::TooFewRuns { cell, seeds });
         }
         let Some(coverage) = ran.coverage() else { return };
         self.report.notes.extend(coverage.describe_thin().map(|thin| format!("{cell} has {thin}")));
@@ -170,7 +171,7 @@ impl<'a> Comparison<'a> {
                 self.report.reruns.insert((cell.clone(), *seed));
             }
         }
-        self.report.concerns.push(Concern::NotCovered { cell, unmet: coverage.unmet });
+        self.report.concerns.push(GateIssue::NotCovered { cell, unmet: coverage.unmet });
     }
 
     /// Reports a seed that no run could decide, and any run whose unknown verdict may hide a violation.
@@ -229,7 +230,7 @@ impl<'a> Comparison<'a> {
             // A busy machine can make a system arbitrarily slow, but only an overloaded one makes it lose many more requests.
             let may_be_load =
                 noise::is_overloaded(baseline, seed, run) || (is_busier && metric != Metric::Answered);
-            Some(Concern::Worse {
+            Some(GateIssue::Worse {
                 cell: cell.clone(),
                 metric,
                 seed: Some(seed),
@@ -245,10 +246,10 @@ impl<'a> Comparison<'a> {
         let Some(before) = self.baseline.metrics.get(&metric) else { return };
         let cell = self.cell();
         match noise::simulated(metric, before, &self.ran.decided().metric(metric)) {
-            Change::Noise => self.report.compared += 1,
-            Change::Worse(worsening) => {
+            MetricChange::Noise => self.report.compared += 1,
+            MetricChange::Worse(worsening) => {
                 self.report.compared += 1;
-                self.report.concerns.push(Concern::Worse {
+                self.report.concerns.push(GateIssue::Worse {
                     cell,
                     metric,
                     seed: None,
@@ -257,7 +258,7 @@ impl<'a> Comparison<'a> {
                     repeat: None,
                 });
             }
-            Change::Unknown(why) => {
+            MetricChange::Unknown(why) => {
                 let note = format!("not all metrics of {cell} were compared: {why}");
                 if !self.report.notes.contains(&note) {
                     self.report.notes.push(note);

@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use ordalia_history::verdict::Verdict;
 
 use crate::gate::metric::Metric;
-use crate::gate::noise::Worsening;
-use crate::shard::Gap;
+use crate::gate::noise::MetricRegression;
+use crate::shard::MissingResults;
 use crate::{Finding, JobId, link_to_run};
 use ordalia_store::metrics::Proportion;
 
 /// A reason not to merge a change.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Concern {
+pub enum GateIssue {
     /// A new violation, a new kind of a known one, or an unknown verdict.
     NewFinding {
         /// The name of the cell.
@@ -57,7 +57,7 @@ pub enum Concern {
         /// The seed that regressed. Absent in virtual time, where the median across all seeds is used.
         seed: Option<u64>,
         /// The values before and now.
-        worsening: Worsening,
+        worsening: MetricRegression,
         /// Whether the regression could be caused by machine load rather than by the system under test.
         may_be_load: bool,
         /// The command that reproduces the run of that seed.
@@ -75,7 +75,7 @@ pub enum Concern {
         runs: u64,
     },
     /// A seed's result changed, but the budget ran out before reruns could confirm the change.
-    Unconfirmed(Box<Concern>),
+    Unconfirmed(Box<GateIssue>),
     /// No run of a cell was completed: the time limit was too short, or the campaign was interrupted.
     NotRun {
         /// The name of the cell.
@@ -96,10 +96,10 @@ pub enum Concern {
         unmet: Vec<String>,
     },
     /// A shard is missing or damaged.
-    Gap(Gap),
+    Gap(MissingResults),
 }
 
-impl Concern {
+impl GateIssue {
     /// Returns the verdict that this concern implies. A missing finding or a cell that was not run yields
     /// unknown, because the checks may not have been able to find anything.
     pub fn verdict(&self) -> Verdict {
@@ -140,7 +140,7 @@ impl Concern {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct GateReport {
     /// The concerns, the worst first.
-    pub concerns: Vec<Concern>,
+    pub concerns: Vec<GateIssue>,
     /// The seeds that must be run again before the comparison is final, with their cells.
     pub reruns: BTreeSet<JobId>,
     /// One line per finding that occurred about as often as the baseline allows.
@@ -163,12 +163,12 @@ pub struct GateReport {
 
 impl GateReport {
     /// The link to the report of a finding, if its run is stored.
-    pub(crate) fn link(&self, concern: &Concern) -> Option<String> {
+    pub(crate) fn link(&self, concern: &GateIssue) -> Option<String> {
         let finding = match concern {
-            Concern::NewFinding { finding, .. }
-            | Concern::MoreFrequent { finding, .. }
-            | Concern::Spread { finding, .. } => finding,
-            Concern::Unconfirmed(concern) => return self.link(concern),
+            GateIssue::NewFinding { finding, .. }
+            | GateIssue::MoreFrequent { finding, .. }
+            | GateIssue::Spread { finding, .. } => finding,
+            GateIssue::Unconfirmed(concern) => return self.link(concern),
             _ => return None,
         };
         let path = link_to_run(finding.first.directory.as_ref()?, Some(&finding.checker));
@@ -185,6 +185,6 @@ impl GateReport {
 
     /// Returns the verdict of the worst concern.
     pub fn verdict(&self) -> Verdict {
-        self.concerns.iter().map(Concern::verdict).max().unwrap_or_default()
+        self.concerns.iter().map(GateIssue::verdict).max().unwrap_or_default()
     }
 }

@@ -5,7 +5,7 @@ use ordalia_history::verdict::Verdict;
 use crate::gate::baseline::KnownFinding;
 use crate::gate::cell_runs::CellRuns;
 use crate::gate::compare::Comparison;
-use crate::gate::concern::Concern;
+use crate::gate::concern::GateIssue;
 use crate::gate::rates::RateChange;
 use crate::{Finding, JobResult};
 use ordalia_store::metrics::Proportion;
@@ -73,7 +73,7 @@ impl Comparison<'_> {
                 return None;
             }
             let finding = ran.of_seed(seed).finding(&known.checker, Verdict::Invalid, None)?;
-            Some(Concern::Spread { cell: ran.name().to_owned(), finding })
+            Some(GateIssue::Spread { cell: ran.name().to_owned(), finding })
         });
     }
 
@@ -90,7 +90,7 @@ impl Comparison<'_> {
                 known.checker, rise.before, rise.now
             ));
         }
-        self.report.concerns.push(Concern::MoreFrequent {
+        self.report.concerns.push(GateIssue::MoreFrequent {
             cell,
             finding: rise.finding,
             kind: rise.kind,
@@ -112,7 +112,7 @@ impl Comparison<'_> {
         if has_reliable_seed || self.test.has_vanished(before, runs) {
             self.request_rounds(&sample);
             let KnownFinding { checker, reason, .. } = known.clone();
-            self.report.concerns.push(Concern::MissingFinding { cell, checker, reason, runs });
+            self.report.concerns.push(GateIssue::MissingFinding { cell, checker, reason, runs });
         } else {
             self.report.notes.push(format!(
                 "the {} finding in {cell} occurred in {before} runs before and in none of {runs} now, \

@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 
 use ordalia_history::verdict::Verdict;
-use ordalia_judge::{Coverage, Entry, Need, Requirement};
+use ordalia_judge::{Coverage, CoverageEntry, Requirement, RequirementScope};
 
 use crate::gate::baseline::{Baseline, VERSION};
-use crate::gate::concern::Concern;
+use crate::gate::concern::GateIssue;
 use crate::{
-    Cell, CheckerVerdict, Ended, Finding, First, Job, JobResult, Plan, PlanRecord, Run, Summary, Worked,
+    CampaignOutcome, CampaignStopReason, Cell, CheckerVerdict, Finding, FirstOccurrence, Job, JobResult,
+    Plan, PlanRecord, Run, Summary,
 };
 use ordalia_store::metrics::Metrics;
 use ordalia_store::plan::{Mode, TestPlan};
@@ -43,8 +44,11 @@ pub fn baseline() -> Baseline {
 
 /// The coverage of a run that must see ten responses, and has seen so many.
 pub fn coverage(observed: u64) -> Coverage {
-    let responses =
-        Entry { observed, needed: 10, ..Entry::new(Requirement::Responses("cas".to_owned()), Need::Run) };
+    let responses = CoverageEntry {
+        observed,
+        needed: 10,
+        ..CoverageEntry::new(Requirement::Responses("cas".to_owned()), RequirementScope::Run)
+    };
     Coverage { is_thin: !responses.is_met(), requirements: vec![responses], ..Coverage::default() }
 }
 
@@ -85,15 +89,15 @@ pub fn summary(cells: Vec<Cell>, runs: Vec<Run>) -> Summary {
     let job = |run: &Run| plan.cells.iter().position(|cell| cell.name == run.cell);
     let done =
         runs.into_iter().filter_map(|run| Some((Job { cell: job(&run)?, seed: run.seed }, run.result)));
-    Summary::new(&plan, &record, &Worked { done: done.collect(), ended: Ended::All })
+    Summary::new(&plan, &record, &CampaignOutcome { done: done.collect(), ended: CampaignStopReason::All })
 }
 
 /// A new violation with seed 7, in one of 3 runs.
-pub fn new_violation(cell: &str, checker: &str, why: &str) -> Concern {
+pub fn new_violation(cell: &str, checker: &str, why: &str) -> GateIssue {
     let repeat = "ordalia sim raft-kv --seed 7".to_owned();
-    let first = First { seed: 7, why: why.to_owned(), diagnosis: None, repeat, directory: None };
+    let first = FirstOccurrence { seed: 7, why: why.to_owned(), diagnosis: None, repeat, directory: None };
     let checker = checker.to_owned();
     let verdict = Verdict::Invalid;
     let finding = Finding { checker, verdict, seeds: vec![7], count: 1, first };
-    Concern::NewFinding { cell: cell.to_owned(), target: "kv".to_owned(), finding, kind: None, runs: 3 }
+    GateIssue::NewFinding { cell: cell.to_owned(), target: "kv".to_owned(), finding, kind: None, runs: 3 }
 }

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use ordalia_history::verdict::Verdict;
 
-use crate::gate::concern::{Concern, GateReport};
+use crate::gate::concern::{GateIssue, GateReport};
 use crate::gate::words::Words;
 use crate::junit::TestCase;
 
 /// Returns a test case for each cell: passed, or failed with all of its concerns. A cell without a run is skipped.
 pub fn test_cases(report: &GateReport) -> Vec<TestCase> {
-    let mut cells: BTreeMap<&str, Vec<&Concern>> = BTreeMap::new();
+    let mut cells: BTreeMap<&str, Vec<&GateIssue>> = BTreeMap::new();
     for cell in &report.cells {
         cells.insert(cell, Vec::new());
     }
@@ -21,7 +21,7 @@ pub fn test_cases(report: &GateReport) -> Vec<TestCase> {
     let mut cases = Vec::new();
     for (cell, concerns) in cells {
         let mut case = TestCase::new(cell, report.seconds(Some(cell)));
-        let is_not_run = |concern: &&Concern| matches!(concern, Concern::NotRun { .. });
+        let is_not_run = |concern: &&GateIssue| matches!(concern, GateIssue::NotRun { .. });
         case.is_skipped = !concerns.is_empty() && concerns.iter().all(is_not_run);
         for concern in concerns {
             let words = Words::new(concern);
@@ -48,7 +48,7 @@ mod tests {
     fn each_cell_is_a_case() {
         let mut found = GateReport { cells: vec!["bad".into(), "good".into()], ..GateReport::default() };
         found.concerns.push(new_violation("bad", "linearizable", "stale"));
-        found.concerns.push(Concern::NotRun { cell: "late".into() });
+        found.concerns.push(GateIssue::NotRun { cell: "late".into() });
         let cases = test_cases(&found);
         let outcomes = Vec::from_iter(cases.iter().map(|case| (case.verdict, case.is_skipped)));
         assert_eq!(outcomes, [(Verdict::Invalid, false), (Verdict::Valid, false), (Verdict::Unknown, true)]);

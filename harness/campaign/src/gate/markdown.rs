@@ -5,7 +5,7 @@ use std::fmt::Write;
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::{count, many};
 
-use crate::gate::concern::{Concern, GateReport};
+use crate::gate::concern::{GateIssue, GateReport};
 use crate::gate::words::{Words, short};
 
 /// The number of concerns with details.
@@ -28,7 +28,7 @@ pub fn markdown(report: &GateReport) -> String {
         section(&mut text, group[0]);
         text.extend(link(group[0]).map(|link| link + "\n\n"));
         for other in group[1..].iter().take(MAX_DETAILED) {
-            let Concern::NewFinding { cell, finding, runs, .. } = other else { continue };
+            let GateIssue::NewFinding { cell, finding, runs, .. } = other else { continue };
             let rate = format!("{} of {}", finding.count, many(*runs, "run"));
             let _ =
                 writeln!(text, "Also in `{}`, in {rate}. {}\n", plain(cell), link(other).unwrap_or_default());
@@ -73,13 +73,13 @@ pub fn markdown(report: &GateReport) -> String {
 }
 
 /// The concerns. Findings of one kind in several cells of one target are together.
-fn groups(report: &GateReport) -> Vec<Vec<&Concern>> {
-    let kind = |concern: &Concern| {
-        let Concern::NewFinding { target, finding, .. } = concern else { return None };
+fn groups(report: &GateReport) -> Vec<Vec<&GateIssue>> {
+    let kind = |concern: &GateIssue| {
+        let GateIssue::NewFinding { target, finding, .. } = concern else { return None };
         let kind = finding.first.diagnosis.as_ref().map(|found| found.kind.clone());
         Some((target.clone(), finding.checker.clone(), finding.verdict, kind))
     };
-    let mut groups: Vec<Vec<&Concern>> = Vec::new();
+    let mut groups: Vec<Vec<&GateIssue>> = Vec::new();
     for concern in &report.concerns {
         match groups.iter_mut().find(|group| kind(concern).is_some() && kind(group[0]) == kind(concern)) {
             Some(group) => group.push(concern),
@@ -100,7 +100,7 @@ pub(crate) fn headline(report: &GateReport) -> String {
 }
 
 /// Adds one concern: what failed, where, and how to reproduce it.
-fn section(text: &mut String, concern: &Concern) {
+fn section(text: &mut String, concern: &GateIssue) {
     let words = Words::new(concern);
     let _ = writeln!(text, "**{}** in `{}`", plain(&words.title), plain(concern.cell()));
     let _ = writeln!(text, "\n> {}\n", plain(&short(&words.why, MAX_REASON)));
@@ -110,9 +110,9 @@ fn section(text: &mut String, concern: &Concern) {
 }
 
 fn worse(report: &GateReport) -> usize {
-    let is_worse = |concern: &&Concern| match concern {
-        Concern::Unconfirmed(inner) => matches!(**inner, Concern::Worse { .. }),
-        _ => matches!(concern, Concern::Worse { .. }),
+    let is_worse = |concern: &&GateIssue| match concern {
+        GateIssue::Unconfirmed(inner) => matches!(**inner, GateIssue::Worse { .. }),
+        _ => matches!(concern, GateIssue::Worse { .. }),
     };
     report.concerns.iter().filter(is_worse).count()
 }

@@ -36,5 +36,5 @@ mod words;
 pub use baseline::{Baseline, BaselineError, CellBaseline, KnownFinding, VERSION};
 pub use cell_runs::CellRuns;
 pub use compare::{CONFIRMATIONS, compare};
-pub use concern::{Concern, GateReport};
+pub use concern::{GateIssue, GateReport};
 pub use metric::Metric;

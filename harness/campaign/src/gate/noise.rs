@@ -33,11 +33,11 @@ const RESAMPLES: usize = 10_000;
 const FEWEST_SIMULATED: usize = 8;
 
 /// A metric's values for each seed, in repetition order.
-pub type BySeed = BTreeMap<u64, Vec<f64>>;
+pub type ValuesBySeed = BTreeMap<u64, Vec<f64>>;
 
 /// A metric regression that exceeds the noise.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Worsening {
+pub struct MetricRegression {
     /// The value in the baseline: the worst of a native seed, or the median over simulated seeds.
     pub before: f64,
     /// The value of the current run, or the median over simulated seeds.
@@ -48,11 +48,11 @@ pub struct Worsening {
 
 /// The result of a comparison.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Change {
+pub enum MetricChange {
     /// The metric is not worse, or only within the noise.
     Noise,
     /// The metric is worse by more than the noise.
-    Worse(Worsening),
+    Worse(MetricRegression),
     /// The values cannot be compared, for this reason.
     Unknown(&'static str),
 }
@@ -82,10 +82,10 @@ impl SeedLimits {
     }
 
     /// Returns the worsening, if this value of a seed is beyond its limit.
-    pub fn exceeded(&self, seed: u64, now: f64, conditions: Conditions) -> Option<Worsening> {
+    pub fn exceeded(&self, seed: u64, now: f64, conditions: Conditions) -> Option<MetricRegression> {
         let before = *self.worst.get(&seed)?;
         let allowed = self.noise.max(self.metric.min_change(before, conditions));
-        (self.metric.worsening(before, now) > allowed).then_some(Worsening { before, now, allowed })
+        (self.metric.worsening(before, now) > allowed).then_some(MetricRegression { before, now, allowed })
     }
 }
 
@@ -108,15 +108,16 @@ fn is_delayed(baseline: &CellBaseline, seed: u64, run: &JobResult, conditions: C
 }
 
 /// Compares a metric from simulated runs with the baseline. The result is deterministic.
-pub fn simulated(metric: Metric, baseline: &BySeed, now: &BySeed) -> Change {
-    let firsts = |by_seed: &BySeed| by_seed.values().filter_map(|values| values.first().copied()).collect();
+pub fn simulated(metric: Metric, baseline: &ValuesBySeed, now: &ValuesBySeed) -> MetricChange {
+    let firsts =
+        |by_seed: &ValuesBySeed| by_seed.values().filter_map(|values| values.first().copied()).collect();
     let befores: Vec<f64> = firsts(baseline);
     let nows: Vec<f64> = firsts(now);
     if befores.len().min(nows.len()) < FEWEST_SIMULATED {
-        return Change::Unknown("simulated runs need at least 8 seeds on both sides");
+        return MetricChange::Unknown("simulated runs need at least 8 seeds on both sides");
     }
     let (Some(before), Some(after)) = (median(&befores), median(&nows)) else {
-        return Change::Unknown("no seed has a value");
+        return MetricChange::Unknown("no seed has a value");
     };
     let mut rng = ChaCha8Rng::seed_from_u64(befores.len() as u64);
     let sorted_befores = sorted(&befores);
@@ -134,7 +135,11 @@ pub fn simulated(metric: Metric, baseline: &BySeed, now: &BySeed) -> Change {
     let certain = resampled.get(resampled.len() / ONE_IN).copied().unwrap_or(0.0);
     // The smallest likely difference is certain. The rest of the observed difference is noise.
     let allowed = (worse_by - certain).max(metric.min_change(before, Conditions::Same));
-    if worse_by > allowed { Change::Worse(Worsening { before, now: after, allowed }) } else { Change::Noise }
+    if worse_by > allowed {
+        MetricChange::Worse(MetricRegression { before, now: after, allowed })
+    } else {
+        MetricChange::Noise
+    }
 }
 
 fn sorted(values: &[f64]) -> Vec<f64> {

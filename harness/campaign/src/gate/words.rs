@@ -3,10 +3,10 @@
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::{many, shorten};
 
-use crate::gate::concern::Concern;
+use crate::gate::concern::GateIssue;
 use crate::gate::metric::Metric;
-use crate::gate::noise::Worsening;
-use crate::{Finding, First};
+use crate::gate::noise::MetricRegression;
+use crate::{Finding, FirstOccurrence};
 
 /// The text of a concern.
 pub(crate) struct Words {
@@ -19,25 +19,25 @@ pub(crate) struct Words {
 }
 
 impl Words {
-    pub(crate) fn new(concern: &Concern) -> Self {
+    pub(crate) fn new(concern: &GateIssue) -> Self {
         match concern {
-            Concern::NewFinding { finding, kind, runs, .. } => {
+            GateIssue::NewFinding { finding, kind, runs, .. } => {
                 Self::new_finding(finding, kind.as_deref(), *runs)
             }
-            Concern::MoreFrequent { finding, kind, before, now, is_significant, .. } => {
+            GateIssue::MoreFrequent { finding, kind, before, now, is_significant, .. } => {
                 let rates = format!("it occurred in {before} runs before and in {now} now");
                 Self::more_frequent(finding, kind.as_deref(), &rates, *is_significant)
             }
-            Concern::Spread { finding, .. } => Self::spread(finding),
-            Concern::Unconfirmed(concern) => Self::new(concern).unconfirmed(),
-            Concern::Worse { metric, seed, worsening, may_be_load, repeat, .. } => {
+            GateIssue::Spread { finding, .. } => Self::spread(finding),
+            GateIssue::Unconfirmed(concern) => Self::new(concern).unconfirmed(),
+            GateIssue::Worse { metric, seed, worsening, may_be_load, repeat, .. } => {
                 Self { repeat: repeat.clone(), ..Self::worse(*metric, *seed, *worsening, *may_be_load) }
             }
-            Concern::NotCovered { unmet, .. } => Self::plain("a requirement is unmet", unmet.join(". ")),
-            Concern::TooFewRuns { seeds, .. } => {
+            GateIssue::NotCovered { unmet, .. } => Self::plain("a requirement is unmet", unmet.join(". ")),
+            GateIssue::TooFewRuns { seeds, .. } => {
                 Self::plain("too few runs", format!("only {seeds} seeds were run; allow a larger --budget"))
             }
-            Concern::MissingFinding { checker, reason, runs, .. } => {
+            GateIssue::MissingFinding { checker, reason, runs, .. } => {
                 let why = format!(
                     "{checker} has a known finding here ({reason}), but did not find it in {}. If the \
                      defect was fixed, run with --update. Otherwise, the check no longer works",
@@ -45,8 +45,8 @@ impl Words {
                 );
                 Self::plain("a known finding is missing", why)
             }
-            Concern::Gap(gap) => Self::plain("results are missing", gap.to_string()),
-            Concern::NotRun { .. } => Self::plain("not run", "no run was completed within the budget"),
+            GateIssue::Gap(gap) => Self::plain("results are missing", gap.to_string()),
+            GateIssue::NotRun { .. } => Self::plain("not run", "no run was completed within the budget"),
         }
     }
 
@@ -66,7 +66,7 @@ impl Words {
             Some(kind) => format!("{} {what} (new finding kind: {kind})", finding.checker),
             None => format!("{} {what}{label}", finding.checker),
         };
-        let First { seed, why, repeat, .. } = &finding.first;
+        let FirstOccurrence { seed, why, repeat, .. } = &finding.first;
         let why = format!("{why} (seed {seed}, {} of {}{fault})", finding.count, many(runs, "run"));
         Self { title, why, repeat: Some(repeat.clone()) }
     }
@@ -90,7 +90,7 @@ impl Words {
     }
 
     fn spread(finding: &Finding) -> Self {
-        let First { seed, why, repeat, .. } = &finding.first;
+        let FirstOccurrence { seed, why, repeat, .. } = &finding.first;
         Self {
             title: format!("the known {} finding has spread to another seed", finding.checker),
             why: format!(
@@ -107,7 +107,7 @@ impl Words {
         Self { title: format!("unconfirmed: {}", self.title), why: format!("{remedy}: {}", self.why), ..self }
     }
 
-    fn worse(metric: Metric, seed: Option<u64>, worsening: Worsening, may_be_load: bool) -> Self {
+    fn worse(metric: Metric, seed: Option<u64>, worsening: MetricRegression, may_be_load: bool) -> Self {
         let scope = seed.map_or(String::new(), |seed| format!("in each run of seed {seed}: "));
         let why = format!(
             "{scope}{} before, {} now: worse by {}; the limit is {}",

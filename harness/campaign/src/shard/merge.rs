@@ -37,7 +37,7 @@ pub trait TestResult: Serialize + DeserializeOwned {
 /// A reason why merged results are incomplete, which makes the verdict unknown at best.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Gap {
+pub enum MissingResults {
     /// No attempt at these shards has finished.
     Missing {
         /// The numbers of the shards, in ascending order.
@@ -54,7 +54,7 @@ pub enum Gap {
     },
 }
 
-impl fmt::Display for Gap {
+impl fmt::Display for MissingResults {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Missing { shards, of } => {
@@ -76,7 +76,7 @@ pub struct Attempt<X> {
 }
 
 /// The results of all shards.
-pub struct Merged<X, T> {
+pub struct MergedResults<X, T> {
     /// All intact attempts, including those that were interrupted or repeated.
     pub attempts: Vec<Attempt<X>>,
     /// One result per test, sorted by ID and paired with the index of its attempt.
@@ -86,7 +86,7 @@ pub struct Merged<X, T> {
     /// The number of attempts that were dropped because they belong to an earlier submission.
     pub outdated: usize,
     /// Why the results are incomplete. Empty if every shard has finished and every file is intact.
-    pub gaps: Vec<Gap>,
+    pub gaps: Vec<MissingResults>,
 }
 
 /// Directories of shards that all have the same settings.
@@ -167,21 +167,26 @@ impl Shards {
     ///
     /// # Errors
     /// Fails if a directory cannot be listed, or if a result was produced with different settings. A missing,
-    /// unreadable or corrupt result is reported as a [`Gap`] rather than an error, because the other results
+    /// unreadable or corrupt result is reported as a [`MissingResults`] rather than an error, because the other results
     /// may still prove a violation.
     pub fn merge<X: DeserializeOwned, T: TestResult>(
         &self,
         belongs: impl Fn(Shard, &T) -> bool,
-    ) -> Result<Merged<X, T>, ShardError> {
-        let mut merged =
-            Merged { attempts: Vec::new(), tests: Vec::new(), repeated: 0, outdated: 0, gaps: Vec::new() };
+    ) -> Result<MergedResults<X, T>, ShardError> {
+        let mut merged = MergedResults {
+            attempts: Vec::new(),
+            tests: Vec::new(),
+            repeated: 0,
+            outdated: 0,
+            gaps: Vec::new(),
+        };
         let mut results = Vec::new();
         for set in &self.sets {
             for name in set.results()? {
                 let address = set.address_of(&name);
                 match self.read(set, &name, &belongs) {
                     Ok((header, tests)) => results.push((Attempt { set: set.clone(), header }, tests)),
-                    Err(Unusable::Damaged(why)) => merged.gaps.push(Gap::Damaged { address, why }),
+                    Err(Unusable::Damaged(why)) => merged.gaps.push(MissingResults::Damaged { address, why }),
                     Err(Unusable::Foreign(build, shards)) => {
                         return Err(self.mixed(address, &build, shards, None));
                     }
@@ -277,7 +282,7 @@ fn common_settings(set: &ShardSet, content: &[u8]) -> Result<Settings<IgnoredAny
     }
 }
 
-impl<X, T: TestResult> Merged<X, T> {
+impl<X, T: TestResult> MergedResults<X, T> {
     fn add(&mut self, attempt: Attempt<X>, tests: Vec<T>) {
         let position = self.attempts.len();
         self.tests.extend(tests.into_iter().map(|test| (position, test)));
@@ -304,7 +309,7 @@ impl<X, T: TestResult> Merged<X, T> {
             headers.filter(|header| !header.interrupted).map(|header| header.shard.number()).collect();
         let shards: Vec<u32> = (1..=of).filter(|number| !finished.contains(number)).collect();
         if !shards.is_empty() {
-            self.gaps.insert(0, Gap::Missing { shards, of });
+            self.gaps.insert(0, MissingResults::Missing { shards, of });
         }
     }
 }

@@ -26,7 +26,7 @@ mod tests;
 
 pub use error::ShardError;
 pub use file::{Header, RunFiles, checksum};
-pub use merge::{Attempt, Gap, Merged, Shards, TestResult};
+pub use merge::{Attempt, MergedResults, MissingResults, Shards, TestResult};
 pub use number::{Shard, ranges};
 pub use set::{FORMAT, SETTINGS, SHARDS, Settings, ShardSet};
 pub use storage::{DirectoryStorage, Storage};

@@ -78,7 +78,7 @@ impl Fixture {
         self.set.put_result(&header, &[test]).unwrap();
     }
 
-    fn merge(&self) -> Result<Merged<(), Seed>, ShardError> {
+    fn merge(&self) -> Result<MergedResults<(), Seed>, ShardError> {
         let storage: Arc<dyn Storage> = Arc::new(DirectoryStorage::new(self.directory.path()));
         Shards::open(ShardSet::find(&storage)?, "here")?.merge(|shard, test: &Seed| shard.has(test.0))
     }
@@ -104,7 +104,7 @@ fn a_shard_of_an_earlier_submission_does_not_replace_a_missing_one() {
     fixture.put_real("1/2", 1, Seed(0, Valid));
     fixture.put_real("2/2", 1, Seed(1, Valid));
     fixture.put_real("1/2", 9, Seed(0, Valid));
-    assert_eq!(fixture.merge().unwrap().gaps, [Gap::Missing { shards: vec![2], of: 2 }]);
+    assert_eq!(fixture.merge().unwrap().gaps, [MissingResults::Missing { shards: vec![2], of: 2 }]);
 }
 
 #[test]
@@ -138,7 +138,7 @@ fn neither_a_copy_nor_an_interrupted_attempt_replaces_a_shard() {
     assert_eq!(Vec::from_iter(fixture.set.finished().unwrap()), [1]);
     fs::copy(&first, first.replace("1-of-2", "2-of-2")).unwrap();
     let merged = fixture.merge().unwrap();
-    assert_eq!(merged.gaps, [Gap::Missing { shards: vec![2], of: 2 }]);
+    assert_eq!(merged.gaps, [MissingResults::Missing { shards: vec![2], of: 2 }]);
     assert_eq!(merged.tests[1].1, Seed(1, Invalid));
 }
 
@@ -157,7 +157,7 @@ fn every_truncation_and_every_changed_byte_is_a_gap() {
             fs::write(&path, content).unwrap();
             let gaps = fixture.merge().unwrap().gaps;
             assert!(
-                matches!(&gaps[..], [Gap::Damaged { address, .. }] if *address == path),
+                matches!(&gaps[..], [MissingResults::Damaged { address, .. }] if *address == path),
                 "{at}: {gaps:?}"
             );
         }

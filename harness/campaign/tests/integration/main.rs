@@ -9,14 +9,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use ordalia_campaign::{
-    CampaignDirectory, Cell, CheckerVerdict, Detection, Ended, Expectation, FailFast, Job, JobExecutor,
-    JobOutcome, JobResult, Limits, Plan, PlanRecord, Stored, Summary, Watcher, Work, Worked, open_journal,
+    CampaignDirectory, CampaignObserver, CampaignOutcome, CampaignRunner, CampaignStopReason, Cell,
+    CheckerVerdict, Expectation, FailFast, FirstDetection, Job, JobExecutor, JobOutcome, JobResult, Limits,
+    Plan, PlanRecord, StoredCampaign, Summary, open_journal,
 };
 use ordalia_history::verdict::Verdict;
-use ordalia_judge::{Coverage, Entry, Need, Requirement};
+use ordalia_judge::{Coverage, CoverageEntry, Requirement, RequirementScope};
 use ordalia_node::BoxError;
 use ordalia_store::plan::{Mode, TestPlan};
-use ordalia_store::record::{ConfinedPath, Fingerprint, Stale};
+use ordalia_store::record::{ConfinedPath, Fingerprint, StaleReason};
 
 fn cell(name: &str, mode: Mode, seeds: std::ops::Range<u64>) -> Cell {
     let plan = TestPlan { mode, target: "t".to_owned(), seeds: seeds.into(), ..TestPlan::default() };
@@ -66,8 +67,10 @@ impl JobExecutor for Fake {
         let mut result = JobResult::failed("why".to_owned(), None, self.repeat(cell, job), 1);
         result.verdict = Verdict::Valid;
         result.not_valid.clear();
-        let claim =
-            Entry { observed: 1, ..Entry::new(Requirement::Claim("linearizable".to_owned()), Need::Run) };
+        let claim = CoverageEntry {
+            observed: 1,
+            ..CoverageEntry::new(Requirement::Claim("linearizable".to_owned()), RequirementScope::Run)
+        };
         result.coverage = Some(Coverage { requirements: vec![claim], ..Coverage::default() });
         if self.invalid == Some((job.cell, job.seed)) {
             result.verdict = Verdict::Invalid;
@@ -88,7 +91,7 @@ impl JobExecutor for Fake {
     }
 }
 
-impl Watcher for Fake {
+impl CampaignObserver for Fake {
     fn begun(&self, _: &Cell, _: Job) {}
     fn done(&self, _: &Cell, _: Job, _: &JobResult) {}
     fn interrupted(&self, _: &Cell, _: Job) {}
@@ -98,10 +101,10 @@ fn limits(jobs: usize, fail_fast: FailFast) -> Limits {
     Limits { jobs, real_jobs: 1, fail_fast, deadline: None, reserve: Duration::ZERO }
 }
 
-fn run_campaign(fake: &Fake, plan: &Plan, journal: &Path, limits: Limits) -> Worked {
+fn run_campaign(fake: &Fake, plan: &Plan, journal: &Path, limits: Limits) -> CampaignOutcome {
     let (journal, past) = open_journal(&ConfinedPath::new(journal), &Fingerprint::default()).unwrap();
     let stop = || fake.stop.load(Ordering::Relaxed);
-    let work = Work { plan, executor: fake, watcher: fake, stop: &stop };
+    let work = CampaignRunner { plan, executor: fake, watcher: fake, stop: &stop };
     work.run(&plan.jobs_in_order(), journal, &past, limits).unwrap()
 }
 
@@ -125,7 +128,7 @@ fn each_job_runs_once_and_simulated_jobs_come_first() {
     let plan = plan();
     let journal = directory.path().join("j");
     let worked = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Never));
-    assert_eq!((worked.ended, worked.done.len()), (Ended::All, 24));
+    assert_eq!((worked.ended, worked.done.len()), (CampaignStopReason::All, 24));
     let executed = fake.executed.lock().unwrap();
     let expected = [(1, 0), (2, 0), (1, 1), (2, 1)].map(|(cell, seed)| Job { cell, seed });
     assert_eq!(executed[..4], expected);
@@ -146,7 +149,7 @@ fn a_campaign_is_resumed_without_repeating_or_losing_a_job() {
         let (_, before) = open_journal(&ConfinedPath::new(&journal), &Fingerprint::default()).unwrap();
         let fake = Fake::default();
         let worked = run_campaign(&fake, &plan, &journal, limits(2, FailFast::Never));
-        assert_eq!((worked.ended, worked.done.len()), (Ended::All, 24), "cut at {cut}");
+        assert_eq!((worked.ended, worked.done.len()), (CampaignStopReason::All, 24), "cut at {cut}");
         assert_eq!(fake.executed.lock().unwrap().len(), 24 - before.done.len(), "cut at {cut}");
         let begun = before.begun.values().flatten().cloned().collect::<Vec<_>>();
         assert_eq!(*fake.abandoned.lock().unwrap(), begun, "cut at {cut}");
@@ -162,13 +165,13 @@ fn an_interrupted_job_is_run_again() {
     let journal = directory.path().join("j");
     let fake = Fake { interrupt_at: Some(Job { cell: 2, seed: 4 }), ..Fake::default() };
     let worked = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Never));
-    assert_eq!((&worked.ended, worked.done.len()), (&Ended::Interrupted, 9));
+    assert_eq!((&worked.ended, worked.done.len()), (&CampaignStopReason::Interrupted, 9));
     let summary = Summary::new(&plan, &record(&plan, "x"), &worked);
     assert!(summary.interrupted && !summary.finished);
     assert_eq!(summary.verdict, Verdict::Unknown);
     let fake = Fake::default();
     let worked = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Never));
-    assert_eq!((worked.ended, worked.done.len()), (Ended::All, 24));
+    assert_eq!((worked.ended, worked.done.len()), (CampaignStopReason::All, 24));
     assert_eq!(fake.executed.lock().unwrap()[0], Job { cell: 2, seed: 4 });
     assert!(fake.abandoned.lock().unwrap().is_empty(), "the interrupted job was marked already");
 }
@@ -216,9 +219,10 @@ fn a_cell_ends_at_its_first_invalid_run_and_the_others_go_on() {
     for _ in 0..2 {
         let worked = run_campaign(&fake, &plan, &journal, limits(1, FailFast::Cell));
         assert_eq!((worked.done.len(), fake.executed.lock().unwrap().len()), (18, 18));
-        assert!(matches!(worked.ended, Ended::Stopped(_)), "{:?}", worked.ended);
+        assert!(matches!(worked.ended, CampaignStopReason::Stopped(_)), "{:?}", worked.ended);
         let summary = Summary::new(&plan, &record(&plan, "x"), &worked);
-        let found = Detection { seed: 3, checkers: vec!["linearizable".to_owned()], runs: 4, wall_ms: 4 };
+        let found =
+            FirstDetection { seed: 3, checkers: vec!["linearizable".to_owned()], runs: 4, wall_ms: 4 };
         assert_eq!((&summary.cells[0].detection, &summary.cells[1].detection), (&None, &Some(found)));
     }
 }
@@ -229,20 +233,20 @@ fn the_newest_unfinished_campaign_of_the_same_plan_and_system_is_found() {
     let plan = plan();
     let mine = record(&plan, "mine");
     let find = || CampaignDirectory::find(results.path(), &mine).unwrap();
-    assert_eq!(find(), Stored::Nothing);
+    assert_eq!(find(), StoredCampaign::Nothing);
     let make = |stamp: &str, record: &PlanRecord| {
         CampaignDirectory::create(results.path(), stamp, record, "text").unwrap()
     };
     let other = make("20260101T000000Z", &record(&plan, "other"));
-    assert_eq!(find(), Stored::Outdated(other, Stale::Changed(vec!["server".to_owned()])));
+    assert_eq!(find(), StoredCampaign::Outdated(other, StaleReason::Changed(vec!["server".to_owned()])));
     let first = make("20260102T000000Z", &mine);
     make("20260103T000000Z", &PlanRecord { checksum: "another".to_owned(), ..mine.clone() });
-    assert_eq!(find(), Stored::Unfinished(first));
+    assert_eq!(find(), StoredCampaign::Unfinished(first));
     let second = make("20260102T000000Z", &mine);
-    assert_eq!(find(), Stored::Unfinished(second.clone()));
-    let worked = Worked { done: BTreeMap::new(), ended: Ended::All };
+    assert_eq!(find(), StoredCampaign::Unfinished(second.clone()));
+    let worked = CampaignOutcome { done: BTreeMap::new(), ended: CampaignStopReason::All };
     second.write_summary(&Summary::new(&plan, &mine, &worked)).unwrap();
-    assert_eq!(find(), Stored::Nothing, "a finished campaign replaces the earlier ones");
+    assert_eq!(find(), StoredCampaign::Nothing, "a finished campaign replaces the earlier ones");
 }
 
 /// Runs [`plan`] with an expectation for the cell `a`, whose seed 3 is invalid.

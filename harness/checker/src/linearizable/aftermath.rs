@@ -168,7 +168,7 @@ mod tests {
 
     use super::*;
     use crate::models::Register;
-    use crate::{Budget, Checker, Linearizable, View};
+    use crate::{Budget, Checker, HistoryView, Linearizable};
 
     /// The kind of finding in a sequence of operations such as `n1 write 2`. A final `?` marks an unknown outcome, and
     /// `!` a refusal. A prefix such as `y: ` selects another key.
@@ -196,7 +196,7 @@ mod tests {
                 complete_index: end,
             });
         }
-        let seen = View { events: &[], operations: operations.as_slice().into() };
+        let seen = HistoryView { events: &[], operations: operations.as_slice().into() };
         Linearizable::new(Register::with_cas(Value::Null))
             .judge(&seen, &Budget::default())
             .findings

@@ -1,10 +1,10 @@
 //! The interface of the algorithms that decide whether the history of one key is linearizable.
 
-use super::{BudgetTracker, Limit, Model, Rounds, Task};
+use super::{BudgetTracker, Limit, Model, ObjectHistory, SearchRounds};
 
-/// The result of a linearization search. Calls are identified by their position in [`Task::calls`].
+/// The result of a linearization search. Calls are identified by their position in [`ObjectHistory::calls`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Finding<S> {
+pub enum LinearizationResult<S> {
     /// The history is linearizable.
     Linearizable {
         /// The positions of the calls, in a legal order.
@@ -19,11 +19,11 @@ pub enum Finding<S> {
         /// The largest number of completed calls that the search linearized.
         placed: usize,
         /// The event the search had reached, for searches that advance event by event.
-        at: Option<Reached>,
+        at: Option<SearchPosition>,
     },
 }
 
-impl<S> Finding<S> {
+impl<S> LinearizationResult<S> {
     /// Whether the searches have only used up the steps of their round.
     pub(super) fn is_unfinished(&self) -> bool {
         matches!(self, Self::Exhausted { limit: Limit::Steps(_), .. })
@@ -32,7 +32,7 @@ impl<S> Finding<S> {
 
 /// How far a search had progressed when its budget ran out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Reached {
+pub struct SearchPosition {
     /// The index of the next event.
     pub event: u64,
     /// The number of configurations before that event.
@@ -65,7 +65,7 @@ impl<S> Counterexample<S> {
     /// A failure with one of the legal orders before it.
     pub(super) fn after<M: Model<State = S>>(
         model: &M,
-        task: &Task<M>,
+        task: &ObjectHistory<M>,
         prefix: Vec<usize>,
         stuck: usize,
     ) -> Self
@@ -84,16 +84,21 @@ pub trait Algorithm<M: Model>: Send + Sync {
     fn name(&self) -> &'static str;
 
     /// Searches for a legal order within the budget.
-    fn search(&self, model: &M, task: &Task<M>, tracker: &BudgetTracker) -> Finding<M::State>;
+    fn search(
+        &self,
+        model: &M,
+        task: &ObjectHistory<M>,
+        tracker: &BudgetTracker,
+    ) -> LinearizationResult<M::State>;
 
     /// Searches like `search`, but also returns the name of the deciding algorithm, since
-    /// [`Auto`](super::Auto) delegates to other algorithms.
+    /// [`AutoAlgorithm`](super::AutoAlgorithm) delegates to other algorithms.
     fn decide(
         &self,
         model: &M,
-        task: &Task<M>,
+        task: &ObjectHistory<M>,
         tracker: &BudgetTracker,
-    ) -> (Finding<M::State>, &'static str) {
+    ) -> (LinearizationResult<M::State>, &'static str) {
         (self.search(model, task, tracker), self.name())
     }
 
@@ -102,10 +107,10 @@ pub trait Algorithm<M: Model>: Send + Sync {
     fn attempt(
         &self,
         model: &M,
-        task: &Task<M>,
+        task: &ObjectHistory<M>,
         tracker: &BudgetTracker,
-        rounds: &mut Rounds,
-    ) -> (Finding<M::State>, &'static str) {
+        rounds: &mut SearchRounds,
+    ) -> (LinearizationResult<M::State>, &'static str) {
         let _ = rounds;
         self.decide(model, task, tracker)
     }

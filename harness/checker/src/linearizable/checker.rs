@@ -6,22 +6,22 @@ use std::sync::{Arc, Mutex, PoisonError};
 use ordalia_history::Operations;
 use ordalia_history::verdict::details::CheckedModel;
 use ordalia_history::verdict::{
-    EvidenceFile, Examination, KeyExamination, LinearizabilityChecker, OnlineChecker, Progress, Shrunk,
-    Unsupported, Visualization, examine_with_evidence,
+    EvidenceFile, KeyAnalysis, LinearizabilityAnalysis, LinearizabilityChecker, OnlineChecker, Progress,
+    ShrunkHistory, UnsupportedOperation, Visualization, examine_with_evidence,
 };
 
-use super::algorithm::{Algorithm, Finding};
+use super::algorithm::{Algorithm, LinearizationResult};
 use super::model::Model;
 use super::online::{Online, WINDOW};
 use super::partition::{KeyTask, partition};
-use super::portfolio::Auto;
+use super::portfolio::AutoAlgorithm;
 use super::schedule::{Status, in_rounds};
 use super::searched::{Searched, SearchedKey};
 use super::tracker::BudgetTracker;
 use super::verify::verify;
 use super::{judgement, shrink, visualization};
-use crate::certificate::{Proved, Refusal};
-use crate::{Budget, Certificate, Checker, History, Inputs, Judgement, Verdict, View};
+use crate::certificate::{VerificationError, VerifiedVerdict};
+use crate::{Budget, Certificate, Checker, CheckerInputs, History, HistoryView, Judgement, Verdict};
 
 /// Checks that each key's history is linearizable.
 pub struct Linearizable<M: Model> {
@@ -30,9 +30,9 @@ pub struct Linearizable<M: Model> {
 }
 
 impl<M: Model> Linearizable<M> {
-    /// Creates a checker that uses [`Auto`], the best choice for most histories.
+    /// Creates a checker that uses [`AutoAlgorithm`], the best choice for most histories.
     pub fn new(model: M) -> Self {
-        Self::with_algorithm(model, Box::new(Auto))
+        Self::with_algorithm(model, Box::new(AutoAlgorithm))
     }
 
     /// Creates a checker that uses the given algorithm.
@@ -48,7 +48,11 @@ impl<M: Model> Linearizable<M> {
     }
 
     /// The result for each key, and the algorithm that decided it, in the order of the tasks.
-    fn decide(&self, keys: &[KeyTask<M>], tracker: &BudgetTracker) -> Vec<(Finding<M::State>, &'static str)> {
+    fn decide(
+        &self,
+        keys: &[KeyTask<M>],
+        tracker: &BudgetTracker,
+    ) -> Vec<(LinearizationResult<M::State>, &'static str)> {
         let slots: Vec<_> = keys.iter().map(|_| Mutex::new(None)).collect();
         let sizes = keys.iter().map(|key| key.task.calls.len()).collect::<Vec<_>>();
         in_rounds(&sizes, &|at, rounds| {
@@ -69,7 +73,7 @@ impl<M: Model> Linearizable<M> {
         operations: Operations<'_>,
         budget: &Budget,
         progress: &Arc<Progress>,
-    ) -> Examination {
+    ) -> LinearizabilityAnalysis {
         let model = &self.model;
         let mut judgement = Judgement::new(Verdict::Valid);
         judgement
@@ -79,7 +83,10 @@ impl<M: Model> Linearizable<M> {
             Ok(keys) => keys,
             Err(unsupported) => {
                 judgement.add(unsupported.finding());
-                return Examination { judgement: judgement.with_property(self.name()), keys: Vec::new() };
+                return LinearizabilityAnalysis {
+                    judgement: judgement.with_property(self.name()),
+                    keys: Vec::new(),
+                };
             }
         };
         progress.expect(keys.iter().map(|key| key.task.completed() as u64).sum());
@@ -93,11 +100,11 @@ impl<M: Model> Linearizable<M> {
         let failures = judgement::conclude(model.object(), operations, &searched, decided_by, &mut judgement);
         drop(searched);
         let keys = keys.iter().zip(findings).zip(deciders).zip(failures);
-        let keys = keys.map(|(((key, finding), algorithm), failure)| KeyExamination {
+        let keys = keys.map(|(((key, finding), algorithm), failure)| KeyAnalysis {
             failure,
             ..found(key, finding, algorithm)
         });
-        Examination { judgement: judgement.with_property(self.name()), keys: keys.collect() }
+        LinearizabilityAnalysis { judgement: judgement.with_property(self.name()), keys: keys.collect() }
     }
 }
 
@@ -106,11 +113,11 @@ impl<M: Model> Checker for Linearizable<M> {
         "linearizable"
     }
 
-    fn inputs(&self) -> Inputs {
-        Inputs { budget: true, ..Inputs::default() }
+    fn inputs(&self) -> CheckerInputs {
+        CheckerInputs { budget: true, ..CheckerInputs::default() }
     }
 
-    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
         self.examine_all(Operations::Listed(&seen.operations), budget, &Arc::default()).judgement
     }
 
@@ -133,35 +140,41 @@ impl<M: Model> LinearizabilityChecker for Linearizable<M> {
         operations: Operations<'_>,
         budget: &Budget,
         progress: &Arc<Progress>,
-    ) -> Examination {
+    ) -> LinearizabilityAnalysis {
         self.examine_all(operations, budget, progress)
     }
 
-    fn fits(&self, operations: Operations<'_>) -> Result<(), Unsupported> {
+    fn fits(&self, operations: Operations<'_>) -> Result<(), UnsupportedOperation> {
         partition(&self.model, operations).map(drop)
     }
 
-    fn visualize(&self, history: &History, examination: &Examination) -> Visualization {
+    fn visualize(&self, history: &History, examination: &LinearizabilityAnalysis) -> Visualization {
         match partition(&self.model, &history.operations) {
             Ok(keys) => visualization::visualize(&self.model, &keys, examination),
             Err(_) => Visualization::without_words(examination),
         }
     }
 
-    fn shrink(&self, history: &History, found: &KeyExamination, budget: &Budget) -> Option<Shrunk> {
+    fn shrink(&self, history: &History, found: &KeyAnalysis, budget: &Budget) -> Option<ShrunkHistory> {
         shrink::shrink(&self.model, &history.operations, found, budget)
     }
 
-    fn verify(&self, history: &History, certificate: &Certificate) -> Result<Proved, Refusal> {
+    fn verify(
+        &self,
+        history: &History,
+        certificate: &Certificate,
+    ) -> Result<VerifiedVerdict, VerificationError> {
         verify(&self.model, history, certificate)
     }
 }
 
 /// How many keys each algorithm decided.
-fn tally<S>(findings: &[Finding<S>], deciders: &[&'static str]) -> BTreeMap<String, u64> {
+fn tally<S>(findings: &[LinearizationResult<S>], deciders: &[&'static str]) -> BTreeMap<String, u64> {
     let mut tally = BTreeMap::new();
-    let decided =
-        findings.iter().zip(deciders).filter(|(finding, _)| !matches!(finding, Finding::Exhausted { .. }));
+    let decided = findings
+        .iter()
+        .zip(deciders)
+        .filter(|(finding, _)| !matches!(finding, LinearizationResult::Exhausted { .. }));
     for (_, name) in decided {
         *tally.entry((*name).to_owned()).or_default() += 1;
     }
@@ -169,15 +182,19 @@ fn tally<S>(findings: &[Finding<S>], deciders: &[&'static str]) -> BTreeMap<Stri
 }
 
 /// The result for one key, with calls replaced by positions of recorded operations.
-fn found<M: Model>(key: &KeyTask<M>, finding: Finding<M::State>, algorithm: &'static str) -> KeyExamination {
+fn found<M: Model>(
+    key: &KeyTask<M>,
+    finding: LinearizationResult<M::State>,
+    algorithm: &'static str,
+) -> KeyAnalysis {
     let (verdict, order, stuck) = match finding {
-        Finding::Linearizable { order } => (Verdict::Valid, order, None),
-        Finding::NotLinearizable(counterexample) => {
+        LinearizationResult::Linearizable { order } => (Verdict::Valid, order, None),
+        LinearizationResult::NotLinearizable(counterexample) => {
             (Verdict::Invalid, counterexample.prefix, Some(counterexample.stuck))
         }
-        Finding::Exhausted { .. } => (Verdict::Unknown, Vec::new(), None),
+        LinearizationResult::Exhausted { .. } => (Verdict::Unknown, Vec::new(), None),
     };
     let order = order.into_iter().map(|call| key.sources[call]).collect();
     let stuck = stuck.map(|call| key.sources[call]);
-    KeyExamination { key: key.key.clone(), verdict, algorithm, order, stuck, failure: None }
+    KeyAnalysis { key: key.key.clone(), verdict, algorithm, order, stuck, failure: None }
 }

@@ -4,7 +4,8 @@ use thiserror::Error;
 
 use super::locate::{Suspicion, locate};
 use super::{
-    Algorithm, Auto, BudgetTracker, Decision, DecisionProcedure, Finding, Frontier, Limit, Model, Task, Wgl,
+    Algorithm, AutoAlgorithm, BudgetTracker, Decision, DecisionProcedure, FrontierSearch, Limit,
+    LinearizationResult, Model, ObjectHistory, Wgl,
 };
 
 /// The algorithms available for every model, each with its name and a short description.
@@ -39,8 +40,8 @@ pub fn algorithm<M: Model + 'static>(
     name: &str,
 ) -> Result<Box<dyn Algorithm<M>>, UnknownAlgorithm> {
     match name {
-        "auto" => return Ok(Box::new(Auto)),
-        "frontier" => return Ok(Box::new(Frontier)),
+        "auto" => return Ok(Box::new(AutoAlgorithm)),
+        "frontier" => return Ok(Box::new(FrontierSearch)),
         "wgl" => return Ok(Box::new(Wgl)),
         _ => {}
     }
@@ -62,14 +63,19 @@ impl<M: Model> Algorithm<M> for Alone<M> {
         self.0.name()
     }
 
-    fn search(&self, model: &M, task: &Task<M>, tracker: &BudgetTracker) -> Finding<M::State> {
+    fn search(
+        &self,
+        model: &M,
+        task: &ObjectHistory<M>,
+        tracker: &BudgetTracker,
+    ) -> LinearizationResult<M::State> {
         match self.0.decide(model, task, tracker) {
-            Ok(Decision::Legal { order }) => Finding::Linearizable { order },
+            Ok(Decision::Legal { order }) => LinearizationResult::Linearizable { order },
             Ok(Decision::Illegal { core }) => locate(model, task, Suspicion::Core(&core), tracker),
             Ok(Decision::Abstain(why)) => {
-                Finding::Exhausted { limit: Limit::NotApplicable(why), placed: 0, at: None }
+                LinearizationResult::Exhausted { limit: Limit::NotApplicable(why), placed: 0, at: None }
             }
-            Err(limit) => Finding::Exhausted { limit, placed: 0, at: None },
+            Err(limit) => LinearizationResult::Exhausted { limit, placed: 0, at: None },
         }
     }
 }

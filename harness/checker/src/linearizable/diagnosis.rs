@@ -8,7 +8,7 @@ use ordalia_history::{Operation, Operations, Outcome, Value};
 use super::aftermath::{Aftermath, Anomaly};
 use super::overwritten::{Overwritten, overwritten};
 use super::partition::KeyTask;
-use super::{Counterexample, Model, Parsed};
+use super::{Counterexample, Model, ParsedOp};
 
 /// The facts about a call that cannot be placed. Calls are named by their position in the task.
 pub(super) struct Diagnosis<'a> {
@@ -168,7 +168,7 @@ fn failed_writer<'a, M: Model>(
         }
         let as_if_ok = Operation { outcome: Outcome::Ok, ..operation.clone() };
         match model.parse(&as_if_ok, &mut values) {
-            Ok(Parsed::Required(op)) => model.produces(&op).as_ref() == Some(state),
+            Ok(ParsedOp::Required(op)) => model.produces(&op).as_ref() == Some(state),
             _ => false,
         }
     })

@@ -12,14 +12,14 @@ const STEPS_PER_REPORT: u64 = 4096;
 /// A search earns more steps by linearizing calls, so a search that is slow from the outset stops early,
 /// however long the history is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Allowance {
+pub struct StepBudget {
     /// The initial number of steps.
     pub steps: u64,
     /// The number of steps earned per completed call in the search's longest legal order.
     pub steps_per_call: u64,
 }
 
-impl Allowance {
+impl StepBudget {
     /// No step limit: the search is bounded only by the overall budget.
     pub const UNLIMITED: Self = Self { steps: u64::MAX, steps_per_call: 0 };
 
@@ -35,9 +35,9 @@ impl Allowance {
 
 /// Counts a search's steps, enforces the time limit and reports progress.
 #[derive(Debug)]
-pub struct Effort<'a> {
+pub struct StepCounter<'a> {
     tracker: &'a BudgetTracker,
-    allowance: Allowance,
+    allowance: StepBudget,
     /// The steps up to the last report, and those since.
     spent: Cell<u64>,
     recent: Cell<u64>,
@@ -47,14 +47,14 @@ pub struct Effort<'a> {
     reported: Cell<u64>,
 }
 
-impl<'a> Effort<'a> {
+impl<'a> StepCounter<'a> {
     /// Creates a step counter for the first search of a history.
-    pub fn new(tracker: &'a BudgetTracker, allowance: Allowance) -> Self {
+    pub fn new(tracker: &'a BudgetTracker, allowance: StepBudget) -> Self {
         Self::after(0, tracker, allowance)
     }
 
     /// The effort of a search after others, which have reported so many calls as placed.
-    pub(super) fn after(reported: u64, tracker: &'a BudgetTracker, allowance: Allowance) -> Self {
+    pub(super) fn after(reported: u64, tracker: &'a BudgetTracker, allowance: StepBudget) -> Self {
         let zero = || Cell::new(0);
         Self { tracker, allowance, spent: zero(), recent: zero(), placed: zero(), reported: reported.into() }
     }
@@ -106,7 +106,7 @@ impl<'a> Effort<'a> {
     }
 }
 
-impl Drop for Effort<'_> {
+impl Drop for StepCounter<'_> {
     fn drop(&mut self) {
         self.report();
     }
@@ -122,7 +122,7 @@ mod tests {
     #[test]
     fn a_search_earns_steps_by_placing_calls() {
         let tracker = BudgetTracker::new(&Budget::default());
-        let effort = Effort::new(&tracker, Allowance { steps: 10_000, steps_per_call: 100 });
+        let effort = StepCounter::new(&tracker, StepBudget { steps: 10_000, steps_per_call: 100 });
         assert_eq!(effort.spend(9_000), Ok(()));
         effort.reach(50);
         assert_eq!((effort.spend(6_000), effort.spend(5_000)), (Ok(()), Err(Limit::Steps(15_000))));
@@ -135,7 +135,7 @@ mod tests {
         let tracker = BudgetTracker::with_progress(&Budget::default(), Arc::clone(&progress));
         let mut reported = 0;
         for placed in [30, 20, 40] {
-            let effort = Effort::after(reported, &tracker, Allowance::UNLIMITED);
+            let effort = StepCounter::after(reported, &tracker, StepBudget::UNLIMITED);
             effort.reach(placed);
             effort.spend(7).unwrap();
             reported = effort.report();

@@ -1,6 +1,6 @@
 //! Explains in words why a history is not linearizable.
 
-use ordalia_history::verdict::details::{Mention, OperationRef};
+use ordalia_history::verdict::details::{CitedOperation, OperationRef};
 use ordalia_history::verdict::wording::{actor, at_event, events, expected, found, key_prefix, span, wrong};
 use ordalia_history::verdict::{Finding, Message, Verdict, message};
 use ordalia_history::{Operation, Operations};
@@ -43,11 +43,11 @@ impl<'a> FailureContext<'a> {
     }
 
     /// A call, as the details of a verdict mention it.
-    pub(super) fn mention(&self, call: usize) -> Mention {
+    pub(super) fn mention(&self, call: usize) -> CitedOperation {
         let mut at = OperationRef::new(self.operation(call));
         // If the outcome is unknown, the completion says nothing.
         at.complete_index = self.key.interval(call).complete.and(at.complete_index);
-        Mention { shown: self.key.show(call), at }
+        CitedOperation { shown: self.key.show(call), at }
     }
 
     /// The calls that are concurrent with the one that cannot be placed, the latest first.
@@ -71,7 +71,7 @@ impl<'a> FailureContext<'a> {
         let claim = brief(&self.diagnosis.claim);
         let (kind, why) = match &self.diagnosis.cause {
             // A conditional write that is applied twice takes effect the first time, and is refused the second time.
-            Cause::NeverWritten { state, failed: Some(failed) } if failed.is_answered() => {
+            Cause::NeverWritten { state, failed: Some(failed) } if failed.received_response() => {
                 let why = never_written(&brief(state), Some(failed));
                 (Failure::DUPLICATED_WRITE, message!("{}, which suggests that it was applied twice", why))
             }
@@ -95,7 +95,7 @@ impl<'a> FailureContext<'a> {
     /// The kind and the reason of a failure that only a later observation can explain.
     fn with_sequel(&self, why: Message) -> (&'static str, Message) {
         match &self.diagnosis.sequel {
-            Some(Cause::NeverWritten { state, failed: Some(failed) }) if failed.is_answered() => {
+            Some(Cause::NeverWritten { state, failed: Some(failed) }) if failed.received_response() => {
                 let state = brief(state);
                 let why = message!(
                     "{}; the rejected value {state} appeared later, which suggests that the request \

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::verdict::details::{
-    FailureKinds, FailureSurroundings, FirstFailure, KeyCounts, OperationCount,
+    FailureKinds, FirstFailure, FirstFailureContext, KeyCounts, OperationCount,
 };
-use ordalia_history::verdict::{Finding, Part, text};
+use ordalia_history::verdict::{Finding, MessagePart, text};
 use ordalia_history::{Operations, Value};
 use serde_json::json;
 
@@ -13,7 +13,7 @@ use super::explain::FailureContext;
 use super::partition::sorted_by;
 use super::searched::SearchedKey;
 use super::task::peak_concurrency;
-use super::{Call, Failure, Limit, Reached};
+use super::{Call, Failure, Limit, SearchPosition};
 use crate::wording::{self, key_prefix};
 use crate::{Judgement, Message, message};
 
@@ -93,7 +93,7 @@ fn infer_loss(finding: &mut Finding, others: &[Option<Failure>]) {
             && own.start_ns <= interval.end_ns
         {
             finding.kind.clone_from(&other.kind);
-            finding.message.push(Part::Text(format!(
+            finding.message.push(MessagePart::Text(format!(
                 "; key {} shows that writes were lost at that time",
                 text::value(key)
             )));
@@ -145,7 +145,7 @@ fn describe(context: &FailureContext<'_>, failing: &[&Option<Value>], judgement:
         linearized: last.iter().map(|call| context.key.interval(*call).invoke).collect(),
     });
     let concurrent = context.concurrent();
-    judgement.set(&FailureSurroundings {
+    judgement.set(&FirstFailureContext {
         shown: context.key.show(diagnosis.stuck),
         key_operations: context.key.completed() as u64,
         since: diagnosis.setter.map(|call| context.mention(call)),
@@ -170,7 +170,7 @@ fn unknowns(keys: &Keys<'_>, counts: &mut KeyCounts, judgement: &mut Judgement) 
         if names.len() <= MAX_KEYS {
             let of = key_prefix(key.key().as_ref());
             let total = key.completed();
-            let stood = at.map_or_else(Message::default, |Reached { event, configurations }| {
+            let stood = at.map_or_else(Message::default, |SearchPosition { event, configurations }| {
                 message!(", at {} with {configurations} configurations", wording::event(event))
             });
             let advice = advice(limit, (0..key.sources().len()).map(|call| key.interval(call)).collect());
@@ -230,7 +230,7 @@ pub(super) fn also_failing<'a>(keys: impl Iterator<Item = &'a Option<Value>>) ->
 
 #[cfg(test)]
 mod tests {
-    use ordalia_history::verdict::Part;
+    use ordalia_history::verdict::MessagePart;
 
     use super::*;
 
@@ -239,7 +239,7 @@ mod tests {
         let keys = [Some(json!("a, b")), Some(json!(7))];
         let both = also_failing(keys.iter());
         assert_eq!(both.text(), r#"also not linearizable: keys "a, b", 7"#);
-        assert!(both.parts.contains(&Part::Value(json!("a, b"))) && both.facts.key.is_none());
+        assert!(both.parts.contains(&MessagePart::Value(json!("a, b"))) && both.facts.key.is_none());
         assert_eq!(also_failing(keys[1..].iter()).facts.key, Some(json!(7)));
     }
 }

@@ -8,12 +8,12 @@ use std::time::Duration;
 use super::partition::sorted_by;
 use super::unreachable::unreachable;
 use super::{
-    Allowance, BudgetTracker, Call, Counterexample, Decision, Effort, Finding, Frontier, Guided, Limit,
-    Model, Task,
+    BudgetTracker, Call, Counterexample, Decision, FrontierSearch, HeuristicResult, Limit,
+    LinearizationResult, Model, ObjectHistory, StepBudget, StepCounter,
 };
 
 /// The steps of each search that locates a failure.
-const ALLOWANCE: Allowance = Allowance { steps: 1 << 17, steps_per_call: 128 };
+const ALLOWANCE: StepBudget = StepBudget { steps: 1 << 17, steps_per_call: 128 };
 
 /// The most concurrent calls for which the longest legal order before an unexplained result is searched.
 const MAX_CONCURRENCY: usize = 12;
@@ -24,29 +24,29 @@ pub(super) enum Suspicion<'a> {
     /// These calls have no legal order.
     Core(&'a [usize]),
     /// The failure is near this event, and a guide with this allowance has found it.
-    Near(u64, Allowance),
+    Near(u64, StepBudget),
 }
 
 /// A call whose result no order explains, if there is one. If few calls are concurrent up to it, the longest
 /// legal order before it and the possible states are added.
 pub(super) fn unexplained<M: Model>(
     model: &M,
-    task: &Task<M>,
+    task: &ObjectHistory<M>,
     tracker: &BudgetTracker,
-) -> Option<Finding<M::State>> {
+) -> Option<LinearizationResult<M::State>> {
     let stuck = unreachable(model, task, tracker).ok().flatten()?;
     let until = until(task, task.calls[stuck].complete?);
     let found = (until.peak_concurrency() <= MAX_CONCURRENCY).then(|| by_frontier(model, &until, tracker));
-    Some(Finding::NotLinearizable(found.flatten().unwrap_or(Counterexample::bare(stuck))))
+    Some(LinearizationResult::NotLinearizable(found.flatten().unwrap_or(Counterexample::bare(stuck))))
 }
 
 /// The failure of an illegal history.
 pub(super) fn locate<M: Model>(
     model: &M,
-    task: &Task<M>,
+    task: &ObjectHistory<M>,
     suspicion: Suspicion<'_>,
     tracker: &BudgetTracker,
-) -> Finding<M::State> {
+) -> LinearizationResult<M::State> {
     let end = match suspicion {
         Suspicion::Core(core) => core.iter().filter_map(|call| task.calls[*call].complete).max(),
         Suspicion::Near(event, _) => Some(event),
@@ -64,7 +64,8 @@ pub(super) fn locate<M: Model>(
         }
     });
     // A history in which nothing completes is legal.
-    found.map_or(Finding::Linearizable { order: Vec::new() }, Finding::NotLinearizable)
+    found
+        .map_or(LinearizationResult::Linearizable { order: Vec::new() }, LinearizationResult::NotLinearizable)
 }
 
 /// A budget whose progress is not shown.
@@ -74,11 +75,11 @@ fn silent(tracker: &BudgetTracker) -> BudgetTracker {
 
 fn by_frontier<M: Model>(
     model: &M,
-    task: &Task<M>,
+    task: &ObjectHistory<M>,
     tracker: &BudgetTracker,
 ) -> Option<Counterexample<M::State>> {
-    match Frontier::within(model, task, &Effort::new(&silent(tracker), ALLOWANCE)) {
-        Finding::NotLinearizable(found) => Some(found),
+    match FrontierSearch::within(model, task, &StepCounter::new(&silent(tracker), ALLOWANCE)) {
+        LinearizationResult::NotLinearizable(found) => Some(found),
         _ => None,
     }
 }
@@ -86,12 +87,12 @@ fn by_frontier<M: Model>(
 /// The failure of the core alone.
 fn in_core<M: Model>(
     model: &M,
-    task: &Task<M>,
+    task: &ObjectHistory<M>,
     core: &[usize],
     tracker: &BudgetTracker,
 ) -> Option<Counterexample<M::State>> {
     let calls = core.iter().map(|call| task.calls[*call].clone()).collect();
-    let found = by_frontier(model, &Task { init: task.init.clone(), calls }, tracker)?;
+    let found = by_frontier(model, &ObjectHistory { init: task.init.clone(), calls }, tracker)?;
     let prefix = found.prefix.into_iter().map(|call| core[call]).collect();
     Some(Counterexample { prefix, stuck: core[found.stuck], ..found })
 }
@@ -99,7 +100,7 @@ fn in_core<M: Model>(
 /// The first completion up to which a fast algorithm refutes the history, and a legal order before it if one is found.
 fn by_cuts<M: Model>(
     model: &M,
-    task: &Task<M>,
+    task: &ObjectHistory<M>,
     near: u64,
     suspicion: Suspicion<'_>,
     tracker: &BudgetTracker,
@@ -135,9 +136,9 @@ fn by_cuts<M: Model>(
 /// A legal order from the polynomial algorithms or the guide; `None` if they refute the history.
 fn judge<M: Model>(
     model: &M,
-    task: &Task<M>,
+    task: &ObjectHistory<M>,
     tracker: &BudgetTracker,
-    allowance: Allowance,
+    allowance: StepBudget,
 ) -> Result<Option<Vec<usize>>, Limit> {
     for procedure in model.decision_procedures() {
         match procedure.decide(model, task, tracker)? {
@@ -151,9 +152,9 @@ fn judge<M: Model>(
     if guide.contradiction(tracker)?.is_some() {
         return Ok(None);
     }
-    Ok(match guide.search(&Effort::new(tracker, allowance))? {
-        Guided::Legal { order } => Some(order),
-        Guided::Illegal { .. } => None,
+    Ok(match guide.search(&StepCounter::new(tracker, allowance))? {
+        HeuristicResult::Legal { order } => Some(order),
+        HeuristicResult::Illegal { .. } => None,
     })
 }
 
@@ -184,13 +185,13 @@ fn first_failing(
 
 /// The history up to an event: calls that complete later are pending. Positions do not change, because calls
 /// are sorted by invocation.
-fn until<M: Model>(task: &Task<M>, end: u64) -> Task<M> {
+fn until<M: Model>(task: &ObjectHistory<M>, end: u64) -> ObjectHistory<M> {
     let invoked = task.calls.partition_point(|call| call.invoke <= end);
     let cut = |call: &Call<M::Op>| Call {
         complete: call.complete.filter(|complete| *complete <= end),
         ..call.clone()
     };
-    Task { init: task.init.clone(), calls: task.calls[..invoked].iter().map(cut).collect() }
+    ObjectHistory { init: task.init.clone(), calls: task.calls[..invoked].iter().map(cut).collect() }
 }
 
 #[cfg(test)]

@@ -3,8 +3,8 @@
 //!
 //! A [`Model`] is the sequential specification of an object, and an [`Algorithm`] decides whether a single
 //! object's history is linearizable. A [`DecisionProcedure`] is a fast algorithm for a subset of one model's
-//! histories. For the remaining histories, a [`Guide`] provides necessary conditions and a model-specific
-//! search. [`Auto`] alternates between all the algorithms. The [`Linearizable`] checker splits a history by
+//! histories. For the remaining histories, a [`SearchHeuristic`] provides necessary conditions and a model-specific
+//! search. [`AutoAlgorithm`] alternates between all the algorithms. The [`Linearizable`] checker splits a history by
 //! key, shares one budget among the keys, and explains the earliest failure it finds. A key that is expensive
 //! to check cannot mask a failure on another key.
 
@@ -42,31 +42,31 @@ mod verify;
 mod visualization;
 mod wgl;
 
-pub use algorithm::{Algorithm, Counterexample, Finding, Reached};
+pub use algorithm::{Algorithm, Counterexample, LinearizationResult, SearchPosition};
 pub use barrier::Barrier;
 pub use checker::Linearizable;
 pub use choice::{ALGORITHMS, UnknownAlgorithm, algorithm};
 pub use decision_procedures::{
-    BagRules, CounterRules, Holds, QueueRules, RevisionOrder, SetRules, StackRules, TokenOrder, VersionRules,
-    Zones,
+    BagProcedure, CounterProcedure, FencedLockProcedure, LeaseProcedure, QueueProcedure, RegisterProcedure,
+    RevisionProcedure, SetProcedure, StackProcedure, VersionedRegisterProcedure,
 };
-pub use effort::{Allowance, Effort};
-pub use frontier::Frontier;
-pub use guides::{Guide, Guided};
-pub use model::{Dependency, Model, Parsed};
-pub use model_info::{MakeChecker, ModelError, ModelInfo, Words};
+pub use effort::{StepBudget, StepCounter};
+pub use frontier::FrontierSearch;
+pub use guides::{HeuristicResult, SearchHeuristic};
+pub use model::{Dependency, Model, ParsedOp};
+pub use model_info::{CheckerFactory, HistoryOperationNames, ModelError, ModelInfo};
 pub use ordalia_history::verdict::{
-    Core, Examination, Failure, KeyExamination, KeyVisualization, LinearizabilityChecker, Progress, Shrunk,
-    Unsupported, Visualization,
+    FailingSubhistory, Failure, KeyAnalysis, KeyVisualization, LinearizabilityAnalysis,
+    LinearizabilityChecker, Progress, ShrunkHistory, UnsupportedOperation, Visualization,
 };
-pub use portfolio::Auto;
+pub use portfolio::AutoAlgorithm;
 pub use procedure::{Decision, DecisionProcedure};
-pub use reachable::Reachable;
+pub use reachable::ReachableResults;
 pub use registry::linearizability_checker;
-pub use rounds::Rounds;
-pub use task::{Call, Task};
+pub use rounds::SearchRounds;
+pub use task::{Call, ObjectHistory};
 pub use tracker::{BudgetTracker, Limit, MemoryReservation};
-pub use values::{ValueId, Values};
+pub use values::{ValueId, ValueInterner};
 pub use wgl::Wgl;
 
 pub use crate::models::MODELS;

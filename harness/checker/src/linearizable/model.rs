@@ -7,7 +7,8 @@ use ordalia_history::verdict::Message;
 use ordalia_history::{Operation, Outcome, Value};
 
 use super::{
-    Call, DecisionProcedure, Guide, Limit, MemoryReservation, Reachable, Task, Unsupported, ValueId, Values,
+    Call, DecisionProcedure, Limit, MemoryReservation, ObjectHistory, ReachableResults, SearchHeuristic,
+    UnsupportedOperation, ValueId, ValueInterner,
 };
 
 /// A sequential specification.
@@ -27,7 +28,7 @@ pub trait Model: Send + Sync {
     fn object(&self) -> &'static str;
 
     /// Returns the object's initial state.
-    fn init(&self, values: &mut Values) -> Self::State;
+    fn init(&self, values: &mut ValueInterner) -> Self::State;
 
     /// Parses a recorded operation and determines whether it must or may have taken effect. The online
     /// checker parses pending operations as crashed, so a crashed operation must permit every effect it could
@@ -35,7 +36,11 @@ pub trait Model: Send + Sync {
     ///
     /// # Errors
     /// Fails if the model does not support the operation, or if its value is malformed.
-    fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<Self::Op>, Unsupported>;
+    fn parse(
+        &self,
+        operation: &Operation,
+        values: &mut ValueInterner,
+    ) -> Result<ParsedOp<Self::Op>, UnsupportedOperation>;
 
     /// Returns the state after the operation, or `None` if the operation's result is illegal in this state.
     fn step(&self, state: &Self::State, op: &Self::Op) -> Option<Self::State>;
@@ -60,7 +65,7 @@ pub trait Model: Send + Sync {
     /// Returns the results that are reachable from `init` under any ordering, or `None` if the model does not
     /// support this. The checker uses it to detect impossible results immediately, even under high
     /// concurrency.
-    fn reachable(&self, init: &Self::State) -> Option<Box<dyn Reachable<Self::Op>>> {
+    fn reachable(&self, init: &Self::State) -> Option<Box<dyn ReachableResults<Self::Op>>> {
         let _ = init;
         None
     }
@@ -88,9 +93,9 @@ pub trait Model: Send + Sync {
     /// cannot be reserved.
     fn guide(
         &self,
-        task: &Task<Self>,
+        task: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Box<dyn Guide>, Limit>
+    ) -> Result<Box<dyn SearchHeuristic>, Limit>
     where
         Self: Sized,
     {
@@ -100,7 +105,7 @@ pub trait Model: Send + Sync {
 
     /// Returns a model with fewer states that allows exactly the same orderings of this history, or `None` if
     /// there is no such model. The reduced model merges states that no call in the history can distinguish.
-    fn reduced(&self, task: &Task<Self>) -> Option<Self>
+    fn reduced(&self, task: &ObjectHistory<Self>) -> Option<Self>
     where
         Self: Sized,
     {
@@ -137,28 +142,28 @@ pub trait Model: Send + Sync {
 
     /// Explains why the call at position `stuck` is illegal in every order, as a clause such as `7 was never
     /// enqueued`. Used only in explanations.
-    fn why(&self, calls: &[Call<Self::Op>], stuck: usize, values: &Values) -> Option<Message> {
+    fn why(&self, calls: &[Call<Self::Op>], stuck: usize, values: &ValueInterner) -> Option<Message> {
         let _ = (calls, stuck, values);
         None
     }
 
     /// Converts a state to a history value, if possible. Findings report it as the expected value.
-    fn state_value(&self, state: &Self::State, values: &Values) -> Option<Value> {
+    fn state_value(&self, state: &Self::State, values: &ValueInterner) -> Option<Value> {
         let _ = (state, values);
         None
     }
 
     /// Formats a state.
-    fn show_state(&self, state: &Self::State, values: &Values) -> String;
+    fn show_state(&self, state: &Self::State, values: &ValueInterner) -> String;
 
     /// Formats an operation, for example `write 5`.
-    fn show(&self, op: &Self::Op, values: &Values) -> String;
+    fn show(&self, op: &Self::Op, values: &ValueInterner) -> String;
 
     /// Describes the operation's result as a verb phrase, such as `returned 3`.
-    fn claim(&self, op: &Self::Op, values: &Values) -> String;
+    fn claim(&self, op: &Self::Op, values: &ValueInterner) -> String;
 
     /// Formats the operation with the result that would be legal in `state`, for example `read 5`.
-    fn legal(&self, state: &Self::State, op: &Self::Op, values: &Values) -> String;
+    fn legal(&self, state: &Self::State, op: &Self::Op, values: &ValueInterner) -> String;
 }
 
 /// Specifies which operations must be kept together when a history is shrunk.
@@ -185,7 +190,7 @@ pub enum Dependency {
 
 /// A parsed operation, classified by whether it must have taken effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Parsed<Op> {
+pub enum ParsedOp<Op> {
     /// The operation took effect between its invocation and its completion.
     Required(Op),
     /// The operation is indeterminate: it may have taken effect at any time after its invocation, or not at
@@ -195,14 +200,14 @@ pub enum Parsed<Op> {
     Ignored,
 }
 
-impl<Op> Parsed<Op> {
+impl<Op> ParsedOp<Op> {
     /// Classifies an update by its outcome: required if it succeeded, optional if it is indeterminate, and
     /// ignored if it failed.
     pub fn update(op: Op, outcome: Outcome) -> Self {
         match outcome {
-            Outcome::Ok => Parsed::Required(op),
-            Outcome::Info => Parsed::Optional(op),
-            Outcome::Fail => Parsed::Ignored,
+            Outcome::Ok => ParsedOp::Required(op),
+            Outcome::Info => ParsedOp::Optional(op),
+            Outcome::Fail => ParsedOp::Ignored,
         }
     }
 }

@@ -17,23 +17,23 @@ pub struct ModelInfo {
     pub about: &'static str,
     /// Creates the model's checker from the initial value of each object (`None` for the model's default) and the name of
     /// an algorithm.
-    pub make: MakeChecker,
+    pub make: CheckerFactory,
     /// Returns whether a history appears to match this model. Used to select a model when the user does not
     /// specify one.
-    pub fits: fn(&Words<'_>) -> bool,
+    pub fits: fn(&HistoryOperationNames<'_>) -> bool,
 }
 
 /// A function that creates a model's checker from an initial value and an algorithm name.
-pub type MakeChecker = fn(Option<&Value>, &str) -> Result<Box<dyn LinearizabilityChecker>, ModelError>;
+pub type CheckerFactory = fn(Option<&Value>, &str) -> Result<Box<dyn LinearizabilityChecker>, ModelError>;
 
 /// The operation names and results in a history, used to detect its model.
 #[derive(Debug)]
-pub struct Words<'a> {
+pub struct HistoryOperationNames<'a> {
     names: BTreeSet<&'a str>,
     operations: Operations<'a>,
 }
 
-impl<'a> Words<'a> {
+impl<'a> HistoryOperationNames<'a> {
     /// Collects the names of the client operations in a history.
     pub fn new(operations: impl Into<Operations<'a>>) -> Self {
         let operations = operations.into();

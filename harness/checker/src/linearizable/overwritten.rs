@@ -1,6 +1,6 @@
 //! Finds the two or three operations that show a stale read.
 
-use super::{Call, Model, Task};
+use super::{Call, Model, ObjectHistory};
 
 /// The proof that a state was gone before a call began that observed it. Calls are named by their position in the task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,7 +16,7 @@ pub(super) struct Overwritten {
 /// The model must know the state that each call leaves. A write is preferred as the proof, and then a read of a newer state.
 pub(super) fn overwritten<M: Model>(
     model: &M,
-    task: &Task<M>,
+    task: &ObjectHistory<M>,
     stale: usize,
     state: &M::State,
 ) -> Option<Overwritten> {
@@ -28,7 +28,7 @@ pub(super) fn overwritten<M: Model>(
 
 struct Search<'a, M: Model> {
     model: &'a M,
-    task: &'a Task<M>,
+    task: &'a ObjectHistory<M>,
     stale: usize,
     state: &'a M::State,
 }
@@ -110,7 +110,7 @@ mod tests {
     use ordalia_history::{Operation, Outcome, Process, Value};
 
     use crate::models::Register;
-    use crate::{Budget, Checker, Linearizable, View};
+    use crate::{Budget, Checker, HistoryView, Linearizable};
 
     /// An operation between two events. Without an end, its outcome is unknown.
     fn operation(f: &str, value: u64, invoke: u64, complete: Option<u64>) -> Operation {
@@ -133,7 +133,7 @@ mod tests {
 
     /// The kind of the finding, and its operations by their invocations.
     fn found(operations: &[Operation]) -> (String, Vec<u64>) {
-        let seen = View { events: &[], operations: operations.into() };
+        let seen = HistoryView { events: &[], operations: operations.into() };
         let checker = Linearizable::new(Register::with_cas(Value::Null));
         let mut finding = checker.judge(&seen, &Budget::default()).findings.remove(0);
         finding.facts.operations.sort_unstable();

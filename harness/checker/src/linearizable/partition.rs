@@ -4,25 +4,25 @@
 use foldhash::HashMap;
 use ordalia_history::{Operation, Operations, Value};
 
-use super::{Call, Model, Parsed, Task, Unsupported, Values};
+use super::{Call, Model, ObjectHistory, ParsedOp, UnsupportedOperation, ValueInterner};
 
 /// The history of one key, parsed by the model.
 pub(super) struct KeyTask<M: Model> {
     /// The key; `None` if the test has a single object.
     pub(super) key: Option<Value>,
     /// The input of the algorithm.
-    pub(super) task: Task<M>,
+    pub(super) task: ObjectHistory<M>,
     /// For each call of the task, the position of its operation in the history.
     pub(super) sources: Vec<usize>,
     /// The values in this history.
-    pub(super) values: Values,
+    pub(super) values: ValueInterner,
 }
 
 /// Splits a history by key. Keys are in the order of their first operations.
 pub(super) fn partition<'a, M: Model>(
     model: &M,
     operations: impl Into<Operations<'a>>,
-) -> Result<Vec<KeyTask<M>>, Unsupported> {
+) -> Result<Vec<KeyTask<M>>, UnsupportedOperation> {
     let mut tasks: Vec<KeyTask<M>> = Vec::new();
     let operations = operations.into();
     each_with_key(operations, &mut |at, source, operation| {
@@ -40,10 +40,10 @@ pub(super) fn partition<'a, M: Model>(
 }
 
 /// Receives the number of a key, the position of an operation on it, and the operation.
-type Visit<'a> = &'a mut dyn FnMut(usize, usize, &Operation) -> Result<(), Unsupported>;
+type Visit<'a> = &'a mut dyn FnMut(usize, usize, &Operation) -> Result<(), UnsupportedOperation>;
 
 /// Visits the operations of clients until the first error. Keys are numbered from 0 as they appear.
-fn each_with_key(operations: Operations<'_>, visit: Visit<'_>) -> Result<(), Unsupported> {
+fn each_with_key(operations: Operations<'_>, visit: Visit<'_>) -> Result<(), UnsupportedOperation> {
     let mut numbers = HashMap::<Option<Value>, usize>::default();
     let mut result = Ok(());
     operations.find(&mut |source, operation| {
@@ -68,9 +68,9 @@ pub(super) fn sorted_by(mut positions: Vec<usize>, key: &dyn Fn(usize) -> u64) -
 
 impl<M: Model> KeyTask<M> {
     fn new(model: &M, key: Option<Value>) -> Self {
-        let mut values = Values::default();
+        let mut values = ValueInterner::default();
         let init = model.init(&mut values);
-        Self { key, task: Task { init, calls: Vec::new() }, sources: Vec::new(), values }
+        Self { key, task: ObjectHistory { init, calls: Vec::new() }, sources: Vec::new(), values }
     }
 
     fn reserve(&mut self, calls: usize) {
@@ -83,11 +83,11 @@ impl<M: Model> KeyTask<M> {
         self.task.calls.iter().any(|call| call.complete.is_some() && model.depends_on_state(&call.op))
     }
 
-    fn add(&mut self, model: &M, source: usize, operation: &Operation) -> Result<(), Unsupported> {
+    fn add(&mut self, model: &M, source: usize, operation: &Operation) -> Result<(), UnsupportedOperation> {
         let (op, complete) = match model.parse(operation, &mut self.values)? {
-            Parsed::Ignored => return Ok(()),
-            Parsed::Optional(op) => (op, None),
-            Parsed::Required(op) => (op, Some(operation.complete_index.unwrap_or(u64::MAX))),
+            ParsedOp::Ignored => return Ok(()),
+            ParsedOp::Optional(op) => (op, None),
+            ParsedOp::Required(op) => (op, Some(operation.complete_index.unwrap_or(u64::MAX))),
         };
         self.task.calls.push(Call { op, invoke: operation.invoke_index, complete });
         self.sources.push(source);

@@ -4,32 +4,38 @@
 //! a growing step limit. The total time is then within a constant factor of the best search's time.
 
 use super::locate::{Suspicion, locate, unexplained};
-use super::rounds::{Rounds, Turn};
+use super::rounds::{SearchRounds, Turn};
 use super::task::peak_concurrency;
 use super::{
-    Algorithm, BudgetTracker, Counterexample, Decision, Finding, Frontier, Guided, Limit, Model, Task, Wgl,
+    Algorithm, BudgetTracker, Counterexample, Decision, FrontierSearch, HeuristicResult, Limit,
+    LinearizationResult, Model, ObjectHistory, Wgl,
 };
 
 /// The default algorithm. It first tries the model's polynomial-time algorithms and looks for results that no
-/// order explains. It then alternates between the frontier search, the model's [`Guide`](super::Guide) and
+/// order explains. It then alternates between the frontier search, the model's [`SearchHeuristic`](super::SearchHeuristic) and
 /// the depth-first search.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Auto;
+pub struct AutoAlgorithm;
 
 /// A finding, and the name of the algorithm that produced it.
-type Decided<M> = (Finding<<M as Model>::State>, &'static str);
+type Decided<M> = (LinearizationResult<<M as Model>::State>, &'static str);
 
-impl<M: Model> Algorithm<M> for Auto {
+impl<M: Model> Algorithm<M> for AutoAlgorithm {
     fn name(&self) -> &'static str {
         "auto"
     }
 
-    fn search(&self, model: &M, task: &Task<M>, tracker: &BudgetTracker) -> Finding<M::State> {
+    fn search(
+        &self,
+        model: &M,
+        task: &ObjectHistory<M>,
+        tracker: &BudgetTracker,
+    ) -> LinearizationResult<M::State> {
         self.decide(model, task, tracker).0
     }
 
-    fn decide(&self, model: &M, task: &Task<M>, tracker: &BudgetTracker) -> Decided<M> {
-        let mut rounds = Rounds::default();
+    fn decide(&self, model: &M, task: &ObjectHistory<M>, tracker: &BudgetTracker) -> Decided<M> {
+        let mut rounds = SearchRounds::default();
         loop {
             let (finding, name) = self.attempt(model, task, tracker, &mut rounds);
             if !finding.is_unfinished() {
@@ -38,7 +44,13 @@ impl<M: Model> Algorithm<M> for Auto {
         }
     }
 
-    fn attempt(&self, model: &M, task: &Task<M>, tracker: &BudgetTracker, rounds: &mut Rounds) -> Decided<M> {
+    fn attempt(
+        &self,
+        model: &M,
+        task: &ObjectHistory<M>,
+        tracker: &BudgetTracker,
+        rounds: &mut SearchRounds,
+    ) -> Decided<M> {
         let mut round = Round { model, task, tracker, rounds };
         match round.run() {
             Some(decided) => decided,
@@ -50,9 +62,9 @@ impl<M: Model> Algorithm<M> for Auto {
 /// One round for one key. Each of its algorithms returns `None` if it does not decide.
 struct Round<'a, M: Model> {
     model: &'a M,
-    task: &'a Task<M>,
+    task: &'a ObjectHistory<M>,
     tracker: &'a BudgetTracker,
-    rounds: &'a mut Rounds,
+    rounds: &'a mut SearchRounds,
 }
 
 impl<M: Model> Round<'_, M> {
@@ -111,10 +123,10 @@ impl<M: Model> Round<'_, M> {
                 break Limit::NotApplicable("all crashed calls are recent");
             }
             match Wgl::with_horizon(reduced.unwrap_or(model), task, &effort, Some(horizon)) {
-                legal @ Finding::Linearizable { .. } => return Some((legal, "wgl-recent")),
+                legal @ LinearizationResult::Linearizable { .. } => return Some((legal, "wgl-recent")),
                 // A legal order may need a crashed call that was forgotten, so this is not a verdict.
-                Finding::NotLinearizable(_) => self.rounds.widen(),
-                Finding::Exhausted { limit, .. } => break limit,
+                LinearizationResult::NotLinearizable(_) => self.rounds.widen(),
+                LinearizationResult::Exhausted { limit, .. } => break limit,
             }
         };
         self.rounds.stop(Turn::Recent, limit, &effort, None);
@@ -127,7 +139,7 @@ impl<M: Model> Round<'_, M> {
         for procedure in model.decision_procedures() {
             let finding = match procedure.decide(model, task, tracker) {
                 Ok(Decision::Abstain(_)) => continue,
-                Ok(Decision::Legal { order }) => Finding::Linearizable { order },
+                Ok(Decision::Legal { order }) => LinearizationResult::Linearizable { order },
                 // The verdict is certain, but the report also needs the place where the history fails.
                 Ok(Decision::Illegal { core }) => unexplained(model, task, tracker)
                     .unwrap_or_else(|| locate(model, task, Suspicion::Core(&core), tracker)),
@@ -158,7 +170,7 @@ impl<M: Model> Round<'_, M> {
             if self.rounds.is_first()
                 && let Some(near) = guide.contradiction(tracker)?
             {
-                return Ok(Guided::Illegal { near });
+                return Ok(HeuristicResult::Illegal { near });
             }
             name = "guided";
             guide.search(&effort)
@@ -169,14 +181,16 @@ impl<M: Model> Round<'_, M> {
 
         // An order from a guide counts only after it has been replayed in the model.
         let limit = match found {
-            Ok(Guided::Legal { order }) if task.is_legal(model, &order) => {
+            Ok(HeuristicResult::Legal { order }) if task.is_legal(model, &order) => {
                 effort.reach(task.completed());
-                return Some((Finding::Linearizable { order }, name));
+                return Some((LinearizationResult::Linearizable { order }, name));
             }
-            Ok(Guided::Illegal { near }) => {
+            Ok(HeuristicResult::Illegal { near }) => {
                 return Some((locate(model, task, Suspicion::Near(near, allowance), tracker), name));
             }
-            Ok(Guided::Legal { .. }) => Limit::NotApplicable("the guided search produced an illegal order"),
+            Ok(HeuristicResult::Legal { .. }) => {
+                Limit::NotApplicable("the guided search produced an illegal order")
+            }
             Err(limit) => limit,
         };
         self.rounds.stop(Turn::Guided, limit, &effort, None);
@@ -190,18 +204,20 @@ impl<M: Model> Round<'_, M> {
         let effort = self.rounds.begin(turn, self.tracker)?;
         let (finding, name) = match turn {
             Turn::DepthFirst => (Wgl::within(model, task, &effort), "wgl"),
-            _ => (Frontier::within(model, task, &effort), "frontier"),
+            _ => (FrontierSearch::within(model, task, &effort), "frontier"),
         };
         match finding {
-            Finding::Exhausted { limit, placed, at } => {
+            LinearizationResult::Exhausted { limit, placed, at } => {
                 effort.reach(placed);
                 self.rounds.stop(turn, limit, &effort, at);
                 None
             }
             // The states of a reduced model mean nothing to a reader.
-            Finding::NotLinearizable(Counterexample { prefix, stuck, .. }) if reduced.is_some() => {
+            LinearizationResult::NotLinearizable(Counterexample { prefix, stuck, .. })
+                if reduced.is_some() =>
+            {
                 let counterexample = Counterexample::after(self.model, task, prefix, stuck);
-                Some((Finding::NotLinearizable(counterexample), name))
+                Some((LinearizationResult::NotLinearizable(counterexample), name))
             }
             decided => Some((decided, name)),
         }

@@ -1,8 +1,8 @@
 //! Polynomial algorithms, each for one model and for some of its histories.
 
-use super::{BudgetTracker, Limit, Model, Task};
+use super::{BudgetTracker, Limit, Model, ObjectHistory};
 
-/// The result of a [`DecisionProcedure`]. Calls are identified by their position in [`Task::calls`].
+/// The result of a [`DecisionProcedure`]. Calls are identified by their position in [`ObjectHistory::calls`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Decision {
     /// The history is linearizable.
@@ -30,5 +30,5 @@ pub trait DecisionProcedure<M: Model>: Send + Sync {
     ///
     /// # Errors
     /// Fails if the time or memory budget runs out.
-    fn decide(&self, model: &M, task: &Task<M>, tracker: &BudgetTracker) -> Result<Decision, Limit>;
+    fn decide(&self, model: &M, task: &ObjectHistory<M>, tracker: &BudgetTracker) -> Result<Decision, Limit>;
 }

@@ -5,7 +5,7 @@
 /// `allows` must return true for any operation that is legal after some subset of the recorded operations,
 /// each applied once and in any order. It may also return true for other operations, at the cost of detecting
 /// fewer violations this way.
-pub trait Reachable<Op> {
+pub trait ReachableResults<Op> {
     /// Returns whether the operation's result is possible.
     fn allows(&self, op: &Op) -> bool;
 

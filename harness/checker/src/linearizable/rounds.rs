@@ -6,10 +6,10 @@
 //! found invalid and the explanation would depend on the machine, and simulated runs would not be exactly
 //! reproducible.
 
-use super::{Allowance, BudgetTracker, Effort, Finding, Limit, Reached};
+use super::{BudgetTracker, Limit, LinearizationResult, SearchPosition, StepBudget, StepCounter};
 
 /// The steps of the depth-first search in the first round. The others get four times as many, because it is the last resort.
-const FIRST: Allowance = Allowance { steps: 1 << 13, steps_per_call: 32 };
+const FIRST: StepBudget = StepBudget { steps: 1 << 13, steps_per_call: 32 };
 
 /// Each round has this many times the steps of the one before. A search starts again in each round, so that a key
 /// holds no memory while it waits.
@@ -27,7 +27,7 @@ pub(super) enum Turn {
 
 /// A key's search state between calls to [`Algorithm::attempt`](super::Algorithm::attempt).
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Rounds {
+pub struct SearchRounds {
     /// The number of rounds that have ended.
     ended: u32,
     /// For each search, the limit at which it last stopped.
@@ -39,30 +39,36 @@ pub struct Rounds {
     /// The most completed calls that a search has placed.
     placed: usize,
     /// Where the frontier search came furthest.
-    at: Option<Reached>,
+    at: Option<SearchPosition>,
 }
 
-impl Rounds {
+impl SearchRounds {
     pub(super) fn is_first(&self) -> bool {
         self.ended == 0
     }
 
     /// The steps that a search has in this round.
-    pub(super) fn allowance(&self, turn: Turn) -> Allowance {
+    pub(super) fn allowance(&self, turn: Turn) -> StepBudget {
         let is_depth_first = matches!(turn, Turn::DepthFirst | Turn::Recent);
         let share = if is_depth_first && !self.is_first() { 1 } else { 4 };
         FIRST.times(GROWTH.saturating_pow(self.ended)).times(share)
     }
 
     /// The effort of a search in this round. `None` if it has stopped for a reason that more steps do not remove.
-    pub(super) fn begin<'a>(&self, turn: Turn, tracker: &'a BudgetTracker) -> Option<Effort<'a>> {
+    pub(super) fn begin<'a>(&self, turn: Turn, tracker: &'a BudgetTracker) -> Option<StepCounter<'a>> {
         let has_time = !self.stopped.iter().flatten().any(|limit| limit.ends_check());
         let may_go_on = matches!(self.stopped[turn as usize], None | Some(Limit::Steps(_)));
-        (has_time && may_go_on).then(|| Effort::after(self.placed as u64, tracker, self.allowance(turn)))
+        (has_time && may_go_on).then(|| StepCounter::after(self.placed as u64, tracker, self.allowance(turn)))
     }
 
     /// Notes that a search has stopped without a result.
-    pub(super) fn stop(&mut self, turn: Turn, limit: Limit, effort: &Effort<'_>, at: Option<Reached>) {
+    pub(super) fn stop(
+        &mut self,
+        turn: Turn,
+        limit: Limit,
+        effort: &StepCounter<'_>,
+        at: Option<SearchPosition>,
+    ) {
         self.note(limit);
         self.stopped[turn as usize] = Some(limit);
         self.placed = self.placed.max(effort.placed());
@@ -87,7 +93,7 @@ impl Rounds {
     }
 
     /// Ends a round in which no search has decided. The limit is [`Limit::Steps`] if another round may decide.
-    pub(super) fn end<S>(&mut self) -> Finding<S> {
+    pub(super) fn end<S>(&mut self) -> LinearizationResult<S> {
         self.ended += 1;
         let limit = self.stopped.into_iter().flatten().max_by_key(|limit| match limit {
             Limit::NotApplicable(_) => 0,
@@ -96,7 +102,7 @@ impl Rounds {
             Limit::Time(_) | Limit::Interrupted => 3,
         });
         let limit = limit.unwrap_or(Limit::NotApplicable("no search has run"));
-        Finding::Exhausted { limit, placed: self.placed, at: self.at }
+        LinearizationResult::Exhausted { limit, placed: self.placed, at: self.at }
     }
 
     /// Whether an algorithm has run out of memory since that earlier state.

@@ -10,7 +10,7 @@ use rayon::iter::{ParallelBridge, ParallelIterator};
 use rayon::{ThreadPool, ThreadPoolBuilder};
 
 use super::partition::sorted_by;
-use super::{Finding, Limit, Rounds};
+use super::{Limit, LinearizationResult, SearchRounds};
 
 /// The threads that check keys in parallel; `None` if they cannot be started. Rayon's global pool would panic then.
 static THREADS: LazyLock<Option<ThreadPool>> = LazyLock::new(|| ThreadPoolBuilder::new().build().ok());
@@ -30,10 +30,10 @@ pub(super) enum Status {
 }
 
 impl Status {
-    pub(super) fn new<S>(finding: &Finding<S>) -> Self {
+    pub(super) fn new<S>(finding: &LinearizationResult<S>) -> Self {
         match finding {
-            Finding::NotLinearizable(_) => Self::Invalid,
-            Finding::Exhausted { limit: Limit::Memory(_), .. } => Self::OutOfMemory,
+            LinearizationResult::NotLinearizable(_) => Self::Invalid,
+            LinearizationResult::Exhausted { limit: Limit::Memory(_), .. } => Self::OutOfMemory,
             _ if finding.is_unfinished() => Self::Unfinished,
             _ => Self::Finished,
         }
@@ -41,14 +41,14 @@ impl Status {
 }
 
 /// One attempt at the key with this position.
-type Attempt<'a> = &'a (dyn Fn(usize, &mut Rounds) -> Status + Sync);
+type Attempt<'a> = &'a (dyn Fn(usize, &mut SearchRounds) -> Status + Sync);
 
 /// Makes attempts at keys with these numbers of calls, at least one at each. It is not generic, so that rayon is compiled once
 /// for all models.
 pub(super) fn in_rounds(sizes: &[usize], attempt: Attempt<'_>) {
     let largest_first = sorted_by((0..sizes.len()).collect(), &|key| u64::MAX - sizes[key] as u64);
-    let mut open: Vec<(usize, Rounds)> =
-        largest_first.into_iter().map(|key| (key, Rounds::default())).collect();
+    let mut open: Vec<(usize, SearchRounds)> =
+        largest_first.into_iter().map(|key| (key, SearchRounds::default())).collect();
     let mut is_short = sizes.iter().sum::<usize>() < MIN_PARALLEL_CALLS;
     while !open.is_empty() {
         let threads = if is_short || open.len() == 1 { None } else { THREADS.as_ref() };
@@ -66,9 +66,13 @@ pub(super) fn in_rounds(sizes: &[usize], attempt: Attempt<'_>) {
 }
 
 /// One round. The keys share the memory, so one that lacked memory is tried again alone: its result must not depend on a race.
-fn in_parallel(threads: &ThreadPool, open: &mut [(usize, Rounds)], attempt: Attempt<'_>) -> Vec<Status> {
+fn in_parallel(
+    threads: &ThreadPool,
+    open: &mut [(usize, SearchRounds)],
+    attempt: Attempt<'_>,
+) -> Vec<Status> {
     let statuses = Mutex::new(vec![None; open.len()]);
-    let work = |(at, (key, rounds)): (usize, &mut (usize, Rounds))| {
+    let work = |(at, (key, rounds)): (usize, &mut (usize, SearchRounds))| {
         let mut after = *rounds;
         let status = attempt(*key, &mut after);
         if status != Status::OutOfMemory && !after.lacked_memory_since(rounds) {
@@ -78,7 +82,7 @@ fn in_parallel(threads: &ThreadPool, open: &mut [(usize, Rounds)], attempt: Atte
     };
     threads.install(|| open.iter_mut().enumerate().par_bridge().for_each(work));
     let statuses = statuses.into_inner().unwrap_or_else(PoisonError::into_inner);
-    let alone = |((key, rounds), status): (&mut (usize, Rounds), Option<Status>)| {
+    let alone = |((key, rounds), status): (&mut (usize, SearchRounds), Option<Status>)| {
         status.unwrap_or_else(|| attempt(*key, rounds))
     };
     open.iter_mut().zip(statuses).map(alone).collect()

@@ -5,7 +5,7 @@ use ordalia_history::{Operations, Value};
 
 use super::diagnosis::Diagnosis;
 use super::partition::KeyTask;
-use super::{Call, Finding, Limit, Model, Reached};
+use super::{Call, Limit, LinearizationResult, Model, SearchPosition};
 
 /// The history of one key with the result of its search. Calls are named by their position in the task.
 pub(super) trait SearchedKey {
@@ -30,8 +30,8 @@ pub(super) trait SearchedKey {
     /// The call that cannot be placed, if the history is not linearizable.
     fn stuck(&self) -> Option<usize>;
 
-    /// The fields of [`Finding::Exhausted`], if the budget ran out.
-    fn exhausted(&self) -> Option<(Limit, usize, Option<Reached>)>;
+    /// The fields of [`LinearizationResult::Exhausted`], if the budget ran out.
+    fn exhausted(&self) -> Option<(Limit, usize, Option<SearchPosition>)>;
 
     /// The facts about the failure, if the history is not linearizable. This takes a few passes over the calls.
     fn diagnose<'a>(&'a self, operations: Operations<'a>) -> Option<Diagnosis<'a>>;
@@ -41,7 +41,7 @@ pub(super) trait SearchedKey {
 pub(super) struct Searched<'a, M: Model> {
     pub model: &'a M,
     pub key: &'a KeyTask<M>,
-    pub finding: &'a Finding<M::State>,
+    pub finding: &'a LinearizationResult<M::State>,
 }
 
 impl<M: Model> SearchedKey for Searched<'_, M> {
@@ -70,17 +70,17 @@ impl<M: Model> SearchedKey for Searched<'_, M> {
     }
 
     fn stuck(&self) -> Option<usize> {
-        let Finding::NotLinearizable(counterexample) = self.finding else { return None };
+        let LinearizationResult::NotLinearizable(counterexample) = self.finding else { return None };
         Some(counterexample.stuck)
     }
 
-    fn exhausted(&self) -> Option<(Limit, usize, Option<Reached>)> {
-        let Finding::Exhausted { limit, placed, at } = *self.finding else { return None };
+    fn exhausted(&self) -> Option<(Limit, usize, Option<SearchPosition>)> {
+        let LinearizationResult::Exhausted { limit, placed, at } = *self.finding else { return None };
         Some((limit, placed, at))
     }
 
     fn diagnose<'a>(&'a self, operations: Operations<'a>) -> Option<Diagnosis<'a>> {
-        let Finding::NotLinearizable(counterexample) = self.finding else { return None };
+        let LinearizationResult::NotLinearizable(counterexample) = self.finding else { return None };
         Some(Diagnosis::new(self.model, self.key, operations, counterexample))
     }
 }

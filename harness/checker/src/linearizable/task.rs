@@ -28,14 +28,14 @@ impl<Op> Call<Op> {
 
 /// The history of one object.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Task<M: Model> {
+pub struct ObjectHistory<M: Model> {
     /// The state of the object before the first operation.
     pub init: M::State,
     /// The operations, in order of invocation.
     pub calls: Vec<Call<M::Op>>,
 }
 
-impl<M: Model> Task<M> {
+impl<M: Model> ObjectHistory<M> {
     /// Returns the number of completed calls, all of which must appear in a linearization.
     pub fn completed(&self) -> usize {
         self.calls.iter().filter(|call| call.complete.is_some()).count()

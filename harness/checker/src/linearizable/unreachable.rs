@@ -5,7 +5,7 @@
 //! possible results only grows. Planners use the same relaxation to prove that a goal is unreachable (Bonet
 //! and Geffner, *Planning as heuristic search*, 2001).
 
-use super::{BudgetTracker, Limit, Model, Reachable, Task};
+use super::{BudgetTracker, Limit, Model, ObjectHistory, ReachableResults};
 
 /// The first completed call whose result is impossible in every order. `None` if there is none, or the model
 /// does not support this.
@@ -14,7 +14,7 @@ use super::{BudgetTracker, Limit, Model, Reachable, Task};
 /// Fails if the budget of time or memory runs out.
 pub(super) fn unreachable<M: Model>(
     model: &M,
-    task: &Task<M>,
+    task: &ObjectHistory<M>,
     tracker: &BudgetTracker,
 ) -> Result<Option<usize>, Limit> {
     let Some(reachable) = model.reachable(&task.init) else { return Ok(None) };
@@ -39,8 +39,8 @@ pub(super) fn unreachable<M: Model>(
 }
 
 struct Pass<'a, M: Model> {
-    task: &'a Task<M>,
-    reachable: Box<dyn Reachable<M::Op>>,
+    task: &'a ObjectHistory<M>,
+    reachable: Box<dyn ReachableResults<M::Op>>,
     /// The pending calls whose results are not possible yet.
     waiting: Vec<usize>,
     /// The earliest completion among the waiting calls.

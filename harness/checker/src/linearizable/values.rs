@@ -26,7 +26,7 @@ impl ValueId {
 
 /// Interns the values in one key's history, so that a search never has to compare or hash JSON.
 #[derive(Clone, Debug)]
-pub struct Values {
+pub struct ValueInterner {
     values: Vec<Value>,
     /// A hash table of the numbers of all values but null, which marks a free slot. Its length is a power of two, and it is at
     /// most half full. A map would hold each value a second time.
@@ -34,13 +34,13 @@ pub struct Values {
     hasher: RandomState,
 }
 
-impl Default for Values {
+impl Default for ValueInterner {
     fn default() -> Self {
         Self { values: vec![Value::Null], slots: vec![ValueId::NIL; 16], hasher: RandomState::default() }
     }
 }
 
-impl Values {
+impl ValueInterner {
     /// Returns the value's ID, assigning the next free ID if the value is new.
     pub fn intern(&mut self, value: &Value) -> ValueId {
         if value.is_null() {
@@ -125,7 +125,7 @@ mod tests {
         let forms =
             |n: u64| [json!(n), json!((n + 1) << 20), json!(n.to_string()), json!([n]), json!(n as f64)];
         let all = Vec::from_iter((0..500).flat_map(forms));
-        let mut values = Values::default();
+        let mut values = ValueInterner::default();
         for _ in 0..2 {
             for (number, value) in (1..).zip(&all) {
                 assert_eq!(values.intern(value), ValueId(number));

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use super::partition::KeyTask;
-use super::{Examination, KeyVisualization, Model, Visualization};
+use super::{KeyVisualization, LinearizabilityAnalysis, Model, Visualization};
 
 /// The maximum total length of one key's states, in characters. Above this, only the last states are written.
 const MAX_STATE_CHARACTERS: usize = 8 << 20;
@@ -18,7 +18,7 @@ const MAX_TEXT: usize = 2_000;
 pub(super) fn visualize<M: Model>(
     model: &M,
     keys: &[KeyTask<M>],
-    examination: &Examination,
+    examination: &LinearizabilityAnalysis,
 ) -> Visualization {
     let mut visualization = Visualization::without_words(examination);
     visualization.model = model.name().to_owned();

@@ -1,4 +1,4 @@
-//! The common part of queues and stacks. They differ only in which value can be taken: their [`Discipline`].
+//! The common part of queues and stacks. They differ only in which value can be taken: their [`QueueDiscipline`].
 //!
 //! `enqueue` (or `push`) is invoked with the value, and `dequeue` (or `pop`) completes with it. If a dequeue
 //! completed with null, or failed with the error `empty`, the queue was empty, which is an observation; other
@@ -16,8 +16,8 @@ use ordalia_history::{Operation, Outcome, Value};
 use super::value_set::EverHeld;
 use super::words::{ParseContext, brief, returned_false};
 use crate::linearizable::{
-    Call, DecisionProcedure, Dependency, Guide, Limit, MemoryReservation, Model, Parsed, Reachable, Task,
-    Unsupported, ValueId, Values,
+    Call, DecisionProcedure, Dependency, Limit, MemoryReservation, Model, ObjectHistory, ParsedOp,
+    ReachableResults, SearchHeuristic, UnsupportedOperation, ValueId, ValueInterner,
 };
 
 /// A queue or a stack, depending on its discipline.
@@ -41,7 +41,7 @@ pub enum BufferOp {
 }
 
 /// The rule that determines which value can be removed from a buffer next.
-pub trait Discipline: Clone + Debug + Default + Send + Sync + 'static {
+pub trait QueueDiscipline: Clone + Debug + Default + Send + Sync + 'static {
     /// The state of the buffer.
     type State: Clone + Eq + Hash + Debug + Send + Sync;
 
@@ -81,7 +81,7 @@ pub trait Discipline: Clone + Debug + Default + Send + Sync + 'static {
     fn heap_bytes(state: &Self::State) -> usize;
 
     /// Formats a state.
-    fn show(state: &Self::State, values: &Values) -> String;
+    fn show(state: &Self::State, values: &ValueInterner) -> String;
 
     /// Returns the polynomial-time algorithms for this discipline.
     fn decision_procedures() -> Vec<Box<dyn DecisionProcedure<Buffer<Self>>>>;
@@ -91,46 +91,50 @@ pub trait Discipline: Clone + Debug + Default + Send + Sync + 'static {
     /// # Errors
     /// Fails if the discipline has no guide, or if the memory cannot be reserved.
     fn guide(
-        task: &Task<Buffer<Self>>,
+        task: &ObjectHistory<Buffer<Self>>,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Box<dyn Guide>, Limit> {
+    ) -> Result<Box<dyn SearchHeuristic>, Limit> {
         let _ = (task, reservation);
         Err(Limit::NotApplicable("the model has no guide"))
     }
 }
 
-impl<D: Discipline> Buffer<D> {
+impl<D: QueueDiscipline> Buffer<D> {
     /// Creates a buffer with the given initial values, in insertion order.
     pub fn new(initial: Vec<Value>) -> Self {
         Self { initial, discipline: PhantomData }
     }
 
-    fn parse_put(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<BufferOp>, Unsupported> {
+    fn parse_put(
+        &self,
+        operation: &Operation,
+        values: &mut ValueInterner,
+    ) -> Result<ParsedOp<BufferOp>, UnsupportedOperation> {
         if operation.input.is_null() {
             return Err(ParseContext { model: D::NAME, operation }.input("a value other than null"));
         }
         if returned_false(operation) {
-            return Ok(Parsed::Ignored);
+            return Ok(ParsedOp::Ignored);
         }
         let put = BufferOp::Put(values.intern(&operation.input));
-        Ok(Parsed::update(put, operation.outcome))
+        Ok(ParsedOp::update(put, operation.outcome))
     }
 
-    fn parse_take(operation: &Operation, values: &mut Values) -> Parsed<BufferOp> {
+    fn parse_take(operation: &Operation, values: &mut ValueInterner) -> ParsedOp<BufferOp> {
         let empty = |kind: &str| kind.trim_start_matches(':') == "empty";
         match operation.outcome {
-            Outcome::Ok if operation.output.is_null() => Parsed::Required(BufferOp::Empty),
-            Outcome::Ok => Parsed::Required(BufferOp::Take(values.intern(&operation.output))),
-            Outcome::Info => Parsed::Optional(BufferOp::TakeUnknown),
+            Outcome::Ok if operation.output.is_null() => ParsedOp::Required(BufferOp::Empty),
+            Outcome::Ok => ParsedOp::Required(BufferOp::Take(values.intern(&operation.output))),
+            Outcome::Info => ParsedOp::Optional(BufferOp::TakeUnknown),
             Outcome::Fail if operation.error.as_ref().is_some_and(|error| empty(&error.kind)) => {
-                Parsed::Required(BufferOp::Empty)
+                ParsedOp::Required(BufferOp::Empty)
             }
-            Outcome::Fail => Parsed::Ignored,
+            Outcome::Fail => ParsedOp::Ignored,
         }
     }
 }
 
-impl<D: Discipline> Model for Buffer<D> {
+impl<D: QueueDiscipline> Model for Buffer<D> {
     type State = D::State;
     type Op = BufferOp;
 
@@ -142,11 +146,15 @@ impl<D: Discipline> Model for Buffer<D> {
         D::OBJECT
     }
 
-    fn init(&self, values: &mut Values) -> D::State {
+    fn init(&self, values: &mut ValueInterner) -> D::State {
         self.initial.iter().fold(D::empty(), |state, value| D::put(&state, values.intern(value)))
     }
 
-    fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<BufferOp>, Unsupported> {
+    fn parse(
+        &self,
+        operation: &Operation,
+        values: &mut ValueInterner,
+    ) -> Result<ParsedOp<BufferOp>, UnsupportedOperation> {
         match operation.f.as_str() {
             "enqueue" | "push" => self.parse_put(operation, values),
             "dequeue" | "pop" => Ok(Self::parse_take(operation, values)),
@@ -178,7 +186,7 @@ impl<D: Discipline> Model for Buffer<D> {
         !matches!(op, BufferOp::Put(_))
     }
 
-    fn reachable(&self, init: &D::State) -> Option<Box<dyn Reachable<BufferOp>>> {
+    fn reachable(&self, init: &D::State) -> Option<Box<dyn ReachableResults<BufferOp>>> {
         Some(Box::new(EverHeld {
             values: D::held(init).into_iter().collect(),
             found: |op: &BufferOp, values| match *op {
@@ -208,14 +216,14 @@ impl<D: Discipline> Model for Buffer<D> {
 
     fn guide(
         &self,
-        task: &Task<Self>,
+        task: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Box<dyn Guide>, Limit> {
+    ) -> Result<Box<dyn SearchHeuristic>, Limit> {
         D::guide(task, reservation)
     }
 
     /// Finds a value that was taken more often than it was put in.
-    fn why(&self, calls: &[Call<BufferOp>], stuck: usize, values: &Values) -> Option<Message> {
+    fn why(&self, calls: &[Call<BufferOp>], stuck: usize, values: &ValueInterner) -> Option<Message> {
         let BufferOp::Take(value) = calls.get(stuck)?.op else { return None };
         let end = calls[stuck].complete?;
         if !self.initial.is_empty() {
@@ -255,11 +263,11 @@ impl<D: Discipline> Model for Buffer<D> {
         Some(D::renumber(state, new))
     }
 
-    fn show_state(&self, state: &D::State, values: &Values) -> String {
+    fn show_state(&self, state: &D::State, values: &ValueInterner) -> String {
         D::show(state, values)
     }
 
-    fn show(&self, op: &BufferOp, values: &Values) -> String {
+    fn show(&self, op: &BufferOp, values: &ValueInterner) -> String {
         let [put, _, take] = D::WORDS;
         match *op {
             BufferOp::Put(value) => format!("{put} {}", values.text(value)),
@@ -269,7 +277,7 @@ impl<D: Discipline> Model for Buffer<D> {
         }
     }
 
-    fn claim(&self, op: &BufferOp, values: &Values) -> String {
+    fn claim(&self, op: &BufferOp, values: &ValueInterner) -> String {
         match *op {
             BufferOp::Put(value) => format!("{} {}", D::WORDS[1], values.text(value)),
             BufferOp::Take(value) => format!("returned {}", values.text(value)),
@@ -278,7 +286,7 @@ impl<D: Discipline> Model for Buffer<D> {
         }
     }
 
-    fn legal(&self, state: &D::State, op: &BufferOp, values: &Values) -> String {
+    fn legal(&self, state: &D::State, op: &BufferOp, values: &ValueInterner) -> String {
         match *op {
             BufferOp::Put(_) => self.show(op, values),
             _ if D::is_empty(state) => self.show(&BufferOp::Empty, values),

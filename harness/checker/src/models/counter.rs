@@ -13,8 +13,8 @@ use super::words::ParseContext;
 use crate::Checker;
 use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
 use crate::linearizable::{
-    CounterRules, DecisionProcedure, Dependency, Guide, Limit, Linearizable, MemoryReservation, Model,
-    Parsed, Reachable, Task, Unsupported, Values, guides,
+    CounterProcedure, DecisionProcedure, Dependency, Limit, Linearizable, MemoryReservation, Model,
+    ObjectHistory, ParsedOp, ReachableResults, SearchHeuristic, UnsupportedOperation, ValueInterner, guides,
 };
 
 /// The entry of the model `counter` in the list of models.
@@ -112,7 +112,7 @@ impl Range {
     }
 }
 
-impl Reachable<CounterOp> for Range {
+impl ReachableResults<CounterOp> for Range {
     fn allows(&self, op: &CounterOp) -> bool {
         let within = |range: &Self, value| (range.low..=range.high).contains(&value);
         match *op {
@@ -141,11 +141,15 @@ impl Model for Counter {
         "counter"
     }
 
-    fn init(&self, _: &mut Values) -> i128 {
+    fn init(&self, _: &mut ValueInterner) -> i128 {
         i128::from(self.initial)
     }
 
-    fn parse(&self, operation: &Operation, _: &mut Values) -> Result<Parsed<CounterOp>, Unsupported> {
+    fn parse(
+        &self,
+        operation: &Operation,
+        _: &mut ValueInterner,
+    ) -> Result<ParsedOp<CounterOp>, UnsupportedOperation> {
         let context = ParseContext { model: "counter", operation };
         let number = |value: &Value| integer(value).ok_or_else(|| context.output(INTEGER));
         let op = match change(operation).map_err(|expected| context.input(expected))? {
@@ -154,12 +158,12 @@ impl Model for Counter {
                 None => CounterOp::Add(delta),
             },
             None if operation.f != "read" => return Err(context.name("add, increment, decrement or read")),
-            None if operation.outcome != Outcome::Ok => return Ok(Parsed::Ignored),
+            None if operation.outcome != Outcome::Ok => return Ok(ParsedOp::Ignored),
             // A counter that does not exist yet reads as nil.
             None if operation.output.is_null() => CounterOp::Read(0),
             None => CounterOp::Read(number(&operation.output)?),
         };
-        Ok(Parsed::update(op, operation.outcome))
+        Ok(ParsedOp::update(op, operation.outcome))
     }
 
     fn step(&self, state: &i128, op: &CounterOp) -> Option<i128> {
@@ -179,7 +183,7 @@ impl Model for Counter {
         !matches!(op, CounterOp::Add(_))
     }
 
-    fn reachable(&self, init: &i128) -> Option<Box<dyn Reachable<CounterOp>>> {
+    fn reachable(&self, init: &i128) -> Option<Box<dyn ReachableResults<CounterOp>>> {
         Some(Box::new(Range { low: *init, high: *init }))
     }
 
@@ -190,14 +194,14 @@ impl Model for Counter {
     }
 
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {
-        vec![Box::new(CounterRules)]
+        vec![Box::new(CounterProcedure)]
     }
 
     fn guide(
         &self,
-        task: &Task<Self>,
+        task: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Box<dyn Guide>, Limit> {
+    ) -> Result<Box<dyn SearchHeuristic>, Limit> {
         guides::counter_guide(task, reservation)
     }
 
@@ -208,11 +212,11 @@ impl Model for Counter {
         }
     }
 
-    fn show_state(&self, state: &i128, _: &Values) -> String {
+    fn show_state(&self, state: &i128, _: &ValueInterner) -> String {
         state.to_string()
     }
 
-    fn show(&self, op: &CounterOp, _: &Values) -> String {
+    fn show(&self, op: &CounterOp, _: &ValueInterner) -> String {
         match *op {
             CounterOp::Add(delta) => format!("add {delta}"),
             CounterOp::AddAndGet(delta, left) => format!("add {delta} returning {left}"),
@@ -220,14 +224,14 @@ impl Model for Counter {
         }
     }
 
-    fn claim(&self, op: &CounterOp, _: &Values) -> String {
+    fn claim(&self, op: &CounterOp, _: &ValueInterner) -> String {
         match *op {
             CounterOp::Add(delta) => format!("added {delta}"),
             CounterOp::AddAndGet(_, value) | CounterOp::Read(value) => format!("returned {value}"),
         }
     }
 
-    fn legal(&self, state: &i128, op: &CounterOp, values: &Values) -> String {
+    fn legal(&self, state: &i128, op: &CounterOp, values: &ValueInterner) -> String {
         let op = match *op {
             CounterOp::Add(_) => *op,
             CounterOp::AddAndGet(delta, _) => CounterOp::AddAndGet(delta, state.saturating_add(delta)),

@@ -10,9 +10,10 @@ use ordalia_history::{Operation, Outcome, Value};
 
 use super::value_set::EverHeld;
 use super::words::{ParseContext, found_held};
-use crate::linearizable::model_info::{ModelError, ModelInfo, Words, checker};
+use crate::linearizable::model_info::{HistoryOperationNames, ModelError, ModelInfo, checker};
 use crate::linearizable::{
-    DecisionProcedure, Dependency, Holds, Model, Parsed, Reachable, Unsupported, ValueId, Values,
+    DecisionProcedure, Dependency, FencedLockProcedure, Model, ParsedOp, ReachableResults,
+    UnsupportedOperation, ValueId, ValueInterner,
 };
 
 /// The entry of the model `fenced-lock` in the list of models.
@@ -34,7 +35,7 @@ fn free(initial: Option<&Value>) -> Result<FencedLock, ModelError> {
 }
 
 /// Whether a lock gives fencing tokens: it returns one with each acquire, other than what was asked for.
-pub(super) fn gives_tokens(words: &Words<'_>) -> bool {
+pub(super) fn gives_tokens(words: &HistoryOperationNames<'_>) -> bool {
     words.returned("acquire", |operation| operation.output.is_number() && operation.output != operation.input)
 }
 
@@ -44,16 +45,16 @@ pub struct FencedLock;
 
 /// The state of a fenced lock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Fence {
+pub struct FencedLockState {
     /// The token of the last acquisition.
-    pub last: Option<ValueToken>,
+    pub last: Option<FencingToken>,
     /// The current lock holder.
-    pub holder: Holder,
+    pub holder: LockHolder,
 }
 
 /// The holder of a fenced lock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub enum Holder {
+pub enum LockHolder {
     /// The lock is free.
     #[default]
     Nobody,
@@ -65,7 +66,7 @@ pub enum Holder {
 
 /// A fencing token and its interned value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct ValueToken {
+pub struct FencingToken {
     /// The token as an integer.
     pub number: u64,
     /// The token as an interned history value.
@@ -76,11 +77,11 @@ pub struct ValueToken {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum FencedLockOp {
     /// The process acquired the free lock and received the given token.
-    Acquire(ValueId, ValueToken),
+    Acquire(ValueId, FencingToken),
     /// A crashed acquire took the free lock.
     CrashedAcquire,
     /// The process released the lock it held, optionally specifying its token.
-    Release(ValueId, Option<ValueToken>),
+    Release(ValueId, Option<FencingToken>),
     /// Some process held the lock.
     Held,
     /// The process did not hold the lock.
@@ -91,33 +92,33 @@ impl FencedLock {
     fn acquire(
         self,
         operation: &Operation,
-        values: &mut Values,
-    ) -> Result<Parsed<FencedLockOp>, Unsupported> {
+        values: &mut ValueInterner,
+    ) -> Result<ParsedOp<FencedLockOp>, UnsupportedOperation> {
         match operation.outcome {
             Outcome::Ok => {
                 let found = token(&operation.output, values);
                 let context = ParseContext { model: self.name(), operation };
                 let token = found.ok_or_else(|| context.output("a token (an integer from 0 to 2⁶⁴ − 1)"))?;
-                Ok(Parsed::Required(FencedLockOp::Acquire(process(operation, values), token)))
+                Ok(ParsedOp::Required(FencedLockOp::Acquire(process(operation, values), token)))
             }
-            Outcome::Info => Ok(Parsed::Optional(FencedLockOp::CrashedAcquire)),
-            Outcome::Fail if found_held(operation) => Ok(Parsed::Required(FencedLockOp::Held)),
-            Outcome::Fail => Ok(Parsed::Ignored),
+            Outcome::Info => Ok(ParsedOp::Optional(FencedLockOp::CrashedAcquire)),
+            Outcome::Fail if found_held(operation) => Ok(ParsedOp::Required(FencedLockOp::Held)),
+            Outcome::Fail => Ok(ParsedOp::Ignored),
         }
     }
 
     fn release(
         self,
         operation: &Operation,
-        values: &mut Values,
-    ) -> Result<Parsed<FencedLockOp>, Unsupported> {
+        values: &mut ValueInterner,
+    ) -> Result<ParsedOp<FencedLockOp>, UnsupportedOperation> {
         let process = process(operation, values);
         let not_held = operation.has_error("not-held");
         if operation.outcome == Outcome::Fail {
             return Ok(if not_held {
-                Parsed::Required(FencedLockOp::NotHeld(process))
+                ParsedOp::Required(FencedLockOp::NotHeld(process))
             } else {
-                Parsed::Ignored
+                ParsedOp::Ignored
             });
         }
         let named = match &operation.input {
@@ -129,20 +130,20 @@ impl FencedLock {
             }
         };
         let op = FencedLockOp::Release(process, named);
-        Ok(if operation.outcome == Outcome::Ok { Parsed::Required(op) } else { Parsed::Optional(op) })
+        Ok(if operation.outcome == Outcome::Ok { ParsedOp::Required(op) } else { ParsedOp::Optional(op) })
     }
 }
 
-fn process(operation: &Operation, values: &mut Values) -> ValueId {
+fn process(operation: &Operation, values: &mut ValueInterner) -> ValueId {
     values.intern(&serde_json::json!(operation.process))
 }
 
-fn token(value: &Value, values: &mut Values) -> Option<ValueToken> {
-    Some(ValueToken { number: value.as_u64()?, value: values.intern(value) })
+fn token(value: &Value, values: &mut ValueInterner) -> Option<FencingToken> {
+    Some(FencingToken { number: value.as_u64()?, value: values.intern(value) })
 }
 
 impl Model for FencedLock {
-    type State = Fence;
+    type State = FencedLockState;
     type Op = FencedLockOp;
 
     fn name(&self) -> &'static str {
@@ -153,11 +154,15 @@ impl Model for FencedLock {
         "lock"
     }
 
-    fn init(&self, _: &mut Values) -> Fence {
-        Fence::default()
+    fn init(&self, _: &mut ValueInterner) -> FencedLockState {
+        FencedLockState::default()
     }
 
-    fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<FencedLockOp>, Unsupported> {
+    fn parse(
+        &self,
+        operation: &Operation,
+        values: &mut ValueInterner,
+    ) -> Result<ParsedOp<FencedLockOp>, UnsupportedOperation> {
         match &*operation.f {
             "acquire" => self.acquire(operation, values),
             "release" => self.release(operation, values),
@@ -165,21 +170,26 @@ impl Model for FencedLock {
         }
     }
 
-    fn step(&self, state: &Fence, op: &FencedLockOp) -> Option<Fence> {
-        let free = state.holder == Holder::Nobody;
+    fn step(&self, state: &FencedLockState, op: &FencedLockOp) -> Option<FencedLockState> {
+        let free = state.holder == LockHolder::Nobody;
         match *op {
             FencedLockOp::Acquire(process, token) => {
                 let rises = state.last.is_none_or(|last| last.number < token.number);
-                (free && rises).then_some(Fence { last: Some(token), holder: Holder::Process(process) })
+                (free && rises)
+                    .then_some(FencedLockState { last: Some(token), holder: LockHolder::Process(process) })
             }
-            FencedLockOp::CrashedAcquire => free.then_some(Fence { holder: Holder::Crashed, ..*state }),
+            FencedLockOp::CrashedAcquire => {
+                free.then_some(FencedLockState { holder: LockHolder::Crashed, ..*state })
+            }
             FencedLockOp::Release(process, token) => {
                 let named = token.is_none() || token == state.last;
-                let held = state.holder == Holder::Process(process);
-                (held && named).then_some(Fence { holder: Holder::Nobody, ..*state })
+                let held = state.holder == LockHolder::Process(process);
+                (held && named).then_some(FencedLockState { holder: LockHolder::Nobody, ..*state })
             }
             FencedLockOp::Held => (!free).then_some(*state),
-            FencedLockOp::NotHeld(process) => (state.holder != Holder::Process(process)).then_some(*state),
+            FencedLockOp::NotHeld(process) => {
+                (state.holder != LockHolder::Process(process)).then_some(*state)
+            }
         }
     }
 
@@ -192,7 +202,7 @@ impl Model for FencedLock {
         true
     }
 
-    fn reachable(&self, init: &Fence) -> Option<Box<dyn Reachable<FencedLockOp>>> {
+    fn reachable(&self, init: &FencedLockState) -> Option<Box<dyn ReachableResults<FencedLockOp>>> {
         Some(Box::new(EverHeld {
             values: init.last.iter().map(|last| last.value).collect(),
             found: |op: &FencedLockOp, tokens| match *op {
@@ -219,33 +229,37 @@ impl Model for FencedLock {
     }
 
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {
-        vec![Box::new(Holds)]
+        vec![Box::new(FencedLockProcedure)]
     }
 
-    fn state_after(&self, op: &FencedLockOp) -> Option<Fence> {
+    fn state_after(&self, op: &FencedLockOp) -> Option<FencedLockState> {
         let FencedLockOp::Acquire(process, token) = *op else { return None };
-        Some(Fence { last: Some(token), holder: Holder::Process(process) })
+        Some(FencedLockState { last: Some(token), holder: LockHolder::Process(process) })
     }
 
-    fn renumber(&self, state: &Fence, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<Fence> {
-        let last = state.last.map(|token| ValueToken { value: new(token.value), ..token });
+    fn renumber(
+        &self,
+        state: &FencedLockState,
+        new: &mut dyn FnMut(ValueId) -> ValueId,
+    ) -> Option<FencedLockState> {
+        let last = state.last.map(|token| FencingToken { value: new(token.value), ..token });
         let holder = match state.holder {
-            Holder::Process(process) => Holder::Process(new(process)),
+            LockHolder::Process(process) => LockHolder::Process(new(process)),
             other => other,
         };
-        Some(Fence { last, holder })
+        Some(FencedLockState { last, holder })
     }
 
-    fn show_state(&self, state: &Fence, _: &Values) -> String {
+    fn show_state(&self, state: &FencedLockState, _: &ValueInterner) -> String {
         let token = state.last.map_or("no token yet".to_owned(), |last| format!("token {}", last.number));
         match state.holder {
-            Holder::Nobody => format!("free ({token})"),
-            Holder::Process(_) => format!("held with {token}"),
-            Holder::Crashed => format!("held by an acquire that crashed (after {token})"),
+            LockHolder::Nobody => format!("free ({token})"),
+            LockHolder::Process(_) => format!("held with {token}"),
+            LockHolder::Crashed => format!("held by an acquire that crashed (after {token})"),
         }
     }
 
-    fn show(&self, op: &FencedLockOp, _: &Values) -> String {
+    fn show(&self, op: &FencedLockOp, _: &ValueInterner) -> String {
         match *op {
             FencedLockOp::Acquire(_, token) => format!("acquire → {}", token.number),
             FencedLockOp::CrashedAcquire => "acquire".to_owned(),
@@ -256,7 +270,7 @@ impl Model for FencedLock {
         }
     }
 
-    fn claim(&self, op: &FencedLockOp, _: &Values) -> String {
+    fn claim(&self, op: &FencedLockOp, _: &ValueInterner) -> String {
         match *op {
             FencedLockOp::Acquire(_, token) => format!("acquired the lock with token {}", token.number),
             FencedLockOp::CrashedAcquire => "acquired the lock".to_owned(),
@@ -267,10 +281,12 @@ impl Model for FencedLock {
         }
     }
 
-    fn legal(&self, state: &Fence, op: &FencedLockOp, values: &Values) -> String {
+    fn legal(&self, state: &FencedLockState, op: &FencedLockOp, values: &ValueInterner) -> String {
         let stands = self.show_state(state, values);
         match *op {
-            FencedLockOp::Acquire(..) | FencedLockOp::CrashedAcquire if state.holder != Holder::Nobody => {
+            FencedLockOp::Acquire(..) | FencedLockOp::CrashedAcquire
+                if state.holder != LockHolder::Nobody =>
+            {
                 format!("rejected acquire, because the lock was {stands}")
             }
             FencedLockOp::Acquire(..) | FencedLockOp::CrashedAcquire | FencedLockOp::Held => match state.last
@@ -278,11 +294,11 @@ impl Model for FencedLock {
                 Some(last) => format!("acquire with a token above {}", last.number),
                 None => "acquire with any token".to_owned(),
             },
-            FencedLockOp::Release(process, _) if state.holder == Holder::Process(process) => {
+            FencedLockOp::Release(process, _) if state.holder == LockHolder::Process(process) => {
                 let token = state.last.map_or(String::new(), |last| format!(" {}", last.number));
                 format!("release{token}")
             }
-            FencedLockOp::NotHeld(process) if state.holder == Holder::Process(process) => {
+            FencedLockOp::NotHeld(process) if state.holder == LockHolder::Process(process) => {
                 "release".to_owned()
             }
             FencedLockOp::Release(..) | FencedLockOp::NotHeld(_) => {

@@ -1,13 +1,13 @@
 //! A queue: the value that was enqueued first is dequeued first. See [`super::buffer`] for the operations.
 
-use super::buffer::{Buffer, Discipline};
+use super::buffer::{Buffer, QueueDiscipline};
 use super::persistent::Sequence;
 use super::words::brief;
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, checker, list};
 use crate::linearizable::{
-    DecisionProcedure, Guide, Limit, Linearizable, MemoryReservation, QueueRules, Task, ValueId, Values,
-    guides,
+    DecisionProcedure, Limit, Linearizable, MemoryReservation, ObjectHistory, QueueProcedure,
+    SearchHeuristic, ValueId, ValueInterner, guides,
 };
 
 /// The entry of the model `fifo-queue` in the list of models.
@@ -34,7 +34,7 @@ impl FifoQueue {
     }
 }
 
-impl Discipline for Fifo {
+impl QueueDiscipline for Fifo {
     type State = Sequence;
 
     const NAME: &'static str = "fifo-queue";
@@ -77,18 +77,18 @@ impl Discipline for Fifo {
         Sequence::bytes_of_a_version()
     }
 
-    fn show(state: &Sequence, values: &Values) -> String {
+    fn show(state: &Sequence, values: &ValueInterner) -> String {
         format!("[{}]", brief(&state.to_vec(), ", ", values))
     }
 
     fn decision_procedures() -> Vec<Box<dyn DecisionProcedure<FifoQueue>>> {
-        vec![Box::new(QueueRules)]
+        vec![Box::new(QueueProcedure)]
     }
 
     fn guide(
-        task: &Task<FifoQueue>,
+        task: &ObjectHistory<FifoQueue>,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Box<dyn Guide>, Limit> {
+    ) -> Result<Box<dyn SearchHeuristic>, Limit> {
         guides::queue_guide(task, reservation)
     }
 }

@@ -14,7 +14,7 @@ use ordalia_history::{Operation, Outcome, Process, Value};
 
 use super::FencedLock;
 use crate::linearizable::Linearizable;
-use crate::{Budget, Checker, Inputs, Judgement, View};
+use crate::{Budget, Checker, CheckerInputs, HistoryView, Judgement};
 
 /// Checks fenced locks that a client may lose before releasing them.
 #[derive(Clone, Debug)]
@@ -84,13 +84,13 @@ impl Checker for LeaseLock {
         self.name
     }
 
-    fn inputs(&self) -> Inputs {
-        Inputs { budget: true, ..Inputs::default() }
+    fn inputs(&self) -> CheckerInputs {
+        CheckerInputs { budget: true, ..CheckerInputs::default() }
     }
 
-    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
         let operations = self.translate(&seen.operations);
-        let translated = View { events: seen.events, operations: operations.into() };
+        let translated = HistoryView { events: seen.events, operations: operations.into() };
         Linearizable::new(FencedLock).judge(&translated, budget)
     }
 }

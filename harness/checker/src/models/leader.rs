@@ -17,8 +17,8 @@ use super::words::ParseContext;
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, checker, nothing};
 use crate::linearizable::{
-    BudgetTracker, Decision, DecisionProcedure, Dependency, Limit, Linearizable, Model, Parsed, Task,
-    Unsupported, ValueId, Values,
+    BudgetTracker, Decision, DecisionProcedure, Dependency, Limit, Linearizable, Model, ObjectHistory,
+    ParsedOp, UnsupportedOperation, ValueId, ValueInterner,
 };
 
 /// The entry of the model `leader` in the list of models.
@@ -35,7 +35,7 @@ pub struct Leader;
 
 /// An observation of a term's leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Leads {
+pub struct LeaderObservation {
     /// The interned term.
     pub term: ValueId,
     /// The leader's interned name.
@@ -43,7 +43,7 @@ pub struct Leads {
 }
 
 /// The known leader of each term, sorted by the term's value ID.
-pub type Leaders = Arc<[(ValueId, ValueId)]>;
+pub type LeadersByTerm = Arc<[(ValueId, ValueId)]>;
 
 /// The maximum number of terms shown per state.
 const SHOWN: usize = 8;
@@ -69,8 +69,8 @@ impl Leader {
 }
 
 impl Model for Leader {
-    type State = Leaders;
-    type Op = Leads;
+    type State = LeadersByTerm;
+    type Op = LeaderObservation;
 
     fn name(&self) -> &'static str {
         "leader"
@@ -80,26 +80,30 @@ impl Model for Leader {
         "per-term leaders"
     }
 
-    fn init(&self, _: &mut Values) -> Leaders {
+    fn init(&self, _: &mut ValueInterner) -> LeadersByTerm {
         Arc::new([])
     }
 
-    fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<Leads>, Unsupported> {
+    fn parse(
+        &self,
+        operation: &Operation,
+        values: &mut ValueInterner,
+    ) -> Result<ParsedOp<LeaderObservation>, UnsupportedOperation> {
         let event = operation.invoke_index;
         let model = self.name();
         if operation.f == "resign" {
-            return Ok(Parsed::Ignored);
+            return Ok(ParsedOp::Ignored);
         }
         if !matches!(operation.f.as_str(), "leader" | "elect" | "campaign" | "leads") {
             return Err(ParseContext { model, operation }.name("leader, elect, campaign, resign or leads"));
         }
         let value = if operation.output.is_null() { &operation.input } else { &operation.output };
         if operation.outcome != Outcome::Ok || value.is_null() {
-            return Ok(Parsed::Ignored);
+            return Ok(ParsedOp::Ignored);
         }
         let Some((term, leader)) = term_and_leader(value) else {
             let expected = "[term, leader] or {\"term\": …, \"leader\": …}".to_owned();
-            return Err(Unsupported {
+            return Err(UnsupportedOperation {
                 event,
                 model,
                 expected,
@@ -107,12 +111,12 @@ impl Model for Leader {
             });
         };
         if leader.is_null() {
-            return Ok(Parsed::Ignored);
+            return Ok(ParsedOp::Ignored);
         }
-        Ok(Parsed::Required(Leads { term: values.intern(term), leader: values.intern(leader) }))
+        Ok(ParsedOp::Required(LeaderObservation { term: values.intern(term), leader: values.intern(leader) }))
     }
 
-    fn step(&self, state: &Leaders, op: &Leads) -> Option<Leaders> {
+    fn step(&self, state: &LeadersByTerm, op: &LeaderObservation) -> Option<LeadersByTerm> {
         match state.binary_search_by_key(&op.term, |entry| entry.0) {
             Ok(at) => (state[at].1 == op.leader).then(|| Arc::clone(state)),
             Err(at) => {
@@ -123,15 +127,15 @@ impl Model for Leader {
         }
     }
 
-    fn heap_bytes(&self, state: &Leaders) -> usize {
+    fn heap_bytes(&self, state: &LeadersByTerm) -> usize {
         size_of_val(&**state) + 2 * size_of::<usize>()
     }
 
-    fn depends_on_state(&self, _: &Leads) -> bool {
+    fn depends_on_state(&self, _: &LeaderObservation) -> bool {
         true
     }
 
-    fn dependency(&self, op: &Leads) -> Dependency {
+    fn dependency(&self, op: &LeaderObservation) -> Dependency {
         Dependency::Values(vec![op.term])
     }
 
@@ -139,24 +143,27 @@ impl Model for Leader {
         vec![Box::new(OnePerTerm)]
     }
 
-    fn show_state(&self, state: &Leaders, values: &Values) -> String {
+    fn show_state(&self, state: &LeadersByTerm, values: &ValueInterner) -> String {
         let show = |(term, leader): &(_, _)| format!("{}: {}", values.text(*term), values.text(*leader));
         let last = &state[state.len().saturating_sub(SHOWN)..];
         let shown = last.iter().map(show).collect::<Vec<_>>().join(", ");
         if state.len() > SHOWN { format!("…, {shown}") } else { shown }
     }
 
-    fn show(&self, op: &Leads, values: &Values) -> String {
+    fn show(&self, op: &LeaderObservation, values: &ValueInterner) -> String {
         format!("{} is leader in term {}", values.text(op.leader), values.text(op.term))
     }
 
-    fn claim(&self, op: &Leads, values: &Values) -> String {
+    fn claim(&self, op: &LeaderObservation, values: &ValueInterner) -> String {
         format!("saw {} as the leader in term {}", values.text(op.leader), values.text(op.term))
     }
 
-    fn legal(&self, state: &Leaders, op: &Leads, values: &Values) -> String {
+    fn legal(&self, state: &LeadersByTerm, op: &LeaderObservation, values: &ValueInterner) -> String {
         let known = state.iter().find(|entry| entry.0 == op.term);
-        self.show(&known.map_or(*op, |(term, leader)| Leads { term: *term, leader: *leader }), values)
+        self.show(
+            &known.map_or(*op, |(term, leader)| LeaderObservation { term: *term, leader: *leader }),
+            values,
+        )
     }
 }
 
@@ -172,7 +179,12 @@ impl DecisionProcedure<Leader> for OnePerTerm {
         "leader"
     }
 
-    fn decide(&self, _: &Leader, task: &Task<Leader>, tracker: &BudgetTracker) -> Result<Decision, Limit> {
+    fn decide(
+        &self,
+        _: &Leader,
+        task: &ObjectHistory<Leader>,
+        tracker: &BudgetTracker,
+    ) -> Result<Decision, Limit> {
         tracker.check_time()?;
         let mut reservation = tracker.reservation();
         reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;
@@ -200,7 +212,12 @@ mod tests {
 
     use super::*;
 
-    fn part(f: &str, input: Value, output: Value, outcome: Outcome) -> Result<Parsed<Leads>, Unsupported> {
+    fn part(
+        f: &str,
+        input: Value,
+        output: Value,
+        outcome: Outcome,
+    ) -> Result<ParsedOp<LeaderObservation>, UnsupportedOperation> {
         let operation = Operation {
             process: ordalia_history::Process::Client(1),
             f: f.into(),
@@ -216,21 +233,21 @@ mod tests {
             invoke_index: 7,
             complete_index: Some(9),
         };
-        Leader.parse(&operation, &mut Values::default())
+        Leader.parse(&operation, &mut ValueInterner::default())
     }
 
     #[test]
     fn the_leader_is_read_from_both_forms_and_from_both_events() {
         let null = || json!(null);
         let expected = part("leader", null(), json!([3, "n1"]), Outcome::Ok);
-        assert!(matches!(expected, Ok(Parsed::Required(_))));
+        assert!(matches!(expected, Ok(ParsedOp::Required(_))));
         assert_eq!(part("elect", null(), json!({"term": 3, "leader": "n1"}), Outcome::Ok), expected);
         assert_eq!(part("leads", json!([3, "n1"]), null(), Outcome::Ok), expected);
         for outcome in [Outcome::Info, Outcome::Fail] {
-            assert_eq!(part("leads", json!([3, "n1"]), null(), outcome), Ok(Parsed::Ignored));
+            assert_eq!(part("leads", json!([3, "n1"]), null(), outcome), Ok(ParsedOp::Ignored));
         }
-        assert_eq!(part("leader", null(), json!([3, null]), Outcome::Ok), Ok(Parsed::Ignored));
-        assert_eq!(part("leader", null(), null(), Outcome::Ok), Ok(Parsed::Ignored));
+        assert_eq!(part("leader", null(), json!([3, null]), Outcome::Ok), Ok(ParsedOp::Ignored));
+        assert_eq!(part("leader", null(), null(), Outcome::Ok), Ok(ParsedOp::Ignored));
     }
 
     #[test]

@@ -10,11 +10,12 @@
 
 use ordalia_history::{Operation, Outcome, Value};
 
-use super::ValueToken;
+use super::FencingToken;
 use super::words::{ParseContext, found_held};
 use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
 use crate::linearizable::{
-    DecisionProcedure, Dependency, Model, Parsed, TokenOrder, Unsupported, ValueId, Values,
+    DecisionProcedure, Dependency, LeaseProcedure, Model, ParsedOp, UnsupportedOperation, ValueId,
+    ValueInterner,
 };
 
 /// The entry of the model `lease` in the list of models.
@@ -44,9 +45,9 @@ pub struct LeaseState {
 
 /// How an operation identifies its lease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum LeaseName {
+pub enum LeaseRef {
     /// The lease with this token. Any process may use it.
-    Token(ValueToken),
+    Token(FencingToken),
     /// The lease acquired by this process. Processes are interned like values.
     Process(ValueId),
 }
@@ -55,34 +56,34 @@ pub enum LeaseName {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum LeaseOp {
     /// The process acquired the lease. The token is absent if the operation is indeterminate.
-    Acquire(ValueId, Option<ValueToken>),
+    Acquire(ValueId, Option<FencingToken>),
     /// The lease was active.
-    Renew(LeaseName),
+    Renew(LeaseRef),
     /// The lease was active and has now ended.
-    Release(LeaseName),
+    Release(LeaseRef),
     /// A renew or release was rejected, so the lease has ended.
-    Expired(LeaseName),
+    Expired(LeaseRef),
     /// An acquire was rejected, so some lease was active.
     Held,
 }
 
 impl LeaseState {
-    fn is(&self, name: LeaseName) -> bool {
+    fn is(&self, name: LeaseRef) -> bool {
         self.holder.is_some_and(|(holder, has_token)| match name {
-            LeaseName::Token(token) => has_token && self.last == Some(token.number),
-            LeaseName::Process(process) => holder == process,
+            LeaseRef::Token(token) => has_token && self.last == Some(token.number),
+            LeaseRef::Process(process) => holder == process,
         })
     }
 }
 
-fn token(value: &Value, values: &mut Values) -> Option<ValueToken> {
-    Some(ValueToken { number: value.as_u64()?, value: values.intern(value) })
+fn token(value: &Value, values: &mut ValueInterner) -> Option<FencingToken> {
+    Some(FencingToken { number: value.as_u64()?, value: values.intern(value) })
 }
 
-fn named(name: LeaseName) -> String {
+fn named(name: LeaseRef) -> String {
     match name {
-        LeaseName::Token(token) => format!("the lease with token {}", token.number),
-        LeaseName::Process(_) => "its lease".to_owned(),
+        LeaseRef::Token(token) => format!("the lease with token {}", token.number),
+        LeaseRef::Process(_) => "its lease".to_owned(),
     }
 }
 
@@ -98,35 +99,39 @@ impl Model for Lease {
         "lease"
     }
 
-    fn init(&self, _: &mut Values) -> LeaseState {
+    fn init(&self, _: &mut ValueInterner) -> LeaseState {
         LeaseState::default()
     }
 
-    fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<LeaseOp>, Unsupported> {
+    fn parse(
+        &self,
+        operation: &Operation,
+        values: &mut ValueInterner,
+    ) -> Result<ParsedOp<LeaseOp>, UnsupportedOperation> {
         let context = ParseContext { model: self.name(), operation };
         let process = values.intern(&serde_json::json!(operation.process));
         let mut name = || match &operation.input {
-            Value::Null => Ok(LeaseName::Process(process)),
+            Value::Null => Ok(LeaseRef::Process(process)),
             given => token(given, values)
-                .map(LeaseName::Token)
+                .map(LeaseRef::Token)
                 .ok_or_else(|| context.input("a token (an integer from 0 to 2⁶⁴ − 1) or null")),
         };
         let has_expired = ["not-held", "expired"].iter().any(|kind| operation.has_error(kind));
         Ok(match (operation.f.as_str(), operation.outcome) {
-            ("renew", Outcome::Ok) => Parsed::Required(LeaseOp::Renew(name()?)),
-            ("release", Outcome::Ok) => Parsed::Required(LeaseOp::Release(name()?)),
+            ("renew", Outcome::Ok) => ParsedOp::Required(LeaseOp::Renew(name()?)),
+            ("release", Outcome::Ok) => ParsedOp::Required(LeaseOp::Release(name()?)),
             ("renew" | "release", Outcome::Fail) if has_expired => {
-                Parsed::Required(LeaseOp::Expired(name()?))
+                ParsedOp::Required(LeaseOp::Expired(name()?))
             }
             ("acquire", Outcome::Ok) => {
                 let token = token(&operation.output, values);
                 let token = token.ok_or_else(|| context.output("a token (an integer from 0 to 2⁶⁴ − 1)"))?;
-                Parsed::Required(LeaseOp::Acquire(process, Some(token)))
+                ParsedOp::Required(LeaseOp::Acquire(process, Some(token)))
             }
-            ("acquire", Outcome::Info) => Parsed::Optional(LeaseOp::Acquire(process, None)),
-            ("acquire", _) if found_held(operation) => Parsed::Required(LeaseOp::Held),
+            ("acquire", Outcome::Info) => ParsedOp::Optional(LeaseOp::Acquire(process, None)),
+            ("acquire", _) if found_held(operation) => ParsedOp::Required(LeaseOp::Held),
             // A release with an unknown outcome does nothing that an expiry could not do.
-            ("acquire" | "renew" | "release", _) => Parsed::Ignored,
+            ("acquire" | "renew" | "release", _) => ParsedOp::Ignored,
             _ => return Err(context.name("acquire, renew or release")),
         })
     }
@@ -134,7 +139,7 @@ impl Model for Lease {
     fn step(&self, state: &LeaseState, op: &LeaseOp) -> Option<LeaseState> {
         let ended = LeaseState { holder: None, ..*state };
         match *op {
-            LeaseOp::Acquire(process, Some(ValueToken { number, .. })) => (state.last < Some(number))
+            LeaseOp::Acquire(process, Some(FencingToken { number, .. })) => (state.last < Some(number))
                 .then_some(LeaseState { last: Some(number), holder: Some((process, true)) }),
             LeaseOp::Acquire(process, None) => Some(LeaseState { holder: Some((process, false)), ..*state }),
             LeaseOp::Renew(name) => state.is(name).then_some(*state),
@@ -156,9 +161,9 @@ impl Model for Lease {
         use LeaseOp::{Acquire, Expired, Held, Release, Renew};
         match *op {
             Acquire(_, token) => Dependency::Values(token.iter().map(|token| token.value).collect()),
-            Renew(LeaseName::Token(token))
-            | Release(LeaseName::Token(token))
-            | Expired(LeaseName::Token(token)) => Dependency::Values(vec![token.value]),
+            Renew(LeaseRef::Token(token))
+            | Release(LeaseRef::Token(token))
+            | Expired(LeaseRef::Token(token)) => Dependency::Values(vec![token.value]),
             // It does not name its acquire.
             Renew(_) | Release(_) | Expired(_) => Dependency::All,
             Held => Dependency::AllValues,
@@ -166,7 +171,7 @@ impl Model for Lease {
     }
 
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {
-        vec![Box::new(TokenOrder)]
+        vec![Box::new(LeaseProcedure)]
     }
 
     fn state_after(&self, op: &LeaseOp) -> Option<LeaseState> {
@@ -181,7 +186,7 @@ impl Model for Lease {
         })
     }
 
-    fn show_state(&self, state: &LeaseState, _: &Values) -> String {
+    fn show_state(&self, state: &LeaseState, _: &ValueInterner) -> String {
         let token = state.last.map_or("no token yet".to_owned(), |last| format!("token {last}"));
         match state.holder {
             None => format!("free ({token})"),
@@ -190,10 +195,10 @@ impl Model for Lease {
         }
     }
 
-    fn show(&self, op: &LeaseOp, _: &Values) -> String {
+    fn show(&self, op: &LeaseOp, _: &ValueInterner) -> String {
         let with = |verb: &str, name| match name {
-            LeaseName::Token(token) => format!("{verb} {}", token.number),
-            LeaseName::Process(_) => verb.to_owned(),
+            LeaseRef::Token(token) => format!("{verb} {}", token.number),
+            LeaseRef::Process(_) => verb.to_owned(),
         };
         match *op {
             LeaseOp::Acquire(_, Some(token)) => format!("acquire → {}", token.number),
@@ -205,7 +210,7 @@ impl Model for Lease {
         }
     }
 
-    fn claim(&self, op: &LeaseOp, _: &Values) -> String {
+    fn claim(&self, op: &LeaseOp, _: &ValueInterner) -> String {
         match *op {
             LeaseOp::Acquire(_, Some(token)) => format!("acquired the lease with token {}", token.number),
             LeaseOp::Acquire(_, None) => "acquired the lease".to_owned(),
@@ -216,7 +221,7 @@ impl Model for Lease {
         }
     }
 
-    fn legal(&self, state: &LeaseState, op: &LeaseOp, values: &Values) -> String {
+    fn legal(&self, state: &LeaseState, op: &LeaseOp, values: &ValueInterner) -> String {
         match (op, state.last) {
             (LeaseOp::Acquire(..) | LeaseOp::Held, Some(last)) => {
                 format!("acquire with a token above {last}")

@@ -15,8 +15,8 @@ use serde_json::Map;
 use super::value_set::ValueSet;
 use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
 use crate::linearizable::{
-    Dependency, Guide, Limit, MemoryReservation, Model, Parsed, Reachable, Task, Unsupported, ValueId,
-    Values, guides,
+    Dependency, Limit, MemoryReservation, Model, ObjectHistory, ParsedOp, ReachableResults, SearchHeuristic,
+    UnsupportedOperation, ValueId, ValueInterner, guides,
 };
 
 /// The entry of the model `multi-register` in the list of models.
@@ -49,7 +49,7 @@ pub type Registers = Arc<[(ValueId, ValueId)]>;
 
 /// One step of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub struct Step {
+pub struct RegisterAccess {
     /// True if the step is a write, false if it is a read.
     pub writes: bool,
     /// The register's interned name.
@@ -61,7 +61,7 @@ pub struct Step {
 }
 
 /// A transaction's steps, excluding reads whose values are unknown.
-pub type Transaction = Arc<[Step]>;
+pub type Transaction = Arc<[RegisterAccess]>;
 
 /// The maximum number of registers shown per state.
 const SHOWN: usize = 16;
@@ -72,14 +72,23 @@ impl MultiRegister {
         Self { initial }
     }
 
-    fn unsupported<T>(&self, operation: &Operation, expected: &str, found: String) -> Result<T, Unsupported> {
+    fn unsupported<T>(
+        &self,
+        operation: &Operation,
+        expected: &str,
+        found: String,
+    ) -> Result<T, UnsupportedOperation> {
         let event = operation.invoke_index;
         let model = self.name();
-        Err(Unsupported { event, model, expected: expected.to_owned(), found })
+        Err(UnsupportedOperation { event, model, expected: expected.to_owned(), found })
     }
 
     /// Parses the steps of an operation, in order.
-    fn steps(&self, operation: &Operation, values: &mut Values) -> Result<Transaction, Unsupported> {
+    fn steps(
+        &self,
+        operation: &Operation,
+        values: &mut ValueInterner,
+    ) -> Result<Transaction, UnsupportedOperation> {
         let known = operation.outcome == Outcome::Ok && !operation.output.is_null();
         let value = match operation.f.as_str() {
             "write" => &operation.input,
@@ -102,7 +111,7 @@ impl MultiRegister {
             return self.unsupported(operation, expected, format!("{} with {value}", operation.f));
         };
         let is_known = |(writes, ..): &(bool, Value, &Value)| *writes || known;
-        let number = |(writes, name, value): (bool, Value, &Value)| Step {
+        let number = |(writes, name, value): (bool, Value, &Value)| RegisterAccess {
             writes,
             register: values.intern(&name),
             value: values.intern(value),
@@ -111,8 +120,8 @@ impl MultiRegister {
         Ok(steps.into_iter().filter(is_known).map(number).collect())
     }
 
-    fn show_steps(&self, steps: &[Step], values: &Values, verbs: [&str; 2]) -> String {
-        let show = |step: &Step| {
+    fn show_steps(&self, steps: &[RegisterAccess], values: &ValueInterner, verbs: [&str; 2]) -> String {
+        let show = |step: &RegisterAccess| {
             let verb = verbs[usize::from(step.writes)];
             format!("{verb} {}={}", name(step.register, values), values.text(step.value))
         };
@@ -159,7 +168,7 @@ fn write(registers: &mut Vec<(ValueId, ValueId)>, register: ValueId, value: Valu
     }
 }
 
-fn name(register: ValueId, values: &Values) -> String {
+fn name(register: ValueId, values: &ValueInterner) -> String {
     values.value(register).as_str().map_or_else(|| values.text(register), str::to_owned)
 }
 
@@ -169,7 +178,7 @@ struct EverWritten {
     pairs: ValueSet,
 }
 
-impl Reachable<Transaction> for EverWritten {
+impl ReachableResults<Transaction> for EverWritten {
     fn allows(&self, op: &Transaction) -> bool {
         op.iter().enumerate().filter(|(_, step)| !step.writes).all(|(at, read)| {
             self.pairs.has(read.pair)
@@ -197,7 +206,7 @@ impl Model for MultiRegister {
         "registers"
     }
 
-    fn init(&self, values: &mut Values) -> Registers {
+    fn init(&self, values: &mut ValueInterner) -> Registers {
         let mut registers = Vec::new();
         for (name, value) in &self.initial {
             let register = values.intern(&Value::String(name.clone()));
@@ -206,9 +215,13 @@ impl Model for MultiRegister {
         registers.into()
     }
 
-    fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<Transaction>, Unsupported> {
+    fn parse(
+        &self,
+        operation: &Operation,
+        values: &mut ValueInterner,
+    ) -> Result<ParsedOp<Transaction>, UnsupportedOperation> {
         let steps = self.steps(operation, values)?;
-        Ok(if steps.is_empty() { Parsed::Ignored } else { Parsed::update(steps, operation.outcome) })
+        Ok(if steps.is_empty() { ParsedOp::Ignored } else { ParsedOp::update(steps, operation.outcome) })
     }
 
     fn step(&self, state: &Registers, op: &Transaction) -> Option<Registers> {
@@ -239,7 +252,7 @@ impl Model for MultiRegister {
         op.iter().any(|step| !step.writes)
     }
 
-    fn reachable(&self, init: &Registers) -> Option<Box<dyn Reachable<Transaction>>> {
+    fn reachable(&self, init: &Registers) -> Option<Box<dyn ReachableResults<Transaction>>> {
         Some(Box::new(EverWritten { init: Arc::clone(init), pairs: ValueSet::default() }))
     }
 
@@ -251,9 +264,9 @@ impl Model for MultiRegister {
 
     fn guide(
         &self,
-        task: &Task<Self>,
+        task: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Box<dyn Guide>, Limit> {
+    ) -> Result<Box<dyn SearchHeuristic>, Limit> {
         guides::multi_register_guide(task, reservation)
     }
 
@@ -265,7 +278,7 @@ impl Model for MultiRegister {
         Some(registers.into())
     }
 
-    fn show_state(&self, state: &Registers, values: &Values) -> String {
+    fn show_state(&self, state: &Registers, values: &ValueInterner) -> String {
         if state.is_empty() {
             return "nil".to_owned();
         }
@@ -275,15 +288,15 @@ impl Model for MultiRegister {
         if state.len() > SHOWN { format!("{shown} …") } else { shown }
     }
 
-    fn show(&self, op: &Transaction, values: &Values) -> String {
+    fn show(&self, op: &Transaction, values: &ValueInterner) -> String {
         self.show_steps(op, values, ["read", "write"])
     }
 
-    fn claim(&self, op: &Transaction, values: &Values) -> String {
+    fn claim(&self, op: &Transaction, values: &ValueInterner) -> String {
         self.show_steps(op, values, ["read", "wrote"])
     }
 
-    fn legal(&self, state: &Registers, op: &Transaction, values: &Values) -> String {
+    fn legal(&self, state: &Registers, op: &Transaction, values: &ValueInterner) -> String {
         let mut registers = state.to_vec();
         let mut steps = op.to_vec();
         for step in &mut steps {
@@ -324,13 +337,13 @@ mod tests {
     /// Whether these transactions are legal in this order.
     fn legal(initial: &Value, operations: &[(&str, Value)]) -> bool {
         let model = MultiRegister::new(initial.as_object().unwrap().clone());
-        let mut values = Values::default();
+        let mut values = ValueInterner::default();
         let mut state = Some(model.init(&mut values));
         for (f, value) in operations {
             match model.parse(&operation(f, value.clone(), value.clone(), Outcome::Ok), &mut values).unwrap()
             {
-                Parsed::Required(op) => state = state.and_then(|state| model.step(&state, &op)),
-                part => assert_eq!(part, Parsed::Ignored),
+                ParsedOp::Required(op) => state = state.and_then(|state| model.step(&state, &op)),
+                part => assert_eq!(part, ParsedOp::Ignored),
             }
         }
         state.is_some()
@@ -373,11 +386,11 @@ mod tests {
     #[test]
     fn a_register_that_holds_nil_equals_an_unwritten_one() {
         let model = MultiRegister::default();
-        let mut values = Values::default();
+        let mut values = ValueInterner::default();
         let mut state = model.init(&mut values);
         for written in [json!({"x": 1}), json!({"x": null}), json!({"y": null})] {
             let op = operation("write", written, Value::Null, Outcome::Ok);
-            let Parsed::Required(op) = model.parse(&op, &mut values).unwrap() else { panic!() };
+            let ParsedOp::Required(op) = model.parse(&op, &mut values).unwrap() else { panic!() };
             state = model.step(&state, &op).unwrap();
         }
         assert_eq!(state, model.init(&mut values));
@@ -386,22 +399,22 @@ mod tests {
     #[test]
     fn only_the_writes_of_crashed_transactions_are_used() {
         let model = MultiRegister::default();
-        let mut values = Values::default();
+        let mut values = ValueInterner::default();
         let mut part = |steps: Value, outcome| {
             model.parse(&operation("txn", steps, Value::Null, outcome), &mut values).unwrap()
         };
-        assert_eq!(part(json!([["read", "x", 5]]), Outcome::Info), Parsed::Ignored);
-        let Parsed::Optional(op) = part(json!([["read", "x", 5], ["write", "y", 1]]), Outcome::Info) else {
+        assert_eq!(part(json!([["read", "x", 5]]), Outcome::Info), ParsedOp::Ignored);
+        let ParsedOp::Optional(op) = part(json!([["read", "x", 5], ["write", "y", 1]]), Outcome::Info) else {
             panic!()
         };
         assert!(op.len() == 1 && op[0].writes);
-        assert_eq!(part(json!([["write", "y", 1]]), Outcome::Fail), Parsed::Ignored);
+        assert_eq!(part(json!([["write", "y", 1]]), Outcome::Fail), ParsedOp::Ignored);
     }
 
     #[test]
     fn errors_name_the_event_and_the_expected_value() {
         let model = MultiRegister::default();
-        let mut values = Values::default();
+        let mut values = ValueInterner::default();
         let mut error = |f: &str, value: Value| {
             model
                 .parse(&operation(f, value.clone(), value, Outcome::Ok), &mut values)

@@ -10,7 +10,7 @@ use ordalia_history::{Operation, Value};
 use super::fenced_lock::gives_tokens;
 use super::words::{ParseContext, found_held};
 use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
-use crate::linearizable::{Dependency, Model, Parsed, Unsupported, Values};
+use crate::linearizable::{Dependency, Model, ParsedOp, UnsupportedOperation, ValueInterner};
 
 /// The entry of the model `mutex` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
@@ -61,18 +61,22 @@ impl Model for Mutex {
         "lock"
     }
 
-    fn init(&self, _: &mut Values) -> bool {
+    fn init(&self, _: &mut ValueInterner) -> bool {
         self.held
     }
 
-    fn parse(&self, operation: &Operation, _: &mut Values) -> Result<Parsed<MutexOp>, Unsupported> {
+    fn parse(
+        &self,
+        operation: &Operation,
+        _: &mut ValueInterner,
+    ) -> Result<ParsedOp<MutexOp>, UnsupportedOperation> {
         let op = match &*operation.f {
-            "acquire" if found_held(operation) => return Ok(Parsed::Required(MutexOp::Refused)),
+            "acquire" if found_held(operation) => return Ok(ParsedOp::Required(MutexOp::Refused)),
             "acquire" => MutexOp::Acquire,
             "release" => MutexOp::Release,
             _ => return Err(ParseContext { model: self.name(), operation }.name("acquire or release")),
         };
-        Ok(Parsed::update(op, operation.outcome))
+        Ok(ParsedOp::update(op, operation.outcome))
     }
 
     fn step(&self, held: &bool, op: &MutexOp) -> Option<bool> {
@@ -104,11 +108,11 @@ impl Model for Mutex {
         Some(*op != MutexOp::Release)
     }
 
-    fn show_state(&self, held: &bool, _: &Values) -> String {
+    fn show_state(&self, held: &bool, _: &ValueInterner) -> String {
         (if *held { "held" } else { "free" }).to_owned()
     }
 
-    fn show(&self, op: &MutexOp, _: &Values) -> String {
+    fn show(&self, op: &MutexOp, _: &ValueInterner) -> String {
         let words = match op {
             MutexOp::Acquire => "acquire",
             MutexOp::Release => "release",
@@ -117,7 +121,7 @@ impl Model for Mutex {
         words.to_owned()
     }
 
-    fn claim(&self, op: &MutexOp, _: &Values) -> String {
+    fn claim(&self, op: &MutexOp, _: &ValueInterner) -> String {
         let words = match op {
             MutexOp::Acquire => "acquired the lock",
             MutexOp::Release => "released the lock",
@@ -126,7 +130,7 @@ impl Model for Mutex {
         words.to_owned()
     }
 
-    fn legal(&self, held: &bool, op: &MutexOp, _: &Values) -> String {
+    fn legal(&self, held: &bool, op: &MutexOp, _: &ValueInterner) -> String {
         let words = match (op, held) {
             (MutexOp::Acquire, true) => "rejected acquire, because the lock was held",
             (MutexOp::Release, false) => "rejected release, because the lock was free",

@@ -18,7 +18,8 @@ use super::value_set::EverHeld;
 use super::words::{ParseContext, returned_false};
 use crate::linearizable::model_info::{ModelInfo, any, checker};
 use crate::linearizable::{
-    DecisionProcedure, Dependency, Model, Parsed, Reachable, RevisionOrder, Unsupported, ValueId, Values,
+    DecisionProcedure, Dependency, Model, ParsedOp, ReachableResults, RevisionProcedure,
+    UnsupportedOperation, ValueId, ValueInterner,
 };
 
 /// The entry of the model `revision-register` in the list of models.
@@ -48,7 +49,7 @@ pub enum Revision {
 }
 
 /// The register's value and revision, or `None` if it is empty.
-pub type Revised = Option<(ValueId, Revision)>;
+pub type RevisionRegisterState = Option<(ValueId, Revision)>;
 
 /// An operation on a register with revisions. An expected revision of `None` denotes the empty register.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -95,14 +96,14 @@ impl Revision {
 }
 
 /// The state after a write that follows a revision, or the empty register.
-fn written(before: Option<u64>, value: ValueId, returned: Option<u64>) -> Option<Revised> {
+fn written(before: Option<u64>, value: ValueId, returned: Option<u64>) -> Option<RevisionRegisterState> {
     let lowest = before.map_or(Some(0), |before| before.checked_add(1))?;
     let revision = returned.map_or(Revision::AtLeast(lowest, Vec::new()), Revision::Known);
     (revision.lowest() >= lowest).then_some(Some((value, revision)))
 }
 
 /// The revision that a write or a cas returned.
-fn returned(context: &ParseContext<'_>) -> Result<Option<u64>, Unsupported> {
+fn returned(context: &ParseContext<'_>) -> Result<Option<u64>, UnsupportedOperation> {
     let Operation { output, outcome, .. } = context.operation;
     if *outcome != Outcome::Ok || output.is_null() {
         return Ok(None);
@@ -111,7 +112,7 @@ fn returned(context: &ParseContext<'_>) -> Result<Option<u64>, Unsupported> {
     number.as_u64().map(Some).ok_or_else(|| context.output("a revision"))
 }
 
-fn read(context: &ParseContext<'_>, values: &mut Values) -> Result<RevisionOp, Unsupported> {
+fn read(context: &ParseContext<'_>, values: &mut ValueInterner) -> Result<RevisionOp, UnsupportedOperation> {
     let output = &context.operation.output;
     let found = match output.as_array().map(Vec::as_slice) {
         Some([Value::Null, Value::Null]) => Some(None),
@@ -121,7 +122,10 @@ fn read(context: &ParseContext<'_>, values: &mut Values) -> Result<RevisionOp, U
     found.map(RevisionOp::Read).ok_or_else(|| context.output("[value, revision] or nil"))
 }
 
-fn cas(context: &ParseContext<'_>, values: &mut Values) -> Result<Parsed<RevisionOp>, Unsupported> {
+fn cas(
+    context: &ParseContext<'_>,
+    values: &mut ValueInterner,
+) -> Result<ParsedOp<RevisionOp>, UnsupportedOperation> {
     let operation = context.operation;
     let (at, value) = match operation.input.as_array().map(Vec::as_slice) {
         Some([at, value]) if at.is_null() || at.is_u64() => (at.as_u64(), value),
@@ -129,13 +133,13 @@ fn cas(context: &ParseContext<'_>, values: &mut Values) -> Result<Parsed<Revisio
     };
     Ok(match operation.outcome {
         Outcome::Fail if operation.has_error("precondition-failed") => {
-            Parsed::Required(RevisionOp::Refused(at))
+            ParsedOp::Required(RevisionOp::Refused(at))
         }
-        Outcome::Ok if returned_false(operation) => Parsed::Required(RevisionOp::Refused(at)),
+        Outcome::Ok if returned_false(operation) => ParsedOp::Required(RevisionOp::Refused(at)),
         Outcome::Fail if operation.has_error("key-does-not-exist") => {
-            Parsed::Required(RevisionOp::Read(None))
+            ParsedOp::Required(RevisionOp::Read(None))
         }
-        outcome => Parsed::update(RevisionOp::Cas(at, values.intern(value), returned(context)?), outcome),
+        outcome => ParsedOp::update(RevisionOp::Cas(at, values.intern(value), returned(context)?), outcome),
     })
 }
 
@@ -143,13 +147,13 @@ fn condition(at: Option<u64>) -> String {
     at.map_or("nothing".to_owned(), |at| format!("revision {at}"))
 }
 
-fn with_revision(value: ValueId, returned: Option<u64>, values: &Values) -> String {
+fn with_revision(value: ValueId, returned: Option<u64>, values: &ValueInterner) -> String {
     let revision = returned.map_or(String::new(), |revision| format!(" (revision {revision})"));
     format!("{}{revision}", values.text(value))
 }
 
 impl Model for RevisionRegister {
-    type State = Revised;
+    type State = RevisionRegisterState;
     type Op = RevisionOp;
 
     fn name(&self) -> &'static str {
@@ -160,16 +164,20 @@ impl Model for RevisionRegister {
         "register"
     }
 
-    fn init(&self, values: &mut Values) -> Revised {
+    fn init(&self, values: &mut ValueInterner) -> RevisionRegisterState {
         (!self.initial.is_null()).then(|| (values.intern(&self.initial), Revision::AtLeast(0, Vec::new())))
     }
 
-    fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<RevisionOp>, Unsupported> {
+    fn parse(
+        &self,
+        operation: &Operation,
+        values: &mut ValueInterner,
+    ) -> Result<ParsedOp<RevisionOp>, UnsupportedOperation> {
         let context = ParseContext { model: self.name(), operation };
         match (operation.f.as_str(), operation.outcome) {
-            ("read", Outcome::Ok) => read(&context, values).map(Parsed::Required),
-            ("read", _) => Ok(Parsed::Ignored),
-            ("write", outcome) => Ok(Parsed::update(
+            ("read", Outcome::Ok) => read(&context, values).map(ParsedOp::Required),
+            ("read", _) => Ok(ParsedOp::Ignored),
+            ("write", outcome) => Ok(ParsedOp::update(
                 RevisionOp::Write(values.intern(&operation.input), returned(&context)?),
                 outcome,
             )),
@@ -178,7 +186,7 @@ impl Model for RevisionRegister {
         }
     }
 
-    fn step(&self, state: &Revised, op: &RevisionOp) -> Option<Revised> {
+    fn step(&self, state: &RevisionRegisterState, op: &RevisionOp) -> Option<RevisionRegisterState> {
         match (*op, state) {
             (RevisionOp::Read(None) | RevisionOp::Refused(Some(_)), None) => Some(None),
             (RevisionOp::Read(Some((value, shown))), Some((held, revision))) => {
@@ -199,7 +207,7 @@ impl Model for RevisionRegister {
         }
     }
 
-    fn heap_bytes(&self, state: &Revised) -> usize {
+    fn heap_bytes(&self, state: &RevisionRegisterState) -> usize {
         match state {
             Some((_, Revision::AtLeast(_, excluded))) => size_of_val(excluded.as_slice()),
             _ => 0,
@@ -215,7 +223,7 @@ impl Model for RevisionRegister {
         !matches!(op, RevisionOp::Write(_, None))
     }
 
-    fn reachable(&self, init: &Revised) -> Option<Box<dyn Reachable<RevisionOp>>> {
+    fn reachable(&self, init: &RevisionRegisterState) -> Option<Box<dyn ReachableResults<RevisionOp>>> {
         Some(Box::new(EverHeld {
             values: init.iter().map(|(value, _)| *value).collect(),
             found: |op: &RevisionOp, written| !matches!(op, RevisionOp::Read(Some((value, _))) if !written.has(*value)),
@@ -239,26 +247,30 @@ impl Model for RevisionRegister {
     }
 
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {
-        vec![Box::new(RevisionOrder)]
+        vec![Box::new(RevisionProcedure)]
     }
 
-    fn observes(&self, op: &RevisionOp) -> Option<Revised> {
+    fn observes(&self, op: &RevisionOp) -> Option<RevisionRegisterState> {
         let RevisionOp::Read(found) = *op else { return None };
         Some(found.map(|(value, shown)| (value, Revision::Known(shown))))
     }
 
-    fn produces(&self, op: &RevisionOp) -> Option<Revised> {
+    fn produces(&self, op: &RevisionOp) -> Option<RevisionRegisterState> {
         let (RevisionOp::Write(value, returned) | RevisionOp::Cas(_, value, returned)) = *op else {
             return None;
         };
         Some(Some((value, Revision::Known(returned?))))
     }
 
-    fn renumber(&self, state: &Revised, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<Revised> {
+    fn renumber(
+        &self,
+        state: &RevisionRegisterState,
+        new: &mut dyn FnMut(ValueId) -> ValueId,
+    ) -> Option<RevisionRegisterState> {
         Some(state.clone().map(|(value, revision)| (new(value), revision)))
     }
 
-    fn show_state(&self, state: &Revised, values: &Values) -> String {
+    fn show_state(&self, state: &RevisionRegisterState, values: &ValueInterner) -> String {
         match state {
             Some((value, Revision::Known(revision))) => {
                 format!("{} (revision {revision})", values.text(*value))
@@ -270,7 +282,7 @@ impl Model for RevisionRegister {
         }
     }
 
-    fn show(&self, op: &RevisionOp, values: &Values) -> String {
+    fn show(&self, op: &RevisionOp, values: &ValueInterner) -> String {
         match *op {
             RevisionOp::Read(_) => format!("read {}", self.show_state(&self.observes(op).flatten(), values)),
             RevisionOp::Write(value, returned) => format!("write {}", with_revision(value, returned, values)),
@@ -281,7 +293,7 @@ impl Model for RevisionRegister {
         }
     }
 
-    fn claim(&self, op: &RevisionOp, values: &Values) -> String {
+    fn claim(&self, op: &RevisionOp, values: &ValueInterner) -> String {
         match *op {
             RevisionOp::Read(_) => {
                 format!("returned {}", self.show_state(&self.observes(op).flatten(), values))
@@ -294,7 +306,7 @@ impl Model for RevisionRegister {
         }
     }
 
-    fn legal(&self, state: &Revised, op: &RevisionOp, values: &Values) -> String {
+    fn legal(&self, state: &RevisionRegisterState, op: &RevisionOp, values: &ValueInterner) -> String {
         let held = self.show_state(state, values);
         match *op {
             RevisionOp::Read(_) => format!("read {held}"),

@@ -18,8 +18,9 @@ use super::words::{ParseContext, brief};
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, checker, list};
 use crate::linearizable::{
-    Call, DecisionProcedure, Dependency, Guide, Limit, Linearizable, MemoryReservation, Model, Parsed,
-    Reachable, SetRules, Task, Unsupported, ValueId, Values, guides,
+    Call, DecisionProcedure, Dependency, Limit, Linearizable, MemoryReservation, Model, ObjectHistory,
+    ParsedOp, ReachableResults, SearchHeuristic, SetProcedure, UnsupportedOperation, ValueId, ValueInterner,
+    guides,
 };
 
 /// The entry of the model `set` in the list of models.
@@ -49,18 +50,18 @@ pub enum SetOp {
     /// A membership test and its result.
     Contains(ValueId, bool),
     /// The set held exactly these elements.
-    Read(Elements),
+    Read(SetElements),
 }
 
 /// The elements that a read returned, without duplicates.
 #[derive(Clone, Debug)]
-pub struct Elements {
+pub struct SetElements {
     /// The elements, sorted by their numbers.
     list: Arc<[ValueId]>,
     hash: u64,
 }
 
-impl Elements {
+impl SetElements {
     /// Creates a set from elements that may be unsorted and contain duplicates.
     pub fn new(mut elements: Vec<ValueId>) -> Self {
         elements.sort_unstable();
@@ -82,15 +83,15 @@ impl Elements {
     }
 }
 
-impl PartialEq for Elements {
+impl PartialEq for SetElements {
     fn eq(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.list, &other.list) || (self.hash == other.hash && self.list == other.list)
     }
 }
 
-impl Eq for Elements {}
+impl Eq for SetElements {}
 
-impl Hash for Elements {
+impl Hash for SetElements {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         hasher.write_u64(self.hash);
     }
@@ -109,7 +110,10 @@ impl Set {
 }
 
 /// The elements that a read returned.
-fn parse_read(operation: &Operation, values: &mut Values) -> Result<Parsed<SetOp>, Unsupported> {
+fn parse_read(
+    operation: &Operation,
+    values: &mut ValueInterner,
+) -> Result<ParsedOp<SetOp>, UnsupportedOperation> {
     let context = ParseContext { model: "set", operation };
     let list = match &operation.output {
         Value::Array(list) => list.as_slice(),
@@ -124,13 +128,16 @@ fn parse_read(operation: &Operation, values: &mut Values) -> Result<Parsed<SetOp
         let duplicate = Value::from(format!("duplicate of {}", values.text(pair[0])));
         elements.push(values.intern(&duplicate));
     }
-    Ok(Parsed::Required(SetOp::Read(Elements::new(elements))))
+    Ok(ParsedOp::Required(SetOp::Read(SetElements::new(elements))))
 }
 
-fn parse_contains(operation: &Operation, values: &mut Values) -> Result<Parsed<SetOp>, Unsupported> {
+fn parse_contains(
+    operation: &Operation,
+    values: &mut ValueInterner,
+) -> Result<ParsedOp<SetOp>, UnsupportedOperation> {
     match operation.output.as_array().map(Vec::as_slice) {
         Some([element, Value::Bool(held)]) => {
-            Ok(Parsed::Required(SetOp::Contains(values.intern(element), *held)))
+            Ok(ParsedOp::Required(SetOp::Contains(values.intern(element), *held)))
         }
         _ => Err(ParseContext { model: "set", operation }.output("[element, true or false]")),
     }
@@ -148,21 +155,25 @@ impl Model for Set {
         "set"
     }
 
-    fn init(&self, values: &mut Values) -> Multiset {
+    fn init(&self, values: &mut ValueInterner) -> Multiset {
         let mut elements: Vec<ValueId> = self.initial.iter().map(|value| values.intern(value)).collect();
         elements.sort_unstable();
         elements.dedup();
         elements.into_iter().collect()
     }
 
-    fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<SetOp>, Unsupported> {
+    fn parse(
+        &self,
+        operation: &Operation,
+        values: &mut ValueInterner,
+    ) -> Result<ParsedOp<SetOp>, UnsupportedOperation> {
         let outcome = operation.outcome;
-        let effect = |op| Parsed::update(op, outcome);
+        let effect = |op| ParsedOp::update(op, outcome);
         match operation.f.as_str() {
             "add" => Ok(effect(SetOp::Add(values.intern(&operation.input)))),
             "remove" => Ok(effect(SetOp::Remove(values.intern(&operation.input)))),
             // Without a completion its result is unknown.
-            "read" | "contains" if outcome != Outcome::Ok => Ok(Parsed::Ignored),
+            "read" | "contains" if outcome != Outcome::Ok => Ok(ParsedOp::Ignored),
             "read" => parse_read(operation, values),
             "contains" => parse_contains(operation, values),
             _ => Err(ParseContext { model: "set", operation }.name("add, remove, contains or read")),
@@ -191,7 +202,7 @@ impl Model for Set {
         matches!(op, SetOp::Contains(..) | SetOp::Read(_))
     }
 
-    fn reachable(&self, init: &Multiset) -> Option<Box<dyn Reachable<SetOp>>> {
+    fn reachable(&self, init: &Multiset) -> Option<Box<dyn ReachableResults<SetOp>>> {
         Some(Box::new(EverHeld {
             values: init.iter().collect(),
             found: |op: &SetOp, values| match op {
@@ -213,11 +224,11 @@ impl Model for Set {
     }
 
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {
-        vec![Box::new(SetRules)]
+        vec![Box::new(SetProcedure)]
     }
 
     /// Finds an update that has completed before a `contains`, and that nothing can have undone.
-    fn why(&self, calls: &[Call<SetOp>], stuck: usize, values: &Values) -> Option<Message> {
+    fn why(&self, calls: &[Call<SetOp>], stuck: usize, values: &ValueInterner) -> Option<Message> {
         let Call { op: SetOp::Contains(element, held), invoke, complete: Some(end) } = *calls.get(stuck)?
         else {
             return None;
@@ -248,17 +259,17 @@ impl Model for Set {
 
     fn guide(
         &self,
-        task: &Task<Self>,
+        task: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Box<dyn Guide>, Limit> {
+    ) -> Result<Box<dyn SearchHeuristic>, Limit> {
         guides::set_guide(task, reservation)
     }
 
-    fn show_state(&self, state: &Multiset, values: &Values) -> String {
+    fn show_state(&self, state: &Multiset, values: &ValueInterner) -> String {
         shown(&state.iter().collect::<Vec<_>>(), values)
     }
 
-    fn show(&self, op: &SetOp, values: &Values) -> String {
+    fn show(&self, op: &SetOp, values: &ValueInterner) -> String {
         match op {
             SetOp::Add(element) => format!("add {}", values.text(*element)),
             SetOp::Remove(element) => format!("remove {}", values.text(*element)),
@@ -268,7 +279,7 @@ impl Model for Set {
         }
     }
 
-    fn claim(&self, op: &SetOp, values: &Values) -> String {
+    fn claim(&self, op: &SetOp, values: &ValueInterner) -> String {
         match op {
             SetOp::Add(element) => format!("added {}", values.text(*element)),
             SetOp::Remove(element) => format!("removed {}", values.text(*element)),
@@ -278,7 +289,7 @@ impl Model for Set {
         }
     }
 
-    fn legal(&self, state: &Multiset, op: &SetOp, values: &Values) -> String {
+    fn legal(&self, state: &Multiset, op: &SetOp, values: &ValueInterner) -> String {
         match op {
             SetOp::Add(_) | SetOp::Remove(_) => self.show(op, values),
             SetOp::Contains(element, _) => {
@@ -300,12 +311,12 @@ impl Model for Set {
     }
 }
 
-fn shown(elements: &[ValueId], values: &Values) -> String {
+fn shown(elements: &[ValueId], values: &ValueInterner) -> String {
     format!("{{{}}}", brief(elements, ", ", values))
 }
 
 /// The elements that the set has in addition, and those that it lacks.
-fn difference(state: &Multiset, elements: &Elements) -> (Vec<ValueId>, Vec<ValueId>) {
+fn difference(state: &Multiset, elements: &SetElements) -> (Vec<ValueId>, Vec<ValueId>) {
     let also = state.iter().filter(|element| elements.list.binary_search(element).is_err()).collect();
     let without = elements.list.iter().copied().filter(|element| state.count(*element) == 0).collect();
     (also, without)

@@ -1,10 +1,10 @@
 //! A stack: the value that was pushed last is popped first. See [`super::buffer`] for the operations.
 
-use super::buffer::{Buffer, Discipline};
+use super::buffer::{Buffer, QueueDiscipline};
 use super::persistent::Sequence;
 use super::words::brief;
 use crate::linearizable::model_info::{ModelInfo, checker, list};
-use crate::linearizable::{DecisionProcedure, StackRules, ValueId, Values};
+use crate::linearizable::{DecisionProcedure, StackProcedure, ValueId, ValueInterner};
 
 /// The entry of the model `stack` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
@@ -21,7 +21,7 @@ pub type Stack = Buffer<Lifo>;
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Lifo;
 
-impl Discipline for Lifo {
+impl QueueDiscipline for Lifo {
     type State = Sequence;
 
     const NAME: &'static str = "stack";
@@ -64,11 +64,11 @@ impl Discipline for Lifo {
         Sequence::bytes_of_a_version()
     }
 
-    fn show(state: &Sequence, values: &Values) -> String {
+    fn show(state: &Sequence, values: &ValueInterner) -> String {
         format!("[{}]", brief(&state.to_vec(), ", ", values))
     }
 
     fn decision_procedures() -> Vec<Box<dyn DecisionProcedure<Stack>>> {
-        vec![Box::new(StackRules)]
+        vec![Box::new(StackProcedure)]
     }
 }

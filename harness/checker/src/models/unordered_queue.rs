@@ -6,12 +6,12 @@
 //! that one. So the queue is empty as soon as the number of unknown removals reaches the number of values.
 //! Until then a value can be taken as long as enough values remain for the unknown removals.
 
-use super::buffer::{Buffer, Discipline};
+use super::buffer::{Buffer, QueueDiscipline};
 use super::persistent::Multiset;
 use super::words::brief;
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, checker, list};
-use crate::linearizable::{BagRules, DecisionProcedure, Linearizable, ValueId, Values};
+use crate::linearizable::{BagProcedure, DecisionProcedure, Linearizable, ValueId, ValueInterner};
 
 /// The entry of the model `unordered-queue` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
@@ -51,7 +51,7 @@ impl Bag {
     }
 }
 
-impl Discipline for Unordered {
+impl QueueDiscipline for Unordered {
     type State = Bag;
 
     const NAME: &'static str = "unordered-queue";
@@ -107,7 +107,7 @@ impl Discipline for Unordered {
         state.held.bytes_of_a_version()
     }
 
-    fn show(state: &Bag, values: &Values) -> String {
+    fn show(state: &Bag, values: &ValueInterner) -> String {
         let held: Vec<ValueId> = state.held.iter().collect();
         let held = brief(&held, ", ", values);
         match state.unknown_removals {
@@ -117,6 +117,6 @@ impl Discipline for Unordered {
     }
 
     fn decision_procedures() -> Vec<Box<dyn DecisionProcedure<UnorderedQueue>>> {
-        vec![Box::new(BagRules)]
+        vec![Box::new(BagProcedure)]
     }
 }

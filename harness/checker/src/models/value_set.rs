@@ -1,6 +1,6 @@
 //! The values that an object may have had.
 
-use crate::linearizable::{Reachable, ValueId};
+use crate::linearizable::{ReachableResults, ValueId};
 
 /// A set of values. Their numbers have no gaps, so it is a vector.
 #[derive(Clone, Debug, Default)]
@@ -40,7 +40,7 @@ pub(super) struct EverHeld<Op> {
     pub(super) put: fn(&Op) -> Option<ValueId>,
 }
 
-impl<Op> Reachable<Op> for EverHeld<Op> {
+impl<Op> ReachableResults<Op> for EverHeld<Op> {
     fn allows(&self, op: &Op) -> bool {
         (self.found)(op, &self.values)
     }

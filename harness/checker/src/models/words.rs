@@ -2,7 +2,7 @@
 
 use ordalia_history::{Operation, Outcome, Value};
 
-use crate::linearizable::{Unsupported, ValueId, Values};
+use crate::linearizable::{UnsupportedOperation, ValueId, ValueInterner};
 
 /// Whether an operation is ok, but says with the result false that it has done nothing, as a cas or a `tryLock` does.
 pub(crate) fn returned_false(operation: &Operation) -> bool {
@@ -21,7 +21,7 @@ pub(super) fn found_held(operation: &Operation) -> bool {
 const SHOWN: usize = 4;
 
 /// Joins values with a separator; of a long list only the first and the last values.
-pub(super) fn brief(ids: &[ValueId], between: &str, values: &Values) -> String {
+pub(super) fn brief(ids: &[ValueId], between: &str, values: &ValueInterner) -> String {
     let text = |some: &[ValueId]| some.iter().map(|value| values.text(*value)).collect::<Vec<_>>();
     if ids.len() <= 2 * SHOWN + 1 {
         return text(ids).join(between);
@@ -40,24 +40,24 @@ pub(super) struct ParseContext<'a> {
 
 impl ParseContext<'_> {
     /// The model has no operation with this name.
-    pub(super) fn name(&self, expected: &str) -> Unsupported {
+    pub(super) fn name(&self, expected: &str) -> UnsupportedOperation {
         self.unsupported(self.operation.invoke_index, expected.to_owned(), format!("{:?}", self.operation.f))
     }
 
     /// The error for an operation whose value is not as expected. It names the invocation.
-    pub(super) fn because(&self, expected: &str, found: &str) -> Unsupported {
+    pub(super) fn because(&self, expected: &str, found: &str) -> UnsupportedOperation {
         let f = &self.operation.f;
         let event = self.operation.invoke_index;
         self.unsupported(event, format!("{f} with {expected}"), format!("{f} with {found}"))
     }
 
     /// The error for an operation whose argument has the wrong shape.
-    pub(super) fn input(&self, expected: &str) -> Unsupported {
+    pub(super) fn input(&self, expected: &str) -> UnsupportedOperation {
         self.because(expected, &excerpt(&self.operation.input))
     }
 
     /// The error for an operation whose result has the wrong shape.
-    pub(super) fn output(&self, expected: &str) -> Unsupported {
+    pub(super) fn output(&self, expected: &str) -> UnsupportedOperation {
         let f = &self.operation.f;
         let operation = self.operation;
         let event = operation.complete_index.unwrap_or(operation.invoke_index);
@@ -65,8 +65,8 @@ impl ParseContext<'_> {
         self.unsupported(event, format!("{f} to complete with {expected}"), found)
     }
 
-    fn unsupported(&self, event: u64, expected: String, found: String) -> Unsupported {
-        Unsupported { event, model: self.model, expected, found }
+    fn unsupported(&self, event: u64, expected: String, found: String) -> UnsupportedOperation {
+        UnsupportedOperation { event, model: self.model, expected, found }
     }
 }
 

@@ -14,8 +14,8 @@ use std::collections::{HashMap, HashSet};
 
 use ordalia_history::{Operation, Outcome, Value};
 
-use crate::wording::{OfKey, by_key, describe, expected, found, key_prefix, show, wrong};
-use crate::{Budget, Checker, Findings, Judgement, View, message, wording};
+use crate::wording::{KeyOperations, by_key, describe, expected, found, key_prefix, show, wrong};
+use crate::{Budget, Checker, Findings, HistoryView, Judgement, message, wording};
 
 /// Checks that writes become visible in real-time order.
 #[derive(Clone, Copy, Debug, Default)]
@@ -35,7 +35,7 @@ impl Checker for CausalReverse {
         "causal-reverse"
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["reversed", "made-up"]);
         let mut reads = 0;
         for of in by_key(&seen.operations) {
@@ -62,7 +62,7 @@ impl Checker for CausalReverse {
 
 impl<'a> Writes<'a> {
     /// `None` if the operations of the key are not supported. `findings` then says why.
-    fn new(of: &OfKey<'a>, findings: &mut Findings) -> Option<Self> {
+    fn new(of: &KeyOperations<'a>, findings: &mut Findings) -> Option<Self> {
         let mut writes = Self::default();
         // The reads of Jepsen's workload `sequential` have a key and a list.
         let writes_lists =

@@ -17,8 +17,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::{Operation, Outcome, Value};
 
-use crate::wording::{OfKey, at_event, by_key, events, found, key_prefix, listed};
-use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
+use crate::wording::{KeyOperations, at_event, by_key, events, found, key_prefix, listed};
+use crate::{Budget, Checker, Findings, HistoryView, Judgement, Message, message, wording};
 
 /// Checks that the last reads from all nodes agree.
 #[derive(Clone, Copy, Debug, Default)]
@@ -35,7 +35,7 @@ impl Checker for Convergence {
         "convergence"
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["diverged"]);
         let nodes: BTreeSet<&str> =
             seen.operations.iter().filter_map(|operation| operation.node.as_deref()).collect();
@@ -61,7 +61,7 @@ fn is_read(operation: &Operation) -> bool {
 
 impl Convergence {
     /// Checks one key, and returns whether all nodes agree.
-    fn check_key(&self, of: &OfKey<'_>, nodes: &BTreeSet<&str>, findings: &mut Findings) -> bool {
+    fn check_key(&self, of: &KeyOperations<'_>, nodes: &BTreeSet<&str>, findings: &mut Findings) -> bool {
         let changes = || {
             of.operations.iter().filter(|operation| !is_read(operation) && operation.outcome != Outcome::Fail)
         };

@@ -17,8 +17,8 @@
 use ordalia_history::{Operation, Outcome, Value};
 
 use crate::models::{change, integer, returned};
-use crate::wording::{OfKey, by_key, key_prefix, show, wrong};
-use crate::{Budget, Checker, Findings, Inputs, Judgement, Message, View, message, wording};
+use crate::wording::{KeyOperations, by_key, key_prefix, show, wrong};
+use crate::{Budget, Checker, CheckerInputs, Findings, HistoryView, Judgement, Message, message, wording};
 
 /// Checks that every counter read falls within the bounds that the additions allow.
 #[derive(Clone, Copy, Debug, Default)]
@@ -71,15 +71,15 @@ impl Checker for Counter {
         "counter"
     }
 
-    fn inputs(&self) -> Inputs {
-        Inputs { initial: Some(self.initial.into()), ..Inputs::default() }
+    fn inputs(&self) -> CheckerInputs {
+        CheckerInputs { initial: Some(self.initial.into()), ..CheckerInputs::default() }
     }
 
     fn judges_prefixes(&self) -> bool {
         true
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["out-of-bounds"]);
         let mut reads = 0;
         for of in by_key(&seen.operations) {
@@ -95,7 +95,7 @@ impl Checker for Counter {
 
 impl Counter {
     /// Checks one counter, and returns the number of values that were returned.
-    fn check_key(&self, of: &OfKey<'_>, findings: &mut Findings) -> u64 {
+    fn check_key(&self, of: &KeyOperations<'_>, findings: &mut Findings) -> u64 {
         let operations = &of.operations;
         // Invocations and completions by event, the latter marked.
         let mut changes: Vec<(u64, bool, usize)> = Vec::new();

@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, HashMap};
 use ordalia_history::{Operation, Outcome, Value};
 
 use crate::wording::{describe, show, wrong};
-use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
+use crate::{Budget, Checker, Findings, HistoryView, Judgement, Message, message, wording};
 
 /// Checks that no two reads of a key group observe writes in opposite orders.
 #[derive(Clone, Copy, Debug, Default)]
@@ -44,7 +44,7 @@ impl Checker for LongFork {
         true
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["fork"]);
         let mut groups = Groups::new();
         let mut written = Written::default();

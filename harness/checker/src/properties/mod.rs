@@ -35,6 +35,6 @@ pub use revisions::{EtcdRequests, GlobalRevision};
 pub use sequential::Sequential;
 pub use session::{Guarantee, SessionGuarantee};
 pub use set_full::{SetFull, StaleElements};
-pub use total_queue::{PerhapsLost, TotalQueue};
+pub use total_queue::{PossiblyLostValues, TotalQueue};
 pub use unique_ids::UniqueIds;
 pub use watch::Watch;

@@ -18,8 +18,8 @@ use std::collections::HashMap;
 
 use ordalia_history::{Operation, Outcome, Process, Value};
 
-use crate::wording::{OfKey, by_key, describe, expected, found, key_prefix, show, wrong};
-use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
+use crate::wording::{KeyOperations, by_key, describe, expected, found, key_prefix, show, wrong};
+use crate::{Budget, Checker, Findings, HistoryView, Judgement, Message, message, wording};
 
 /// Checks that values from a monotonically increasing source never go backwards.
 #[derive(Clone, Copy, Debug)]
@@ -47,7 +47,7 @@ impl Checker for Monotonic {
         true
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings =
             Findings::new(&["backwards-in-process", "backwards-in-real-time", "backwards-in-list"]);
         let mut reads = 0;
@@ -65,7 +65,7 @@ impl Checker for Monotonic {
 }
 
 /// The observations of one key, in order of invocation.
-fn observations<'a>(of: &OfKey<'a>, findings: &mut Findings) -> Vec<Observation<'a>> {
+fn observations<'a>(of: &KeyOperations<'a>, findings: &mut Findings) -> Vec<Observation<'a>> {
     let mut observations = Vec::new();
     for operation in &of.operations {
         match observation(operation) {

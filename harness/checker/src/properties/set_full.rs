@@ -26,8 +26,8 @@ use ordalia_history::{Operation, Outcome, Value};
 use serde::{Deserialize, Serialize};
 
 use crate::models::returned_false;
-use crate::wording::{OfKey, by_key, describe, expected, found, key_prefix, show, wrong};
-use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
+use crate::wording::{KeyOperations, by_key, describe, expected, found, key_prefix, show, wrong};
+use crate::{Budget, Checker, Findings, HistoryView, Judgement, Message, message, wording};
 
 /// The stale reads that [`SetFull`] found, whether or not it allows them.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -150,7 +150,7 @@ impl Checker for SetFull {
         if self.linearizable { "set-full-linearizable" } else { "set-full" }
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let is_broadcast = seen.operations.iter().any(|operation| operation.f == "broadcast");
         self.judge_keys(if is_broadcast { "broadcast" } else { "add" }, seen, false)
     }
@@ -159,11 +159,11 @@ impl Checker for SetFull {
 impl SetFull {
     /// Checks a history whose keys are replicas of a single set. `add` is the name of the operation that adds
     /// an element. Each element is counted once, and is considered lost if any replica has lost it.
-    pub fn judge_copies(&self, add: &str, seen: &View<'_>) -> Judgement {
+    pub fn judge_copies(&self, add: &str, seen: &HistoryView<'_>) -> Judgement {
         self.judge_keys(add, seen, true)
     }
 
-    fn judge_keys(&self, add: &str, seen: &View<'_>, are_copies: bool) -> Judgement {
+    fn judge_keys(&self, add: &str, seen: &HistoryView<'_>, are_copies: bool) -> Judgement {
         let mut kinds = vec!["lost", "duplicated", "made-up"];
         kinds.extend(self.linearizable.then_some("stale"));
         let findings = Findings::new(&kinds);
@@ -191,7 +191,7 @@ impl SetFull {
     }
 
     /// Checks one set.
-    fn check_key<'a>(&self, add: &str, of: &OfKey<'a>, tally: &mut Tally<'a>) {
+    fn check_key<'a>(&self, add: &str, of: &KeyOperations<'a>, tally: &mut Tally<'a>) {
         let mut elements: HashMap<&Value, Element<'_>> = HashMap::new();
         let mut in_order: Vec<&Value> = Vec::new();
         let mut reads: Vec<&Operation> = Vec::new();

@@ -20,8 +20,10 @@ use ordalia_history::{Operation, Outcome, Value, fault_windows};
 use serde::{Deserialize, Serialize};
 
 use crate::models::returned_false;
-use crate::wording::{OfKey, by_key, describe, expected, found, key_prefix, listed, show, values, wrong};
-use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
+use crate::wording::{
+    KeyOperations, by_key, describe, expected, found, key_prefix, listed, show, values, wrong,
+};
+use crate::{Budget, Checker, Findings, HistoryView, Judgement, Message, message, wording};
 
 /// A fault can still disturb a node for this long after the node has responded again, for example through an election.
 const AFTERMATH_NS: u64 = 1_000_000_000;
@@ -45,12 +47,12 @@ pub struct TotalQueue {
 /// The values that may have been lost. A judgement includes these details when [`TotalQueue::hides_values`]
 /// is set.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub struct PerhapsLost {
+pub struct PossiblyLostValues {
     /// The number of acknowledged values that only indeterminate dequeues could have removed.
     pub perhaps_lost_count: u64,
 }
 
-impl Details for PerhapsLost {}
+impl Details for PossiblyLostValues {}
 
 /// The operations on one value.
 #[derive(Default)]
@@ -141,7 +143,7 @@ impl Checker for TotalQueue {
         finding.kind == "lost"
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut kinds = vec!["lost", "unexpected"];
         kinds.extend((!self.at_least_once).then_some("duplicated"));
         let mut findings = Findings::new(&kinds);
@@ -174,7 +176,7 @@ impl Checker for TotalQueue {
                     )
                 });
             }
-            findings.set(&PerhapsLost { perhaps_lost_count: perhaps_lost as u64 });
+            findings.set(&PossiblyLostValues { perhaps_lost_count: perhaps_lost as u64 });
         }
         findings.detail("dequeued", taken);
         findings.detail("recovered_count", recovered);
@@ -183,7 +185,7 @@ impl Checker for TotalQueue {
     }
 }
 
-fn read<'a>(of: &OfKey<'a>, findings: &mut Findings) -> Queue<'a> {
+fn read<'a>(of: &KeyOperations<'a>, findings: &mut Findings) -> Queue<'a> {
     let mut queue = Queue::default();
     for operation in &of.operations {
         if let Err(expected) = queue.add(operation) {
@@ -208,13 +210,13 @@ fn duplicated_of(history: &ValueHistory<'_>) -> usize {
 impl TotalQueue {
     /// The invocation indices of the dequeues with unknown outcome that a fault explains: one was active since shortly before
     /// the node's last response. A system that fails a dequeue without a fault gets no excuse for losing its value.
-    fn explained_crashes(&self, seen: &View<'_>) -> HashSet<u64> {
+    fn explained_crashes(&self, seen: &HistoryView<'_>) -> HashSet<u64> {
         let faults = fault_windows(seen.events);
         let mut last_response_ns = HashMap::new();
         let mut explained = HashSet::new();
         for operation in seen.operations.iter() {
             let since_ns = last_response_ns.entry(operation.node.as_deref()).or_insert(0_u64);
-            if operation.is_answered() {
+            if operation.received_response() {
                 *since_ns = operation.invoked_ns;
             } else if operation.f == "dequeue" && operation.outcome == Outcome::Info {
                 let from_ns = since_ns.saturating_sub(AFTERMATH_NS);

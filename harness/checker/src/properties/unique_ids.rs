@@ -14,7 +14,7 @@ use std::collections::HashMap;
 use ordalia_history::{Operation, Outcome, Value};
 
 use crate::wording::{describe, found, wrong};
-use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
+use crate::{Budget, Checker, Findings, HistoryView, Judgement, Message, message, wording};
 
 /// Checks that all generated identifiers are distinct.
 #[derive(Clone, Copy, Debug, Default)]
@@ -29,7 +29,7 @@ impl Checker for UniqueIds {
         true
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["duplicated"]);
         let mut first: HashMap<&Value, &Operation> = HashMap::new();
         let mut acknowledged = 0u64;

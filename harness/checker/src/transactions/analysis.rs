@@ -13,14 +13,14 @@ use crate::transactions::graph::{Edges, Graph, View, cycles};
 use crate::transactions::groups::Groups;
 use crate::transactions::search::{Limits, Stop, search};
 use crate::transactions::visibility::Visibility;
-use crate::transactions::{Base, Id, Level, NONE, Order, Transactions, cursor};
+use crate::transactions::{BaseLevel, Id, Level, NONE, OrderConstraint, Transactions, cursor};
 
 /// From this number of operations on, a weak level that holds is enough. The stronger ones would take much longer.
 const LARGE: usize = 250_000;
 /// The work of a search for a level that nobody has asked for: a base, and more for each operation.
 const SIDE_WORK: (u64, u64) = (5_000_000, 30);
 
-const REPEATABLE_READ: Level = Level(Base::RepeatableRead, Order::Any);
+const REPEATABLE_READ: Level = Level(BaseLevel::RepeatableRead, OrderConstraint::Any);
 
 /// An analysis of which isolation levels a history satisfies.
 pub struct Analysis<'h> {
@@ -74,11 +74,11 @@ impl<'h> Analysis<'h> {
         self.find_cycles();
         let possible = Level::ALL.into_iter().map(|(_, level)| level).filter(|level| {
             self.effective_level(*level) == *level
-                && (history.has_invocations || level.1 < Order::RealTime)
+                && (history.has_invocations || level.1 < OrderConstraint::RealTime)
                 && (includes_stronger || requested.implies(*level))
         });
         let (strong, weak): (Vec<Level>, Vec<Level>) =
-            possible.partition(|level| level.0 >= Base::SnapshotIsolation);
+            possible.partition(|level| level.0 >= BaseLevel::SnapshotIsolation);
         // Among the weak ones, the anomaly of the weakest says the most.
         for level in strong.into_iter().chain(weak.into_iter().rev()) {
             self.decide(level);
@@ -102,8 +102,10 @@ impl<'h> Analysis<'h> {
     /// Begins an analysis, with only the anomalies that need no graph.
     pub(crate) fn begin(history: &'h Transactions, Level(base, order): Level, budget: &Budget) -> Self {
         let order = match order {
-            Order::RealTime if !history.has_invocations && history.has_sessions => Order::Session,
-            Order::RealTime if !history.has_invocations => Order::Any,
+            OrderConstraint::RealTime if !history.has_invocations && history.has_sessions => {
+                OrderConstraint::Session
+            }
+            OrderConstraint::RealTime if !history.has_invocations => OrderConstraint::Any,
             order => order,
         };
         let facts = Facts::new(history);
@@ -201,7 +203,7 @@ impl<'h> Analysis<'h> {
         let has_phantom = self.has_phantom(&proof);
         let finding = Finding::new(proof, has_phantom);
         match finding.level {
-            Level(Base::Serializable, Order::Any) if !has_phantom => {
+            Level(BaseLevel::Serializable, OrderConstraint::Any) if !has_phantom => {
                 Finding { level: self.effective_level(REPEATABLE_READ), ..finding }
             }
             _ => finding,
@@ -213,7 +215,8 @@ impl<'h> Analysis<'h> {
     }
 
     pub(crate) fn search(&self, level: Level) -> Result<Vec<Id>, Stop> {
-        let (graph, readers) = if level.0 == Base::RepeatableRead { self.item_graph() } else { self.whole() };
+        let (graph, readers) =
+            if level.0 == BaseLevel::RepeatableRead { self.item_graph() } else { self.whole() };
         // Cursor stability has no anti-dependencies, except those that the chains stand for.
         let nobody = (level == cursor::LEVEL)
             .then(|| Groups::from_pairs(self.facts.versions.len(), std::iter::empty()));
@@ -232,13 +235,15 @@ impl<'h> Analysis<'h> {
     }
 
     /// In a serial order, appends that nobody has read may come in any order.
-    fn needs_search(&self, base: Base) -> bool {
+    fn needs_search(&self, base: BaseLevel) -> bool {
         let has_update = |key| self.facts.known(self.facts.root(key)).child != NONE;
-        let is_cursor = base == Base::CursorStability;
+        let is_cursor = base == BaseLevel::CursorStability;
         let has_updates = is_cursor && self.facts.versions.iter().any(|known| known.child != NONE);
         (0..self.unplaced().count()).any(|key| {
             match (self.facts.history.is_list(key), self.unplaced().get(key).len()) {
-                (true, open) => open > 1 && (base == Base::SnapshotIsolation || is_cursor && has_update(key)),
+                (true, open) => {
+                    open > 1 && (base == BaseLevel::SnapshotIsolation || is_cursor && has_update(key))
+                }
                 (false, open) => open > 0 && (!is_cursor || has_updates),
             }
         })
@@ -275,16 +280,17 @@ impl<'h> Analysis<'h> {
     /// Decides a level that allows all cycles of the whole graph, as far as these were classified.
     fn decide_without_open_reads(&mut self, level: Level) -> Result<Answer, &'static str> {
         let direct = match level.0 {
-            Base::CursorStability => cursor::violation(&self.facts),
-            Base::RepeatableRead => {
-                let cycle =
-                    cycles(&self.item_graph().0).into_iter().find(|proof| proof.class().1 == Order::Any);
+            BaseLevel::CursorStability => cursor::violation(&self.facts),
+            BaseLevel::RepeatableRead => {
+                let cycle = cycles(&self.item_graph().0)
+                    .into_iter()
+                    .find(|proof| proof.class().1 == OrderConstraint::Any);
                 cycle.map(|proof| self.refuted(level, proof))
             }
             base if base.is_of_visibility() => self.visible(level)?.err(),
             _ => None,
         };
-        let may_search = level.0 == Base::CursorStability || level.0 >= Base::SnapshotIsolation;
+        let may_search = level.0 == BaseLevel::CursorStability || level.0 >= BaseLevel::SnapshotIsolation;
         if direct.is_some() || !may_search || !self.needs_search(level.0) {
             return Ok(direct.map_or(Answer::Holds(Vec::new()), Answer::Refuted));
         }
@@ -299,8 +305,8 @@ impl<'h> Analysis<'h> {
     /// The finding of a proof that was made for a level.
     fn refuted(&self, level: Level, proof: Proof) -> Finding {
         match level.0 {
-            Base::CursorStability => cursor::refuted(proof),
-            Base::RepeatableRead => Finding { level, ..Finding::new(proof, false) },
+            BaseLevel::CursorStability => cursor::refuted(proof),
+            BaseLevel::RepeatableRead => Finding { level, ..Finding::new(proof, false) },
             _ => self.finding(proof),
         }
     }
@@ -309,7 +315,7 @@ impl<'h> Analysis<'h> {
 /// Without predicate reads, repeatable read is serializability.
 fn effective_level(history: &Transactions, level: Level) -> Level {
     if level == REPEATABLE_READ && !history.has_predicates() {
-        Level(Base::Serializable, Order::Any)
+        Level(BaseLevel::Serializable, OrderConstraint::Any)
     } else {
         level
     }

@@ -12,7 +12,7 @@ use ordalia_history::verdict::{Budget, Verdict};
 use super::claim::{Claim, Node};
 use super::finding::{Case, Evidence, Finding, Subject};
 use super::history::{Access, Op};
-use super::{Analysis, Base, Id, Level, Transactions};
+use super::{Analysis, BaseLevel, Id, Level, Transactions};
 
 /// The maximum number of reads chosen at a time, which bounds the recursion depth.
 const DEEPEST: usize = 1_000;
@@ -201,7 +201,8 @@ impl Cases {
         let execution = analysis.execution().ok_or(TOO_MANY)?;
         let guesses = self.guess(&analysis, &execution);
         let outdated = guesses.iter().find(|guess| !guess.is_current).map(|guess| guess.read);
-        let needs_current = self.level.0 == Base::SnapshotIsolation || self.level.0 == Base::Serializable;
+        let needs_current =
+            self.level.0 == BaseLevel::SnapshotIsolation || self.level.0 == BaseLevel::Serializable;
         let mut suspects = Vec::new();
         if outdated.is_none() || !needs_current {
             for guess in &guesses {

@@ -15,7 +15,7 @@ use crate::transactions::finding::{Edge, Proof, Step};
 use crate::transactions::graph::{Graph, View};
 use crate::transactions::history::Access;
 use crate::transactions::search::Chain;
-use crate::transactions::{Analysis, Base, Id, Level, NONE, Order, Transactions, cursor};
+use crate::transactions::{Analysis, BaseLevel, Id, Level, NONE, OrderConstraint, Transactions, cursor};
 
 /// A proof that a history satisfies or violates an isolation level.
 #[derive(Debug, Serialize, Deserialize)]
@@ -79,7 +79,7 @@ impl Analysis<'_> {
 
     /// Each committed transaction twice, in an order that shows that the level holds.
     pub(crate) fn execution(&self) -> Option<Vec<Id>> {
-        let is_weak = self.level.0 < Base::SnapshotIsolation && self.level != cursor::LEVEL;
+        let is_weak = self.level.0 < BaseLevel::SnapshotIsolation && self.level != cursor::LEVEL;
         let weak = if is_weak { Some(self.weak_graph()?) } else { None };
         let view = View::new(weak.as_ref().unwrap_or_else(|| &self.whole().0), self.level);
         let vertices =
@@ -90,7 +90,7 @@ impl Analysis<'_> {
             .filter(|txn| self.facts.is_committed[*txn as usize]);
         Some(
             txns.flat_map(|txn| {
-                std::iter::repeat_n(txn, if self.level.0 == Base::SnapshotIsolation { 1 } else { 2 })
+                std::iter::repeat_n(txn, if self.level.0 == BaseLevel::SnapshotIsolation { 1 } else { 2 })
             })
             .collect(),
         )
@@ -111,15 +111,15 @@ impl Analysis<'_> {
             "each committed transaction must start and commit once",
         )?;
         let is_serial = execution.chunks(2).all(|pair| pair[0] == pair[1]);
-        demand(is_serial || self.level.0 == Base::SnapshotIsolation, "transactions overlap")?;
+        demand(is_serial || self.level.0 == BaseLevel::SnapshotIsolation, "transactions overlap")?;
         demand(respects(history, self.level.1, &spans), "session order or real-time order is not respected")?;
         let span = |version: &Id| &spans[history.writer(*version) as usize];
         let is_in_order =
             |[earlier, later]: [&[Id]; 2]| earlier.iter().map(span).max() < later.iter().map(span).min();
         demand(self.facts.successions().all(is_in_order), "the commit timestamps are not respected")?;
         demand(self.violation(self.level).is_none(), "the history has an anomaly")?;
-        if self.level.0 >= Base::SnapshotIsolation {
-            return execute(history, execution, &spans, self.level.0 == Base::RepeatableRead);
+        if self.level.0 >= BaseLevel::SnapshotIsolation {
+            return execute(history, execution, &spans, self.level.0 == BaseLevel::RepeatableRead);
         }
         if self.level == cursor::LEVEL {
             demand(
@@ -128,7 +128,7 @@ impl Analysis<'_> {
             )?;
         }
         let graph = self.weak_graph().ok_or("the history has an anomaly")?;
-        let view = View::new(&graph, Level(self.level.0, Order::Any));
+        let view = View::new(&graph, Level(self.level.0, OrderConstraint::Any));
         let is_forward = |txn| view.hops(txn).all(|hop| spans[txn as usize] < spans[hop.to as usize]);
         demand((0..history.count()).all(is_forward), "a transaction comes before one that it depends on")
     }
@@ -176,10 +176,10 @@ impl Analysis<'_> {
         // The cycle is real. It is a violation only if the level forbids its class.
         let (shape, order) = proof.class();
         let is_forbidden = match self.level.0 {
-            Base::CursorStability => {
-                order == Order::Any && proof.cycles().flatten().all(|edge| edge.kind != Kind::Rw)
+            BaseLevel::CursorStability => {
+                order == OrderConstraint::Any && proof.cycles().flatten().all(|edge| edge.kind != Kind::Rw)
             }
-            Base::RepeatableRead => order == Order::Any && !self.has_phantom(proof),
+            BaseLevel::RepeatableRead => order == OrderConstraint::Any && !self.has_phantom(proof),
             _ => self.level.implies(Level(shape.base(), order)),
         };
         demand(is_forbidden, "this level allows such a cycle")
@@ -227,7 +227,7 @@ impl Analysis<'_> {
     }
 }
 
-fn respects(history: &Transactions, order: Order, spans: &[Vec<usize>]) -> bool {
+fn respects(history: &Transactions, order: OrderConstraint, spans: &[Vec<usize>]) -> bool {
     // The last commit among the first transactions that were ok.
     let mut latest = vec![None];
     history.txns.iter().zip(spans).all(|(txn, span)| {
@@ -235,9 +235,9 @@ fn respects(history: &Transactions, order: Order, spans: &[Vec<usize>]) -> bool 
         latest.push(latest[latest.len() - 1].max(commit));
         let in_session = spans.get(txn.previous as usize).and_then(|span| span.last());
         let before = match order {
-            Order::Any => None,
-            Order::Session => in_session,
-            Order::RealTime => in_session.max(latest[txn.after as usize]),
+            OrderConstraint::Any => None,
+            OrderConstraint::Session => in_session,
+            OrderConstraint::RealTime => in_session.max(latest[txn.after as usize]),
         };
         span.is_empty() || before < span.first()
     })

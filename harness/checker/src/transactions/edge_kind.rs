@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::transactions::Order;
+use crate::transactions::OrderConstraint;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -23,11 +23,11 @@ pub(super) const KINDS: [Kind; 8] =
     [Kind::Ww, Kind::Wr, Kind::Rw, Kind::Process, Kind::Realtime, Kind::Onward, Kind::Onward, Kind::Onward];
 
 impl Kind {
-    pub fn order(self) -> Order {
+    pub fn order(self) -> OrderConstraint {
         match self {
-            Kind::Process => Order::Session,
-            Kind::Realtime => Order::RealTime,
-            _ => Order::Any,
+            Kind::Process => OrderConstraint::Session,
+            Kind::Realtime => OrderConstraint::RealTime,
+            _ => OrderConstraint::Any,
         }
     }
 }

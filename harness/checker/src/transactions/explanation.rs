@@ -17,23 +17,23 @@ const CITED: usize = 100;
 
 /// One instance of an anomaly.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Example {
+pub struct AnomalyExample {
     /// A one-sentence description of the anomaly.
     pub sentence: String,
     /// The name of the weakest level that forbids the anomaly.
     pub violates: String,
     /// The transactions involved, in cycle order if the anomaly is a cycle.
-    pub transactions: Vec<Shown>,
+    pub transactions: Vec<AnomalyTransaction>,
     /// The edges from each transaction to the next, and from the last back to the first. Empty if the anomaly
     /// is not a cycle.
-    pub cycle: Vec<Arrow>,
+    pub cycle: Vec<CycleEdge>,
     /// The faults between the first invocation and the last completion.
     pub faults: Vec<String>,
 }
 
 /// A transaction as displayed in an anomaly example.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Shown {
+pub struct AnomalyTransaction {
     /// The display name: `T` followed by the number of the transaction's completion event in the file.
     pub name: String,
     /// The process that performed the transaction.
@@ -50,7 +50,7 @@ pub struct Shown {
 
 /// An edge in a dependency cycle.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Arrow {
+pub struct CycleEdge {
     /// `ww`, `wr`, `rw`, `process` or `realtime`.
     pub kind: String,
     /// Why the edge's source transaction precedes its destination.
@@ -70,7 +70,7 @@ impl Analysis<'_> {
             .unwrap_or((NONE, NONE))
     }
 
-    pub(crate) fn explain(&self, finding: &Finding) -> Example {
+    pub(crate) fn explain(&self, finding: &Finding) -> AnomalyExample {
         let history = self.facts.history;
         let (sentence, mut txns, cycle, versions) = match &finding.evidence {
             Evidence::Direct(case) | Evidence::Visibility(case) | Evidence::Cases(case, _) => {
@@ -80,7 +80,7 @@ impl Analysis<'_> {
                 // The earliest transaction first, as in a story.
                 let mut edges = proof.cycle.clone();
                 edges.rotate_left((0..proof.cycle.len()).min_by_key(|at| proof.cycle[*at].from).unwrap_or(0));
-                let arrow = |edge: &Edge| Arrow {
+                let arrow = |edge: &Edge| CycleEdge {
                     kind: format!("{:?}", edge.kind).to_lowercase(),
                     because: self.because(proof, *edge),
                     reasons: self.reasons(proof, *edge),
@@ -115,7 +115,7 @@ impl Analysis<'_> {
         let versions: foldhash::HashSet<(Id, Id)> = versions.into_iter().collect();
         let transactions =
             txns.iter().map(|txn| self.shown(*txn, |version| versions.contains(&(*txn, version)))).collect();
-        Example {
+        AnomalyExample {
             sentence,
             violates: finding.level.to_string(),
             transactions,
@@ -171,7 +171,7 @@ impl Analysis<'_> {
         Subject::key(keys.next().filter(|first| keys.all(|key| key == *first)).unwrap_or(NONE))
     }
 
-    fn shown(&self, id: Id, matters: impl Fn(Id) -> bool) -> Shown {
+    fn shown(&self, id: Id, matters: impl Fn(Id) -> bool) -> AnomalyTransaction {
         let history = self.facts.history;
         let txn = self.facts.history.txn(id);
         let operation = |step| match step {
@@ -186,7 +186,7 @@ impl Analysis<'_> {
         let commit =
             history.commit(id).map(|at| (format!("commit at {}", text::value(&at.to_value())), false));
         let outcome = ["committed", "aborted", "outcome unknown"][txn.outcome as usize];
-        Shown {
+        AnomalyTransaction {
             name: history.name(id),
             process: history.processes[txn.process as usize],
             node: history.nodes[usize::from(txn.node)].as_ref().map(ToString::to_string),

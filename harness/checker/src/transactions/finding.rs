@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::claim::Node;
 use super::edge_kind::Kind;
-use crate::transactions::{Base, Id, Level, NONE, Order, Transactions};
+use crate::transactions::{BaseLevel, Id, Level, NONE, OrderConstraint, Transactions};
 
 /// The examples that are kept of each anomaly and level.
 pub(crate) const EXAMPLES: usize = 3;
@@ -114,12 +114,12 @@ impl Shape {
     }
 
     /// The weakest level that forbids a cycle of this shape.
-    pub fn base(self) -> Base {
+    pub fn base(self) -> BaseLevel {
         match self {
-            Shape::G0 => Base::ReadUncommitted,
-            Shape::G1c => Base::ReadCommitted,
-            Shape::Single | Shape::Nonadjacent => Base::SnapshotIsolation,
-            Shape::G2 => Base::Serializable,
+            Shape::G0 => BaseLevel::ReadUncommitted,
+            Shape::G1c => BaseLevel::ReadCommitted,
+            Shape::Single | Shape::Nonadjacent => BaseLevel::SnapshotIsolation,
+            Shape::G2 => BaseLevel::Serializable,
         }
     }
 }
@@ -130,8 +130,9 @@ impl Proof {
     }
 
     /// The mildest of its cycles: whatever the order of the versions is, there is one at least as bad.
-    pub fn class(&self) -> (Shape, Order) {
-        let order = self.cycles().flatten().map(|edge| edge.kind.order()).max().unwrap_or(Order::Any);
+    pub fn class(&self) -> (Shape, OrderConstraint) {
+        let order =
+            self.cycles().flatten().map(|edge| edge.kind.order()).max().unwrap_or(OrderConstraint::Any);
         // Chains rest on the rule that no write comes between a read and a write of one transaction, which would be G-single.
         let min_shape = if self.steps.is_empty() { Shape::G0 } else { Shape::Single };
         (self.cycles().map(Shape::new).fold(min_shape, Shape::max), order)

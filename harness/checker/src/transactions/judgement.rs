@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_history::verdict::details::{Details, Levels};
-use ordalia_history::verdict::{Budget, Checker, Judgement, Message, Verdict, View, message, wording};
+use ordalia_history::verdict::details::{Details, LevelVerdicts};
+use ordalia_history::verdict::{Budget, Checker, HistoryView, Judgement, Message, Verdict, message, wording};
 use serde::{Deserialize, Serialize};
 
 use crate::transactions::history::Access;
-use crate::transactions::{Analysis, Builder, Example, Level, Order};
+use crate::transactions::{Analysis, AnomalyExample, Builder, Level, OrderConstraint};
 
 /// Checks an isolation level.
 #[derive(Clone, Copy, Debug)]
@@ -18,7 +18,7 @@ impl Isolation {
     pub const NAME: &str = "isolation";
 }
 
-/// The details of an [`Isolation`] judgement, which also includes [`Levels`].
+/// The details of an [`Isolation`] judgement, which also includes [`LevelVerdicts`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct IsolationDetails {
     /// The name of the level that the verdict applies to.
@@ -32,7 +32,7 @@ pub struct IsolationDetails {
     /// Whether the analysis had to search for a version order.
     pub searched: bool,
     /// Examples of each anomaly, keyed by name, including anomalies that the level allows.
-    pub anomalies: BTreeMap<String, Vec<Example>>,
+    pub anomalies: BTreeMap<String, Vec<AnomalyExample>>,
 }
 
 impl Details for IsolationDetails {}
@@ -46,7 +46,7 @@ impl Checker for Isolation {
         true
     }
 
-    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
         Builder::from_events(seen.events).map_or_else(
             |(event, why)| {
                 let mut judgement = Judgement::new(Verdict::Unknown);
@@ -75,12 +75,12 @@ impl Analysis<'_> {
         doubts
     }
 
-    /// Returns the judgement for the analysed level, including [`IsolationDetails`] and [`Levels`].
+    /// Returns the judgement for the analysed level, including [`IsolationDetails`] and [`LevelVerdicts`].
     pub fn judgement(&self) -> Judgement {
         let history = self.facts.history;
         let mut judgement = Judgement::new(Verdict::Valid);
         let doubts = self.doubts();
-        let mut anomalies: BTreeMap<String, Vec<Example>> = BTreeMap::new();
+        let mut anomalies: BTreeMap<String, Vec<AnomalyExample>> = BTreeMap::new();
         for finding in self.findings() {
             let example = self.explain(finding);
             if self.level.implies(finding.level) && !judgement.kinds().contains(&finding.name.as_str()) {
@@ -93,7 +93,7 @@ impl Analysis<'_> {
         for why in doubts.iter().map(String::as_str).chain(gave_up) {
             judgement.unknown("undecided", why);
         }
-        let lacks_sessions = |level: Level| level.1 == Order::Session && !history.has_sessions;
+        let lacks_sessions = |level: Level| level.1 == OrderConstraint::Session && !history.has_sessions;
         if lacks_sessions(self.level) {
             judgement.unknown(
                 "no-sessions",
@@ -116,7 +116,7 @@ impl Analysis<'_> {
         judgement
     }
 
-    fn levels(&self, verdict: &dyn Fn(Level) -> Verdict) -> Levels {
+    fn levels(&self, verdict: &dyn Fn(Level) -> Verdict) -> LevelVerdicts {
         type Named = (&'static str, Level);
         let verdicts = Level::ALL.map(|(name, level)| ((name, self.effective_level(level)), verdict(level)));
         let with =
@@ -130,7 +130,7 @@ impl Analysis<'_> {
             with(Verdict::Invalid).all(|(_, other)| other == *level || !level.implies(other))
         };
         let name = |(name, _): Named| name.to_owned();
-        Levels {
+        LevelVerdicts {
             holds: with(Verdict::Valid).map(name).collect(),
             violated: with(Verdict::Invalid).map(name).collect(),
             undecided: with(Verdict::Unknown).map(name).collect(),

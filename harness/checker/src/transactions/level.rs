@@ -7,7 +7,7 @@ use std::str::FromStr;
 /// forbid, with two exceptions: the three after cursor stability allow lost updates, and repeatable read
 /// allows phantoms, unlike the four before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Base {
+pub enum BaseLevel {
     /// The writes of concurrent transactions do not interleave.
     ReadUncommitted,
     /// Reads see only final, committed writes.
@@ -31,7 +31,7 @@ pub enum Base {
     Serializable,
 }
 
-impl Base {
+impl BaseLevel {
     /// Whether the level is defined by the writes that are visible to a read.
     pub(crate) fn is_of_visibility(self) -> bool {
         matches!(self, Self::MonotonicAtomicView | Self::ReadAtomic | Self::Causal)
@@ -48,7 +48,7 @@ impl Base {
 
 /// An additional constraint on the order of transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Order {
+pub enum OrderConstraint {
     /// The order of transactions is unconstrained.
     Any,
     /// Each process's transactions must appear in the order it executed them.
@@ -59,33 +59,36 @@ pub enum Order {
 
 /// An isolation level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Level(pub Base, pub Order);
+pub struct Level(pub BaseLevel, pub OrderConstraint);
 
 impl Level {
     /// The strongest level.
-    pub const STRICT: Self = Self(Base::Serializable, Order::RealTime);
+    pub const STRICT: Self = Self(BaseLevel::Serializable, OrderConstraint::RealTime);
 
     /// All levels and their names. No level implies a different level that appears earlier in the list.
     pub const ALL: [(&str, Self); 19] = [
         ("strict-serializable", Self::STRICT),
-        ("strong-session-serializable", Self(Base::Serializable, Order::Session)),
-        ("serializable", Self(Base::Serializable, Order::Any)),
-        ("repeatable-read", Self(Base::RepeatableRead, Order::Any)),
-        ("strong-snapshot-isolation", Self(Base::SnapshotIsolation, Order::RealTime)),
-        ("strong-session-snapshot-isolation", Self(Base::SnapshotIsolation, Order::Session)),
-        ("snapshot-isolation", Self(Base::SnapshotIsolation, Order::Any)),
-        ("causal", Self(Base::Causal, Order::Session)),
-        ("strong-session-read-atomic", Self(Base::ReadAtomic, Order::Session)),
-        ("read-atomic", Self(Base::ReadAtomic, Order::Any)),
-        ("strong-session-monotonic-atomic-view", Self(Base::MonotonicAtomicView, Order::Session)),
-        ("monotonic-atomic-view", Self(Base::MonotonicAtomicView, Order::Any)),
-        ("cursor-stability", Self(Base::CursorStability, Order::Any)),
-        ("strong-read-committed", Self(Base::ReadCommitted, Order::RealTime)),
-        ("strong-session-read-committed", Self(Base::ReadCommitted, Order::Session)),
-        ("read-committed", Self(Base::ReadCommitted, Order::Any)),
-        ("strong-read-uncommitted", Self(Base::ReadUncommitted, Order::RealTime)),
-        ("strong-session-read-uncommitted", Self(Base::ReadUncommitted, Order::Session)),
-        ("read-uncommitted", Self(Base::ReadUncommitted, Order::Any)),
+        ("strong-session-serializable", Self(BaseLevel::Serializable, OrderConstraint::Session)),
+        ("serializable", Self(BaseLevel::Serializable, OrderConstraint::Any)),
+        ("repeatable-read", Self(BaseLevel::RepeatableRead, OrderConstraint::Any)),
+        ("strong-snapshot-isolation", Self(BaseLevel::SnapshotIsolation, OrderConstraint::RealTime)),
+        ("strong-session-snapshot-isolation", Self(BaseLevel::SnapshotIsolation, OrderConstraint::Session)),
+        ("snapshot-isolation", Self(BaseLevel::SnapshotIsolation, OrderConstraint::Any)),
+        ("causal", Self(BaseLevel::Causal, OrderConstraint::Session)),
+        ("strong-session-read-atomic", Self(BaseLevel::ReadAtomic, OrderConstraint::Session)),
+        ("read-atomic", Self(BaseLevel::ReadAtomic, OrderConstraint::Any)),
+        (
+            "strong-session-monotonic-atomic-view",
+            Self(BaseLevel::MonotonicAtomicView, OrderConstraint::Session),
+        ),
+        ("monotonic-atomic-view", Self(BaseLevel::MonotonicAtomicView, OrderConstraint::Any)),
+        ("cursor-stability", Self(BaseLevel::CursorStability, OrderConstraint::Any)),
+        ("strong-read-committed", Self(BaseLevel::ReadCommitted, OrderConstraint::RealTime)),
+        ("strong-session-read-committed", Self(BaseLevel::ReadCommitted, OrderConstraint::Session)),
+        ("read-committed", Self(BaseLevel::ReadCommitted, OrderConstraint::Any)),
+        ("strong-read-uncommitted", Self(BaseLevel::ReadUncommitted, OrderConstraint::RealTime)),
+        ("strong-session-read-uncommitted", Self(BaseLevel::ReadUncommitted, OrderConstraint::Session)),
+        ("read-uncommitted", Self(BaseLevel::ReadUncommitted, OrderConstraint::Any)),
     ];
 
     /// The names of all levels, in the order of [`Self::ALL`].
@@ -115,10 +118,12 @@ impl Level {
     #[must_use]
     pub fn with_sessions(self) -> Self {
         match self {
-            Self(Base::CursorStability, _) => self,
-            Self(Base::ReadCommitted, Order::Any) => Self(Base::MonotonicAtomicView, Order::Session),
-            Self(Base::RepeatableRead, _) => Self(Base::Serializable, Order::Session),
-            Self(base, order) => Self(base, order.max(Order::Session)),
+            Self(BaseLevel::CursorStability, _) => self,
+            Self(BaseLevel::ReadCommitted, OrderConstraint::Any) => {
+                Self(BaseLevel::MonotonicAtomicView, OrderConstraint::Session)
+            }
+            Self(BaseLevel::RepeatableRead, _) => Self(BaseLevel::Serializable, OrderConstraint::Session),
+            Self(base, order) => Self(base, order.max(OrderConstraint::Session)),
         }
     }
 }

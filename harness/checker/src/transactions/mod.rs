@@ -40,10 +40,10 @@ mod visibility;
 
 pub use analysis::Analysis;
 pub use certificate::{Certificate, CertificateError};
-pub use explanation::{Arrow, Example, Shown};
+pub use explanation::{AnomalyExample, AnomalyTransaction, CycleEdge};
 pub use history::{Assumptions, Builder, EventError, Transactions};
 pub use judgement::{Isolation, IsolationDetails};
-pub use level::{Base, Level, Order, UnknownLevel};
+pub use level::{BaseLevel, Level, OrderConstraint, UnknownLevel};
 
 /// The position of a transaction, a key or a version in its table.
 type Id = u32;

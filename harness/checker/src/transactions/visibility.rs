@@ -10,7 +10,7 @@ use crate::transactions::finding::{Case, Evidence, Finding, Subject};
 use crate::transactions::graph::{Edges, Graph, Hop, Paths, View};
 use crate::transactions::groups::Groups;
 use crate::transactions::history::Access;
-use crate::transactions::{Base, Id, Level, NONE, Order};
+use crate::transactions::{BaseLevel, Id, Level, NONE, OrderConstraint};
 
 /// A reader has read a version, although another writer of its key is visible to it.
 #[derive(Clone, Copy)]
@@ -34,7 +34,7 @@ impl<'a> Visibility<'a> {
         Ok(Self {
             facts,
             level,
-            clocks: (level.0 == Base::Causal).then(|| Clocks::new(facts, bytes)).transpose()?,
+            clocks: (level.0 == BaseLevel::Causal).then(|| Clocks::new(facts, bytes)).transpose()?,
         })
     }
 
@@ -112,10 +112,10 @@ impl<'a> Visibility<'a> {
                 .then(|| format!("so each of {} must commit before the next", cycle.join(", "))),
         );
         let name = match self.level {
-            Level(Base::Causal, _) => "causality-violation",
-            Level(Base::ReadAtomic, Order::Any) => "fractured-read",
-            Level(Base::ReadAtomic, _) => "fractured-read-process",
-            Level(_, Order::Any) => "non-monotonic-read",
+            Level(BaseLevel::Causal, _) => "causality-violation",
+            Level(BaseLevel::ReadAtomic, OrderConstraint::Any) => "fractured-read",
+            Level(BaseLevel::ReadAtomic, _) => "fractured-read-process",
+            Level(_, OrderConstraint::Any) => "non-monotonic-read",
             Level(..) => "non-monotonic-read-process",
         };
         let read = |sight: &Sight| Subject::read(history, sight.reader, sight.version);
@@ -133,7 +133,7 @@ impl<'a> Visibility<'a> {
             return clocks.sights(self.facts, visit);
         }
         self.visit_writer_sights(visit);
-        if self.level == Level(Base::ReadAtomic, Order::Session) {
+        if self.level == Level(BaseLevel::ReadAtomic, OrderConstraint::Session) {
             self.visit_session_sights(visit);
         }
     }
@@ -175,8 +175,11 @@ impl<'a> Visibility<'a> {
                 if writes.len() < 2 || std::mem::replace(&mut last_reader[other as usize], reader) == reader {
                     continue;
                 }
-                let since =
-                    if self.level.0 == Base::ReadAtomic { 0 } else { next_step(facts.kinds(reader), at) };
+                let since = if self.level.0 == BaseLevel::ReadAtomic {
+                    0
+                } else {
+                    next_step(facts.kinds(reader), at)
+                };
                 let look = |key: Id| {
                     let first = by_key.get(by_key.partition_point(|read| (read.0, read.1) < (key, since)));
                     if let Some(read) = first.filter(|read| read.0 == key) {

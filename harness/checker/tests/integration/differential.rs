@@ -11,7 +11,9 @@
 use std::time::Duration;
 
 use ordalia_checker::Budget;
-use ordalia_checker::linearizable::{BudgetTracker, Call, Decision, Model, Parsed, Task, Values};
+use ordalia_checker::linearizable::{
+    BudgetTracker, Call, Decision, Model, ObjectHistory, ParsedOp, ValueInterner,
+};
 use ordalia_checker::models::{
     Counter, FifoQueue, Kv, Leader, MultiRegister, Register, Set, Stack, UnorderedQueue, VersionedRegister,
 };
@@ -44,7 +46,7 @@ impl Tried {
 
 /// Compares all algorithms of the model with brute force. Returns the verdict, and how many polynomial
 /// algorithms decided.
-fn judge<M: Model>(model: &M, task: &Task<M>) -> (bool, u64) {
+fn judge<M: Model>(model: &M, task: &ObjectHistory<M>) -> (bool, u64) {
     let expected = compare(model, task);
     let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 1 << 28 });
     let mut decided = 0;
@@ -62,7 +64,7 @@ fn judge<M: Model>(model: &M, task: &Task<M>) -> (bool, u64) {
             Decision::Illegal { core } => {
                 assert!(!expected, "{name}: wrongly illegal: {calls:#?}");
                 let calls = core.iter().map(|call| calls[*call].clone()).collect();
-                let alone = Task { init: task.init.clone(), calls };
+                let alone = ObjectHistory { init: task.init.clone(), calls };
                 assert!(!oracle(model, &alone), "{name}: its core is legal: {:#?}", alone.calls);
             }
         }
@@ -105,13 +107,13 @@ fn random<M: Model>(model: &M, make: Maker, rounds: u64, seed: u64) -> Tried {
 /// operations do not change the state.
 fn after<M: Model>(
     model: &M,
-    values: &mut Values,
+    values: &mut ValueInterner,
     state: &M::State,
     operation: &Operation,
 ) -> Option<(Option<M::Op>, M::State)> {
     match model.parse(operation, values).unwrap_or_else(|unsupported| panic!("{unsupported}")) {
-        Parsed::Ignored => Some((None, state.clone())),
-        Parsed::Optional(op) | Parsed::Required(op) => Some((Some(op.clone()), model.step(state, &op)?)),
+        ParsedOp::Ignored => Some((None, state.clone())),
+        ParsedOp::Optional(op) | ParsedOp::Required(op) => Some((Some(op.clone()), model.step(state, &op)?)),
     }
 }
 
@@ -129,7 +131,7 @@ fn alone<M: Model>(model: &M, make: Maker, allows: fn(&Operation) -> bool) -> u6
         let mut other = real[count - 1..].to_vec();
         flip(rng, &mut other, make, 3);
         let last = real.pop().expect("there is one at least");
-        let mut values = Values::default();
+        let mut values = ValueInterner::default();
         let mut state = model.init(&mut values);
         for operation in &real {
             state = after(model, &mut values, &state, operation).expect("the object did this").1;
@@ -269,7 +271,8 @@ fn exhaust<M: Model>(model: &M, alphabet: &[Operation], count: usize) {
             let op = |at: usize| &read.calls[choice / alphabet.len().pow(at as u32) % alphabet.len()].op;
             let calls = spans.iter().enumerate();
             let calls = calls.map(|(at, span)| Call { op: op(at).clone(), invoke: span.0, complete: span.1 });
-            let (legal, decided) = judge(model, &Task { init: read.init.clone(), calls: calls.collect() });
+            let (legal, decided) =
+                judge(model, &ObjectHistory { init: read.init.clone(), calls: calls.collect() });
             tried.verdict(legal);
             tried.decided += decided;
         }

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use ordalia_checker::properties::PROPERTIES;
-use ordalia_checker::{Availability, Checker, Recovery, Scope, linearizability_checker};
+use ordalia_checker::{Availability, Checker, CheckerScope, Recovery, linearizability_checker};
 use ordalia_history::{Event, EventType, Process};
 use ordalia_judge::Stats;
 use serde_json::Value;
@@ -64,7 +64,7 @@ fn checkers_of_clients_ignore_operations_of_nodes() {
     for path in files(DIRECTORY) {
         let golden = parse(&std::fs::read_to_string(&path).unwrap());
         let checker = checker(&golden);
-        if checker.scope() == Scope::Clients {
+        if checker.scope() == CheckerScope::Clients {
             let with_nodes = judge(checker.as_ref(), with_nodes(&golden.events));
             assert_eq!(with_nodes, judge(checker.as_ref(), golden.events.clone()), "{}", path.display());
             tried += 1;

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ordalia_checker::linearizable::{
-    Algorithm, Allowance, Auto, BudgetTracker, Effort, Finding, Frontier, Guided, LinearizabilityChecker,
-    Model, Task,
+    Algorithm, AutoAlgorithm, BudgetTracker, FrontierSearch, HeuristicResult, LinearizabilityChecker,
+    LinearizationResult, Model, ObjectHistory, StepBudget, StepCounter,
 };
 use ordalia_checker::models::{
     Counter, FifoQueue, Kv, MultiRegister, OrderedMap, Register, Set, Stack, UnorderedQueue,
@@ -53,13 +53,13 @@ struct Tally {
     refuted: u32,
 }
 
-fn compare<M: Model>(model: &M, task: &Task<M>, tally: &mut Tally) {
+fn compare<M: Model>(model: &M, task: &ObjectHistory<M>, tally: &mut Tally) {
     let is_legal = oracle(model, task);
     let calls = &task.calls;
     *(if is_legal { &mut tally.legal } else { &mut tally.illegal }) += 1;
     if let Some(reduced) = model.reduced(task) {
-        let found = search(&Frontier, &reduced, task);
-        assert_eq!(matches!(found, Finding::Linearizable { .. }), is_legal, "{calls:#?}");
+        let found = search(&FrontierSearch, &reduced, task);
+        assert_eq!(matches!(found, LinearizationResult::Linearizable { .. }), is_legal, "{calls:#?}");
     }
     let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, ..Budget::default() });
     let guide = model.guide(task, &mut tracker.reservation()).unwrap();
@@ -67,8 +67,8 @@ fn compare<M: Model>(model: &M, task: &Task<M>, tally: &mut Tally) {
         assert!(!is_legal, "wrongly contradicted: {calls:#?}");
         tally.contradicted += 1;
     }
-    match guide.search(&Effort::new(&tracker, Allowance { steps: 0, steps_per_call: 0 })) {
-        Ok(Guided::Legal { order }) => {
+    match guide.search(&StepCounter::new(&tracker, StepBudget { steps: 0, steps_per_call: 0 })) {
+        Ok(HeuristicResult::Legal { order }) => {
             replay(model, task, &order);
             assert!(
                 (0..calls.len()).all(|at| order.contains(&at) || calls[at].complete.is_none()),
@@ -76,7 +76,7 @@ fn compare<M: Model>(model: &M, task: &Task<M>, tally: &mut Tally) {
             );
             tally.ordered += 1;
         }
-        Ok(Guided::Illegal { .. }) => {
+        Ok(HeuristicResult::Illegal { .. }) => {
             assert!(!is_legal, "wrongly refuted: {calls:#?}");
             tally.refuted += 1;
         }
@@ -174,7 +174,9 @@ fn decider_of_legal<M: Model>(model: &M, make: Maker, clients: usize, domain: i6
     let operations = simulate(&mut ChaCha8Rng::seed_from_u64(1), make().as_mut(), clients, 600, domain);
     let task = task(model, &operations);
     let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 1 << 22 });
-    let (Finding::Linearizable { order }, algorithm) = Auto.decide(model, &task, &tracker) else {
+    let (LinearizationResult::Linearizable { order }, algorithm) =
+        AutoAlgorithm.decide(model, &task, &tracker)
+    else {
         panic!("{} is not decided", model.name())
     };
     replay(model, &task, &order);

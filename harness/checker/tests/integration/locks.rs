@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use ordalia_checker::Budget;
 use ordalia_checker::linearizable::{
-    BudgetTracker, Call, Decision, DecisionProcedure, Dependency, Finding, Holds, Model, Task, ValueId,
-    Values, Wgl,
+    BudgetTracker, Call, Decision, DecisionProcedure, Dependency, FencedLockProcedure, LinearizationResult,
+    Model, ObjectHistory, ValueId, ValueInterner, Wgl,
 };
-use ordalia_checker::models::{Fence, FencedLock, FencedLockOp, Mutex, MutexOp, ValueToken};
+use ordalia_checker::models::{FencedLock, FencedLockOp, FencedLockState, FencingToken, Mutex, MutexOp};
 use ordalia_tiers::second_tier;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -29,16 +29,16 @@ fn all_histories_of_four_calls_of_a_mutex() {
 
 /// The numbers of the values 0, 1, 2, …, for both tokens and processes.
 fn ids(count: u64) -> Vec<ValueId> {
-    let mut values = Values::default();
+    let mut values = ValueInterner::default();
     (0..count).map(|value| values.intern(&json!(value))).collect()
 }
 
-fn token(ids: &[ValueId], number: usize) -> ValueToken {
-    ValueToken { number: number as u64, value: ids[number] }
+fn token(ids: &[ValueId], number: usize) -> FencingToken {
+    FencingToken { number: number as u64, value: ids[number] }
 }
 
-fn task(calls: &[Call<FencedLockOp>]) -> Task<FencedLock> {
-    Task { init: Fence::default(), calls: calls.to_vec() }
+fn task(calls: &[Call<FencedLockOp>]) -> ObjectHistory<FencedLock> {
+    ObjectHistory { init: FencedLockState::default(), calls: calls.to_vec() }
 }
 
 /// Whether each process does one thing at a time, and all acquires are valid.
@@ -67,7 +67,7 @@ fn confirm(calls: &[Call<FencedLockOp>]) -> (bool, bool) {
     let task = task(calls);
     let expected = compare(&FencedLock, &task);
     let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 1 << 24 });
-    match Holds.decide(&FencedLock, &task, &tracker).unwrap() {
+    match FencedLockProcedure.decide(&FencedLock, &task, &tracker).unwrap() {
         Decision::Legal { order } => {
             assert!(expected, "wrongly legal: {calls:#?}");
             replay(&FencedLock, &task, &order);
@@ -90,7 +90,7 @@ fn confirm(calls: &[Call<FencedLockOp>]) -> (bool, bool) {
 fn check_core(calls: &[Call<FencedLockOp>], core: &[usize]) {
     let alone: Vec<_> = core.iter().map(|at| calls[*at].clone()).collect();
     let finding = search(&Wgl, &FencedLock, &task(&alone));
-    assert!(matches!(finding, Finding::NotLinearizable(_)), "{calls:#?} {core:?}");
+    assert!(matches!(finding, LinearizationResult::NotLinearizable(_)), "{calls:#?} {core:?}");
     let dependency = |at: &usize| FencedLock.dependency(&calls[*at].op);
     let left: Vec<usize> = (0..calls.len())
         .filter(|at| !core.contains(at) && !FencedLock.is_observation(&calls[*at].op))

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use ordalia_checker::Budget;
 use ordalia_checker::linearizable::{
-    Algorithm, BudgetTracker, Call, Finding, Frontier, Model, Task, ValueId, Values, Wgl,
+    Algorithm, BudgetTracker, Call, FrontierSearch, LinearizationResult, Model, ObjectHistory, ValueId,
+    ValueInterner, Wgl,
 };
 use ordalia_checker::models::{Register, RegisterOp};
 use rand::{RngExt, SeedableRng};
@@ -23,15 +24,15 @@ fn model() -> Register {
 
 /// The numbers of the values nil, 1, 2, …
 fn values(count: i64) -> Vec<ValueId> {
-    let mut values = Values::default();
+    let mut values = ValueInterner::default();
     std::iter::once(ValueId::NIL).chain((1..count).map(|value| values.intern(&json!(value)))).collect()
 }
 
-fn task(calls: &Calls) -> Task<Register> {
-    Task { init: ValueId::NIL, calls: calls.clone() }
+fn task(calls: &Calls) -> ObjectHistory<Register> {
+    ObjectHistory { init: ValueId::NIL, calls: calls.clone() }
 }
 
-fn search(algorithm: &dyn Algorithm<Register>, calls: &Calls) -> Finding<ValueId> {
+fn search(algorithm: &dyn Algorithm<Register>, calls: &Calls) -> LinearizationResult<ValueId> {
     let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 1 << 26 });
     algorithm.search(&model(), &task(calls), &tracker)
 }
@@ -39,8 +40,8 @@ fn search(algorithm: &dyn Algorithm<Register>, calls: &Calls) -> Finding<ValueId
 /// Compares all searches with brute force, and checks the proofs of the frontier search.
 fn compare(calls: &Calls) -> bool {
     let expected = support::compare(&model(), &task(calls));
-    for algorithm in [&Wgl as &dyn Algorithm<Register>, &Frontier] {
-        let Finding::NotLinearizable(counterexample) = search(algorithm, calls) else { continue };
+    for algorithm in [&Wgl as &dyn Algorithm<Register>, &FrontierSearch] {
+        let LinearizationResult::NotLinearizable(counterexample) = search(algorithm, calls) else { continue };
         assert_eq!(replay(calls, &counterexample.prefix), counterexample.states[0]);
         // All calls that completed before the stuck one are in the prefix.
         let end = calls[counterexample.stuck].complete;
@@ -145,9 +146,9 @@ fn histories_of_a_real_register_are_linearizable() {
     let mut rng = ChaCha8Rng::seed_from_u64(1);
     for round in 0..300 {
         let calls = simulate(&mut rng, 1 + round % 8, 200, 2 + round % 20);
-        for algorithm in [&Wgl as &dyn Algorithm<Register>, &Frontier] {
+        for algorithm in [&Wgl as &dyn Algorithm<Register>, &FrontierSearch] {
             match search(algorithm, &calls) {
-                Finding::Linearizable { order } => replay(&calls, &order),
+                LinearizationResult::Linearizable { order } => replay(&calls, &order),
                 other => panic!("round {round}: {other:?}"),
             };
         }
@@ -184,7 +185,7 @@ fn hard(writes: u64) -> Calls {
     calls
 }
 
-fn search_within(calls: &Calls, time: Duration, memory_bytes: u64) -> Finding<ValueId> {
+fn search_within(calls: &Calls, time: Duration, memory_bytes: u64) -> LinearizationResult<ValueId> {
     Wgl.search(&model(), &task(calls), &BudgetTracker::new(&Budget { time, memory_bytes }))
 }
 
@@ -192,13 +193,16 @@ fn search_within(calls: &Calls, time: Duration, memory_bytes: u64) -> Finding<Va
 fn too_little_memory_ends_the_search_at_the_same_point_each_time() {
     let calls = hard(24);
     let first = search_within(&calls, Duration::MAX, 1 << 20);
-    assert!(matches!(first, Finding::Exhausted { placed: 24, .. }), "{first:?}");
+    assert!(matches!(first, LinearizationResult::Exhausted { placed: 24, .. }), "{first:?}");
     assert_eq!(first, search_within(&calls, Duration::MAX, 1 << 20));
-    assert!(matches!(search_within(&calls, Duration::MAX, 10), Finding::Exhausted { placed: 0, .. }));
+    assert!(matches!(
+        search_within(&calls, Duration::MAX, 10),
+        LinearizationResult::Exhausted { placed: 0, .. }
+    ));
 }
 
 #[test]
 fn a_time_limit_of_zero_ends_the_search_at_once() {
     let found = search_within(&hard(24), Duration::ZERO, u64::MAX);
-    assert!(matches!(found, Finding::Exhausted { placed: 0, .. }), "{found:?}");
+    assert!(matches!(found, LinearizationResult::Exhausted { placed: 0, .. }), "{found:?}");
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use ordalia_checker::linearizable::{ALGORITHMS, Call, Model, Parsed, Values};
+use ordalia_checker::linearizable::{ALGORITHMS, Call, Model, ParsedOp, ValueInterner};
 use ordalia_checker::models::OrderedMap;
 use ordalia_checker::{Budget, History, Judgement, Verdict, linearizability_checker};
 use ordalia_history::{Operation, Outcome};
@@ -99,10 +99,11 @@ fn no_operation_of_a_legal_history_has_a_reason_against_it() {
     let model = OrderedMap::default();
     for seed in 0..200 {
         let operations = simulate(&mut ChaCha8Rng::seed_from_u64(seed), &mut Table::default(), 4, 30, 3);
-        let mut values = Values::default();
+        let mut values = ValueInterner::default();
         let mut calls = Vec::new();
         for operation in &operations {
-            if let Parsed::Required(op) | Parsed::Optional(op) = model.parse(operation, &mut values).unwrap()
+            if let ParsedOp::Required(op) | ParsedOp::Optional(op) =
+                model.parse(operation, &mut values).unwrap()
             {
                 calls.push(Call { op, invoke: operation.invoke_index, complete: operation.complete_index });
             }

@@ -4,10 +4,10 @@
 
 use std::sync::Arc;
 
-use ordalia_checker::certificate::{KeyOrder, Proved, Refusal, Violation};
+use ordalia_checker::certificate::{KeyOrder, VerificationError, VerifiedVerdict, Violation};
 use ordalia_checker::linearizable::{
-    Call, Core, Dependency, Examination, LinearizabilityChecker, Linearizable, Model, Parsed, Shrunk, Task,
-    ValueId, Values,
+    Call, Dependency, FailingSubhistory, LinearizabilityAnalysis, LinearizabilityChecker, Linearizable,
+    Model, ObjectHistory, ParsedOp, ShrunkHistory, ValueId, ValueInterner,
 };
 use ordalia_checker::models::{
     Counter, FencedLock, FifoQueue, Kv, Leader, Lease, MultiRegister, Mutex, OrderedMap, Register,
@@ -193,21 +193,21 @@ struct Piece<M: Model> {
 
 /// The operations of one key, in the order of the history.
 fn pieces<M: Model>(model: &M, history: &History, key: &Option<Value>) -> (M::State, Vec<Piece<M>>) {
-    let mut values = Values::default();
+    let mut values = ValueInterner::default();
     let init = model.init(&mut values);
     let mut pieces = Vec::new();
     for (source, operation) in history.operations.iter().enumerate().filter(|(_, one)| one.key == *key) {
         let (op, complete) = match model.parse(operation, &mut values).unwrap() {
-            Parsed::Required(op) => (op, operation.complete_index),
-            Parsed::Optional(op) => (op, None),
-            Parsed::Ignored => continue,
+            ParsedOp::Required(op) => (op, operation.complete_index),
+            ParsedOp::Optional(op) => (op, None),
+            ParsedOp::Ignored => continue,
         };
         let mut open = Operation { outcome: Outcome::Info, output: Value::Null, ..operation.clone() };
         open.error = None;
         open.complete_index = None;
         open.completed_ns = None;
         let forgotten = match model.parse(&open, &mut values) {
-            Ok(Parsed::Optional(op)) => Some(op),
+            Ok(ParsedOp::Optional(op)) => Some(op),
             _ => None,
         };
         let call = Call { op, invoke: operation.invoke_index, complete };
@@ -218,7 +218,7 @@ fn pieces<M: Model>(model: &M, history: &History, key: &Option<Value>) -> (M::St
 
 fn legal<M: Model>(model: &M, init: &M::State, pieces: &[Piece<M>]) -> bool {
     let calls = pieces.iter().map(|piece| piece.call.clone()).collect();
-    oracle(model, &Task { init: init.clone(), calls })
+    oracle(model, &ObjectHistory { init: init.clone(), calls })
 }
 
 fn keys(history: &History) -> Vec<Option<Value>> {
@@ -295,7 +295,7 @@ fn ungrouped<M: Model>(rng: &mut ChaCha8Rng, model: &M, pieces: Vec<Piece<M>>) -
     (!fixed).then_some(kept)
 }
 
-fn examined<M: Model>(checker: &Linearizable<M>, history: &History) -> Examination {
+fn examined<M: Model>(checker: &Linearizable<M>, history: &History) -> LinearizabilityAnalysis {
     checker.examine(history, &Budget::default(), &Arc::default())
 }
 
@@ -334,7 +334,12 @@ fn confirm<M: Model + Clone + 'static>(rng: &mut ChaCha8Rng, model: &M, history:
     Some(legal)
 }
 
-fn certify<M: Model>(model: &M, history: &History, found: &Examination, core: Option<&Core>) -> Certificate {
+fn certify<M: Model>(
+    model: &M,
+    history: &History,
+    found: &LinearizabilityAnalysis,
+    core: Option<&FailingSubhistory>,
+) -> Certificate {
     let certificate = Certificate::new(model.name(), None, history, found, core).unwrap();
     let mut text = Vec::new();
     certificate.write(&mut text).unwrap();
@@ -348,11 +353,11 @@ fn valid<M: Model>(
     checker: &Linearizable<M>,
     model: &M,
     history: &History,
-    found: &Examination,
+    found: &LinearizabilityAnalysis,
 ) {
     let certificate = certify(model, history, found, None);
     let proved = checker.verify(history, &certificate);
-    assert!(matches!(proved, Ok(Proved::Valid { .. })), "{proved:?} {history:#?}");
+    assert!(matches!(proved, Ok(VerifiedVerdict::Valid { .. })), "{proved:?} {history:#?}");
     for (at, key) in certificate.keys.iter().enumerate() {
         let corrupt = |change: &mut dyn FnMut(&mut Vec<u64>)| {
             let mut certificate = certificate.clone();
@@ -396,9 +401,14 @@ fn in_order<M: Model>(model: &M, history: &History, claimed: &KeyOrder) -> bool 
 }
 
 /// The failure is shrunk to a minimal core that fails too.
-fn invalid<M: Model>(checker: &Linearizable<M>, model: &M, history: &History, found: &Examination) {
+fn invalid<M: Model>(
+    checker: &Linearizable<M>,
+    model: &M,
+    history: &History,
+    found: &LinearizabilityAnalysis,
+) {
     let failing = found.first_failure(history).unwrap();
-    let Shrunk { proof, illustration } = checker.shrink(history, failing, &Budget::default()).unwrap();
+    let ShrunkHistory { proof, illustration } = checker.shrink(history, failing, &Budget::default()).unwrap();
     for core in std::iter::once(&proof).chain(&illustration) {
         let alone = History::new(core.events(&history.operations)).unwrap();
         assert!(alone.events.iter().zip(0..).all(|(event, index)| event.index == index));
@@ -411,7 +421,7 @@ fn invalid<M: Model>(checker: &Linearizable<M>, model: &M, history: &History, fo
     let kept = proof.operations.len();
     assert_eq!(
         checker.verify(history, &certificate),
-        Ok(Proved::Invalid { operations: kept }),
+        Ok(VerifiedVerdict::Invalid { operations: kept }),
         "{history:#?}"
     );
     for at in 0..kept {
@@ -420,7 +430,7 @@ fn invalid<M: Model>(checker: &Linearizable<M>, model: &M, history: &History, fo
         let gone = violation.operations.remove(at);
         violation.open.retain(|event| *event != gone);
         assert!(
-            matches!(checker.verify(history, &fewer), Err(Refusal::Refuted(_))),
+            matches!(checker.verify(history, &fewer), Err(VerificationError::Refuted(_))),
             "{fewer:?} {history:#?}"
         );
     }
@@ -435,7 +445,10 @@ fn forged<M: Model>(
     legal: bool,
 ) {
     let mut invoked: Vec<u64> = history.operations.iter().map(|one| one.invoke_index).collect();
-    let found = Examination { judgement: ordalia_checker::Judgement::new(Verdict::Valid), keys: Vec::new() };
+    let found = LinearizabilityAnalysis {
+        judgement: ordalia_checker::Judgement::new(Verdict::Valid),
+        keys: Vec::new(),
+    };
     let certificate = Certificate::new(model.name(), None, history, &found, None).unwrap();
     for key in keys(history) {
         let share = rng.random_range(0.3..1.0);
@@ -597,7 +610,7 @@ fn a_process_that_releases_a_lock_has_acquired_it() {
     };
     let refused = checker.verify(&history, &forged);
     assert!(
-        matches!(&refused, Err(Refusal::Refuted(why)) if why.contains("follows event 0 in the same process")),
+        matches!(&refused, Err(VerificationError::Refuted(why)) if why.contains("follows event 0 in the same process")),
         "{refused:?}"
     );
 }
@@ -632,7 +645,7 @@ fn crashed_takes_are_not_left_out_of_proofs() {
     };
     let refused = checker.verify(&history, &forged);
     assert!(
-        matches!(&refused, Err(Refusal::Refuted(why)) if why.contains("event 2 cannot be omitted")),
+        matches!(&refused, Err(VerificationError::Refuted(why)) if why.contains("event 2 cannot be omitted")),
         "{refused:?}"
     );
 }

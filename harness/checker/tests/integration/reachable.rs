@@ -6,8 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use ordalia_checker::certificate::Proved;
-use ordalia_checker::linearizable::{Model, Parsed, Values};
+use ordalia_checker::certificate::VerifiedVerdict;
+use ordalia_checker::linearizable::{Model, ParsedOp, ValueInterner};
 use ordalia_checker::models::{
     Counter, FencedLock, FifoQueue, Kv, MultiRegister, Register, Set, Stack, UnorderedQueue,
     VersionedRegister,
@@ -65,7 +65,11 @@ fn refute(model: &str, other: fn(u64) -> Exchange, odd: &Exchange) {
     let failure = found.first_failure(&history).unwrap();
     let proof = checker.shrink(&history, failure, &BUDGET).unwrap().proof;
     let certificate = Certificate::new(model, None, &history, &found, Some(&proof)).unwrap();
-    assert_eq!(checker.verify(&history, &certificate), Ok(Proved::Invalid { operations: 1 }), "{name}");
+    assert_eq!(
+        checker.verify(&history, &certificate),
+        Ok(VerifiedVerdict::Invalid { operations: 1 }),
+        "{name}"
+    );
 }
 
 #[test]
@@ -144,12 +148,13 @@ fn allows<M: Model>(model: &M, make: Maker) -> usize {
     for round in 0..500 {
         let rng = &mut ChaCha8Rng::seed_from_u64(round);
         let operations = simulate(rng, make().as_mut(), 1, 12, [2, 3, 1_000][round as usize % 3]);
-        let mut values = Values::default();
+        let mut values = ValueInterner::default();
         let mut state = model.init(&mut values);
         let mut reachable = model.reachable(&state).unwrap();
         let fresh = model.reachable(&state).unwrap();
         for operation in &operations {
-            let (Parsed::Required(op) | Parsed::Optional(op)) = model.parse(operation, &mut values).unwrap()
+            let (ParsedOp::Required(op) | ParsedOp::Optional(op)) =
+                model.parse(operation, &mut values).unwrap()
             else {
                 continue;
             };

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use ordalia_checker::Budget;
 use ordalia_checker::linearizable::{
-    Algorithm, Auto, BudgetTracker, Call, Decision, DecisionProcedure, Finding, Frontier, Task, ValueId,
-    Values, VersionRules,
+    Algorithm, AutoAlgorithm, BudgetTracker, Call, Decision, DecisionProcedure, FrontierSearch,
+    LinearizationResult, ObjectHistory, ValueId, ValueInterner, VersionedRegisterProcedure,
 };
 use ordalia_checker::models::{VersionedOp, VersionedRegister};
 use rand::{RngExt, SeedableRng};
@@ -27,7 +27,7 @@ fn model() -> VersionedRegister {
 
 /// The numbers of the values 1, 2, ….
 fn values(count: usize) -> Vec<ValueId> {
-    let mut values = Values::default();
+    let mut values = ValueInterner::default();
     (1..=count).map(|value| values.intern(&json!(value))).collect()
 }
 
@@ -36,9 +36,9 @@ fn tracker() -> BudgetTracker {
 }
 
 /// Compares the algorithm with the correct verdict, and checks its proof. Returns whether it abstained.
-fn held_to(task: &Task<VersionedRegister>, expected: bool) -> bool {
+fn held_to(task: &ObjectHistory<VersionedRegister>, expected: bool) -> bool {
     let calls = &task.calls;
-    match VersionRules.decide(&model(), task, &tracker()).unwrap() {
+    match VersionedRegisterProcedure.decide(&model(), task, &tracker()).unwrap() {
         Decision::Legal { order } => {
             assert!(expected, "wrongly legal: {calls:#?}");
             replay(&model(), task, &order);
@@ -50,7 +50,7 @@ fn held_to(task: &Task<VersionedRegister>, expected: bool) -> bool {
             let writes = |at: &usize| matches!(calls[*at].op, VersionedOp::Write(..) | VersionedOp::Cas(..));
             assert!((0..calls.len()).filter(writes).all(|at| core.contains(&at)), "{core:?} {calls:#?}");
             let alone = core.iter().map(|at| calls[*at].clone()).collect();
-            let alone = Task { init: task.init, calls: alone };
+            let alone = ObjectHistory { init: task.init, calls: alone };
             assert!(!oracle(&model(), &alone), "a legal core {core:?}: {calls:#?}");
         }
         Decision::Abstain(why) => {
@@ -87,7 +87,7 @@ fn all_histories_of_three_calls() {
                 let calls = spans.iter().enumerate();
                 let calls =
                     calls.map(|(at, span)| Call { op: op(at), invoke: span.0, complete: span.1 }).collect();
-                let task = Task { init, calls };
+                let task = ObjectHistory { init, calls };
                 let legal = oracle(&model(), &task);
                 seen[usize::from(held_to(&task, legal))][usize::from(legal)] += 1;
             }
@@ -131,7 +131,7 @@ fn effect(op: VersionedOp, held: Held) -> (VersionedOp, Held) {
     }
 }
 
-fn simulate(rng: &mut ChaCha8Rng, shape: &Shape) -> Task<VersionedRegister> {
+fn simulate(rng: &mut ChaCha8Rng, shape: &Shape) -> ObjectHistory<VersionedRegister> {
     let init = rng.random_bool(0.2).then(|| (values(1)[0], 0));
     let mut held = init;
     let mut calls = Calls::new();
@@ -167,11 +167,11 @@ fn simulate(rng: &mut ChaCha8Rng, shape: &Shape) -> Task<VersionedRegister> {
             open[at].1 = true;
         }
     }
-    Task { init, calls }
+    ObjectHistory { init, calls }
 }
 
 /// Changes the version, the value or the interval of a call.
-fn mutate(rng: &mut ChaCha8Rng, task: &mut Task<VersionedRegister>, domain: usize) {
+fn mutate(rng: &mut ChaCha8Rng, task: &mut ObjectHistory<VersionedRegister>, domain: usize) {
     let at = rng.random_range(0..task.calls.len());
     let value = values(domain)[rng.random_range(0..domain)];
     let other = |rng: &mut ChaCha8Rng, version: u64| (version + rng.random_range(0..3)).saturating_sub(1);
@@ -209,7 +209,7 @@ fn random_as_brute_force_decides(rounds: usize, seed: u64) {
         verdicts[usize::from(legal)] += 1;
         assert!(!held_to(&task, legal), "{:#?}", task.calls);
         if round.is_multiple_of(16) {
-            confirm(&Auto, &model(), &task, legal);
+            confirm(&AutoAlgorithm, &model(), &task, legal);
         }
     }
     assert!(verdicts.iter().all(|count| *count > rounds / 8), "{verdicts:?}");
@@ -240,13 +240,13 @@ fn long_histories_agree_with_the_search() {
             mutate(&mut rng, &mut task, 50);
         }
         let small = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 1 << 20 });
-        let legal = match Frontier.search(&model(), &task, &small) {
-            Finding::Linearizable { .. } => true,
-            Finding::NotLinearizable(_) => false,
-            Finding::Exhausted { .. } => continue,
+        let legal = match FrontierSearch.search(&model(), &task, &small) {
+            LinearizationResult::Linearizable { .. } => true,
+            LinearizationResult::NotLinearizable(_) => false,
+            LinearizationResult::Exhausted { .. } => continue,
         };
         verdicts[usize::from(legal)] += 1;
-        match VersionRules.decide(&model(), &task, &tracker()).unwrap() {
+        match VersionedRegisterProcedure.decide(&model(), &task, &tracker()).unwrap() {
             Decision::Legal { order } => {
                 assert!(legal && replay(&model(), &task, &order) != Some((ValueId::NIL, 0)))
             }
@@ -272,9 +272,9 @@ fn the_first_failing_completion_is_found_despite_crashes() {
     let stale = VersionedOp::Read(Some((v[(50 * 7) % 200], 50)));
     calls.push(Call { op: stale, invoke: 600, complete: Some(601) });
     calls.push(Call { op: VersionedOp::Read(None), invoke: 602, complete: Some(603) });
-    let task = Task { init: None, calls };
-    match Auto.search(&model(), &task, &tracker()) {
-        Finding::NotLinearizable(found) => {
+    let task = ObjectHistory { init: None, calls };
+    match AutoAlgorithm.search(&model(), &task, &tracker()) {
+        LinearizationResult::NotLinearizable(found) => {
             assert_eq!(found.stuck, 300);
             replay(&model(), &task, &found.prefix);
         }

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use ordalia_checker::Budget;
 use ordalia_checker::linearizable::{
-    Algorithm, BudgetTracker, Call, Decision, DecisionProcedure, Dependency, Finding, Model, Task, ValueId,
-    Values, Wgl, Zones,
+    Algorithm, BudgetTracker, Call, Decision, DecisionProcedure, Dependency, LinearizationResult, Model,
+    ObjectHistory, RegisterProcedure, ValueId, ValueInterner, Wgl,
 };
 use ordalia_checker::models::{Register, RegisterOp};
 use rand::{RngExt, SeedableRng};
@@ -26,13 +26,13 @@ fn model() -> Register {
 
 /// The numbers of the values nil, 1, 2, …
 fn values(count: usize) -> Vec<ValueId> {
-    let mut values = Values::default();
+    let mut values = ValueInterner::default();
     std::iter::once(ValueId::NIL).chain((1..count).map(|value| values.intern(&json!(value)))).collect()
 }
 
-fn decide(task: &Task<Register>) -> Decision {
+fn decide(task: &ObjectHistory<Register>) -> Decision {
     let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 1 << 28 });
-    Zones.decide(&model(), task, &tracker).unwrap()
+    RegisterProcedure.decide(&model(), task, &tracker).unwrap()
 }
 
 /// Whether the algorithm must decide: each value is written once, and no cas was refused.
@@ -48,7 +48,7 @@ fn qualifies(calls: &Calls) -> bool {
 
 /// Compares the algorithm with the expected verdict, and checks its proof. Returns whether it abstained.
 fn confirm(calls: &Calls, expected: bool) -> bool {
-    let task = Task::<Register> { init: ValueId::NIL, calls: calls.clone() };
+    let task = ObjectHistory::<Register> { init: ValueId::NIL, calls: calls.clone() };
     match decide(&task) {
         Decision::Legal { order } => {
             assert!(expected, "wrongly legal: {calls:#?}");
@@ -71,9 +71,10 @@ fn confirm(calls: &Calls, expected: bool) -> bool {
 
 /// The core fails alone, and no call outside it writes a value that a call inside it names.
 fn check_core(calls: &Calls, core: &[usize]) {
-    let alone = Task { init: ValueId::NIL, calls: core.iter().map(|call| calls[*call].clone()).collect() };
+    let alone =
+        ObjectHistory { init: ValueId::NIL, calls: core.iter().map(|call| calls[*call].clone()).collect() };
     let finding = search(&Wgl, &model(), &alone);
-    assert!(matches!(finding, Finding::NotLinearizable(_)), "{calls:#?} {core:?}");
+    assert!(matches!(finding, LinearizationResult::NotLinearizable(_)), "{calls:#?} {core:?}");
     let named = |call: &Call<RegisterOp>| match model().dependency(&call.op) {
         Dependency::Values(values) => values,
         other => panic!("{other:?}: {calls:#?} {core:?}"),
@@ -96,7 +97,10 @@ fn all(alphabet: &[RegisterOp], count: usize) -> [u64; 2] {
                 calls.map(|(at, span)| Call { op: op(at), invoke: span.0, complete: span.1 }).collect();
             // Histories that need not be decided take the most time, and show nothing.
             let abstained = match qualifies(&calls) || count < 4 {
-                true => confirm(&calls, oracle(&model(), &Task { init: ValueId::NIL, calls: calls.clone() })),
+                true => confirm(
+                    &calls,
+                    oracle(&model(), &ObjectHistory { init: ValueId::NIL, calls: calls.clone() }),
+                ),
                 false => true,
             };
             seen[usize::from(abstained)] += 1;
@@ -225,7 +229,7 @@ fn random_as_brute_force_decides(rounds: usize, seed: u64) {
         for _ in 0..(round % 4).min(calls.len()) {
             mutate(&mut rng, &mut calls, shape);
         }
-        let expected = oracle(&model(), &Task { init: ValueId::NIL, calls: calls.clone() });
+        let expected = oracle(&model(), &ObjectHistory { init: ValueId::NIL, calls: calls.clone() });
         verdicts[usize::from(expected)] += 1;
         abstained[usize::from(expected)] += usize::from(confirm(&calls, expected));
     }
@@ -259,12 +263,12 @@ fn long_histories_agree_with_the_search() {
         if round % 4 > 1 {
             mutate(&mut rng, &mut calls, shape);
         }
-        let task = Task { init: ValueId::NIL, calls: calls.clone() };
+        let task = ObjectHistory { init: ValueId::NIL, calls: calls.clone() };
         let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 1 << 24 });
         let expected = match Wgl.search(&model(), &task, &tracker) {
-            Finding::Linearizable { .. } => true,
-            Finding::NotLinearizable(_) => false,
-            Finding::Exhausted { .. } => continue,
+            LinearizationResult::Linearizable { .. } => true,
+            LinearizationResult::NotLinearizable(_) => false,
+            LinearizationResult::Exhausted { .. } => continue,
         };
         verdicts[usize::from(expected)] += 1;
         decided += usize::from(!confirm(&calls, expected));
@@ -278,8 +282,8 @@ fn too_little_memory_is_a_limit() {
         &mut ChaCha8Rng::seed_from_u64(4),
         Shape { clients: 5, calls: 500, cas: true, refused: true },
     );
-    let task = Task::<Register> { init: ValueId::NIL, calls };
+    let task = ObjectHistory::<Register> { init: ValueId::NIL, calls };
     let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 10_000 });
-    assert!(Zones.decide(&model(), &task, &tracker).is_err());
+    assert!(RegisterProcedure.decide(&model(), &task, &tracker).is_err());
     assert_eq!(tracker.reservation().charge(10_000), Ok(()), "all was given back");
 }

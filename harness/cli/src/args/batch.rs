@@ -71,7 +71,7 @@ pub struct BatchArgs {
     pub shard: Option<Shard>,
     /// Submit all shards to this job scheduler and merge their results
     #[arg(long, value_enum, value_name = "SCHEDULER", help_heading = MACHINES)]
-    pub on: Option<On>,
+    pub on: Option<SchedulerKind>,
     /// File containing the [slurm] or [kubernetes] table [default: the campaign file, if any]
     #[arg(long, value_name = "FILE.toml", requires = "on", help_heading = MACHINES)]
     pub scheduler_file: Option<PathBuf>,
@@ -93,7 +93,7 @@ impl BatchArgs {
 
 /// The scheduler that runs the shards of a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum On {
+pub enum SchedulerKind {
     Slurm,
     Kubernetes,
 }

@@ -50,7 +50,7 @@ pub enum ClusterCommand {
 
 /// One node.
 #[derive(Debug, Args, Serialize, Deserialize)]
-pub struct Who {
+pub struct NodeSelectorArgs {
     /// Node to act on: a name such as n2, `leader`, `follower`, or `faulty` (the node most recently affected
     /// by a fault)
     pub node: String,
@@ -58,7 +58,7 @@ pub struct Who {
 
 /// A key at a node.
 #[derive(Debug, Args, Serialize, Deserialize)]
-pub struct At {
+pub struct KeyArgs {
     /// Key to operate on
     pub key: String,
     /// Node to send the request to: a name such as n2, `leader`, `follower` or `faulty` [default: the leader]
@@ -72,13 +72,13 @@ pub enum Action {
     /// Show node status and active faults
     Status,
     /// Kill a node, discarding any data it has not synced to disk
-    Kill(Who),
+    Kill(NodeSelectorArgs),
     /// Suspend a node's process without terminating it
-    Pause(Who),
+    Pause(NodeSelectorArgs),
     /// Resume a paused node
-    Resume(Who),
+    Resume(NodeSelectorArgs),
     /// Restart a node, killing it first if it is still running
-    Restart(Who),
+    Restart(NodeSelectorArgs),
     /// Partition nodes from the rest of the cluster (clients can still reach them)
     Cut {
         /// Nodes on one side of the partition
@@ -88,7 +88,7 @@ pub enum Action {
     /// Delay all messages between a node and its peers
     Delay {
         #[command(flatten)]
-        who: Who,
+        who: NodeSelectorArgs,
         /// Delay to add in each direction
         #[arg(default_value = "200ms", value_parser = span::parse)]
         time: Duration,
@@ -99,17 +99,17 @@ pub enum Action {
     #[command(allow_negative_numbers = true)]
     Put {
         #[command(flatten)]
-        at: At,
+        at: KeyArgs,
         /// Value to write, as JSON or plain text
         value: String,
     },
     /// Read a value
-    Get(At),
+    Get(KeyArgs),
     /// Compare and set: write a value only if the key currently holds the expected value
     #[command(allow_negative_numbers = true)]
     Cas {
         #[command(flatten)]
-        at: At,
+        at: KeyArgs,
         /// Expected current value
         from: String,
         /// New value to write
@@ -118,7 +118,7 @@ pub enum Action {
     /// Show the last few lines of a node's log
     Logs {
         #[command(flatten)]
-        who: Who,
+        who: NodeSelectorArgs,
         /// Number of lines to show
         #[arg(short = 'n', long, default_value_t = 20)]
         lines: usize,

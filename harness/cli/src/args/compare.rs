@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use ordalia::comparison::{By, SimEnvironment};
+use ordalia::comparison::{SimEnvironment, VariedSetting};
 use ordalia_store::metrics::comparison::MIN_PAIRS;
 use ordalia_store::plan::{Mode, Seeds, TestPlan, span};
 
@@ -33,7 +33,7 @@ pub struct CompareArgs {
     /// Vary one parameter and plot each metric against it: nodes, concurrency, rate, keys, value-size or a
     /// target option
     #[arg(long, value_name = "NAME=A,B,…", conflicts_with_all = ["runs", "warm_up", "shard", "on"], help_heading = "Comparison")]
-    pub by: Option<By>,
+    pub by: Option<VariedSetting>,
     /// Also plot one metric against another (requires --by)
     #[arg(long, value_name = "METRIC,METRIC", requires = "by", value_parser = two_names, help_heading = "Comparison")]
     pub trade_off: Option<[String; 2]>,

@@ -48,14 +48,14 @@ pub struct ConvertArgs {
     pub output: PathBuf,
     /// Output format: jsonl or edn [default: inferred from the output file name]
     #[arg(long, value_enum, value_name = "FORMAT", hide_possible_values = true)]
-    pub to: Option<Written>,
+    pub to: Option<HistoryOutputFormat>,
     #[command(flatten)]
     pub import: ImportArgs,
 }
 
 /// The formats in which histories are written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Written {
+pub enum HistoryOutputFormat {
     /// One JSON event per line.
     Jsonl,
     /// EDN operation maps, as used by Knossos and Elle.

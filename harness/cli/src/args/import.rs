@@ -1,8 +1,8 @@
 //! The flags that say how a history is read.
 
 use clap::{Args, ValueEnum};
-use ordalia_history::edn::Keys;
-use ordalia_history::{FIELDS, Import};
+use ordalia_history::edn::KeyEncoding;
+use ordalia_history::{FIELDS, ImportOptions};
 use ordalia_store::plan::unknown;
 
 /// How a history is read.
@@ -63,13 +63,13 @@ fn field(text: &str) -> Result<(String, String), String> {
 
 impl ImportArgs {
     /// The settings of the reader.
-    pub fn import(&self) -> Import {
+    pub fn import(&self) -> ImportOptions {
         use ordalia_history::Format::{Cobra, Csv, Dbcop, Edn, Jepsen, Jsonl, Plume, Porcupine};
-        Import {
+        ImportOptions {
             format: (self.format as usize)
                 .checked_sub(1)
                 .map(|at| [Jsonl, Edn, Porcupine, Jepsen, Csv, Plume, Dbcop, Cobra][at]),
-            keys: if self.plain_keys { Keys::Plain } else { Keys::Tagged },
+            keys: if self.plain_keys { KeyEncoding::Plain } else { KeyEncoding::Tagged },
             fields: self.fields.clone(),
             ignored: self.ignored.clone(),
             renames: self.renames.clone(),

@@ -9,7 +9,7 @@ use clap::{Args, ValueEnum};
 pub struct ListArgs {
     /// What to list
     #[arg(value_enum, value_name = "targets|workloads|requests|faults|bugs|models|checkers|claims")]
-    pub what: Listing,
+    pub what: ListCategory,
     /// Only list bugs or claims for these targets
     pub targets: Vec<String>,
     #[command(flatten)]
@@ -44,7 +44,7 @@ impl ClaimsArgs {
 
 /// What can be listed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Listing {
+pub enum ListCategory {
     /// Systems that can be tested.
     Targets,
     /// Client workloads and the --claim values that each one accepts.

@@ -6,9 +6,9 @@ use std::ffi::OsString;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, ArgMatches, Args, CommandFactory, FromArgMatches};
 use ordalia::Catalog;
-use ordalia::catalog::{Startable, SystemEntry};
+use ordalia::catalog::{RunnableTarget, SystemEntry};
 use ordalia_history::verdict::text::printable;
-use ordalia_node::Declaration;
+use ordalia_node::TargetDeclaration;
 use ordalia_store::plan::{Mode, TestPlan, current_name};
 
 use super::examples::with_examples;
@@ -111,7 +111,7 @@ pub fn parse_without_targets(catalog: &Catalog, words: &[OsString]) -> Option<Re
 ///
 /// # Errors
 /// Fails if an option of a target has the name of a flag.
-pub fn parser(catalog: &Catalog, target: Option<&Declaration>) -> Result<clap::Command, clap::Error> {
+pub fn parser(catalog: &Catalog, target: Option<&TargetDeclaration>) -> Result<clap::Command, clap::Error> {
     let mut parser = with_examples(catalog, Cli::command().name(catalog.program().to_owned()), "");
     parser = super::groups::with_groups(parser);
     for path in WITH_OPTIONS {
@@ -168,7 +168,7 @@ fn file_among(catalog: &Catalog, words: &[OsString]) -> Result<Option<SystemEntr
             && TestPlan::is_file(word)
     });
     match file.map(|file| catalog.startable(file)) {
-        Some(Ok(Startable::System(system))) => Ok(Some(system)),
+        Some(Ok(RunnableTarget::System(system))) => Ok(Some(system)),
         Some(Err(failure)) => {
             Err(clap::Error::raw(ErrorKind::InvalidValue, format!("{}\n", printable(&failure.to_string()))))
         }
@@ -207,7 +207,7 @@ fn option_names(catalog: &Catalog) -> BTreeSet<&str> {
 /// Adds the targets' own options to a subcommand. Whether the chosen target takes them is checked later.
 fn with_target_options(
     catalog: &Catalog,
-    target: Option<&Declaration>,
+    target: Option<&TargetDeclaration>,
     command: clap::Command,
 ) -> clap::Command {
     command.args(option_names(catalog).into_iter().map(|name| {

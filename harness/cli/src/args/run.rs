@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 
 use clap::Args;
-use ordalia::deterministic::StopAt;
+use ordalia::deterministic::ReplayStopPoint;
 use ordalia_store::plan::{Mode, Seeds, TestPlan};
 
 use super::{HostArgs, OutputArgs, TargetArgs, TestArgs};
@@ -30,7 +30,7 @@ pub struct RunArgs {
     /// Stop a deterministic replay at this point in the load phase, or when the violation occurs, and save
     /// core dumps and the nodes' files
     #[arg(long, value_name = "TIME|finding", requires = "replay", conflicts_with_all = ["seeds", "dry_run"], help_heading = "Test")]
-    pub stop_at: Option<StopAt>,
+    pub stop_at: Option<ReplayStopPoint>,
     /// Run the test to completion even after a violation is detected
     #[arg(long, help_heading = "Test")]
     pub no_fail_fast: bool,

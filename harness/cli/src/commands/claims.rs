@@ -4,7 +4,7 @@ use std::io::Write;
 
 use ordalia::Catalog;
 use ordalia::campaign::Campaign;
-use ordalia::claims::{self, Row};
+use ordalia::claims::{self, TargetClaim};
 use ordalia_checker::Verdict;
 
 use crate::args::{BenchClaimsArgs, ListArgs};
@@ -32,11 +32,12 @@ pub fn bench(catalog: &Catalog, args: &BenchClaimsArgs) -> Outcome {
     for name in &args.targets {
         catalog.find_target(name)?;
     }
-    let is_wanted =
-        |row: &Row| args.targets.is_empty() || args.targets.iter().any(|name| name == row.target.info.name);
+    let is_wanted = |row: &TargetClaim| {
+        args.targets.is_empty() || args.targets.iter().any(|name| name == row.target.info.name)
+    };
     let outputs = Outputs::new(&args.batch, &args.output);
     let mut rows = claims::read(catalog, crate::storage::local(&outputs.results))?;
-    let wanted: Vec<&Row> = rows.iter().filter(|row| is_wanted(row)).collect();
+    let wanted: Vec<&TargetClaim> = rows.iter().filter(|row| is_wanted(row)).collect();
     let plan = claims::campaign(catalog, &wanted, &args.seeds)?;
     let campaign =
         Campaign { stores_simulated: false, ..campaign::new(catalog, &plan, &args.batch.limits, &outputs) };
@@ -61,13 +62,14 @@ pub fn bench(catalog: &Catalog, args: &BenchClaimsArgs) -> Outcome {
         write!(stdout(), "{}", text(&rows))?;
     }
     let min_verdict = if is_complete { Verdict::Valid } else { Verdict::Unknown };
-    Ok(Some(rows.iter().map(Row::verdict).fold(min_verdict, Verdict::max)))
+    Ok(Some(rows.iter().map(TargetClaim::verdict).fold(min_verdict, Verdict::max)))
 }
 
 /// A paragraph for each target with its options.
-fn text(rows: &[Row]) -> String {
-    let paragraph = |rows: &[Row]| {
-        let cells = |row: &Row| [String::new(), row.claim.about.to_owned(), row.within(), row.beyond()];
+fn text(rows: &[TargetClaim]) -> String {
+    let paragraph = |rows: &[TargetClaim]| {
+        let cells =
+            |row: &TargetClaim| [String::new(), row.claim.about.to_owned(), row.within(), row.beyond()];
         format!("{} assumes {}\n{}", rows[0].name(), rows[0].assumes(), table(rows.iter().map(cells), &[]))
     };
     rows.chunk_by(|a, b| a.name() == b.name()).map(paragraph).collect::<Vec<_>>().join("\n")

@@ -2,17 +2,19 @@
 
 use std::io::Write;
 
-use ordalia::comparison::{ComparisonSettings, Directory, MergedComparison, Sides, stored};
+use ordalia::comparison::{
+    ComparisonDirectory, ComparisonRequest, ComparisonSettings, MergedComparison, stored,
+};
 use ordalia::{Catalog, Error};
 use ordalia_campaign::junit::TestCase;
 use ordalia_campaign::shard::Shards;
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{many, one_line};
-use ordalia_store::metrics::comparison::{Comparison, Conditions, Row};
-use ordalia_store::metrics::curves::Curves;
+use ordalia_store::metrics::comparison::{Comparison, MetricRow, SharedSettings};
+use ordalia_store::metrics::curves::MetricCurves;
 
 use crate::args::CompareArgs;
-use crate::commands::batch::{self, Outputs, Size, Submitter, print_note};
+use crate::commands::batch::{self, BatchSize, Outputs, Submitter, print_note};
 use crate::commands::interrupt;
 use crate::commands::run::show_calibration;
 use crate::commands::table::table;
@@ -29,7 +31,7 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
     }
 
     let limits = &args.batch.limits;
-    let mut sides = Sides {
+    let mut sides = ComparisonRequest {
         catalog,
         sides: &args.sides,
         plan: args.plan(catalog),
@@ -44,7 +46,7 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
     // Before any thread: a side may need a user namespace, which only a single thread can enter.
     sides.prepare();
 
-    let size = Size { count: sides.plan.seeds.len(), unit: "seed" };
+    let size = BatchSize { count: sides.plan.seeds.len(), unit: "seed" };
     let assignment = batch::assignment(&args.batch, &outputs, size)?;
     let is_sharded = assignment.is_some() || args.batch.on.is_some();
     if is_sharded {
@@ -114,7 +116,7 @@ pub fn merge(
 }
 
 /// Prints a comparison, and returns its verdict.
-fn conclude(comparison: &Comparison, directory: &Directory, outputs: &Outputs) -> Outcome {
+fn conclude(comparison: &Comparison, directory: &ComparisonDirectory, outputs: &Outputs) -> Outcome {
     print(comparison, &text(comparison), directory, outputs.json)?;
     outputs.write_junit(|| side_cases(comparison))?;
     Ok(Some(comparison.verdict))
@@ -134,7 +136,7 @@ fn side_cases(comparison: &Comparison) -> Vec<TestCase> {
 }
 
 /// A test case for each side of curves.
-fn curve_cases(curves: &Curves) -> Vec<TestCase> {
+fn curve_cases(curves: &MetricCurves) -> Vec<TestCase> {
     let mut cases: Vec<TestCase> = curves.sides.iter().map(|name| TestCase::new(name, 0.0)).collect();
     for run in curves.runs.iter().filter(|run| run.is_problem()) {
         let title = format!("{} {}, seed {} is {}", curves.setting, run.value, run.seed, run.verdict);
@@ -157,7 +159,7 @@ fn with_whole(mut cases: Vec<TestCase>, verdict: Verdict) -> Vec<TestCase> {
 fn print(
     comparison: &impl serde::Serialize,
     text: &str,
-    directory: &Directory,
+    directory: &ComparisonDirectory,
     json: bool,
 ) -> anyhow::Result<()> {
     let mut out = stdout();
@@ -170,7 +172,7 @@ fn print(
 }
 
 /// The verdict, the stored runs that are not valid, and a table for each metric.
-fn curves_text(curves: &Curves) -> String {
+fn curves_text(curves: &MetricCurves) -> String {
     let valid = curves.runs.iter().filter(|run| run.verdict == Verdict::Valid).count();
     let mut text =
         format!("verdict     {}: {valid} of {} valid\n", curves.verdict, many(curves.runs.len(), "run"));
@@ -215,7 +217,7 @@ fn text(comparison: &Comparison) -> String {
 }
 
 /// What all sides had in common. The throughput cannot exceed the rate that the clients offer.
-fn conditions(conditions: &Conditions) -> String {
+fn conditions(conditions: &SharedSettings) -> String {
     let mode = if conditions.simulated { "simulated" } else { "real processes" };
     let nodes = many(conditions.nodes, "node");
     let clients = many(conditions.concurrency, "client");
@@ -227,7 +229,7 @@ fn conditions(conditions: &Conditions) -> String {
 }
 
 /// The title of a metric, and each side's median with its difference from the first side.
-fn cells(row: &Row) -> Vec<String> {
+fn cells(row: &MetricRow) -> Vec<String> {
     let mut cells = vec![row.title.clone()];
     for (position, side) in row.sides.iter().enumerate() {
         let median = side.median.map_or("–".to_owned(), |median| row.unit.text(median));

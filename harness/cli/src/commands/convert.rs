@@ -5,11 +5,11 @@ use std::path::Path;
 
 use anyhow::Context;
 use ordalia::Error;
-use ordalia_history::edn::Keys;
+use ordalia_history::edn::KeyEncoding;
 use ordalia_history::verdict::text::many;
-use ordalia_history::{Event, EventType, Format, Recorded, Sink, edn, jsonl};
+use ordalia_history::{Event, EventType, Format, HistorySink, LoadedHistory, edn, jsonl};
 
-use crate::args::{ConvertArgs, Written};
+use crate::args::{ConvertArgs, HistoryOutputFormat};
 use crate::exit::Outcome;
 use crate::streams::{note, stdout};
 
@@ -20,14 +20,14 @@ pub fn convert(args: &ConvertArgs) -> Outcome {
     check.import.fold_case = false;
     let keys = check.import.keys;
     // `--plain-keys` also says how EDN is written.
-    let recorded = check.read(written == Written::Edn)?;
+    let recorded = check.read(written == HistoryOutputFormat::Edn)?;
     if !recorded.reading.ignored.is_empty() {
         note!(
             "ordalia: fields ignored: {}",
             Vec::from_iter(recorded.reading.ignored.iter().cloned()).join(", ")
         );
     }
-    if written == Written::Jsonl {
+    if written == HistoryOutputFormat::Jsonl {
         warn_about_nil_reads(&recorded);
     }
     write(&args.output, written, keys, &recorded.events)
@@ -37,7 +37,7 @@ pub fn convert(args: &ConvertArgs) -> Outcome {
 
 /// Warns that reads of nil change their meaning. If the initial value is not nil, their result counts as unknown in
 /// EDN, as in Knossos. In JSON Lines it is always null.
-fn warn_about_nil_reads(recorded: &Recorded) {
+fn warn_about_nil_reads(recorded: &LoadedHistory) {
     let is_nil = |event: &&Event| event.kind == EventType::Ok && event.f == "read" && event.value.is_null();
     let nils = recorded.events.iter().filter(is_nil).count();
     if recorded.format == Format::Edn && nils > 0 {
@@ -50,13 +50,13 @@ fn warn_about_nil_reads(recorded: &Recorded) {
 }
 
 /// The format by the name of a file, without the ending for compression.
-fn by_name(path: &Path) -> Result<Written, Error> {
+fn by_name(path: &Path) -> Result<HistoryOutputFormat, Error> {
     let name = path.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
     let name = name.trim_end_matches(".gz").trim_end_matches(".zst");
     match name.rsplit('.').next() {
-        _ if name == "-" => Ok(Written::Jsonl),
-        Some("jsonl" | "json" | "ndjson") => Ok(Written::Jsonl),
-        Some("edn") => Ok(Written::Edn),
+        _ if name == "-" => Ok(HistoryOutputFormat::Jsonl),
+        Some("jsonl" | "json" | "ndjson") => Ok(HistoryOutputFormat::Jsonl),
+        Some("edn") => Ok(HistoryOutputFormat::Edn),
         _ => Err(Error::usage(format!(
             "{}: expected a file name ending in .jsonl or .edn (optionally followed by .gz or .zst); \
              otherwise specify the format with --to",
@@ -66,12 +66,13 @@ fn by_name(path: &Path) -> Result<Written, Error> {
 }
 
 /// Writes all events to a file, or to the standard output.
-fn write(path: &Path, written: Written, keys: Keys, events: &[Event]) -> io::Result<()> {
-    let mut sink = if path == Path::new("-") { Sink::plain(stdout()) } else { Sink::create(path)? };
+fn write(path: &Path, written: HistoryOutputFormat, keys: KeyEncoding, events: &[Event]) -> io::Result<()> {
+    let mut sink =
+        if path == Path::new("-") { HistorySink::plain(stdout()) } else { HistorySink::create(path)? };
     for event in events {
         match written {
-            Written::Jsonl => jsonl::write_event(&mut sink, event)?,
-            Written::Edn => edn::write_event(&mut sink, event, keys)?,
+            HistoryOutputFormat::Jsonl => jsonl::write_event(&mut sink, event)?,
+            HistoryOutputFormat::Edn => edn::write_event(&mut sink, event, keys)?,
         }
     }
     sink.finish()

@@ -9,9 +9,9 @@ use ordalia::catalog::ENSEMBLE;
 use ordalia::requests::request_types;
 use ordalia_checker::linearizable::MODELS;
 use ordalia_nemesis::{FaultKind, Preset};
-use ordalia_node::{BugInfo, Declaration, InvariantInfo, Reconfigure};
+use ordalia_node::{BugInfo, InvariantInfo, ReconfigureRequest, TargetDeclaration};
 
-use crate::args::{ClaimsArgs, ListArgs, Listing};
+use crate::args::{ClaimsArgs, ListArgs, ListCategory};
 use crate::commands::table::table;
 use crate::exit::Outcome;
 use crate::streams::{note, stdout};
@@ -22,25 +22,25 @@ pub fn list(catalog: &Catalog, args: &ListArgs) -> Outcome {
         catalog.startable(name).map(drop)?;
     }
     let rows = match args.what {
-        Listing::Claims => return super::claims::list(catalog, args),
+        ListCategory::Claims => return super::claims::list(catalog, args),
         _ if args.claims != ClaimsArgs::default() => {
             return Err(Error::usage("only `list claims` takes options"));
         }
-        Listing::Bugs => bugs(catalog, args),
+        ListCategory::Bugs => bugs(catalog, args),
         _ if !args.targets.is_empty() => {
             return Err(Error::usage(
                 "only bugs and claims can be listed by target; use `explain TARGET` to describe a target",
             ));
         }
-        Listing::Targets => targets(catalog),
-        Listing::Workloads => [grouped_workloads(catalog), workload_claims(catalog)].concat(),
-        Listing::Requests => requests(catalog)?,
-        Listing::Faults => faults(),
-        Listing::Models => models(),
-        Listing::Checkers => checkers(catalog),
+        ListCategory::Targets => targets(catalog),
+        ListCategory::Workloads => [grouped_workloads(catalog), workload_claims(catalog)].concat(),
+        ListCategory::Requests => requests(catalog)?,
+        ListCategory::Faults => faults(),
+        ListCategory::Models => models(),
+        ListCategory::Checkers => checkers(catalog),
     };
     write!(stdout(), "{}", table(rows.into_iter().map(|(name, about)| [name, about]), &[]))?;
-    if args.what == Listing::Targets {
+    if args.what == ListCategory::Targets {
         note!("Run `{} explain TARGET` to see a target's options.", catalog.program());
     }
     Ok(None)
@@ -166,12 +166,12 @@ fn targets(catalog: &Catalog) -> Vec<(String, String)> {
 }
 
 /// Why an installed system cannot be run on this machine.
-fn missing_programs(catalog: &Catalog, target: &Declaration) -> Option<String> {
+fn missing_programs(catalog: &Catalog, target: &TargetDeclaration) -> Option<String> {
     Some(catalog.systems().iter().find(|system| system.info().name == target.name)?.missing()?.to_string())
 }
 
 /// Describes a target with its options, for `explain`.
-pub fn describe_target(catalog: &Catalog, target: &Declaration) -> String {
+pub fn describe_target(catalog: &Catalog, target: &TargetDeclaration) -> String {
     let mut text = format!("Target {}: {}", target.name, target.about);
     if let Some(why) = missing_programs(catalog, target) {
         text += &format!("\nIt is not installed: {why}");
@@ -201,7 +201,7 @@ fn requests(catalog: &Catalog) -> Result<Vec<(String, String)>, Error> {
         rows.push((info.name.clone(), info.about.clone()));
         for request in types.iter().filter(|request| request.target == info.name) {
             let made_by = match request.made_by.as_slice() {
-                [] if request.name == Reconfigure::TYPE => "the membership fault".to_owned(),
+                [] if request.name == ReconfigureRequest::TYPE => "the membership fault".to_owned(),
                 [] => "not used by any workload".to_owned(),
                 workloads => workloads.join(", "),
             };

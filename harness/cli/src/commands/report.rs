@@ -10,7 +10,7 @@ use ordalia_store::record::RunDirectory;
 
 use crate::args::ReportArgs;
 use crate::exit::Outcome;
-use crate::interactive::Interactive;
+use crate::interactive::InteractiveWorkload;
 use crate::streams::{print_json, stdout, wrapped};
 
 /// Checks a stored run and writes its report.
@@ -31,8 +31,8 @@ pub fn report(catalog: &Catalog, results: &std::path::Path, args: &ReportArgs) -
         rate: info.rate(),
         ..WorkloadSettings::default()
     };
-    let workload: Box<dyn Workload> = if info.workload == Interactive::NAME {
-        Box::new(Interactive)
+    let workload: Box<dyn Workload> = if info.workload == InteractiveWorkload::NAME {
+        Box::new(InteractiveWorkload)
     } else {
         catalog.find_workload(&info.workload)?.with_programs(&info.programs, &settings)
     };

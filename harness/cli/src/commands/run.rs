@@ -4,12 +4,12 @@ use std::io::Write;
 use std::path::Path;
 
 use ordalia::Catalog;
-use ordalia::deterministic::{Original, StopAt};
-use ordalia::run::{RealTest, as_usage, block_on, repeated};
+use ordalia::deterministic::{OriginalRun, ReplayStopPoint};
+use ordalia::run::{RealTest, as_usage, block_on, replay_plan};
 use ordalia::{Error, InvalidCalibration};
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::many;
-use ordalia_judge::{Entry, Need, Pool, RunVerdict};
+use ordalia_judge::{CoverageEntry, CoveragePool, RequirementScope, RunVerdict};
 use ordalia_nemesis::Schedule;
 use ordalia_runner::{Section, dry_run};
 use ordalia_store::plan::{Command, Seeds, TestPlan};
@@ -22,7 +22,7 @@ use crate::commands::report::show;
 use crate::commands::{consent, interrupt};
 use crate::exit::Outcome;
 use crate::streams::{note, stdout, wrapped};
-use crate::view::{Notes, View, waiting};
+use crate::view::{CalibrationPrinter, View, waiting};
 
 /// Runs one test, or with `--seeds` one test for each seed. Several tests are judged together, as a batch.
 pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
@@ -53,14 +53,14 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
     if let Some(at) = args.stop_at {
         return stop(original, at, args.output.display.plain, &interrupted);
     }
-    let mut first = match first.calibrated(catalog, &Notes, &interrupted) {
+    let mut first = match first.calibrated(catalog, &CalibrationPrinter, &interrupted) {
         Err(Error::Calibration(invalid)) => {
             return show_calibration(catalog, &invalid, args.output.display.json);
         }
         calibrated => calibrated?,
     };
     if let Some(original) = original.filter(|original| original.changes().is_empty()) {
-        first = first.repeating(original);
+        first = first.replaying(original);
     }
     let verdict = run_one(catalog, args, &first, &interrupted)?;
     if plan.seeds.len() <= 1 {
@@ -78,7 +78,7 @@ fn run_remaining(
     seeds: &Seeds,
     interrupted: &watch::Receiver<bool>,
 ) -> Outcome {
-    let mut pool = Pool::default();
+    let mut pool = CoveragePool::default();
     let mut done = 0;
     loop {
         pool.add_run(&verdict);
@@ -122,7 +122,7 @@ fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<
     })?;
 
     // Start from the stored plan, and override it with the settings from the command line.
-    let stored = repeated(directory)?;
+    let stored = replay_plan(directory)?;
     let hosts = if given.hosts.is_empty() { stored.hosts.clone() } else { given.hosts.clone() };
     let mut plan = TestPlan { executable: given.executable.clone(), hosts, ..stored };
     for (setting, _) in given.given() {
@@ -135,10 +135,10 @@ fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<
 }
 
 /// Opens the deterministic run that `--replay` names, if it does, and says what has changed since that run.
-fn open_original(args: &RunArgs, plan: &TestPlan) -> Result<Option<Original>, Error> {
+fn open_original(args: &RunArgs, plan: &TestPlan) -> Result<Option<OriginalRun>, Error> {
     const MAX_SHOWN: usize = 10;
     let Some(directory) = &args.replay else { return Ok(None) };
-    let Some(original) = Original::open(directory, plan)? else { return Ok(None) };
+    let Some(original) = OriginalRun::open(directory, plan)? else { return Ok(None) };
     let changes = original.changes();
     if changes.is_empty() {
         note!("the programs, libraries and processor match the stored run");
@@ -156,8 +156,8 @@ fn open_original(args: &RunArgs, plan: &TestPlan) -> Result<Option<Original>, Er
 
 /// Replays a deterministic run up to a given time, and prints what the nodes left behind.
 fn stop(
-    original: Option<Original>,
-    at: StopAt,
+    original: Option<OriginalRun>,
+    at: ReplayStopPoint,
     is_plain: bool,
     interrupted: &watch::Receiver<bool>,
 ) -> Outcome {
@@ -215,9 +215,9 @@ fn print_dry_run(catalog: &Catalog, mut test: RealTest) -> Outcome {
 }
 
 /// Lists what a test must demonstrate.
-fn requirements(entries: &[Entry]) -> Section {
+fn requirements(entries: &[CoverageEntry]) -> Section {
     let mut lines = Vec::new();
-    for entry in entries.iter().filter(|entry| entry.need == Need::Run) {
+    for entry in entries.iter().filter(|entry| entry.need == RequirementScope::Run) {
         match entry.needed {
             0 | 1 => lines.push(entry.requirement.to_string()),
             needed => lines.push(format!("at least {needed} {}", entry.requirement)),

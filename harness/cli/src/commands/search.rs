@@ -5,19 +5,19 @@ use std::io::Write;
 use std::time::Duration;
 
 use ordalia::Catalog;
-use ordalia::search::{Search, SearchSettings, SearchWatcher, Searched, Tested};
+use ordalia::search::{Search, SearchSettings, SearchSummary, SearchTestResult, SearchWatcher};
 use ordalia_campaign::shard::Shards;
 use ordalia_history::verdict::text::{many, one_line, shorten};
 use ordalia_store::plan::{TestPlan, span};
 use ordalia_store::record::RunDirectory;
 
 use crate::args::{LimitArgs, SearchArgs};
-use crate::commands::batch::{self, Outputs, Size, Submitter, print_note};
+use crate::commands::batch::{self, BatchSize, Outputs, Submitter, print_note};
 use crate::commands::run::note_shrink;
 use crate::commands::{consent, interrupt};
 use crate::exit::Outcome;
 use crate::streams::{note, print_json, stdout, wrapped};
-use crate::view::{Notes, waiting};
+use crate::view::{CalibrationPrinter, waiting};
 
 /// How many unknown tests are listed at the end.
 const LISTED: usize = 3;
@@ -32,7 +32,7 @@ pub fn search(catalog: &Catalog, args: &SearchArgs) -> Outcome {
         Search::new(catalog, &plan, crate::storage::local(&outputs.results), limits.jobs(), budget)?;
 
     // A search has no last test, so any number of shards has work.
-    let size = Size { count: u64::MAX, unit: "test" };
+    let size = BatchSize { count: u64::MAX, unit: "test" };
     let assignment = batch::assignment(&args.batch, &outputs, size)?;
     if let (None, Some(on)) = (&assignment, args.batch.on) {
         let define = |shards| search.definition(shards);
@@ -43,7 +43,7 @@ pub fn search(catalog: &Catalog, args: &SearchArgs) -> Outcome {
     consent::ask_about_hazards(&mut search.first, args.yes)?;
     // Only now may there be a second thread: the target may have had to enter a user namespace.
     let interrupted = interrupt::flag("stopping the tests")?;
-    let search = search.calibrated(&Notes, &interrupted)?;
+    let search = search.calibrated(&CalibrationPrinter, &interrupted)?;
     note!(
         "searching {} for {}, up to {} at a time",
         plan.target_words(),
@@ -70,9 +70,9 @@ pub fn merge(catalog: &Catalog, shards: &Shards, settings: &SearchSettings, outp
 }
 
 /// Writes the reports of the runs that were kept, and prints the result.
-fn conclude(catalog: &Catalog, plan: &TestPlan, searched: &Searched, outputs: &Outputs) -> Outcome {
+fn conclude(catalog: &Catalog, plan: &TestPlan, searched: &SearchSummary, outputs: &Outputs) -> Outcome {
     // A test that could not be completed may have no history.
-    let open = |tested: &Tested| RunDirectory::open(tested.run.as_ref()?).ok();
+    let open = |tested: &SearchTestResult| RunDirectory::open(tested.run.as_ref()?).ok();
     for run in searched.unknown.iter().filter_map(open) {
         catalog.render(&run)?;
     }
@@ -94,12 +94,12 @@ fn conclude(catalog: &Catalog, plan: &TestPlan, searched: &Searched, outputs: &O
     Ok(Some(searched.verdict))
 }
 
-fn after(tested: &Tested) -> String {
+fn after(tested: &SearchTestResult) -> String {
     span::text(Duration::from_secs(tested.after_ms / 1_000))
 }
 
 /// `1m12s · test 14 · seed 7 · leader-cut · valid`
-fn show(tests: &[Tested]) {
+fn show(tests: &[SearchTestResult]) {
     let Some(last) = tests.last() else { return };
     let why = last.why.as_ref().map(|why| format!(" · {}", shorten(why, 160))).unwrap_or_default();
     note!(
@@ -120,11 +120,11 @@ fn counted(counts: &BTreeMap<String, u64>) -> String {
     Vec::from_iter(counts.iter().map(|(name, count)| format!("{name} {count}"))).join(", ")
 }
 
-fn text(searched: &Searched) -> String {
+fn text(searched: &SearchSummary) -> String {
     let tests = many(searched.tests, "test");
     let mut lines = Vec::new();
     if let Some(found) = &searched.finding {
-        let Tested { seed, profile, .. } = found;
+        let SearchTestResult { seed, profile, .. } = found;
         lines.push(format!(
             "search      found a violation after {} and {tests}, with seed {seed} ({profile})",
             after(found)

@@ -4,14 +4,14 @@ use std::io::Write;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use ordalia::run::{info_of, repeated};
-use ordalia::shrink::{End, Progress, Shrink, Shrunk};
+use ordalia::run::{info_of, replay_plan};
+use ordalia::shrink::{Progress, RunShrinker, ShrinkStopReason, ShrinkSummary};
 use ordalia::{Catalog, Error};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{many, shorten};
-use ordalia_report::Story;
+use ordalia_report::FindingSummary;
 use ordalia_store::plan::{Command, TestPlan, span};
-use ordalia_store::record::{Control, RunDirectory, read_json};
+use ordalia_store::record::{FaultAblation, RunDirectory, read_json};
 
 use crate::args::{LimitArgs, ShrinkArgs};
 use crate::commands::{consent, interrupt};
@@ -28,9 +28,9 @@ pub fn shrink(catalog: &Catalog, args: &ShrinkArgs) -> Outcome {
     if info_of(&run)?.simulated {
         return super::sim::shrink_stored(catalog, &run, budget);
     }
-    let plan = TestPlan { executable: args.executable.clone(), ..repeated(run.root())? };
+    let plan = TestPlan { executable: args.executable.clone(), ..replay_plan(run.root())? };
     consent::ask_unless_made_here(catalog, run.root(), &plan, args.yes)?;
-    let mut shrink = Shrink::new(catalog, &run, plan, args.limits.jobs())?;
+    let mut shrink = RunShrinker::new(catalog, &run, plan, args.limits.jobs())?;
     consent::ask_about_hazards(&mut shrink.first, args.yes)?;
     if args.limits.fresh {
         shrink.forget()?;
@@ -87,8 +87,8 @@ fn show(progress: Progress<'_>, elapsed: Duration, budget: Duration) {
     }
 }
 
-fn print(catalog: &Catalog, shrunk: &Shrunk, original: &Path) -> Result<(), Error> {
-    let Shrunk { before, after, trials, end, run, experiment, origins } = shrunk;
+fn print(catalog: &Catalog, shrunk: &ShrinkSummary, original: &Path) -> Result<(), Error> {
+    let ShrinkSummary { before, after, trials, end, run, experiment, origins } = shrunk;
     let trials = many(*trials, "test");
     let smallest = RunDirectory::open(run)?;
     let mut lines = vec![match experiment.smallest {
@@ -96,7 +96,7 @@ fn print(catalog: &Catalog, shrunk: &Shrunk, original: &Path) -> Result<(), Erro
         None => format!("not shrunk  no test smaller than {before} failed ({trials})"),
     }];
     if experiment.smallest.is_some() {
-        for Control { fault, label, at_ms, for_ms, .. } in &experiment.faults {
+        for FaultAblation { fault, label, at_ms, for_ms, .. } in &experiment.faults {
             lines.push(format!(
                 "            at {at_ms} ms for {for_ms} ms: {label}; fault {fault} of the run"
             ));
@@ -105,7 +105,7 @@ fn print(catalog: &Catalog, shrunk: &Shrunk, original: &Path) -> Result<(), Erro
             }
         }
     }
-    let story = read_json::<Story>(&smallest.file(Story::FILE), "a finding").ok();
+    let story = read_json::<FindingSummary>(&smallest.file(FindingSummary::FILE), "a finding").ok();
     lines.push(match story.filter(|story| story.checker == experiment.checker) {
         Some(story) => story.to_string().trim_end().to_owned(),
         None => format!("fault       {experiment}"),
@@ -116,8 +116,12 @@ fn print(catalog: &Catalog, shrunk: &Shrunk, original: &Path) -> Result<(), Erro
         )
         .to_string()
     };
-    if *end != End::Complete {
-        let why = if *end == End::Interrupted { "it was interrupted" } else { "the time budget ran out" };
+    if *end != ShrinkStopReason::Complete {
+        let why = if *end == ShrinkStopReason::Interrupted {
+            "it was interrupted"
+        } else {
+            "the time budget ran out"
+        };
         lines.push(format!("unfinished  {why}; to continue: {}", command(&["shrink"], original)));
     }
     lines.push(format!("reproduce   {}", command(&["run", "--replay"], run)));

@@ -13,7 +13,7 @@ use axum::{Router, middleware};
 use ordalia_generator::Op;
 use ordalia_history::EventType;
 use ordalia_node::NodeId;
-use ordalia_runner::{Done, Order, OrderError};
+use ordalia_runner::{InteractiveCommand, InteractiveError, InteractiveResponse};
 use serde_json::{Value, json};
 
 use super::operator::{Operator, typed};
@@ -56,8 +56,8 @@ async fn status(State((operator, node)): Node) -> Response {
         return refusal(StatusCode::SERVICE_UNAVAILABLE, &format!("{node} is not responding"));
     };
     let mut body = json!({"node_id": node, "state": status.role, "term": status.term, "leader": status.leader, "fields": status.fields});
-    match operator.remote.ask(Order::Inspect(node)).await {
-        Ok(Done::Inspected(Some(inspection))) => {
+    match operator.remote.ask(InteractiveCommand::Inspect(node)).await {
+        Ok(InteractiveResponse::Inspected(Some(inspection))) => {
             body["state_machine"] = inspection.state_machine;
             body["log_length"] = inspection.log_length.into();
         }
@@ -84,14 +84,14 @@ async fn client_request(State((operator, node)): Node, headers: HeaderMap, body:
         Err(why) => return refusal(StatusCode::BAD_REQUEST, &why),
     };
     let event = match operator.remote.ask(order).await {
-        Ok(Done::Completed(event)) => event,
-        Err(OrderError::Impossible(why)) => return refusal(StatusCode::BAD_REQUEST, &why),
+        Ok(InteractiveResponse::Completed(event)) => event,
+        Err(InteractiveError::Impossible(why)) => return refusal(StatusCode::BAD_REQUEST, &why),
         other => {
             let why = other.err().map(|error| error.to_string()).unwrap_or_default();
             return refusal(StatusCode::SERVICE_UNAVAILABLE, &why);
         }
     };
-    let is_refusal = event.is_answer();
+    let is_refusal = event.is_response();
     let why = event.error.map(|error| error.to_string()).unwrap_or_default();
     match event.kind {
         EventType::Ok => {

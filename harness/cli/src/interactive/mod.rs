@@ -8,4 +8,4 @@ mod workload;
 pub use endpoints::router;
 pub use operator::{Operator, Reply};
 pub use socket::{Socket, ask};
-pub use workload::Interactive;
+pub use workload::InteractiveWorkload;

@@ -9,11 +9,11 @@ use ordalia_history::{Event, Value};
 use ordalia_nemesis::{ClusterView, Fault, FaultKind};
 use ordalia_node::NodeId;
 use ordalia_runner::target::canonical;
-use ordalia_runner::{Done, Health, NodeState, Order, Remote};
+use ordalia_runner::{CommandSender, Health, InteractiveCommand, InteractiveResponse, NodeState};
 use ordalia_store::plan::{span, unknown};
 use serde::{Deserialize, Serialize};
 
-use crate::args::{Action, At};
+use crate::args::{Action, KeyArgs};
 use crate::streams::lock;
 
 /// The longest wait for an election.
@@ -34,7 +34,7 @@ pub enum Reply {
 }
 
 pub struct Operator {
-    pub remote: Remote,
+    pub remote: CommandSender,
     pub nodes: u16,
     /// The nodes that serve clients, and those that elect a leader.
     pub serving: Vec<NodeId>,
@@ -63,18 +63,22 @@ fn depth(value: &Value) -> usize {
 impl Operator {
     pub(crate) async fn act(&self, action: &Action) -> Result<Reply, String> {
         let order = match action {
-            Action::Status => Order::Status,
-            Action::Kill(who) => Order::Inject(Fault::kill(self.victim(&who.node).await?)),
-            Action::Pause(who) => Order::Inject(Fault::pause(self.victim(&who.node).await?)),
-            Action::Delay { who, time } => {
-                Order::Inject(Fault::delay(self.victim(&who.node).await?, self.nodes, span::in_ms(*time)))
-            }
+            Action::Status => InteractiveCommand::Status,
+            Action::Kill(who) => InteractiveCommand::Inject(Fault::kill(self.victim(&who.node).await?)),
+            Action::Pause(who) => InteractiveCommand::Inject(Fault::pause(self.victim(&who.node).await?)),
+            Action::Delay { who, time } => InteractiveCommand::Inject(Fault::delay(
+                self.victim(&who.node).await?,
+                self.nodes,
+                span::in_ms(*time),
+            )),
             Action::Cut { nodes } => return self.cut(nodes).await,
-            Action::Resume(who) => Order::Heal(Some((FaultKind::Pause, self.node(&who.node).await?))),
+            Action::Resume(who) => {
+                InteractiveCommand::Heal(Some((FaultKind::Pause, self.node(&who.node).await?)))
+            }
             Action::Restart(who) => return self.restart(self.victim(&who.node).await?).await,
             Action::Heal => {
                 lock(&self.cut_off).clear();
-                Order::Heal(None)
+                InteractiveCommand::Heal(None)
             }
             Action::Put { at, value } => self.call(at, "write", typed(value)).await?,
             Action::Get(at) => self.call(at, "read", Value::Null).await?,
@@ -83,25 +87,27 @@ impl Operator {
                 return self.file(&format!("nodes/{}/log", self.node(&who.node).await?)).await;
             }
             Action::History | Action::Check => return self.file("history.jsonl").await,
-            Action::Down => Order::End,
+            Action::Down => InteractiveCommand::End,
         };
         self.ask(order).await
     }
 
-    async fn ask(&self, order: Order) -> Result<Reply, String> {
+    async fn ask(&self, order: InteractiveCommand) -> Result<Reply, String> {
         Ok(match self.remote.ask(order).await.map_err(|error| error.to_string())? {
-            Done::Text(text) => Reply::Text(text),
-            Done::Completed(event) => Reply::Completed(event),
-            Done::Inspected(inspection) => Reply::Text(serde_json::json!(inspection).to_string()),
-            Done::Status(nodes, faults) => {
+            InteractiveResponse::Text(text) => Reply::Text(text),
+            InteractiveResponse::Completed(event) => Reply::Completed(event),
+            InteractiveResponse::Inspected(inspection) => {
+                Reply::Text(serde_json::json!(inspection).to_string())
+            }
+            InteractiveResponse::Status(nodes, faults) => {
                 Reply::Status(nodes.iter().map(NodeState::cells).collect(), faults)
             }
         })
     }
 
     pub(super) async fn states(&self) -> Result<Vec<NodeState>, String> {
-        let status = self.remote.ask(Order::Status).await.map_err(|error| error.to_string())?;
-        Ok(if let Done::Status(nodes, _) = status { nodes } else { Vec::new() })
+        let status = self.remote.ask(InteractiveCommand::Status).await.map_err(|error| error.to_string())?;
+        Ok(if let InteractiveResponse::Status(nodes, _) = status { nodes } else { Vec::new() })
     }
 
     async fn file(&self, name: &str) -> Result<Reply, String> {
@@ -113,11 +119,11 @@ impl Operator {
     async fn restart(&self, node: NodeId) -> Result<Reply, String> {
         let _alone = self.restarting.lock().await;
         // It may not be paused.
-        let _ = self.ask(Order::Heal(Some((FaultKind::Pause, node)))).await;
+        let _ = self.ask(InteractiveCommand::Heal(Some((FaultKind::Pause, node)))).await;
         if self.states().await?.iter().any(|state| state.node == node && state.health != Health::Killed) {
-            self.ask(Order::Inject(Fault::kill(node))).await?;
+            self.ask(InteractiveCommand::Inject(Fault::kill(node))).await?;
         }
-        self.ask(Order::Heal(Some((FaultKind::Kill, node)))).await
+        self.ask(InteractiveCommand::Heal(Some((FaultKind::Kill, node)))).await
     }
 
     async fn cut(&self, names: &[String]) -> Result<Reply, String> {
@@ -125,14 +131,14 @@ impl Operator {
         for name in names {
             side.push(self.victim(name).await?);
         }
-        let reply = self.ask(Order::Inject(Fault::cut(&side, self.nodes))).await?;
+        let reply = self.ask(InteractiveCommand::Inject(Fault::cut(&side, self.nodes))).await?;
         let is_minority = 2 * side.len() <= usize::from(self.nodes);
         lock(&self.cut_off)
             .extend(NodeId::all(self.nodes).into_iter().filter(|node| side.contains(node) == is_minority));
         Ok(reply)
     }
 
-    async fn call(&self, at: &At, f: &'static str, value: Value) -> Result<Order, String> {
+    async fn call(&self, at: &KeyArgs, f: &'static str, value: Value) -> Result<InteractiveCommand, String> {
         let node = match &at.node {
             Some(name) => self.node(name).await?,
             None => {
@@ -148,7 +154,7 @@ impl Operator {
     }
 
     /// Creates the order for an operation. Refuses values that the target cannot return, or a correct store would look wrong.
-    pub(super) fn order(&self, node: NodeId, op: Op) -> Result<Order, String> {
+    pub(super) fn order(&self, node: NodeId, op: Op) -> Result<InteractiveCommand, String> {
         let value = if self.keeps_text { canonical(op.value) } else { op.value };
         if depth(&value) > MAX_DEPTH {
             return Err(format!("expected a value with at most {MAX_DEPTH} levels of nesting"));
@@ -157,7 +163,7 @@ impl Operator {
             return Err("expected a value, found null, which denotes an absent key; use put to create a key"
                 .to_owned());
         }
-        Ok(Order::Call(node, Op { value, ..op }))
+        Ok(InteractiveCommand::Call(node, Op { value, ..op }))
     }
 
     async fn victim(&self, name: &str) -> Result<NodeId, String> {

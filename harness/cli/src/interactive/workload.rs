@@ -1,26 +1,26 @@
 //! The workload of an interactive cluster: reads, writes and cas that the user makes.
 
 use ordalia_checker::{Checker, linearizability_checker};
-use ordalia_generator::{Completion, Context, Generator, Next, Op, Reply, Workload, generators};
+use ordalia_generator::{Completion, Context, Generator, NextOp, Op, Reply, Workload, generators};
 use ordalia_history::Value;
 use ordalia_node::{Body, ErrorCode, Key};
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 
 /// The workload of `up`. It invokes nothing by itself.
-pub struct Interactive;
+pub struct InteractiveWorkload;
 
-impl Interactive {
+impl InteractiveWorkload {
     pub const NAME: &str = ordalia::run::INTERACTIVE;
     const MODEL: &str = "cas-register";
 }
 
-impl Generator for Interactive {
-    fn next(&mut self, _: &Context<'_>) -> Next {
-        Next::Pending { until: None }
+impl Generator for InteractiveWorkload {
+    fn next(&mut self, _: &Context<'_>) -> NextOp {
+        NextOp::Pending { until: None }
     }
 }
 
-impl Workload for Interactive {
+impl Workload for InteractiveWorkload {
     fn load(&self) -> Box<dyn Generator> {
         Box::new(Self)
     }
@@ -45,10 +45,10 @@ impl Workload for Interactive {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        match reply.answer() {
-            Some(KvAnswer::ReadOk { value }) => Completion::ok(value),
+        match reply.response() {
+            Some(KvResponse::ReadOk { value }) => Completion::ok(value),
             Some(_) => Completion::ok(op.value.clone()),
-            None if op.f != "read" => Completion::unanswered(op, reply),
+            None if op.f != "read" => Completion::without_response(op, reply),
             None if reply.refusal() == Some(ErrorCode::KeyDoesNotExist) => Completion::ok(Value::Null),
             None => Completion::unread(op, reply),
         }

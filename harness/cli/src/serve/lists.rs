@@ -60,7 +60,7 @@ fn choice(label: &str, name: &str, chosen: &str, values: &[&str]) -> Markup {
     }
 }
 
-fn row(site: &Site, run: &StoredRun, row: Option<results::Row>) -> Markup {
+fn row(site: &Site, run: &StoredRun, row: Option<results::RunListEntry>) -> Markup {
     let link = |text: &str| html! { a href={ "/run?name=" (encoded(&run.name)) } { (shorten(text, 90)) } };
     html! {
         td { (pill(state(site, run))) }

@@ -8,7 +8,7 @@ use ordalia::run::info_of;
 use ordalia_history::FaultPhase;
 use ordalia_history::verdict::text::{shorten, time};
 use ordalia_history::verdict::{TestVerdict, Verdict};
-use ordalia_report::Story;
+use ordalia_report::FindingSummary;
 use ordalia_store::record::{DirectoryLock, FaultRecord, RunDirectory, StatusSample, last_lines, read_json};
 use serde::de::DeserializeOwned;
 
@@ -33,8 +33,8 @@ pub(super) fn state(site: &Site, run: &StoredRun) -> &'static str {
 }
 
 /// The finding of an invalid run that has a report.
-pub(super) fn story(site: &Site, run: &StoredRun) -> Option<Story> {
-    let story: Story = read_json(&run.file(Story::FILE), "a finding").ok()?;
+pub(super) fn story(site: &Site, run: &StoredRun) -> Option<FindingSummary> {
+    let story: FindingSummary = read_json(&run.file(FindingSummary::FILE), "a finding").ok()?;
     if state(site, run) == "invalid" { Some(story) } else { None }
 }
 

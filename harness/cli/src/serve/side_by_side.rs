@@ -1,7 +1,7 @@
 //! The page that shows two runs side by side.
 
 use maud::html;
-use ordalia::results::Differences;
+use ordalia::results::RunDiff;
 
 use super::layout::{encoded, frame, table};
 use super::{Asked, Page, Site, run};
@@ -23,7 +23,7 @@ pub(super) fn page(site: &Site, asked: &Asked) -> Page {
                 }
             }
         }
-        @match Differences::new(&site.results, &runs[0].root, &runs[1].root, are_small) {
+        @match RunDiff::new(&site.results, &runs[0].root, &runs[1].root, are_small) {
             Ok(differences) => @for (title, rows) in differences.tables() {
                 h2 { (title[..1].to_uppercase()) (title[1..]) }
                 (table(title, &["name", "A", "B"], rows.iter().map(|row| html! { @for cell in row { td { (cell) } } })))

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use ordalia_history::verdict::text::{count, many};
 use ordalia_nemesis::FaultKind;
-use ordalia_runner::{Progress, Remote};
+use ordalia_runner::{CommandSender, Progress};
 use ordalia_store::plan::span;
 
 /// The number of readings and events that are kept, which is more than any terminal shows.
@@ -14,7 +14,7 @@ const KEPT: usize = 500;
 
 /// The progress of a sweep, a campaign or a comparison.
 #[derive(Clone, Debug, Default)]
-pub struct Tally {
+pub struct BatchProgress {
     pub done: u64,
     pub total: u64,
     /// What is counted, in the singular.
@@ -30,19 +30,19 @@ pub struct Tally {
 pub(super) struct Board {
     pub title: String,
     pub phase: String,
-    pub tally: Option<Tally>,
+    pub tally: Option<BatchProgress>,
     pub progress: Option<Progress>,
     /// The faults, with their times in milliseconds.
     pub schedule: Vec<(Range<u64>, FaultKind)>,
     /// Operations per second, and the slowest one in nanoseconds. The newest comes first, as for the events.
     pub readings: VecDeque<[u64; 2]>,
     pub events: VecDeque<String>,
-    pub remote: Option<Remote>,
+    pub remote: Option<CommandSender>,
     /// The position of the node that keys apply to.
     pub selected: usize,
 }
 
-impl Tally {
+impl BatchProgress {
     pub fn new(done: u64, total: u64, unit: &'static str) -> Self {
         Self { done, total, unit, ..Self::default() }
     }

@@ -14,7 +14,7 @@ use ratatui::widgets::{
     Block, Borders, HighlightSpacing, Paragraph, RenderDirection, Row, Sparkline, Table, TableState, Wrap,
 };
 
-use super::board::{Board, Tally, check};
+use super::board::{BatchProgress, Board, check};
 
 /// The smallest terminal: columns and rows.
 const LEAST: (u16, u16) = (60, 18);
@@ -26,7 +26,7 @@ pub(super) fn all(frame: &mut Frame<'_>, board: &Board) {
             .progress
             .as_ref()
             .map(super::line)
-            .or(board.tally.as_ref().map(Tally::line))
+            .or(board.tally.as_ref().map(BatchProgress::line))
             .unwrap_or_default();
         let text = format!(
             "The terminal is too small; the view needs {}x{}. Press q to quit.\n{now}",
@@ -76,7 +76,7 @@ fn part(title: &str) -> Block<'static> {
         .title(format!("{title} ").fg(Color::Reset))
 }
 
-fn tally(frame: &mut Frame<'_>, area: Rect, tally: &Tally) {
+fn tally(frame: &mut Frame<'_>, area: Rect, tally: &BatchProgress) {
     let width = usize::from(area.width);
     let filled = ((tally.done as f64 / tally.total as f64 * width as f64) as usize).min(width);
     let bar = Line::from(vec!["█".repeat(filled).cyan(), "░".repeat(width - filled).dark_gray()]);

@@ -1,7 +1,7 @@
 //! What the keys of the live view do.
 
 use ordalia_nemesis::Fault;
-use ordalia_runner::Order;
+use ordalia_runner::InteractiveCommand;
 use ratatui::crossterm::event::KeyCode;
 
 use super::board::Board;
@@ -28,19 +28,21 @@ impl Board {
     }
 
     /// Moves the selection, or returns an order for the selected node.
-    pub(super) fn press(&mut self, key: KeyCode) -> Option<Order> {
+    pub(super) fn press(&mut self, key: KeyCode) -> Option<InteractiveCommand> {
         if key == KeyCode::Char('q') {
-            return Some(Order::End);
+            return Some(InteractiveCommand::End);
         }
         let progress = self.progress.as_ref()?;
         let node = progress.nodes.get(self.selected)?.node;
         let nodes = progress.nodes.len();
         self.selected = match key {
-            KeyCode::Char('k') => return Some(Order::Inject(Fault::kill(node))),
-            KeyCode::Char('p') => return Some(Order::Inject(Fault::pause(node))),
-            KeyCode::Char('c') => return Some(Order::Inject(Fault::cut(&[node], nodes as u16))),
-            KeyCode::Char('d') => return Some(Order::Inject(Fault::delay(node, nodes as u16, DELAY_MS))),
-            KeyCode::Char('h') => return Some(Order::Heal(None)),
+            KeyCode::Char('k') => return Some(InteractiveCommand::Inject(Fault::kill(node))),
+            KeyCode::Char('p') => return Some(InteractiveCommand::Inject(Fault::pause(node))),
+            KeyCode::Char('c') => return Some(InteractiveCommand::Inject(Fault::cut(&[node], nodes as u16))),
+            KeyCode::Char('d') => {
+                return Some(InteractiveCommand::Inject(Fault::delay(node, nodes as u16, DELAY_MS)));
+            }
+            KeyCode::Char('h') => return Some(InteractiveCommand::Heal(None)),
             KeyCode::Char('l') => usize::from(progress.leader?.0.number()) - 1,
             KeyCode::Char(digit) => (digit.to_digit(10)? as usize).checked_sub(1).filter(|at| *at < nodes)?,
             KeyCode::Down => (self.selected + 1) % nodes,

@@ -13,13 +13,13 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use board::Board;
-pub use board::{Tally, changes};
+pub use board::{BatchProgress, changes};
 use ordalia_history::verdict::Verdict;
 use ordalia_nemesis::Schedule;
-use ordalia_runner::{Observer, Orders, Progress, Remote};
+use ordalia_runner::{CommandReceiver, CommandSender, Observer, Progress};
 use screen::Screen;
 pub use terminal::restore;
-pub use waiting::{Waiting, waiting};
+pub use waiting::{BusyIndicator, waiting};
 
 use crate::streams::{lock, note};
 
@@ -30,7 +30,7 @@ const PLAIN_PERIOD: Duration = Duration::from_secs(2);
 pub struct View {
     board: Arc<Mutex<Board>>,
     screen: Option<Screen>,
-    orders: Mutex<Option<Orders>>,
+    orders: Mutex<Option<CommandReceiver>>,
     shows_live_check: bool,
     begun: Instant,
     printed: Mutex<Instant>,
@@ -55,7 +55,7 @@ impl View {
     #[must_use]
     pub fn with_keys(self) -> Self {
         if self.screen.is_some() {
-            let (remote, orders) = Remote::new();
+            let (remote, orders) = CommandSender::new();
             (lock(&self.board).remote, *lock(&self.orders)) = (Some(remote), Some(orders));
         }
         self
@@ -68,7 +68,7 @@ impl View {
     }
 
     /// Shows the progress of many tests. If `tally` has no estimate, all tests are taken to be equally long.
-    pub fn count(&self, mut tally: Tally) {
+    pub fn count(&self, mut tally: BatchProgress) {
         let share = tally.total.saturating_sub(tally.done) as f64 / tally.done as f64;
         tally.left =
             tally.left.or(Duration::try_from_secs_f64(self.begun.elapsed().as_secs_f64() * share).ok());
@@ -86,9 +86,9 @@ impl View {
 }
 
 /// Prints the phases and the notes of a calibration, each as a line.
-pub struct Notes;
+pub struct CalibrationPrinter;
 
-impl Observer for Notes {
+impl Observer for CalibrationPrinter {
     fn phase(&self, name: &str) {
         crate::streams::note!("{name}");
     }
@@ -134,10 +134,10 @@ impl Observer for View {
         if verdict != Verdict::Valid {
             *findings.entry(format!("{name} ({verdict})")).or_default() += 1;
         }
-        self.count(Tally { findings, ..Tally::new(done, total, "run") });
+        self.count(BatchProgress { findings, ..BatchProgress::new(done, total, "run") });
     }
 
-    fn orders(&self) -> Option<Orders> {
+    fn orders(&self) -> Option<CommandReceiver> {
         lock(&self.orders).take()
     }
 }

@@ -7,16 +7,16 @@ use crate::streams::{is_live, note};
 
 /// Runs `work`, and shows that it is under way.
 pub fn waiting<T>(what: &'static str, work: impl FnOnce() -> T) -> T {
-    let _waiting = Waiting::start(what);
+    let _waiting = BusyIndicator::start(what);
     work()
 }
 
 /// Shows that something is under way, until this value is dropped.
-pub struct Waiting {
+pub struct BusyIndicator {
     _working: std::sync::mpsc::Sender<()>,
 }
 
-impl Waiting {
+impl BusyIndicator {
     /// On a terminal, prints `what` after two seconds, and then less and less often.
     pub fn start(what: &'static str) -> Self {
         let (working, ended) = channel::<()>();

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Output, Stdio};
 use std::time::Duration;
 
-use ordalia_campaign::{CampaignDirectory, Line, open_journal};
+use ordalia_campaign::{CampaignDirectory, JournalEntry, open_journal};
 use ordalia_tiers::second_tier;
 
 use crate::support::{assert_same_verdict_again, json, ordalia, ordalia_with, results, status, stderr_of};
@@ -209,7 +209,7 @@ fn a_journal_cannot_name_a_directory_outside_of_the_results() {
     let stored = CampaignDirectory::at(&newest);
     let (mut journal, _) = open_journal(&stored.journal(), &stored.record().unwrap().system).unwrap();
     journal
-        .add(&Line::Recording { cell: "c".to_owned(), seed: 1, directory: "../victim".to_owned() })
+        .add(&JournalEntry::Recording { cell: "c".to_owned(), seed: 1, directory: "../victim".to_owned() })
         .unwrap();
     drop(journal);
     fs::create_dir(&victim).unwrap();

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use ordalia_checker::certificate::Proved;
+use ordalia_checker::certificate::VerifiedVerdict;
 use ordalia_checker::linearizable::{ALGORITHMS, LinearizabilityChecker};
 use ordalia_checker::{Budget, Certificate, History, Verdict, initial_value, linearizability_checker};
 use ordalia_history::{Format, Value, read, read_auto};
@@ -170,8 +170,8 @@ fn the_certificates_of_recorded_histories_are_correct() {
             checker.verify(&history, &certificate).map_err(|error| error.to_string())
         });
         match proved {
-            Ok(Proved::Valid { .. }) if row.verdict == "valid" => {}
-            Ok(Proved::Invalid { .. }) if row.verdict == "invalid" => {}
+            Ok(VerifiedVerdict::Valid { .. }) if row.verdict == "valid" => {}
+            Ok(VerifiedVerdict::Invalid { .. }) if row.verdict == "invalid" => {}
             other => failures.push(format!("{}: {other:?}", row.file)),
         }
         if let Some(shrunk) = shrunk {

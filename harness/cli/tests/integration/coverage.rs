@@ -6,8 +6,8 @@ use std::path::Path;
 use ordalia::checker::{Budget, Verdict};
 use ordalia::run::{SimTest, SimTests};
 use ordalia_history::{Event, Process};
-use ordalia_judge::{COVERAGE, Need, Pool, Requirement, RunVerdict, judge_directory};
-use ordalia_sim::{SimRun, Watch};
+use ordalia_judge::{COVERAGE, CoveragePool, Requirement, RequirementScope, RunVerdict, judge_directory};
+use ordalia_sim::{RecordingOptions, SimRun};
 use ordalia_store::plan::{Rate, TestPlan};
 use ordalia_store::record::RunDirectory;
 use ordalia_tiers::{nightly, second_tier};
@@ -98,12 +98,12 @@ proptest! {
     #[test]
     fn without_the_evidence_for_any_one_requirement_a_run_and_its_batch_are_unknown(seed in 0..1_000_u64) {
         let test = raft_test(seed);
-        let run = test.run(Watch::default()).unwrap();
+        let run = test.run(RecordingOptions::default()).unwrap();
         let complete = judge_stored(&test, &run, &Budget::default());
         prop_assume!(!complete.coverage().is_thin);
         prop_assert_eq!(complete.valid, Verdict::Valid);
 
-        for entry in complete.coverage().requirements.iter().filter(|entry| entry.need == Need::Run) {
+        for entry in complete.coverage().requirements.iter().filter(|entry| entry.need == RequirementScope::Run) {
             let mut reduced = run.clone();
             let mut budget = Budget::default();
             remove_evidence(&entry.requirement, &mut reduced, &mut budget);
@@ -111,7 +111,7 @@ proptest! {
             prop_assert_eq!(verdict.valid, Verdict::Unknown, "{}: {:?}", entry.requirement, *verdict);
             prop_assert!(is_named(&entry.requirement, &verdict), "{}: {:?}", entry.requirement, verdict.checkers[COVERAGE]);
 
-            let mut pool = Pool::default();
+            let mut pool = CoveragePool::default();
             pool.add_run(&verdict);
             pool.add_run(&verdict);
             let batch = pool.conclude();
@@ -124,8 +124,8 @@ proptest! {
 #[test]
 fn a_checker_timeout_is_not_pooled_away() {
     let test = raft_test(1);
-    let run = test.run(Watch::default()).unwrap();
-    let mut pool = Pool::default();
+    let run = test.run(RecordingOptions::default()).unwrap();
+    let mut pool = CoveragePool::default();
     pool.add_run(&judge_stored(&test, &run, &Budget::default()));
     assert_eq!(pool.conclude().verdict(), Verdict::Valid);
     pool.add_run(&judge_stored(
@@ -139,8 +139,8 @@ fn a_checker_timeout_is_not_pooled_away() {
 #[test]
 fn a_node_without_final_reads_is_not_pooled_away() {
     let test = raft_test(1);
-    let mut run = test.run(Watch::default()).unwrap();
-    let mut pool = Pool::default();
+    let mut run = test.run(RecordingOptions::default()).unwrap();
+    let mut pool = CoveragePool::default();
     pool.add_run(&judge_stored(&test, &run, &Budget::default()));
     remove_evidence(&Requirement::FinalRead("n3".to_owned()), &mut run, &mut Budget::default());
     pool.add_run(&judge_stored(&test, &run, &Budget::default()));
@@ -150,8 +150,8 @@ fn a_node_without_final_reads_is_not_pooled_away() {
 #[test]
 fn a_failed_injector_is_not_pooled_away() {
     let test = raft_test(1);
-    let mut run = test.run(Watch::default()).unwrap();
-    let mut pool = Pool::default();
+    let mut run = test.run(RecordingOptions::default()).unwrap();
+    let mut pool = CoveragePool::default();
     pool.add_run(&judge_stored(&test, &run, &Budget::default()));
     run.faults[0].effective = Some(false);
     pool.add_run(&judge_stored(&test, &run, &Budget::default()));

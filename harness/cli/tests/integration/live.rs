@@ -10,7 +10,7 @@ use ordalia::Catalog;
 use ordalia::planted_bugs::PlantedBug;
 use ordalia::run::{SimTest, SimTests};
 use ordalia_history::verdict::{Budget, Checker, EvidenceFile, History, MINIMAL, Verdict};
-use ordalia_history::{Paired, Pairing, Process};
+use ordalia_history::{EventPairer, PairingUpdate, Process};
 use ordalia_store::plan::TestPlan;
 use ordalia_tiers::second_tier;
 
@@ -52,13 +52,13 @@ struct Tally {
 /// whether a key was deferred.
 fn compare(checker: &dyn Checker, history: &History, command: &str) -> Option<(Verdict, bool, bool)> {
     let budget = Budget::default();
-    let mut pairing = Pairing::default();
+    let mut pairing = EventPairer::default();
     let mut online = checker.online(&budget)?;
     for event in history.events.iter().filter(|event| event.process.is_client()) {
         match pairing.push(event).unwrap() {
-            Paired::Invoked(_, operation) => online.invoked(operation),
-            Paired::Completed(_, operation) => online.completed(&operation),
-            Paired::Nemesis => {}
+            PairingUpdate::Invoked(_, operation) => online.invoked(operation),
+            PairingUpdate::Completed(_, operation) => online.completed(&operation),
+            PairingUpdate::Nemesis => {}
         }
         if event.index % 257 == 0 {
             online.status();

@@ -18,7 +18,7 @@ use std::time::Duration;
 pub use copy::{copy_directory, copy_new_lines};
 
 use crate::protocol::Message;
-use crate::{Ending, Failure, GUEST_DIRECTORY, Settings, Summary};
+use crate::{Failure, GUEST_DIRECTORY, Settings, Summary, TerminationReason};
 
 /// A running engine. All guests are killed when it is dropped or when the thread that started it exits.
 #[derive(Debug)]
@@ -71,7 +71,9 @@ impl Engine {
         let _ = engine.send(settings);
         match engine.messages.recv() {
             Ok(Message::Ready) => {}
-            Ok(Message::Ended(Summary { ending: Ending::Failed(failure), .. })) => return Err(failure),
+            Ok(Message::Ended(Summary { ending: TerminationReason::Failed(failure), .. })) => {
+                return Err(failure);
+            }
             _ => return Err(engine.sudden_end()),
         }
         let path = format!("/proc/{}/root{GUEST_DIRECTORY}", engine.process.id());

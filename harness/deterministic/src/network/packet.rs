@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use ordalia_nemesis::Shapeable;
+use ordalia_nemesis::ShaperPacket;
 
 use crate::{Host, Relay};
 
@@ -137,7 +137,7 @@ impl Packet {
     }
 }
 
-impl Shapeable for Packet {
+impl ShaperPacket for Packet {
     fn size(&self) -> usize {
         // A proxy sees neither headers nor retransmissions.
         if self.relay.is_some() { self.fresh } else { HEADER_BYTES + self.data().len() }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
-use ordalia_nemesis::{CutMode, LinkState, Release, Shaper};
+use ordalia_nemesis::{CutMode, LinkState, PacketAction, TrafficShaper};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
@@ -27,7 +27,7 @@ type Ends = (Host, Host);
 #[derive(Debug)]
 struct Link {
     state: LinkState,
-    shaper: Shaper<Packet>,
+    shaper: TrafficShaper<Packet>,
     counts: LinkCounts,
     /// The packets that a cut of the link's relay holds back.
     held: Vec<Packet>,
@@ -182,8 +182,8 @@ impl Wire {
         for ends in std::mem::take(&mut self.shaping) {
             while let Some(release) = self.link(ends).shaper.take_due(Duration::from_nanos(now_ns)) {
                 match release {
-                    Release::Pass(packet) | Release::Copy(packet) => self.carry(packet, now_ns),
-                    Release::Drop(packet) => self.note(&packet, None),
+                    PacketAction::Pass(packet) | PacketAction::Copy(packet) => self.carry(packet, now_ns),
+                    PacketAction::Drop(packet) => self.note(&packet, None),
                 }
             }
             if self.link(ends).shaper.next_time().is_some() {
@@ -226,7 +226,7 @@ impl Wire {
         let (from, to) = ends;
         self.links.entry(ends).or_insert_with(|| Link {
             state: LinkState::default(),
-            shaper: Shaper::new(self.seed, Purpose::Faults(from, to).number()),
+            shaper: TrafficShaper::new(self.seed, Purpose::Faults(from, to).number()),
             counts: LinkCounts::default(),
             held: Vec::new(),
             rng: random::stream(self.seed, Purpose::Latency(from, to)),

@@ -61,7 +61,7 @@ use crate::network::Network;
 use crate::protocol::Message;
 use crate::random::{self, Purpose};
 use crate::time::{START_NS, wall_offset_ns};
-use crate::{Ending, Failure, Guest, Host, Inputs, Settings, Summary};
+use crate::{Failure, Guest, Host, Inputs, Settings, Summary, TerminationReason};
 
 /// The whole state of a run.
 struct Tracer {
@@ -169,7 +169,7 @@ impl Tracer {
     }
 
     /// Ends all guests, and completes the records.
-    fn finish(mut self, settings: &Settings, ending: Result<Ending, Failure>) -> Summary {
+    fn finish(mut self, settings: &Settings, ending: Result<TerminationReason, Failure>) -> Summary {
         life::kill_all();
         let ending = ending.and_then(|ending| {
             sandbox::check_space()?;
@@ -185,7 +185,7 @@ impl Tracer {
         let inputs =
             Inputs { hides_random_instructions: self.processor.traps_cpuid, ..Inputs::new(&self.opened) };
         Summary {
-            ending: ending.unwrap_or_else(Ending::Failed),
+            ending: ending.unwrap_or_else(TerminationReason::Failed),
             calls: self.trace.calls,
             digest: self.trace.digest,
             elapsed_ns: self.now_ns - START_NS,

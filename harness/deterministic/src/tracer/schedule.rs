@@ -15,7 +15,7 @@ use super::names::call_name;
 use super::state::Key;
 use crate::random::mix;
 use crate::time::{END_NS, MICROSECOND, NEVER};
-use crate::{Ending, Failure, Host};
+use crate::{Failure, Host, TerminationReason};
 
 /// The minimum delay between waking a thread and running it. The maximum is twice this.
 const WAKE_NS: u64 = 10 * MICROSECOND;
@@ -73,17 +73,17 @@ impl Watched {
 
 impl Tracer {
     /// Runs the guests until the first one has ended, or until a time.
-    pub(super) fn run(&mut self, stop_at_ns: Option<u64>) -> Result<Ending, Failure> {
+    pub(super) fn run(&mut self, stop_at_ns: Option<u64>) -> Result<TerminationReason, Failure> {
         loop {
             if let Some(status) = self.first_status {
-                return Ok(Ending::Exited(status));
+                return Ok(TerminationReason::Exited(status));
             }
             let event_ns = self.network.next_time_ns().min(self.next_timer_ns());
             let (thread_ns, tid) = self.agenda.first().copied().unwrap_or((NEVER, 0));
             let next_ns = event_ns.min(thread_ns);
             if stop_at_ns.is_some_and(|stop_ns| next_ns > stop_ns) {
                 self.write_cores()?;
-                return Ok(Ending::Stopped);
+                return Ok(TerminationReason::Stopped);
             }
             if next_ns >= END_NS {
                 let number = self.threads.get(&self.first_pid).map_or(-1, |thread| thread.last_number);

@@ -7,7 +7,7 @@ use super::call::{Action, Call};
 use super::names::call_name;
 use crate::random::mix;
 use crate::time::START_NS;
-use crate::{Ending, Failure, Guest, Records, Settings};
+use crate::{Failure, Guest, Records, Settings, TerminationReason};
 
 /// One call: its number, the lower bits of its thread's id, and a hash of its time, its result and its data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,10 +86,10 @@ impl Trace {
     }
 
     /// Completes the file. Fails if the run has ended before the expected one.
-    pub fn finish(&mut self, ending: &Ending, now_ns: u64) -> Result<(), Failure> {
+    pub fn finish(&mut self, ending: &TerminationReason, now_ns: u64) -> Result<(), Failure> {
         self.file.flush().map_err(Failure::internal("write its trace"))?;
         match self.next_expected() {
-            Some(first) if *ending != Ending::Stopped => {
+            Some(first) if *ending != TerminationReason::Stopped => {
                 let name = call_name(first.number.into());
                 let difference =
                     format!("this run has ended, but in the first run thread {} called {name}", first.tid);

@@ -30,7 +30,7 @@ pub enum Call {
 /// The response to a [`Call`]. It is untagged because the caller knows which variant to expect.
 #[derive(Serialize)]
 #[serde(untagged)]
-pub enum Answer {
+pub enum Response {
     Append(Result<AppendEntriesResponse<u64>, RaftError<u64>>),
     Vote(Result<VoteResponse<u64>, RaftError<u64>>),
     Install(Result<InstallSnapshotResponse<u64>, RaftError<u64, InstallSnapshotError>>),

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::io::net::TcpListener;
 use crate::kv::{Reply, Request, TIMEOUT, UNAVAILABLE};
 use crate::log::Log;
-use crate::peers::{Answer, Call, CallError, Peers};
+use crate::peers::{Response, Call, CallError, Peers};
 use crate::state::State;
 use crate::wire::serve;
 use crate::{Bug, Types};
@@ -108,12 +108,12 @@ fn config() -> Config {
 }
 
 impl Server {
-    async fn answer_peer(self: Arc<Self>, call: Call) -> Answer {
+    async fn answer_peer(self: Arc<Self>, call: Call) -> Response {
         match call {
-            Call::Append(request) => Answer::Append(self.raft.append_entries(request).await),
-            Call::Vote(request) => Answer::Vote(self.raft.vote(request).await),
-            Call::Install(request) => Answer::Install(self.raft.install_snapshot(request).await),
-            Call::Forwarded(request) => Answer::Forwarded(self.execute(request, false).await),
+            Call::Append(request) => Response::Append(self.raft.append_entries(request).await),
+            Call::Vote(request) => Response::Vote(self.raft.vote(request).await),
+            Call::Install(request) => Response::Install(self.raft.install_snapshot(request).await),
+            Call::Forwarded(request) => Response::Forwarded(self.execute(request, false).await),
         }
     }
 

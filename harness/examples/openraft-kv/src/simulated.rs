@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia_turmoil::ordalia::node::{BugInfo, NodeConfig, NodeId, NodeInfo, Refusal, Status};
+use ordalia_turmoil::ordalia::node::{BugInfo, NodeConfig, NodeId, NodeInfo, ErrorReply, Status};
 use ordalia_turmoil::turmoil::Result;
 use ordalia_turmoil::{DATA, Service};
 
@@ -66,7 +66,7 @@ impl Service for OpenraftKv {
             body: Body { msg_id: None, in_reply_to: None, content },
         };
         match client.0.ask::<Message<Reply>>(&request).await?.body.content {
-            Reply::Error { code, text } => Err(Refusal::new(code.into(), text).into()),
+            Reply::Error { code, text } => Err(ErrorReply::new(code.into(), text).into()),
             reply => Ok(reply),
         }
     }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use ordalia::node::{
-    BugInfo, Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status,
+    BugInfo, Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, RecoveredState, StartError, Status,
 };
 use serde::{Deserialize, Serialize};
 
@@ -16,7 +16,7 @@ pub enum Request {
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum Answer {
+pub enum Response {
     GenerateOk { id: String },
 }
 
@@ -34,7 +34,7 @@ impl Node for Ids {
     type Record = u64;
     type Timer = ();
     type Request = Request;
-    type Reply = Answer;
+    type Reply = Response;
 
     const INFO: NodeInfo = NodeInfo {
         name: "ids",
@@ -47,7 +47,7 @@ impl Node for Ids {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<u64>,
+        disk: RecoveredState<u64>,
         _: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -62,7 +62,7 @@ impl Node for Ids {
         if let Input::Request { ticket, request: Request::Generate } = input {
             self.made += 1;
             let id = format!("{}-{}-{}", self.node, self.start, self.made);
-            out.reply(ticket, Ok(Answer::GenerateOk { id }));
+            out.reply(ticket, Ok(Response::GenerateOk { id }));
         }
     }
 

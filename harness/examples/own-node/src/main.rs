@@ -8,7 +8,7 @@ use ordalia::generator::{
 };
 use ordalia::judge::Stats;
 use ordalia::node::{Body, Value};
-use own_node::ids::{Answer, Ids, Request};
+use own_node::ids::{Response, Ids, Request};
 
 const INFO: WorkloadInfo = WorkloadInfo {
     name: "unique-ids",
@@ -33,9 +33,9 @@ impl Workload for Generate {
         Body::new(&Request::Generate)
     }
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        match reply.answer() {
-            Some(Answer::GenerateOk { id }) => Completion::ok(id.into()),
-            None => Completion::unanswered(op, reply),
+        match reply.response() {
+            Some(Response::GenerateOk { id }) => Completion::ok(id.into()),
+            None => Completion::without_response(op, reply),
         }
     }
     fn checkers(&self) -> Vec<Box<dyn Checker>> {

@@ -1,10 +1,10 @@
 use std::collections::BTreeMap;
 
 use ordalia::node::{
-    BugInfo, Effects, Env, ErrorCode, Group, Input, Key, Node, NodeConfig, NodeInfo, Recovered, StartError,
-    Status, Value,
+    BugInfo, Effects, Env, ErrorCode, Group, Input, Key, Node, NodeConfig, NodeInfo, RecoveredState,
+    StartError, Status, Value,
 };
-use ordalia::vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia::vocabulary::kv::{KvRequest, KvResponse};
 
 /// A key-value store on a single node. A write is durable before it is acknowledged.
 #[derive(Debug)]
@@ -14,12 +14,12 @@ pub struct Store {
 }
 
 impl Store {
-    fn serve(&mut self, request: &KvRequest, out: &mut Effects<Self>) -> Result<KvAnswer, ErrorCode> {
+    fn serve(&mut self, request: &KvRequest, out: &mut Effects<Self>) -> Result<KvResponse, ErrorCode> {
         let read = |key| self.values.get(key).cloned().ok_or(ErrorCode::KeyDoesNotExist);
-        let (key, value, answer) = match request {
-            KvRequest::Read { key } => return Ok(KvAnswer::ReadOk { value: read(key)? }),
-            KvRequest::Write { key, value } => (key, value, KvAnswer::WriteOk),
-            KvRequest::Cas { key, from, to, .. } if read(key)? == *from => (key, to, KvAnswer::CasOk),
+        let (key, value, response) = match request {
+            KvRequest::Read { key } => return Ok(KvResponse::ReadOk { value: read(key)? }),
+            KvRequest::Write { key, value } => (key, value, KvResponse::WriteOk),
+            KvRequest::Cas { key, from, to, .. } if read(key)? == *from => (key, to, KvResponse::CasOk),
             KvRequest::Cas { .. } => return Err(ErrorCode::PreconditionFailed),
             _ => return Err(ErrorCode::NotSupported),
         };
@@ -27,7 +27,7 @@ impl Store {
             out.persist((key.clone(), value.clone()));
         }
         self.values.insert(key.clone(), value.clone());
-        Ok(answer)
+        Ok(response)
     }
 }
 
@@ -36,7 +36,7 @@ impl Node for Store {
     type Record = (Key, Value);
     type Timer = ();
     type Request = KvRequest;
-    type Reply = KvAnswer;
+    type Reply = KvResponse;
 
     const INFO: NodeInfo = NodeInfo {
         name: "store",
@@ -49,7 +49,7 @@ impl Node for Store {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<(Key, Value)>,
+        disk: RecoveredState<(Key, Value)>,
         _: &mut Env,
         _: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -60,7 +60,7 @@ impl Node for Store {
     fn step(&mut self, input: Input<Self>, _: &mut Env, out: &mut Effects<Self>) {
         if let Input::Request { ticket, request } = input {
             match self.serve(&request, out) {
-                Ok(answer) => out.reply(ticket, Ok(answer)),
+                Ok(response) => out.reply(ticket, Ok(response)),
                 Err(code) => out.refuse(ticket, code, "refused"),
             }
         }

@@ -70,13 +70,13 @@ impl Deployment {
 }
 
 fn is_past_the_login(reply: &Reply) -> bool {
-    reply.is_answered() || matches!(reply, Reply::Lost(error) if error.kind == MALFORMED_ANSWER)
+    reply.is_handled() || matches!(reply, Reply::Lost(error) if error.kind == MALFORMED_ANSWER)
 }
 
 /// Why a request has no reply; `None` if it has one.
 fn failure(reply: &Reply) -> Option<&str> {
     match reply {
         Reply::NotSent(error) | Reply::Lost(error) => Some(error.text.as_ref().unwrap_or(&error.kind)),
-        Reply::Answer(_) | Reply::Refused(_) => None,
+        Reply::Response(_) | Reply::Refused(_) => None,
     }
 }

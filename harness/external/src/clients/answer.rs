@@ -84,7 +84,7 @@ impl Answer {
             }
             // Some servers treat a scan of an empty range like a read of a missing key.
             "scan" if is(&errors.absent) => {
-                return Some(Outcome::Done(Reply::Answer(Body::new(
+                return Some(Outcome::Done(Reply::Response(Body::new(
                     &json!({"type": "scan_ok", "rows": []}),
                 ))));
             }
@@ -128,7 +128,7 @@ impl Answer {
         if let Some(pointer) = &spec.version {
             answer["version"] = self.part(kind, pointer, values)?;
         }
-        Ok(Outcome::Done(Reply::Answer(Body::new(&answer))))
+        Ok(Outcome::Done(Reply::Response(Body::new(&answer))))
     }
 
     fn malformed(&self, kind: &str, why: &str) -> io::Error {
@@ -195,7 +195,7 @@ mod tests {
         let values = Values::from([("key".to_owned(), "v".to_owned())]);
         let spec = toml::from_str("value = '/{key}'").unwrap();
         match answer.outcome(kind, &spec, &toml::from_str(errors).unwrap(), &values) {
-            Ok(Outcome::Done(Reply::Answer(body))) => body.to_string(),
+            Ok(Outcome::Done(Reply::Response(body))) => body.to_string(),
             Ok(Outcome::Done(Reply::Lost(error))) => error.kind,
             Ok(Outcome::Done(reply)) => reply.refusal().unwrap().name().to_owned(),
             Ok(Outcome::Redirect(leader)) => leader,

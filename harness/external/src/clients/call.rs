@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::io;
 
 use ordalia_generator::Reply;
-use ordalia_node::{Body, ErrorCode, Refusal, Value};
-use ordalia_runner::target::Async;
-use ordalia_vocabulary::kv::KvAnswer;
+use ordalia_node::{Body, ErrorCode, ErrorReply, Value};
+use ordalia_runner::target::BoxedFuture;
+use ordalia_vocabulary::kv::KvResponse;
 
 use super::plain;
 use crate::deployment::Member;
@@ -23,7 +23,7 @@ pub(super) enum Outcome {
 }
 
 /// A key-value store's response or rejection.
-pub(super) type Served = Result<KvAnswer, Refusal>;
+pub(super) type Served = Result<KvResponse, ErrorReply>;
 
 /// A request to a node.
 #[derive(Clone, Copy)]
@@ -36,10 +36,10 @@ pub(super) struct Call<'a> {
 /// A connection to one node, with one request at a time.
 pub(super) trait Connection: Send {
     /// False if the other side is known to have closed it.
-    fn is_open(&mut self) -> Async<'_, bool>;
+    fn is_open(&mut self) -> BoxedFuture<'_, bool>;
 
     /// An error leaves the outcome unknown. It may carry a [`ProtocolError`](crate::error::ProtocolError).
-    fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>>;
+    fn call<'a>(&'a mut self, call: Call<'a>) -> BoxedFuture<'a, io::Result<Outcome>>;
 }
 
 /// A kept connection, unless the other side has closed it.
@@ -80,10 +80,10 @@ impl<'a> Call<'a> {
 
 impl From<Served> for Outcome {
     fn from(served: Served) -> Self {
-        Outcome::Done(served.map_or_else(Reply::Refused, |answer| Reply::Answer(Body::new(&answer))))
+        Outcome::Done(served.map_or_else(Reply::Refused, |answer| Reply::Response(Body::new(&answer))))
     }
 }
 
 pub(super) fn refused(code: ErrorCode, text: String) -> Reply {
-    Reply::Refused(Refusal::new(code, text))
+    Reply::Refused(ErrorReply::new(code, text))
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use ordalia_generator::Reply;
 use ordalia_node::{Body, NodeId, Value};
-use ordalia_runner::target::{Async, Client, canonical};
+use ordalia_runner::target::{BoxedFuture, Client, canonical};
 
 use crate::lock;
 
@@ -60,17 +60,17 @@ pub(crate) struct EqualValues {
 }
 
 impl Client for EqualValues {
-    fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> Async<'a, Reply> {
+    fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> BoxedFuture<'a, Reply> {
         Box::pin(async move {
             self.spellings.note(request);
             match self.client.call(request, within).await {
-                Reply::Answer(answer) => Reply::Answer(self.spellings.restore_all(answer)),
+                Reply::Response(answer) => Reply::Response(self.spellings.restore_all(answer)),
                 other => other,
             }
         })
     }
 
-    fn start(&mut self) -> Async<'_, ()> {
+    fn start(&mut self) -> BoxedFuture<'_, ()> {
         self.client.start()
     }
 

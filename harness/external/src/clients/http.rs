@@ -10,7 +10,7 @@ use hyper::client::conn::http1::{Builder, SendRequest};
 use hyper::header::LOCATION;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
-use ordalia_runner::target::Async;
+use ordalia_runner::target::BoxedFuture;
 use tokio::task::JoinSet;
 
 use super::Answer;
@@ -156,11 +156,11 @@ impl BodyLines {
 }
 
 impl Connection for Http {
-    fn is_open(&mut self) -> Async<'_, bool> {
+    fn is_open(&mut self) -> BoxedFuture<'_, bool> {
         Box::pin(async { self.sender.ready().await.is_ok() })
     }
 
-    fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>> {
+    fn call<'a>(&'a mut self, call: Call<'a>) -> BoxedFuture<'a, io::Result<Outcome>> {
         Box::pin(async move {
             let (spec, values) = call.described()?;
             let body = spec.body.as_ref().map(|body| render(body, &values));

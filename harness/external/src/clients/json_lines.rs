@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use ordalia_generator::Reply;
 use ordalia_history::OpError;
-use ordalia_node::{Body, ErrorCode, Refusal, Value};
+use ordalia_node::{Body, ErrorCode, ErrorReply, Value};
 use ordalia_runner::placement::LaunchSpec;
-use ordalia_runner::target::Async;
+use ordalia_runner::target::BoxedFuture;
 use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_CONNECTION, CLIENT_EXCEPTION, CLIENT_LOG, Programs};
 use serde::Deserialize;
 use serde_json::json;
@@ -51,7 +51,7 @@ pub(crate) fn reply_of(kind: &str, body: &Value) -> Result<Reply, String> {
             .map(Reply::Refused)
             .map_err(|_| "expected an error with a numeric \"code\" and a \"text\"".to_owned()),
         Ok(body) if body.kind().strip_suffix("_ok") == Some(kind) => missing
-            .map_or(Ok(Reply::Answer(body)), |(_, field)| Err(format!("expected {field:?} in {kind}_ok"))),
+            .map_or(Ok(Reply::Response(body)), |(_, field)| Err(format!("expected {field:?} in {kind}_ok"))),
         _ => Err(format!("expected a response of type \"{kind}_ok\" or \"error\"")),
     }
 }
@@ -61,7 +61,9 @@ pub(crate) fn reply_of(kind: &str, body: &Value) -> Result<Reply, String> {
 fn reply_of_client(kind: &str, body: &Value) -> Result<Reply, String> {
     let has_result = body.get("value").or(body.get("messages")).is_some();
     match reply_of(kind, body)? {
-        Reply::Answer(_) if kind == "read" && !has_result => Err("expected \"value\" in read_ok".to_owned()),
+        Reply::Response(_) if kind == "read" && !has_result => {
+            Err("expected \"value\" in read_ok".to_owned())
+        }
         Reply::Refused(refusal) if body.get("cause").is_some() => {
             caused_by_exception(refusal, &body["cause"])
         }
@@ -70,7 +72,7 @@ fn reply_of_client(kind: &str, body: &Value) -> Result<Reply, String> {
 }
 
 /// The reply for an error that the client did not get from the system, but has made from an exception of its own.
-fn caused_by_exception(refusal: Refusal, cause: &Value) -> Result<Reply, String> {
+fn caused_by_exception(refusal: ErrorReply, cause: &Value) -> Result<Reply, String> {
     let kind = match cause.as_str() {
         Some("assertion") => CLIENT_ASSERTION,
         Some("connection") => CLIENT_CONNECTION,
@@ -100,11 +102,11 @@ impl Wire {
 }
 
 impl Connection for Wire {
-    fn is_open(&mut self) -> Async<'_, bool> {
+    fn is_open(&mut self) -> BoxedFuture<'_, bool> {
         Box::pin(async { is_quiet(&self.stream) })
     }
 
-    fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>> {
+    fn call<'a>(&'a mut self, call: Call<'a>) -> BoxedFuture<'a, io::Result<Outcome>> {
         Box::pin(async move {
             self.sent += 1;
             let mut message = json!({"src": self.name, "dest": call.member.place.node, "body": call.request});
@@ -160,11 +162,11 @@ impl Exec {
 }
 
 impl Connection for Exec {
-    fn is_open(&mut self) -> Async<'_, bool> {
+    fn is_open(&mut self) -> BoxedFuture<'_, bool> {
         Box::pin(async { self.process.is_alive() })
     }
 
-    fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>> {
+    fn call<'a>(&'a mut self, call: Call<'a>) -> BoxedFuture<'a, io::Result<Outcome>> {
         Box::pin(async move { self.exchange(call.request).await.map(Outcome::Done) })
     }
 }

@@ -34,8 +34,8 @@ pub(crate) use http::Http;
 pub(crate) use json_lines::reply_of;
 use ordalia_generator::Reply;
 use ordalia_history::OpError;
-use ordalia_node::{Body, ErrorCode, NodeId, Refusal};
-use ordalia_runner::target::{Async, Client};
+use ordalia_node::{Body, ErrorCode, ErrorReply, NodeId};
+use ordalia_runner::target::{BoxedFuture, Client};
 pub(crate) use own_keys::OwnKeys;
 use tokio::time::timeout;
 
@@ -61,7 +61,7 @@ pub(crate) struct Caller {
 }
 
 impl Client for Caller {
-    fn start(&mut self) -> Async<'_, ()> {
+    fn start(&mut self) -> BoxedFuture<'_, ()> {
         Box::pin(async move {
             let deployment = Arc::clone(&self.deployment);
             if deployment.file.client.command.is_none() {
@@ -79,7 +79,7 @@ impl Client for Caller {
         Some(self.last).filter(|last| *last != self.node)
     }
 
-    fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> Async<'a, Reply> {
+    fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> BoxedFuture<'a, Reply> {
         Box::pin(async move {
             if self.needs_version(request) {
                 self.cas_by_version(request, within).await
@@ -141,7 +141,7 @@ impl Caller {
         let error = match timeout(within, connection.call(call)).await {
             Ok(Ok(mut outcome)) => {
                 self.connections.insert(node, connection);
-                if let Outcome::Done(Reply::Refused(Refusal { text, .. })) = &mut outcome {
+                if let Outcome::Done(Reply::Refused(ErrorReply { text, .. })) = &mut outcome {
                     *text = call.member.access.hide(std::mem::take(text));
                 }
                 return outcome;

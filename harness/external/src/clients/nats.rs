@@ -7,9 +7,9 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use ordalia_node::{ErrorCode, Key, Refusal, Value};
-use ordalia_runner::target::{Async, TargetError};
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_node::{ErrorCode, ErrorReply, Key, Value};
+use ordalia_runner::target::{BoxedFuture, TargetError};
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use serde_json::json;
 use tokio::io::{AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
@@ -29,7 +29,7 @@ const NO_MESSAGE: u64 = 10_037;
 const WRONG_SEQUENCE: u64 = 10_071;
 
 /// The value of a key, and its sequence number.
-type Entry = Result<(Value, u64), Refusal>;
+type Entry = Result<(Value, u64), ErrorReply>;
 
 pub(super) struct Nats {
     stream: BufReader<TcpStream>,
@@ -125,7 +125,7 @@ impl Nats {
             self.request(&format!("{KEYS}.{key}"), &condition, &value.to_string()).await?;
         let code = match answer.get("error") {
             None if answer["seq"].is_u64() => {
-                return Ok(Ok(after.map_or(KvAnswer::WriteOk, |_| KvAnswer::CasOk)));
+                return Ok(Ok(after.map_or(KvResponse::WriteOk, |_| KvResponse::CasOk)));
             }
             // Nobody listens to the subject.
             None if headers.starts_with("NATS/1.0 503") => ErrorCode::TemporarilyUnavailable,
@@ -138,13 +138,13 @@ impl Nats {
     async fn serve(&mut self, request: KvRequest, is_direct: bool) -> io::Result<Served> {
         match request {
             KvRequest::Read { key } => {
-                Ok(self.get(&key, is_direct).await?.map(|(value, _)| KvAnswer::ReadOk { value }))
+                Ok(self.get(&key, is_direct).await?.map(|(value, _)| KvResponse::ReadOk { value }))
             }
             KvRequest::Write { key, value } => self.put(&key, &value, None).await,
             KvRequest::Cas { key, from, to, create_if_not_exists } => match self.get(&key, false).await? {
                 Ok((value, sequence)) if value == from => self.put(&key, &to, Some(sequence)).await,
                 Ok((value, _)) => {
-                    Ok(Err(Refusal::new(ErrorCode::PreconditionFailed, format!("found {value}"))))
+                    Ok(Err(ErrorReply::new(ErrorCode::PreconditionFailed, format!("found {value}"))))
                 }
                 Err(absent) if create_if_not_exists && absent.code == ErrorCode::KeyDoesNotExist => {
                     self.put(&key, &to, Some(0)).await
@@ -156,16 +156,16 @@ impl Nats {
     }
 }
 
-fn refusal(code: ErrorCode, headers: &str, answer: &Value) -> Refusal {
-    Refusal::new(code, excerpt(answer["error"]["description"].as_str().unwrap_or(headers)))
+fn refusal(code: ErrorCode, headers: &str, answer: &Value) -> ErrorReply {
+    ErrorReply::new(code, excerpt(answer["error"]["description"].as_str().unwrap_or(headers)))
 }
 
 impl Connection for Nats {
-    fn is_open(&mut self) -> Async<'_, bool> {
+    fn is_open(&mut self) -> BoxedFuture<'_, bool> {
         Box::pin(async { is_quiet(&self.stream) })
     }
 
-    fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>> {
+    fn call<'a>(&'a mut self, call: Call<'a>) -> BoxedFuture<'a, io::Result<Outcome>> {
         Box::pin(async move {
             let request = call.request.read().map_err(|error| impossible(error.to_string()))?;
             self.serve(request, call.file.client.local_reads).await.map(Outcome::from)

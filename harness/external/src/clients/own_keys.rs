@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use ordalia_generator::Reply;
 use ordalia_node::{Body, Key, NodeId, Value};
-use ordalia_runner::target::{Async, Client};
-use ordalia_vocabulary::revisions::{RevisionAnswer, WatchResponse};
+use ordalia_runner::target::{BoxedFuture, Client};
+use ordalia_vocabulary::revisions::{RevisionResponse, WatchResponse};
 use serde_json::Map;
 
 /// A client whose keys are scoped to one run. The history records the workload's original keys.
@@ -73,7 +73,7 @@ fn choose_keys_of_rows(token: &str, rows: &mut Value) {
 
 /// Removes the prefix of the run from the events of a watch. A watch of a prefix reports keys that its request does not have.
 fn with_chosen_keys(token: &str, answer: Body) -> Body {
-    let Ok(RevisionAnswer::WatchChangesOk { mut responses }) = answer.read() else { return answer };
+    let Ok(RevisionResponse::WatchChangesOk { mut responses }) = answer.read() else { return answer };
     let prefix = prefix(token);
     for response in &mut responses {
         let WatchResponse::Events(events) = response else { continue };
@@ -81,11 +81,11 @@ fn with_chosen_keys(token: &str, answer: Body) -> Body {
             *key = key.strip_prefix(&prefix).unwrap_or(key).to_owned();
         }
     }
-    Body::new(&RevisionAnswer::WatchChangesOk { responses })
+    Body::new(&RevisionResponse::WatchChangesOk { responses })
 }
 
 impl Client for OwnKeys {
-    fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> Async<'a, Reply> {
+    fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> BoxedFuture<'a, Reply> {
         Box::pin(async move {
             let mut fields: Map<String, Value> = request.read().unwrap_or_default();
             let mut renamed = Vec::new();
@@ -104,9 +104,9 @@ impl Client for OwnKeys {
                 path.insert_str(path.rfind('/').map_or(0, |slash| slash + 1), &prefix(&self.token));
             }
             let answer = match self.client.call(&Body::new(&fields), within).await {
-                Reply::Answer(answer) if answer.get("txn").or(answer.get("rows")).is_some() => answer,
-                Reply::Answer(answer) if answer.get("responses").is_some() => {
-                    return Reply::Answer(with_chosen_keys(&self.token, answer));
+                Reply::Response(answer) if answer.get("txn").or(answer.get("rows")).is_some() => answer,
+                Reply::Response(answer) if answer.get("responses").is_some() => {
+                    return Reply::Response(with_chosen_keys(&self.token, answer));
                 }
                 other => return other,
             };
@@ -119,11 +119,11 @@ impl Client for OwnKeys {
             for rows in lists_of_rows(&mut fields) {
                 choose_keys_of_rows(&self.token, rows);
             }
-            Reply::Answer(Body::new(&fields))
+            Reply::Response(Body::new(&fields))
         })
     }
 
-    fn start(&mut self) -> Async<'_, ()> {
+    fn start(&mut self) -> BoxedFuture<'_, ()> {
         self.client.start()
     }
 
@@ -142,9 +142,9 @@ mod tests {
     struct Echo;
 
     impl Client for Echo {
-        fn call<'a>(&'a mut self, request: &'a Body, _: Duration) -> Async<'a, Reply> {
+        fn call<'a>(&'a mut self, request: &'a Body, _: Duration) -> BoxedFuture<'a, Reply> {
             Box::pin(async move {
-                Reply::Answer(Body::new(&json!({"type": "ok", "txn": request.get("txn"), "seen": request})))
+                Reply::Response(Body::new(&json!({"type": "ok", "txn": request.get("txn"), "seen": request})))
             })
         }
     }
@@ -154,7 +154,7 @@ mod tests {
         let mut client = OwnKeys { client: Box::new(Echo), token: "ffffffffffffffff".to_owned() };
         let txn = json!([["r", 1, null], ["w", "k", 1]]);
         let request = Body::new(&json!({"type": "txn", "txn": txn}));
-        let Reply::Answer(answer) = client.call(&request, Duration::ZERO).await else { panic!() };
+        let Reply::Response(answer) = client.call(&request, Duration::ZERO).await else { panic!() };
         let seen =
             json!([["r", (1_u64 << 53) - (1 << 24) + 1, null], ["w", "ordalia-ffffffffffffffff-k", 1]]);
         assert_eq!((answer.get("txn"), &answer.get("seen").unwrap()["txn"]), (Some(&txn), &seen));
@@ -165,7 +165,7 @@ mod tests {
         let mut client = OwnKeys { client: Box::new(Echo), token: "ff".to_owned() };
         let txn = json!([["rp", ["range", "a", "c"], [["ordalia-ff-b", 1]]]]);
         let request = Body::new(&json!({"type": "txn", "txn": txn}));
-        let Reply::Answer(answer) = client.call(&request, Duration::ZERO).await else { panic!() };
+        let Reply::Response(answer) = client.call(&request, Duration::ZERO).await else { panic!() };
         assert_eq!(
             answer.get("seen").unwrap()["txn"][0][1],
             json!(["range", "ordalia-ff-a", "ordalia-ff-c"])
@@ -177,7 +177,7 @@ mod tests {
     async fn the_name_of_a_node_that_is_set_gets_the_prefix() {
         let mut client = OwnKeys { client: Box::new(Echo), token: "ff".to_owned() };
         let request = Body::new(&json!({"type": "SET", "path": "/w/k1"}));
-        let Reply::Answer(answer) = client.call(&request, Duration::ZERO).await else { panic!() };
+        let Reply::Response(answer) = client.call(&request, Duration::ZERO).await else { panic!() };
         assert_eq!(answer.get("seen").unwrap()["path"], "/w/ordalia-ff-k1");
     }
 

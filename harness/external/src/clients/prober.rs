@@ -33,7 +33,7 @@ pub(crate) async fn query(prober: &ProbeSender, kind: &str) -> io::Result<Answer
     let (sender, response) = oneshot::channel();
     prober.send((Body::new(&json!({"type": kind})), sender)).map_err(|_| ProtocolError::ClientEnded)?;
     match response.await.map_err(|_| ProtocolError::ClientEnded)?? {
-        Reply::Answer(body) => Ok(Answer::text(body.to_string())),
+        Reply::Response(body) => Ok(Answer::text(body.to_string())),
         Reply::Refused(refusal) => Err(io::Error::other(refusal.text)),
         Reply::NotSent(error) | Reply::Lost(error) => Err(io::Error::other(error.to_string())),
     }

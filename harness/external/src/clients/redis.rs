@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::task::{Context, Poll, ready};
 
 use ordalia_node::{ErrorCode, Value};
-use ordalia_runner::target::Async;
+use ordalia_runner::target::BoxedFuture;
 use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Cmd, ErrorKind, RedisConnectionInfo, RedisError};
 use tokio::io::{AsyncRead, ReadBuf};
@@ -132,11 +132,11 @@ fn to_json(reply: redis::Value) -> io::Result<Value> {
 }
 
 impl Connection for Redis {
-    fn is_open(&mut self) -> Async<'_, bool> {
+    fn is_open(&mut self) -> BoxedFuture<'_, bool> {
         Box::pin(async { self.task.try_join_next().is_none() && !self.task.is_empty() })
     }
 
-    fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>> {
+    fn call<'a>(&'a mut self, call: Call<'a>) -> BoxedFuture<'a, io::Result<Outcome>> {
         Box::pin(async move {
             let (spec, values) = call.described()?;
             let answer = self

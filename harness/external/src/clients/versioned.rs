@@ -23,7 +23,7 @@ impl Caller {
         let field = |body: &Body, name| body.get(name).cloned().unwrap_or_default();
         let [key, from, to] = ["key", "from", "to"].map(|name| field(request, name));
         let found = match self.send(&Body::new(&json!({"type": "read", "key": key})), within).await {
-            Reply::Answer(found) => found,
+            Reply::Response(found) => found,
             // Only a read was sent, so the cas has certainly not happened.
             Reply::Lost(error) => return Reply::NotSent(error),
             other => return other,

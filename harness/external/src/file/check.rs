@@ -261,7 +261,7 @@ impl Check<'_> {
             self.probe(role.leader.as_ref(), &[table, "leader"])?;
             // In `kill:NAME`, these words select nodes. `leader` is also the status of a node that leads.
             let is_reserved =
-                ordalia_nemesis::Selection::ALL.iter().any(|selection| selection.name() == role.name);
+                ordalia_nemesis::NodeSelection::ALL.iter().any(|selection| selection.name() == role.name);
             self.demand(
                 !is_reserved,
                 &[table],
@@ -409,7 +409,7 @@ impl Check<'_> {
                 format!("{name:?} is already in use; choose another name"),
             )?;
             let has_leader = leader.is_some() || client.protocol == Protocol::Etcd;
-            let is_leader = fault.nodes == ordalia_nemesis::Selection::Leader;
+            let is_leader = fault.nodes == ordalia_nemesis::NodeSelection::Leader;
             self.demand(
                 has_leader || !is_leader,
                 &["faults", name, "nodes"],

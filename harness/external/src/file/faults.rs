@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use ordalia_nemesis::{FaultKind, Selection};
+use ordalia_nemesis::{FaultKind, NodeSelection};
 use ordalia_runner::FilePatterns;
 use serde::de::value::SeqAccessDeserializer;
 use serde::de::{MapAccess, SeqAccess, Visitor};
@@ -32,7 +32,7 @@ pub(crate) struct CustomSpec {
     pub exits: bool,
     #[serde(default)]
     #[cfg_attr(test, schemars(schema_with = "super::schema::selection"))]
-    pub nodes: Selection,
+    pub nodes: NodeSelection,
 }
 
 /// The kinds of data corruption that the system claims to detect.

@@ -18,9 +18,9 @@ pub(crate) use client::{ClientSpec, Errors, Pattern, Protocol, RequestSpec, Secr
 pub(crate) use elsewhere::{ComposeSpec, RunningSpec};
 pub(crate) use faults::{CustomSpec, DiskSpec, Faults, MembershipSpec, PowerLossSpec, UpgradeSpec};
 use ordalia_node::{Group, NodeId};
-use ordalia_runner::target::Timing;
+use ordalia_runner::target::StartupTimeout;
 use ordalia_store::plan::SettingsTable;
-use ordalia_store::record::{Programs, Reported};
+use ordalia_store::record::{Programs, ReportedStatusField};
 use serde::Deserialize;
 pub(crate) use source::Source;
 pub(crate) use values::{Pointer, Selector, Span, Words};
@@ -362,13 +362,13 @@ impl Description {
     }
 
     /// Returns what the probes report about the nodes in addition to their roles.
-    pub fn reported(&self) -> Vec<Reported> {
+    pub fn reported(&self) -> Vec<ReportedStatusField> {
         let of_leader =
             |has: fn(&Probe) -> bool| self.roles.iter().filter_map(|role| self.leader_probe(role)).any(has);
         let parts = [
-            (Reported::Term, of_leader(|probe| probe.term.is_some())),
-            (Reported::CommitIndex, of_leader(|probe| probe.commit_index.is_some())),
-            (Reported::State, self.state.is_some()),
+            (ReportedStatusField::Term, of_leader(|probe| probe.term.is_some())),
+            (ReportedStatusField::CommitIndex, of_leader(|probe| probe.commit_index.is_some())),
+            (ReportedStatusField::State, self.state.is_some()),
         ];
         parts.into_iter().filter_map(|(part, is_reported)| is_reported.then_some(part)).collect()
     }
@@ -412,7 +412,7 @@ impl Description {
 
     /// Returns how long to wait for a node to become ready.
     pub fn start_limit(&self) -> Duration {
-        self.start_timeout.map_or(Timing::default().start, |span| span.0)
+        self.start_timeout.map_or(StartupTimeout::default().start, |span| span.0)
     }
 
     /// Whether a read returns the version of its key, which a cas compares.

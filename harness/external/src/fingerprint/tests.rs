@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use ordalia_store::record::Stale;
+use ordalia_store::record::StaleReason;
 
 use super::*;
 
@@ -116,7 +116,7 @@ fn the_build_context_and_the_mounts_of_a_compose_file_count() {
 #[test]
 fn a_running_system_never_matches_stored_state() {
     let fingerprint = Project::new("running.addresses = ['127.0.0.1:1']", &[]).fingerprint();
-    assert!(matches!(fingerprint.check(&fingerprint), Err(Stale::Unverifiable(_))));
+    assert!(matches!(fingerprint.check(&fingerprint), Err(StaleReason::Unverifiable(_))));
 }
 
 #[test]

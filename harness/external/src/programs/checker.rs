@@ -4,7 +4,9 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
-use ordalia_checker::{Budget, Checker, Inputs, Judgement, Message, Verdict, View, message, wording};
+use ordalia_checker::{
+    Budget, Checker, CheckerInputs, HistoryView, Judgement, Message, Verdict, message, wording,
+};
 use ordalia_history::Operation;
 use ordalia_history::verdict::Finding;
 use ordalia_runner::target::TargetError;
@@ -19,7 +21,7 @@ const DESCRIBED: usize = 5;
 
 /// A custom checker. Its program is started for each check and must respond within the time budget.
 #[derive(Debug)]
-pub struct OwnChecker {
+pub struct CustomChecker {
     name: String,
     program: Program,
     failure: OnceLock<String>,
@@ -30,7 +32,7 @@ pub(super) fn start(program: &Program) -> Result<(Channel, Option<String>), Targ
     Channel::start("checker", program).map(|(channel, ready)| (channel, ready.about))
 }
 
-impl OwnChecker {
+impl CustomChecker {
     /// Creates a checker that appears under `name` in the verdict.
     pub fn new(name: &str, program: Program) -> Self {
         Self { name: name.to_owned(), program, failure: OnceLock::new() }
@@ -106,16 +108,16 @@ fn first_of_each_kind(mut findings: Vec<Finding>) -> Vec<Finding> {
     kept
 }
 
-impl Checker for OwnChecker {
+impl Checker for CustomChecker {
     fn name(&self) -> &str {
         &self.name
     }
 
-    fn inputs(&self) -> Inputs {
-        Inputs { budget: true, ..Inputs::default() }
+    fn inputs(&self) -> CheckerInputs {
+        CheckerInputs { budget: true, ..CheckerInputs::default() }
     }
 
-    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
         self.ask(&seen.operations, budget)
             .unwrap_or_else(|why| not_judged(self.failure.get_or_init(|| why.to_string())))
     }

@@ -16,14 +16,14 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-pub use checker::OwnChecker;
-pub use model::OwnModel;
+pub use checker::CustomChecker;
+pub use model::CustomModelChecker;
 use ordalia_checker::{Checker, ClaimInfo, Judgement, Verdict};
-use ordalia_generator::{Agreement, Backlog, Completion, Generator, Op, Reply, Workload};
+use ordalia_generator::{Completion, FinalReadBacklog, Generator, Op, ReplicaAgreement, Reply, Workload};
 use ordalia_node::{Body, BoxError, Status, Value};
 use ordalia_store::record::{Program, Programs};
 pub(crate) use protocol::check_version;
-pub use workload::OwnWorkload;
+pub use workload::CustomWorkload;
 
 /// Parses a command-line argument as a program path or a complete command. Returns `None` for a plain name,
 /// such as a built-in model's name. Files ending in `.py` are run with Python.
@@ -68,12 +68,12 @@ struct Judged {
 
 impl Judged {
     fn with_own(&self, mut checkers: Vec<Box<dyn Checker>>) -> Vec<Box<dyn Checker>> {
-        if let Some(model) = self.programs.model.clone().map(OwnModel::new) {
+        if let Some(model) = self.programs.model.clone().map(CustomModelChecker::new) {
             checkers.retain(|checker| checker.name() != model.name());
             checkers.push(Box::new(model));
         }
         for (name, program) in &self.programs.checkers {
-            checkers.push(Box::new(OwnChecker::new(name, program.clone())));
+            checkers.push(Box::new(CustomChecker::new(name, program.clone())));
         }
         checkers
     }
@@ -135,8 +135,8 @@ impl Workload for Judged {
         self.workload.headline(statuses)
     }
 
-    fn repeats_final_operations(&self) -> bool {
-        self.workload.repeats_final_operations()
+    fn retries_final_operations(&self) -> bool {
+        self.workload.retries_final_operations()
     }
 
     fn failure(&self) -> Option<String> {
@@ -159,11 +159,11 @@ impl Workload for Judged {
         self.workload.final_reads(invoked)
     }
 
-    fn backlog(&self, read: &Op, result: &Value) -> Backlog {
+    fn backlog(&self, read: &Op, result: &Value) -> FinalReadBacklog {
         self.workload.backlog(read, result)
     }
 
-    fn agreement(&self, claim: Option<&str>) -> Agreement {
+    fn agreement(&self, claim: Option<&str>) -> ReplicaAgreement {
         self.workload.agreement(claim)
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_checker::{Budget, Checker, Judgement, View};
+use ordalia_checker::{Budget, Checker, HistoryView, Judgement};
 use ordalia_judge::Stats;
 use ordalia_judge::judge_opaque_keys;
 
@@ -26,12 +26,12 @@ impl Checker for OwnStats {
         !self.rare.contains(f)
     }
 
-    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
         let mut counts: BTreeMap<&str, (usize, bool)> = BTreeMap::new();
         for operation in seen.operations.iter() {
             let (invoked, is_answered) = counts.entry(&operation.f).or_default();
             *invoked += 1;
-            *is_answered = *is_answered || operation.is_answered();
+            *is_answered = *is_answered || operation.received_response();
         }
         let has_frequent = counts.iter().any(|(f, (invoked, _))| *invoked >= FEW && self.requires(f));
         let spared = counts

@@ -16,8 +16,8 @@ use std::sync::{Arc, Mutex};
 
 use ordalia_checker::Checker;
 use ordalia_generator::{
-    Agreement, Backlog, Completion, Context, Generator, Next, Op, Reply, Workload, WorkloadSettings,
-    generators,
+    Completion, Context, FinalReadBacklog, Generator, NextOp, Op, ReplicaAgreement, Reply, Workload,
+    WorkloadSettings, generators,
 };
 use ordalia_history::verdict::only_reads;
 use ordalia_history::{Event, Value};
@@ -35,7 +35,7 @@ use super::used_keys::UsedKeys;
 use crate::lock;
 
 /// A custom workload. It includes only the `stats` checker; [`judged_by`](super::judged_by) adds the others.
-pub struct OwnWorkload {
+pub struct CustomWorkload {
     programs: Programs,
     settings: WorkloadSettings,
     /// The running program. Each test that is prepared gets a new one.
@@ -63,7 +63,7 @@ enum FinalOperations {
     Known(Vec<Op>),
 }
 
-impl OwnWorkload {
+impl CustomWorkload {
     /// The program's final operations. There are none if it has failed, and the run then ends without a verdict.
     fn final_operations(&self) -> Vec<Op> {
         let Some(source) = self.source() else { return Vec::new() };
@@ -147,10 +147,10 @@ fn final_operations(
 struct Load(Arc<Mutex<Source>>);
 
 impl Generator for Load {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         let mut source = lock(&self.0);
         let next = source.generator().next(context);
-        if let Next::Op { op, .. } = &next {
+        if let NextOp::Op { op, .. } = &next {
             source.used.add(op);
         }
         next
@@ -166,7 +166,7 @@ fn are_reads(operations: &[Op]) -> bool {
     operations.iter().all(|op| op.f == "get" || only_reads(op.f, &op.value))
 }
 
-impl Workload for OwnWorkload {
+impl Workload for CustomWorkload {
     fn prepare(&self) -> Result<(), BoxError> {
         let program = self
             .programs
@@ -183,7 +183,7 @@ impl Workload for OwnWorkload {
         lock(&source).worker.failure()
     }
 
-    fn repeats_final_operations(&self) -> bool {
+    fn retries_final_operations(&self) -> bool {
         true
     }
 
@@ -217,17 +217,17 @@ impl Workload for OwnWorkload {
     }
 
     /// The meaning of a result is unknown, so only its comparison with other nodes can show that a node lags. A list may be a set.
-    fn backlog(&self, _: &Op, result: &Value) -> Backlog {
+    fn backlog(&self, _: &Op, result: &Value) -> FinalReadBacklog {
         let sorted = result.as_array().cloned().map(|mut elements| {
             elements.sort_by_cached_key(Value::to_string);
             Value::Array(elements)
         });
-        Backlog { state: sorted, ..Backlog::default() }
+        FinalReadBacklog { state: sorted, ..FinalReadBacklog::default() }
     }
 
     /// A model rejects any stale result, but a checker of the user may expect that the replicas have caught up.
-    fn agreement(&self, _: Option<&str>) -> Agreement {
-        if self.programs.model.is_some() { Agreement::Ignored } else { Agreement::Awaited }
+    fn agreement(&self, _: Option<&str>) -> ReplicaAgreement {
+        if self.programs.model.is_some() { ReplicaAgreement::Ignored } else { ReplicaAgreement::Awaited }
     }
 
     fn request(&self, op: &Op, process: u64) -> Body {
@@ -236,10 +236,10 @@ impl Workload for OwnWorkload {
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
         let result = match &reply {
-            Reply::Answer(body) => body.get("result"),
+            Reply::Response(body) => body.get("result"),
             _ => None,
         };
-        result.cloned().map_or_else(|| Completion::unanswered(op, reply), Completion::ok)
+        result.cloned().map_or_else(|| Completion::without_response(op, reply), Completion::ok)
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {

@@ -122,7 +122,7 @@ impl Calls {
         // A failed cas or a missing key describes the data. A system that aborts transactions is not available for them.
         let is_aborted = reply.refusal() == Some(ErrorCode::TxnConflict);
         self.ended += 1;
-        self.served += u64::from(reply.is_answered() && !is_aborted);
+        self.served += u64::from(reply.is_handled() && !is_aborted);
     }
 
     /// Returns the number of client requests served, and the total number of requests.
@@ -150,6 +150,6 @@ mod tests {
             calls.answer((node, 1), client, &json!({"type": "write_ok", "in_reply_to": id}))
         };
         assert_eq!((answer("c0", awaited), answer("c1", 2)), (Ok(awaited), Ok(2)));
-        assert!(answer("c1", u64::MAX).is_err() && reply.try_recv().unwrap().is_answered());
+        assert!(answer("c1", u64::MAX).is_err() && reply.try_recv().unwrap().is_handled());
     }
 }

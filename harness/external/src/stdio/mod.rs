@@ -23,7 +23,7 @@ use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::{Body, NodeId};
 use ordalia_runner::placement::Pipes;
-use ordalia_runner::target::{Async, Client, NodePlace, TargetError};
+use ordalia_runner::target::{BoxedFuture, Client, NodeEnvironment, TargetError};
 use ordalia_store::record::{Finding, Traffic};
 pub(crate) use settings::Settings;
 use switch::{Onward, Switch};
@@ -54,7 +54,7 @@ pub(crate) struct Hub {
 impl Hub {
     pub fn start(
         settings: Settings,
-        places: &[NodePlace],
+        places: &[NodeEnvironment],
         protocol_error: Arc<OnceLock<String>>,
     ) -> io::Result<Arc<Self>> {
         let first = places.first().ok_or(ErrorKind::InvalidInput)?;
@@ -219,7 +219,7 @@ impl Caller {
 }
 
 impl Client for Caller {
-    fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> Async<'a, Reply> {
+    fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> BoxedFuture<'a, Reply> {
         Box::pin(async move {
             let (call, answer) = lock(&self.hub.switch).ask(self.thread, self.node, request);
             let reply = timeout(within, answer).await.ok().and_then(Result::ok);

@@ -8,8 +8,8 @@ use ordalia_generator::Reply;
 use ordalia_history::EventType;
 use ordalia_history::OpError;
 use ordalia_node::{Body, NodeId, Value};
-use ordalia_runner::target::NodePlace;
-use ordalia_store::record::{Happened, Traffic};
+use ordalia_runner::target::NodeEnvironment;
+use ordalia_store::record::{TraceEventKind, Traffic};
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 use serde::Deserialize;
@@ -106,7 +106,7 @@ impl Meter {
 }
 
 impl Switch {
-    pub fn new(place: &NodePlace, settings: Settings) -> io::Result<Self> {
+    pub fn new(place: &NodeEnvironment, settings: Settings) -> io::Result<Self> {
         let slot = |node: &NodeId| Slot {
             name: format!("n{}", usize::from(node.number()) % place.nodes.len()),
             input: None,
@@ -150,7 +150,7 @@ impl Switch {
         slot.starts += 1;
         slot.has_topology = false;
         let init = Body::new(&json!({"type": "init", "node_id": slot.name, "node_ids": names}));
-        self.trace.add(|| Happened::Up { node });
+        self.trace.add(|| TraceEventKind::Up { node });
         self.request(OWN_CLIENT, node, &init);
     }
 
@@ -159,7 +159,7 @@ impl Switch {
         slot.input = None;
         slot.is_ready = false;
         self.calls.abandon(node);
-        self.trace.add(|| Happened::Down { node, why: "its output was closed".to_owned() });
+        self.trace.add(|| TraceEventKind::Down { node, why: "its output was closed".to_owned() });
     }
 
     fn give(&self, node: NodeId, text: String) -> bool {
@@ -175,7 +175,7 @@ impl Switch {
             self.calls
                 .complete(id, Reply::NotSent(OpError::with_text("connection-refused", "the node is down")));
         } else if request.kind() == TOPOLOGY && std::mem::replace(&mut slot.has_topology, true) {
-            self.calls.complete(id, Reply::Answer(Body::new(&json!({"type": "topology_ok"}))));
+            self.calls.complete(id, Reply::Response(Body::new(&json!({"type": "topology_ok"}))));
         } else {
             self.traffic.with_clients += 1;
             self.give(node, message.to_string());
@@ -206,9 +206,9 @@ impl Switch {
         let (call, answer) = self.request(&format!("c{thread}"), node, &request);
         self.traffic.operations += u64::from(!NOT_OPERATIONS.contains(&request.kind()));
         self.spread_topology();
-        self.trace.add(|| Happened::Asked { node, thread, call, text: summary(&json!(request)) });
+        self.trace.add(|| TraceEventKind::Asked { node, thread, call, text: summary(&json!(request)) });
         if self.is_ready(node) {
-            self.trace.add(|| Happened::Heard { node, call });
+            self.trace.add(|| TraceEventKind::Heard { node, call });
         }
         (call, answer)
     }
@@ -221,19 +221,19 @@ impl Switch {
     /// received, so that the history records it.
     pub fn end(&mut self, thread: usize, call: u64, reply: Reply) -> Reply {
         let (outcome, text) = match &reply {
-            // The diagram shows no result for "null". The response itself is traced as `Happened::Replied`.
-            Reply::Answer(_) => (EventType::Ok, "null".to_owned()),
+            // The diagram shows no result for "null". The response itself is traced as `TraceEventKind::Replied`.
+            Reply::Response(_) => (EventType::Ok, "null".to_owned()),
             Reply::Refused(refusal) if refusal.code.is_definite() => (EventType::Fail, refusal.to_string()),
             Reply::Refused(refusal) => (EventType::Info, refusal.to_string()),
             Reply::NotSent(error) => (EventType::Fail, error.kind.clone()),
             Reply::Lost(error) => (EventType::Info, error.kind.clone()),
         };
-        let replied = matches!(reply, Reply::Answer(_) | Reply::Refused(_));
-        self.trace.add(|| Happened::Ended { thread, call, outcome, text, replied });
+        let replied = matches!(reply, Reply::Response(_) | Reply::Refused(_));
+        self.trace.add(|| TraceEventKind::Ended { thread, call, outcome, text, replied });
         self.calls.note_end(&reply);
         match (&reply, &self.topology) {
-            (Reply::Answer(answer), Some(told)) if answer.kind() == "topology_ok" => {
-                Reply::Answer(Body::new(&json!({"type": answer.kind(), TOPOLOGY: told.get(TOPOLOGY)})))
+            (Reply::Response(answer), Some(told)) if answer.kind() == "topology_ok" => {
+                Reply::Response(Body::new(&json!({"type": answer.kind(), TOPOLOGY: told.get(TOPOLOGY)})))
             }
             _ => reply,
         }
@@ -259,7 +259,12 @@ impl Switch {
                     self.forgotten += 1;
                 }
                 self.sent.push_back((node, false));
-                self.trace.add(|| Happened::Sent { node, to, message: number as u64, text: summary(body) });
+                self.trace.add(|| TraceEventKind::Sent {
+                    node,
+                    to,
+                    message: number as u64,
+                    text: summary(body),
+                });
                 // The proxies tell messages apart by the beginning of their body, so the type must come first.
                 let body = Body::deserialize(body).map_or_else(|_| body.to_string(), |body| body.to_string());
                 let body = big_integers::unwrap(body);
@@ -278,7 +283,7 @@ impl Switch {
             None => {
                 self.traffic.with_services += 2;
                 let mut answer = self.services.answer(dest, node, body, &mut self.rng);
-                self.trace.add(|| Happened::Traced {
+                self.trace.add(|| TraceEventKind::Traced {
                     term: None,
                     node,
                     event: dest.to_owned(),
@@ -298,7 +303,7 @@ impl Switch {
                 return Err("it rejected the init or topology request".to_owned());
             }
             OWN_CLIENT => self.slots[node.index()].is_ready = true,
-            _ => self.trace.add(|| Happened::Replied { node, call, text: summary(body) }),
+            _ => self.trace.add(|| TraceEventKind::Replied { node, call, text: summary(body) }),
         }
         self.spread_topology();
         for line in std::mem::take(&mut self.slots[node.index()].early) {
@@ -326,7 +331,7 @@ impl Switch {
         self.calls.has_duplicates |= std::mem::replace(has_arrived, true);
         let from = *from;
         self.give(node, text.to_owned())
-            .then(|| self.trace.add(|| Happened::Received { node, from, message }))
+            .then(|| self.trace.add(|| TraceEventKind::Received { node, from, message }))
     }
 }
 

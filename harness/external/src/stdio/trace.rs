@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use ordalia_node::{NodeId, Value};
-use ordalia_store::record::{Happened, TraceEvent};
+use ordalia_store::record::{TraceEvent, TraceEventKind};
 
 use crate::clients::plain;
 use crate::excerpt;
@@ -33,11 +33,11 @@ impl Trace {
         Ok(Self { file: Some(BufWriter::new(File::create(path)?)), begun: Instant::now(), events: 0 })
     }
 
-    pub fn add(&mut self, what: impl FnOnce() -> Happened) {
+    pub fn add(&mut self, what: impl FnOnce() -> TraceEventKind) {
         let Some(file) = &mut self.file else { return };
         self.events += 1;
         let is_full = self.events == MAX_EVENTS;
-        let last = || Happened::Traced {
+        let last = || TraceEventKind::Traced {
             term: None,
             node: NodeId::new(1),
             event: "trace-full".to_owned(),

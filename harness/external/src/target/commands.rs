@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use ordalia_node::NodeId;
-use ordalia_runner::target::{Administrator, Async, CustomFaults, Proof, Shape, TargetError};
+use ordalia_runner::target::{
+    BoxedFuture, CustomFaultEffect, CustomFaults, FaultProbeResult, MembershipAdmin, TargetError,
+};
 
 use super::{External, PROBE_TIMEOUT};
 use crate::deployment::Member;
@@ -40,7 +42,7 @@ impl External {
     }
 
     /// Asks a probe for a value. With a pointer and without `contains`, it passes if there is any value.
-    pub(super) async fn look(&self, node: NodeId, probe: &Probe) -> Result<Proof, TargetError> {
+    pub(super) async fn look(&self, node: NodeId, probe: &Probe) -> Result<FaultProbeResult, TargetError> {
         let member = &self.deployment().members[&node];
         let is_of_value = probe.pointer.is_some() && probe.contains.is_none();
         let (passes, answer) = match self.deployment().probe(member, probe, PROBE_TIMEOUT).await {
@@ -49,12 +51,12 @@ impl External {
             Err(error @ ProbeError::Io(..)) => (false, error.to_string()),
             Err(error) => return Err(error.into()),
         };
-        Ok(Proof { passes, answer: member.access.hide(answer.trim().to_owned()) })
+        Ok(FaultProbeResult { passes, answer: member.access.hide(answer.trim().to_owned()) })
     }
 }
 
-impl Administrator for External {
-    fn remove(&self, node: NodeId, via: NodeId) -> Async<'_, Result<(), TargetError>> {
+impl MembershipAdmin for External {
+    fn remove(&self, node: NodeId, via: NodeId) -> BoxedFuture<'_, Result<(), TargetError>> {
         Box::pin(async move {
             self.run(&self.deployment().with_peer(node, via), &self.membership()?.remove, LIMIT)
                 .await
@@ -62,14 +64,14 @@ impl Administrator for External {
         })
     }
 
-    fn add(&self, node: NodeId, via: NodeId) -> Async<'_, Result<(), TargetError>> {
+    fn add(&self, node: NodeId, via: NodeId) -> BoxedFuture<'_, Result<(), TargetError>> {
         Box::pin(async move {
             let Some(command) = &self.membership()?.add else { return Ok(()) };
             self.run(&self.deployment().with_peer(node, via), command, LIMIT).await.map(drop)
         })
     }
 
-    fn is_member(&self, node: NodeId, via: NodeId) -> Async<'_, Result<bool, TargetError>> {
+    fn is_member(&self, node: NodeId, via: NodeId) -> BoxedFuture<'_, Result<bool, TargetError>> {
         Box::pin(async move {
             let MembershipSpec { list, listed_as, .. } = self.membership()?;
             let listing = self.run(&self.deployment().with_peer(node, via), list, LIST_LIMIT).await?;
@@ -96,28 +98,32 @@ impl Administrator for External {
 }
 
 impl CustomFaults for External {
-    fn start<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<(), TargetError>> {
+    fn start<'a>(&'a self, name: &'a str, node: NodeId) -> BoxedFuture<'a, Result<(), TargetError>> {
         Box::pin(async move {
             self.run(&self.deployment().members[&node], &self.custom(name)?.start, LIMIT).await.map(drop)
         })
     }
 
-    fn shape(&self, name: &str) -> Shape {
+    fn shape(&self, name: &str) -> CustomFaultEffect {
         match self.custom(name) {
-            Ok(CustomSpec { exits: true, .. }) => Shape::Exit,
-            Ok(CustomSpec { stop: Some(_), .. }) => Shape::State,
-            _ => Shape::Event,
+            Ok(CustomSpec { exits: true, .. }) => CustomFaultEffect::Exit,
+            Ok(CustomSpec { stop: Some(_), .. }) => CustomFaultEffect::State,
+            _ => CustomFaultEffect::Event,
         }
     }
 
-    fn stop<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<(), TargetError>> {
+    fn stop<'a>(&'a self, name: &'a str, node: NodeId) -> BoxedFuture<'a, Result<(), TargetError>> {
         Box::pin(async move {
             let Some(command) = &self.custom(name)?.stop else { return Ok(()) };
             self.run(&self.deployment().members[&node], command, LIMIT).await.map(drop)
         })
     }
 
-    fn prove<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<Proof, TargetError>> {
+    fn prove<'a>(
+        &'a self,
+        name: &'a str,
+        node: NodeId,
+    ) -> BoxedFuture<'a, Result<FaultProbeResult, TargetError>> {
         Box::pin(async move {
             self.look(
                 node,

@@ -1,7 +1,7 @@
 //! The faults that a description supports.
 
 use ordalia_history::FaultEffect;
-use ordalia_nemesis::{CustomKind, FaultKind, Injector, Support, Versions};
+use ordalia_nemesis::{CustomKind, FaultCapabilities, FaultKind, Injector, UpgradeSupport};
 use ordalia_runner::target::Transport;
 
 use crate::file::{Description, RunningSpec};
@@ -45,13 +45,13 @@ fn has_commands(running: &RunningSpec, kind: FaultKind) -> bool {
 
 /// Not every program stores data or reads its clock, and a fault without an effect makes a run unknown. So such faults are in
 /// `all` and among the default faults only if the file declares them. `options` has the values of all options.
-pub(super) fn support(file: &Description, options: &Values) -> Support {
+pub(super) fn support(file: &Description, options: &Values) -> FaultCapabilities {
     let has_program = |program: &String| !render(program, options).is_empty();
     let versions =
         match file.upgrade.as_ref().filter(|upgrade| upgrade.program.as_ref().is_none_or(has_program)) {
-            Some(upgrade) if upgrade.downgrade => Versions::UpAndDown,
-            Some(_) => Versions::Up,
-            None => Versions::One,
+            Some(upgrade) if upgrade.downgrade => UpgradeSupport::UpAndDown,
+            Some(_) => UpgradeSupport::Up,
+            None => UpgradeSupport::One,
         };
     let is_listed = |kind| file.faults.kinds.as_ref().is_some_and(|kinds| kinds.contains(&kind));
     let claims = [
@@ -59,14 +59,14 @@ pub(super) fn support(file: &Description, options: &Values) -> Support {
         (FaultKind::Disk, file.disk.is_some() || is_listed(FaultKind::Disk)),
         (FaultKind::Clock, is_listed(FaultKind::Clock)),
         (FaultKind::Membership, file.membership.is_some()),
-        (FaultKind::Upgrade, versions != Versions::One),
+        (FaultKind::Upgrade, versions != UpgradeSupport::One),
         (FaultKind::Custom, !file.faults.custom.is_empty()),
     ];
     let with =
         |is_claimed| claims.iter().filter(|claim| claim.1 == is_claimed).map(|claim| claim.0).collect();
     let disk = ["slow", "restart", "full", "error"].into_iter().chain(file.disk.as_ref().map(|_| "flip"));
     let custom = file.faults.custom.iter();
-    Support {
+    FaultCapabilities {
         on_request: with(false),
         declared: with(true),
         versions,
@@ -80,13 +80,13 @@ pub(super) fn support(file: &Description, options: &Values) -> Support {
         .into(),
         damaged_nodes: file.disk.as_ref().and_then(|disk| disk.damaged_nodes),
         is_external: true,
-        ..Support::default()
+        ..FaultCapabilities::default()
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use ordalia_nemesis::{Profile, Scope};
+    use ordalia_nemesis::{AllowedFaults, Profile};
     use ordalia_node::Assumptions;
 
     use super::*;
@@ -97,10 +97,10 @@ mod tests {
         Source::new("t.toml".to_owned(), text).read(&Values::new()).map_err(|error| error.to_string())
     }
 
-    fn scope(keys: &str) -> Scope {
+    fn scope(keys: &str) -> AllowedFaults {
         let file = read(keys).unwrap();
         let kinds = kinds(&file, Some(Transport::Streams));
-        Scope::new(&kinds, Assumptions::ASYNCHRONOUS, true).supporting(support(&file, &Values::new()))
+        AllowedFaults::new(&kinds, Assumptions::ASYNCHRONOUS, true).supporting(support(&file, &Values::new()))
     }
 
     const CUSTOM: &str = "faults.compact = { start = 'compact', proof.log = 'compacted' }";

@@ -16,11 +16,11 @@ use std::time::Duration;
 
 use ordalia_nemesis::{FaultKind, Version};
 use ordalia_node::{FaultModel, Group, NodeId};
-use ordalia_runner::placement::{LaunchSpec, Local, Pipes, Placement, Site};
+use ordalia_runner::placement::{LaunchSpec, LocalPlacement, Pipes, Placement, Site};
 use ordalia_runner::target::{
-    Administrator, Async, Client, ClientKind, Companion, CustomFaults, DataInfo, Inspector, KeptConnection,
-    Layout, NodePlace, NodeReport, Ports, Probes, Proof, Setup, Target, TargetError, TargetInfo, Timing,
-    Wiring,
+    BoxedFuture, CachedConnection, Client, ClientKind, CompanionHandle, CustomFaults, DataFaultPolicy,
+    FaultProbeResult, Layout, MembershipAdmin, NodeEnvironment, NodeReport, Ports, Probes, ProtocolMonitor,
+    Setup, StartupTimeout, Target, TargetError, TargetInfo, Wiring,
 };
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{CLIENT_LOG, Finding, StateHash, TargetSettings, Traffic};
@@ -133,7 +133,7 @@ impl External {
             skips_calibration: file.client.stdio,
             has_client_programs: file.client.command.is_some() || file.workload.is_some(),
             infers_follower_service: file.client.followers_refuse != Some(true),
-            data: DataInfo {
+            data: DataFaultPolicy {
                 damaged_files: file.disk.as_ref().map(|disk| disk.files.clone()).unwrap_or_default(),
                 foreign: vec![system.directory.clone()],
                 keeps_names: file.power_loss.directories == Some(false),
@@ -144,7 +144,10 @@ impl External {
                 has_peer_port: file.has_peer_port() && !file.client.stdio,
                 sends_when_idle: false,
             },
-            timing: Timing { start: file.start_limit(), is_start_flexible: file.start_timeout.is_none() },
+            timing: StartupTimeout {
+                start: file.start_limit(),
+                is_start_flexible: file.start_timeout.is_none(),
+            },
             note: note.or_else(|| site::missing_commands(&file)),
             programs: file.programs(&common, directory),
             site,
@@ -170,7 +173,7 @@ impl External {
 
     /// The command that starts a node in the version that `place` names. A node that has joined the cluster also gets the
     /// `arguments` of `[membership]`.
-    fn command(&self, member: &Member, place: &NodePlace) -> Option<Words> {
+    fn command(&self, member: &Member, place: &NodeEnvironment) -> Option<Words> {
         let mut command = member.role.command.clone()?;
         if place.version == Version::New
             && let Some(upgrade) = &self.file.upgrade
@@ -202,7 +205,7 @@ impl Layout for External {
 }
 
 impl Setup for External {
-    fn build<'a>(&'a self, run_directory: &'a Path) -> Async<'a, Result<(), TargetError>> {
+    fn build<'a>(&'a self, run_directory: &'a Path) -> BoxedFuture<'a, Result<(), TargetError>> {
         Box::pin(async move {
             let Some(command) = &self.file.build else { return Ok(()) };
             let words = command.render(&self.common);
@@ -218,7 +221,8 @@ impl Setup for External {
                 log_file: run_directory.join("build.log"),
                 ..spec
             };
-            let here = Local::new().map_err(|why| TargetError::caused(format!("build: {why}"), why))?;
+            let here =
+                LocalPlacement::new().map_err(|why| TargetError::caused(format!("build: {why}"), why))?;
             run(&here, ONLY, spec, COMMAND_LIMIT)
                 .await
                 .map_err(|why| TargetError::caused(format!("build: {why}"), why))?;
@@ -229,9 +233,9 @@ impl Setup for External {
 
     fn start_companion(
         &self,
-        places: &[NodePlace],
+        places: &[NodeEnvironment],
         placement: Option<Weak<dyn Placement>>,
-    ) -> io::Result<Option<Companion>> {
+    ) -> io::Result<Option<CompanionHandle>> {
         // In a dry run, nothing can listen at the addresses of the nodes.
         let stdio = if placement.is_some() { self.stdio } else { None };
         let deployment =
@@ -272,7 +276,7 @@ impl Setup for External {
             .collect()
     }
 
-    fn reset(&self) -> Async<'_, Result<(), TargetError>> {
+    fn reset(&self) -> BoxedFuture<'_, Result<(), TargetError>> {
         Box::pin(async move {
             self.deployment().check()?;
             for (node, member) in &self.deployment().members {
@@ -290,7 +294,7 @@ impl Setup for External {
         }
     }
 
-    fn set_up(&self) -> Async<'_, Result<(), TargetError>> {
+    fn set_up(&self) -> BoxedFuture<'_, Result<(), TargetError>> {
         Box::pin(async move {
             let Some(first) = self.deployment().members.values().next() else { return Ok(()) };
             if let Some(command) = &self.file.setup {
@@ -309,7 +313,7 @@ impl Setup for External {
 }
 
 impl Probes for External {
-    fn ready(&self, node: NodeId) -> Async<'_, Result<(), TargetError>> {
+    fn ready(&self, node: NodeId) -> BoxedFuture<'_, Result<(), TargetError>> {
         Box::pin(async move {
             let member = &self.deployment().members[&node];
             self.hub.get().map(|hub| hub.is_ready(member.place.node)).transpose()?;
@@ -322,7 +326,7 @@ impl Probes for External {
         })
     }
 
-    fn health(&self) -> Async<'_, Result<(), TargetError>> {
+    fn health(&self) -> BoxedFuture<'_, Result<(), TargetError>> {
         Box::pin(async move {
             for (node, member) in &self.deployment().members {
                 let Some(probe) = &member.role.healthy else { continue };
@@ -342,18 +346,18 @@ impl Probes for External {
         self.deployment().members.values().any(|member| member.role.healthy.is_some())
     }
 
-    fn is_answering(&self, node: NodeId) -> Async<'_, bool> {
+    fn is_answering(&self, node: NodeId) -> BoxedFuture<'_, bool> {
         Box::pin(self.deployment().answers_probes(&self.deployment().members[&node], PROBE_TIMEOUT))
     }
 
-    fn is_hanging(&self, node: NodeId) -> Async<'_, bool> {
+    fn is_hanging(&self, node: NodeId) -> BoxedFuture<'_, bool> {
         Box::pin(self.deployment().ignores_probes(&self.deployment().members[&node], PROBE_TIMEOUT))
     }
 
-    fn version(&self, node: NodeId) -> Async<'_, Option<Result<String, TargetError>>> {
+    fn version(&self, node: NodeId) -> BoxedFuture<'_, Option<Result<String, TargetError>>> {
         Box::pin(async move {
             let looked = self.look(node, self.file.upgrade.as_ref()?.version.as_ref()?).await;
-            let version = |proof: Proof| {
+            let version = |proof: FaultProbeResult| {
                 let text = crate::excerpt(&proof.answer);
                 if proof.passes { Ok(text) } else { Err(TargetError::Protocol(text)) }
             };
@@ -361,7 +365,7 @@ impl Probes for External {
         })
     }
 
-    fn state(&self, node: NodeId) -> Async<'_, Option<Result<StateHash, TargetError>>> {
+    fn state(&self, node: NodeId) -> BoxedFuture<'_, Option<Result<StateHash, TargetError>>> {
         Box::pin(async move {
             let member = &self.deployment().members[&node];
             if !member.role.takes_clients() {
@@ -372,7 +376,7 @@ impl Probes for External {
         })
     }
 
-    fn wait_for_trigger<'a>(&'a self, name: &'a str) -> Async<'a, NodeId> {
+    fn wait_for_trigger<'a>(&'a self, name: &'a str) -> BoxedFuture<'a, NodeId> {
         match self.file.triggers.get(name) {
             Some(probe) => Box::pin(self.deployment().first_to_pass(probe)),
             None => Box::pin(std::future::pending()),
@@ -380,7 +384,7 @@ impl Probes for External {
     }
 }
 
-impl Inspector for External {
+impl ProtocolMonitor for External {
     fn hide_secrets(&self, node: NodeId, line: String) -> String {
         match self.deployment.get().and_then(|deployment| deployment.members.get(&node)) {
             Some(member) => member.access.hide(line),
@@ -442,11 +446,11 @@ impl Target for External {
         Some(self)
     }
 
-    fn inspector(&self) -> &dyn Inspector {
+    fn inspector(&self) -> &dyn ProtocolMonitor {
         self
     }
 
-    fn administrator(&self) -> Option<&dyn Administrator> {
+    fn administrator(&self) -> Option<&dyn MembershipAdmin> {
         self.file.membership.as_ref().map(|_| self as _)
     }
 
@@ -454,7 +458,7 @@ impl Target for External {
         Some(self)
     }
 
-    fn launch_spec(&self, place: &NodePlace) -> LaunchSpec {
+    fn launch_spec(&self, place: &NodeEnvironment) -> LaunchSpec {
         let member = &self.deployment().members[&place.node];
         let joining = place.joined.as_ref().map(|members| self.deployment().among(member, members));
         let member = joining.as_ref().unwrap_or(member);
@@ -475,16 +479,20 @@ impl Target for External {
         }
     }
 
-    fn status(&self, address: SocketAddr, within: Duration) -> Async<'_, Result<NodeReport, TargetError>> {
-        Box::pin(async move { self.poll_status(&mut KeptConnection::default(), address, within).await })
+    fn status(
+        &self,
+        address: SocketAddr,
+        within: Duration,
+    ) -> BoxedFuture<'_, Result<NodeReport, TargetError>> {
+        Box::pin(async move { self.poll_status(&mut CachedConnection::default(), address, within).await })
     }
 
     fn poll_status<'a>(
         &'a self,
-        kept: &'a mut KeptConnection,
+        kept: &'a mut CachedConnection,
         address: SocketAddr,
         within: Duration,
-    ) -> Async<'a, Result<NodeReport, TargetError>> {
+    ) -> BoxedFuture<'a, Result<NodeReport, TargetError>> {
         Box::pin(async move {
             let member = self.deployment().members.values().find(|member| member.place.listen == address);
             let member =

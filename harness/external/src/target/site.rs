@@ -7,8 +7,8 @@ use std::path::{Component, Path, PathBuf};
 use ordalia_nemesis::Link;
 use ordalia_node::{NodeId, OptionInfo};
 use ordalia_runner::placement::{
-    EngineChoice, HostsPlan, LinkCommands, NodeService, Project, ProjectSettings, RunningNode, RunningPlan,
-    Site, Upload,
+    EngineChoice, ExistingClusterPlan, ExistingNode, HostsPlan, LinkCommands, NodeService, Project,
+    ProjectSettings, Site, Upload,
 };
 use ordalia_runner::target::TargetError;
 use ordalia_store::plan::{Command, TestPlan};
@@ -129,7 +129,7 @@ fn already_running(
     file: &Description,
     running: &RunningSpec,
     common: &Values,
-) -> Result<RunningPlan, TargetError> {
+) -> Result<ExistingClusterPlan, TargetError> {
     let names = Vec::from_iter(running.addresses.iter().map(|address| render(address, common)));
     let ids = NodeId::all(names.len() as u16);
     let values = |node: NodeId| {
@@ -141,9 +141,9 @@ fn already_running(
         let stop_and_start = running.stop.as_ref().zip(running.start.as_ref());
         let stop_and_start =
             stop_and_start.map(|(stop, start)| (stop.render(&values), start.render(&values)));
-        Ok(RunningNode { address: resolve(&name)?, name, stop_and_start })
+        Ok(ExistingNode { address: resolve(&name)?, name, stop_and_start })
     };
-    let nodes: Vec<RunningNode> = ids.iter().map(node).collect::<Result<_, TargetError>>()?;
+    let nodes: Vec<ExistingNode> = ids.iter().map(node).collect::<Result<_, TargetError>>()?;
     if BTreeSet::from_iter(nodes.iter().map(|node| node.address)).len() < nodes.len() {
         return Err(TargetError::Config("[running]: expected a distinct address for each node".to_owned()));
     }
@@ -158,7 +158,7 @@ fn already_running(
     };
     let pairs = ids.iter().flat_map(|&from| ids.iter().map(move |&to| Link { from, to }));
     let resets = file.roles.iter().filter_map(|role| role.reset.as_ref());
-    Ok(RunningPlan {
+    Ok(ExistingClusterPlan {
         links: pairs.filter(|link| link.from != link.to).filter_map(link).collect(),
         directory: common["directory"].clone().into(),
         resets: resets.map(|words| Command::new(words.0.iter().map(String::as_str)).to_string()).collect(),

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use ordalia_node::{Group, Status};
-use ordalia_runner::target::{KeptConnection, TargetError};
+use ordalia_runner::target::{CachedConnection, TargetError};
 use ordalia_store::record::StateHash;
 
 use super::{External, PROBE_TIMEOUT};
@@ -30,7 +30,7 @@ impl External {
     /// Requests the status over the connections of the last poll.
     pub(super) async fn poll(
         &self,
-        kept: &mut KeptConnection,
+        kept: &mut CachedConnection,
         member: &Member,
         within: Duration,
     ) -> Result<Status, TargetError> {

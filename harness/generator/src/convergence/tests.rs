@@ -3,7 +3,7 @@ use ordalia_history::verdict::Checker;
 use ordalia_node::Body;
 
 use super::*;
-use crate::{Completion, Interpreter, Invocation, Poll, Reply};
+use crate::{Completion, Interpreter, InterpreterAction, Invocation, Reply};
 
 const MILLISECOND: u64 = 1_000_000;
 const SECOND: u64 = 1_000 * MILLISECOND;
@@ -18,8 +18,8 @@ impl Workload for Missing {
     fn load(&self) -> Box<dyn Generator> {
         unreachable!("there is no load")
     }
-    fn backlog(&self, _: &Op, result: &Value) -> Backlog {
-        Backlog::missing(result.as_u64().unwrap_or(0))
+    fn backlog(&self, _: &Op, result: &Value) -> FinalReadBacklog {
+        FinalReadBacklog::missing(result.as_u64().unwrap_or(0))
     }
     fn request(&self, _: &Op, _: u64) -> Body {
         unreachable!("no request is sent")
@@ -45,11 +45,11 @@ struct Setup {
     nodes: u16,
     threads: usize,
     followers_refuse: bool,
-    agreement: Agreement,
+    agreement: ReplicaAgreement,
 }
 
 const SETUP: Setup =
-    Setup { keys: 40, nodes: 3, threads: 3, followers_refuse: false, agreement: Agreement::Ignored };
+    Setup { keys: 40, nodes: 3, threads: 3, followers_refuse: false, agreement: ReplicaAgreement::Ignored };
 
 /// Runs the reads one at a time. Each takes a millisecond.
 fn play(setup: &Setup, mut respond: impl FnMut(&Sent) -> Completion) -> (FinalReadResults, Vec<Sent>) {
@@ -57,14 +57,14 @@ fn play(setup: &Setup, mut respond: impl FnMut(&Sent) -> Completion) -> (FinalRe
     let groups =
         [Group { followers_refuse: setup.followers_refuse, ..Group::all_electing(setup.nodes).remove(0) }];
     let reads =
-        Convergence::new(&Missing, reads.collect(), &groups, |_| true, setup.threads, PATIENCE).unwrap();
+        ConvergenceReads::new(&Missing, reads.collect(), &groups, |_| true, setup.threads, PATIENCE).unwrap();
     let mut interpreter = Interpreter::new(setup.threads);
     interpreter.begin_final_reads(reads.with_agreement(setup.agreement), 0);
     let mut time_ns = 0;
     let mut log = Vec::new();
     while time_ns < LIMIT {
         match interpreter.poll(time_ns) {
-            Poll::Invoke(invocation) => {
+            InterpreterAction::Invoke(invocation) => {
                 let Invocation { thread, process, op, node, .. } = *invocation;
                 let key = op.key.unwrap().as_u64().unwrap();
                 let sent = Sent { time_ns, node: node.unwrap().number(), key, process };
@@ -72,8 +72,8 @@ fn play(setup: &Setup, mut respond: impl FnMut(&Sent) -> Completion) -> (FinalRe
                 interpreter.complete(time_ns, thread, respond(&sent));
                 log.push(sent);
             }
-            Poll::Wait { until } => time_ns = until.unwrap(),
-            Poll::Finished => break,
+            InterpreterAction::Wait { until } => time_ns = until.unwrap(),
+            InterpreterAction::Finished => break,
         }
     }
     (interpreter.end_final_reads().unwrap(), log)
@@ -184,7 +184,7 @@ fn replicas_diverge_only_if_they_differ_until_the_end() {
     let divergence = |until_ns: u64| {
         let respond =
             |sent: &Sent| Completion::ok((sent.node == 2 && sent.key == 7 && sent.time_ns < until_ns).into());
-        play(&Setup { agreement: Agreement::Required, ..SETUP }, respond).0.divergence
+        play(&Setup { agreement: ReplicaAgreement::Required, ..SETUP }, respond).0.divergence
     };
     assert_eq!(divergence(5 * SECOND), None);
     let found = divergence(u64::MAX).unwrap();
@@ -200,7 +200,7 @@ fn in_a_large_cluster_each_node_gets_a_share_of_the_reads() {
 
 #[test]
 fn a_replica_that_passes_through_many_states_is_awaited() {
-    let (results, _) = play(&Setup { keys: 1, agreement: Agreement::Required, ..SETUP }, |sent| {
+    let (results, _) = play(&Setup { keys: 1, agreement: ReplicaAgreement::Required, ..SETUP }, |sent| {
         let version =
             if sent.node == 2 && sent.time_ns < 40 * SECOND { sent.time_ns / SECOND % 15 } else { 40 };
         Completion::ok(format!("v{version}").into())
@@ -210,7 +210,7 @@ fn a_replica_that_passes_through_many_states_is_awaited() {
 
 #[test]
 fn a_result_that_only_drifts_away_is_not_awaited() {
-    let setup = Setup { keys: 1, agreement: Agreement::Awaited, ..SETUP };
+    let setup = Setup { keys: 1, agreement: ReplicaAgreement::Awaited, ..SETUP };
     let (results, _) = play(&setup, |sent| lacks(1 + sent.time_ns / SECOND));
     assert!(!results.was_cut_off);
 }

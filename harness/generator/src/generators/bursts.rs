@@ -2,7 +2,7 @@
 
 use ordalia_history::Event;
 
-use crate::{Bursts, Context, Generator, Next};
+use crate::{Bursts, Context, Generator, NextOp};
 
 /// The share of the operations that come in bursts, in percent.
 const IN_BURSTS: u64 = 90;
@@ -57,12 +57,14 @@ impl<G> InBursts<G> {
 }
 
 impl<G: Generator> Generator for InBursts<G> {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         let within = self.within(context);
         match self.inner.next(&within) {
-            Next::Op { op, thread, intended } => Next::Op { op, thread, intended: self.real_time(intended) },
-            Next::Pending { until } => Next::Pending { until: until.map(|at| self.real_time(at)) },
-            Next::Done => Next::Done,
+            NextOp::Op { op, thread, intended } => {
+                NextOp::Op { op, thread, intended: self.real_time(intended) }
+            }
+            NextOp::Pending { until } => NextOp::Pending { until: until.map(|at| self.real_time(at)) },
+            NextOp::Done => NextOp::Done,
         }
     }
 

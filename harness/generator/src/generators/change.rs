@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use ordalia_history::{Event, EventType, Process};
 
 use super::closures::around;
-use crate::{Context, Generator, Next, Op};
+use crate::{Context, Generator, NextOp, Op};
 
 /// Transforms each operation with a function.
 pub fn map<G: Generator, F: FnMut(Op) -> Op + Send>(mut change: F, inner: G) -> impl Generator {
     around(inner, move |inner, context| match inner.next(context) {
-        Next::Op { op, thread, intended } => Next::Op { op: change(op), thread, intended },
+        NextOp::Op { op, thread, intended } => NextOp::Op { op: change(op), thread, intended },
         other => other,
     })
 }
@@ -21,7 +21,7 @@ pub fn filter<G: Generator, F: FnMut(&Op) -> bool + Send>(mut accept: F, inner: 
     around(inner, move |inner, context| {
         loop {
             match inner.next(context) {
-                Next::Op { op, .. } if !accept(&op) => {}
+                NextOp::Op { op, .. } if !accept(&op) => {}
                 other => return other,
             }
         }
@@ -41,8 +41,8 @@ struct UntilOk<G> {
 }
 
 impl<G: Generator> Generator for UntilOk<G> {
-    fn next(&mut self, context: &Context<'_>) -> Next {
-        if self.succeeded { Next::Done } else { self.inner.next(context) }
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
+        if self.succeeded { NextOp::Done } else { self.inner.next(context) }
     }
 
     fn update(&mut self, context: &Context<'_>, event: &Event) {

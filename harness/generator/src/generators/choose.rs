@@ -4,7 +4,7 @@ use ordalia_history::{Event, EventType};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-use crate::{Context, Generator, Next};
+use crate::{Context, Generator, NextOp};
 
 /// The children of a combinator, and which of them returned the last operation.
 ///
@@ -22,13 +22,13 @@ impl Children {
     }
 
     /// The next operation of a child. A child that is done stays done.
-    pub(crate) fn next_of(&mut self, child: usize, context: &Context<'_>) -> Next {
-        let Some(Some(generator)) = self.slots.get_mut(child) else { return Next::Done };
+    pub(crate) fn next_of(&mut self, child: usize, context: &Context<'_>) -> NextOp {
+        let Some(Some(generator)) = self.slots.get_mut(child) else { return NextOp::Done };
         let next = generator.next(context);
         match next {
-            Next::Op { .. } => self.last = Some(child),
-            Next::Done => self.slots[child] = None,
-            Next::Pending { .. } => {}
+            NextOp::Op { .. } => self.last = Some(child),
+            NextOp::Done => self.slots[child] = None,
+            NextOp::Pending { .. } => {}
         }
         next
     }
@@ -71,21 +71,21 @@ pub(crate) struct Waiting {
 
 impl Waiting {
     /// Adds the result of a child, and returns it if it is an operation.
-    pub(crate) fn add(&mut self, next: Next) -> Option<Next> {
+    pub(crate) fn add(&mut self, next: NextOp) -> Option<NextOp> {
         match next {
-            Next::Op { .. } => return Some(next),
-            Next::Pending { until } => {
+            NextOp::Op { .. } => return Some(next),
+            NextOp::Pending { until } => {
                 self.pending = true;
                 self.until = [self.until, until].into_iter().flatten().min();
             }
-            Next::Done => {}
+            NextOp::Done => {}
         }
         None
     }
 
     /// Pending until the earliest time if a child is pending; otherwise done.
-    pub(crate) fn next(self) -> Next {
-        if self.pending { Next::Pending { until: self.until } } else { Next::Done }
+    pub(crate) fn next(self) -> NextOp {
+        if self.pending { NextOp::Pending { until: self.until } } else { NextOp::Done }
     }
 }
 
@@ -129,12 +129,12 @@ impl Mix {
 }
 
 impl Generator for Mix {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         loop {
-            let Some(child) = self.chosen.take().or_else(|| self.choose()) else { return Next::Done };
+            let Some(child) = self.chosen.take().or_else(|| self.choose()) else { return NextOp::Done };
             match self.children.next_of(child, context) {
-                Next::Done => {}
-                pending @ Next::Pending { .. } => {
+                NextOp::Done => {}
+                pending @ NextOp::Pending { .. } => {
                     self.chosen = Some(child);
                     return pending;
                 }
@@ -161,7 +161,7 @@ struct Any {
 }
 
 impl Generator for Any {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         let count = self.children.len();
         let mut waiting = Waiting::default();
         for child in (self.turn..count).chain(0..self.turn) {
@@ -189,9 +189,9 @@ struct FlipFlop {
 }
 
 impl Generator for FlipFlop {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         let next = self.children.next_of(self.turn, context);
-        if matches!(next, Next::Op { .. }) {
+        if matches!(next, NextOp::Op { .. }) {
             self.turn = 1 - self.turn;
         }
         next

@@ -7,7 +7,7 @@ use ordalia_history::{Event, EventType, OpError, Process, Value};
 
 use ordalia_node::ErrorCode;
 
-use crate::{Context, Generator, Next, Op, Thread, Workload};
+use crate::{Context, Generator, NextOp, Op, Thread, Workload};
 
 /// The minimum time between the starts of two rounds, in case the cluster refuses requests at once.
 const ROUND_INTERVAL_NS: u64 = 500_000_000;
@@ -38,7 +38,7 @@ pub fn final_phase(workload: &dyn Workload, invoked: u64, limit_ns: u64) -> impl
         was_answered: false,
         refused_rounds: 0,
         was_refused: false,
-        reads: Reads { are_all_reads: workload.repeats_final_operations(), ..Reads::default() },
+        reads: Reads { are_all_reads: workload.retries_final_operations(), ..Reads::default() },
     }
 }
 
@@ -81,7 +81,7 @@ impl Reads {
     fn complete(&mut self, event: &Event, thread: Thread) {
         let Some((keys, op)) = self.open.remove(&thread) else { return };
         // An aborted transaction shows nothing.
-        if event.is_answer() && (op.f != "txn" || event.kind == EventType::Ok) {
+        if event.is_response() && (op.f != "txn" || event.kind == EventType::Ok) {
             self.failed.retain(|(other, _)| *other != keys);
             self.answered.insert(keys);
             return;
@@ -122,29 +122,29 @@ impl FinalPhase<'_> {
 }
 
 impl Generator for FinalPhase<'_> {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         loop {
             let next = self.round.next(context);
-            if next != Next::Done {
-                if let Next::Op { op, thread, .. } = &next {
+            if next != NextOp::Done {
+                if let NextOp::Op { op, thread, .. } = &next {
                     self.has_operations = true;
                     self.reads.invoke(op, *thread);
                 }
                 return next;
             }
             if !self.has_operations || self.begun_ns >= self.limit_ns {
-                return Next::Done;
+                return NextOp::Done;
             }
             let is_settled = self.was_answered && self.reads.are_settled();
             if is_settled || context.time >= self.limit_ns {
-                return Next::Done;
+                return NextOp::Done;
             }
             if context.free.len() < context.threads {
-                return Next::Pending { until: None };
+                return NextOp::Pending { until: None };
             }
             let again_ns = self.begun_ns.saturating_add(ROUND_INTERVAL_NS);
             if context.time < again_ns && self.pauses() {
-                return Next::Pending { until: Some(again_ns) };
+                return NextOp::Pending { until: Some(again_ns) };
             }
             self.begun_ns = context.time;
             self.refused_rounds += u32::from(self.was_refused && !self.was_answered);
@@ -154,7 +154,7 @@ impl Generator for FinalPhase<'_> {
     }
 
     fn update(&mut self, context: &Context<'_>, event: &Event) {
-        self.was_answered |= event.is_answer();
+        self.was_answered |= event.is_response();
         if let (Process::Client(process), false) = (event.process, event.kind == EventType::Invoke) {
             self.was_refused = event.error.as_ref().is_some_and(is_refusal);
             self.reads.complete(event, process as Thread % context.threads);

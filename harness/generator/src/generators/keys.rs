@@ -6,7 +6,7 @@ use ordalia_history::{Event, EventType, Value};
 
 use super::choose::Waiting;
 use super::threads::{Members, next_within, update_within};
-use crate::{Context, Generator, Next};
+use crate::{Context, Generator, NextOp};
 
 /// Processes keys one at a time: `make` creates a generator for each key, and all threads run it to
 /// completion. Its operations are tagged with that key. The next key may start while operations on the
@@ -74,24 +74,24 @@ where
     }
 
     /// The next operation of a group, which takes a new key when the last one is done.
-    fn next_of(&mut self, group: usize, context: &Context<'_>) -> Next {
+    fn next_of(&mut self, group: usize, context: &Context<'_>) -> NextOp {
         let Group { members, current } = &mut self.groups[group];
         loop {
             if current.is_none() {
                 // Take a key only if a thread of the group is free to begin it.
                 if !members.iter().any(|thread| context.free.contains(thread)) {
-                    return Next::Pending { until: None };
+                    return NextOp::Pending { until: None };
                 }
-                let Some(key) = self.keys.next() else { return Next::Done };
+                let Some(key) = self.keys.next() else { return NextOp::Done };
                 let generator = (self.make)(&key);
                 *current = Some((key, generator));
             }
-            let Some((key, generator)) = current else { return Next::Done };
+            let Some((key, generator)) = current else { return NextOp::Done };
             match next_within(context, members, |within| generator.next(within)) {
-                Next::Done => *current = None,
-                Next::Op { mut op, thread, intended } => {
+                NextOp::Done => *current = None,
+                NextOp::Op { mut op, thread, intended } => {
                     op.key = Some(key.clone());
-                    return Next::Op { op, thread, intended };
+                    return NextOp::Op { op, thread, intended };
                 }
                 pending => return pending,
             }
@@ -105,7 +105,7 @@ where
     G: Generator,
     F: FnMut(&Value) -> G + Send,
 {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         self.form(context.threads);
         let count = self.groups.len();
         let mut waiting = Waiting::default();

@@ -4,7 +4,7 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 use super::closures::{around, from_fn};
-use crate::{Generator, Next};
+use crate::{Generator, NextOp};
 
 /// Spaces operations across all threads at exponentially distributed intervals, like requests from many
 /// independent clients.
@@ -19,13 +19,13 @@ pub fn stagger<G: Generator>(mean_ns: u64, seed: u64, inner: G) -> impl Generato
     let mut due = gap();
     around(inner, move |inner, context| {
         if context.time < due {
-            return Next::Pending { until: Some(due) };
+            return NextOp::Pending { until: Some(due) };
         }
         match inner.next(context) {
-            Next::Op { op, thread, intended } => {
+            NextOp::Op { op, thread, intended } => {
                 let intended = if mean_ns == 0 { intended } else { due };
                 due = due.saturating_add(gap());
-                Next::Op { op, thread, intended }
+                NextOp::Op { op, thread, intended }
             }
             other => other,
         }
@@ -37,10 +37,10 @@ pub fn delay<G: Generator>(gap_ns: u64, inner: G) -> impl Generator {
     let mut due = 0;
     around(inner, move |inner, context| {
         if context.time < due {
-            return Next::Pending { until: Some(due) };
+            return NextOp::Pending { until: Some(due) };
         }
         let next = inner.next(context);
-        if matches!(next, Next::Op { .. }) {
+        if matches!(next, NextOp::Op { .. }) {
             due = context.time.saturating_add(gap_ns);
         }
         next
@@ -49,7 +49,7 @@ pub fn delay<G: Generator>(gap_ns: u64, inner: G) -> impl Generator {
 
 /// Emits nothing and never finishes, so the phase lasts until the test's time limit.
 pub fn idle() -> impl Generator {
-    from_fn(|_| Next::Pending { until: None })
+    from_fn(|_| NextOp::Pending { until: None })
 }
 
 /// Emits nothing for `for_ns` nanoseconds, measured from the first call, and then finishes.
@@ -57,7 +57,7 @@ pub fn sleep(for_ns: u64) -> impl Generator {
     let mut end = None;
     from_fn(move |context| {
         let end = *end.get_or_insert(context.time.saturating_add(for_ns));
-        if context.time < end { Next::Pending { until: Some(end) } } else { Next::Done }
+        if context.time < end { NextOp::Pending { until: Some(end) } } else { NextOp::Done }
     })
 }
 
@@ -67,10 +67,10 @@ pub fn time_limit<G: Generator>(for_ns: u64, inner: G) -> impl Generator {
     around(inner, move |inner, context| {
         let end = *end.get_or_insert(context.time.saturating_add(for_ns));
         if context.time >= end {
-            return Next::Done;
+            return NextOp::Done;
         }
         match inner.next(context) {
-            Next::Pending { until } => Next::Pending { until: Some(until.map_or(end, |at| at.min(end))) },
+            NextOp::Pending { until } => NextOp::Pending { until: Some(until.map_or(end, |at| at.min(end))) },
             other => other,
         }
     })

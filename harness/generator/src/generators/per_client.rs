@@ -3,7 +3,7 @@
 use ordalia_history::{Event, EventType, Process};
 
 use super::each_thread;
-use crate::{Context, Generator, Next, Op, Thread};
+use crate::{Context, Generator, NextOp, Op, Thread};
 
 /// Generates operations for one client thread, where each operation may depend on the previous result. For
 /// example, a lock is released with the token returned when it was acquired.
@@ -42,17 +42,17 @@ struct PerClient<D> {
 }
 
 impl<D: ClientGenerator> Generator for PerClient<D> {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         if self.open.is_some() {
-            return Next::Pending { until: None };
+            return NextOp::Pending { until: None };
         }
-        let Some(thread) = context.free.first().copied() else { return Next::Pending { until: None } };
+        let Some(thread) = context.free.first().copied() else { return NextOp::Pending { until: None } };
         if self.ready.is_none() {
             self.ready = self.client.next(self.last.as_ref());
         }
         match self.ready.take() {
-            Some(op) => Next::Op { op, thread, intended: context.time },
-            None => Next::Done,
+            Some(op) => NextOp::Op { op, thread, intended: context.time },
+            None => NextOp::Done,
         }
     }
 

@@ -3,17 +3,17 @@
 use ordalia_history::Event;
 
 use super::closures::around;
-use crate::{Context, Generator, Next};
+use crate::{Context, Generator, NextOp};
 
 /// Emits at most `count` operations from `inner`.
 pub fn limit<G: Generator>(count: u64, inner: G) -> impl Generator {
     let mut left = count;
     around(inner, move |inner, context| {
         if left == 0 {
-            return Next::Done;
+            return NextOp::Done;
         }
         let next = inner.next(context);
-        if matches!(next, Next::Op { .. }) {
+        if matches!(next, NextOp::Op { .. }) {
             left -= 1;
         }
         next
@@ -34,14 +34,14 @@ struct Chain {
 }
 
 impl Generator for Chain {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         while let Some(part) = self.rest.last_mut() {
             match part.next(context) {
-                Next::Done => self.rest.pop(),
+                NextOp::Done => self.rest.pop(),
                 other => return other,
             };
         }
-        Next::Done
+        NextOp::Done
     }
 
     fn update(&mut self, context: &Context<'_>, event: &Event) {
@@ -62,9 +62,9 @@ struct Synchronize<G> {
 }
 
 impl<G: Generator> Generator for Synchronize<G> {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         self.begun |= context.free.len() == context.threads;
-        if self.begun { self.inner.next(context) } else { Next::Pending { until: None } }
+        if self.begun { self.inner.next(context) } else { NextOp::Pending { until: None } }
     }
 
     fn update(&mut self, context: &Context<'_>, event: &Event) {
@@ -115,12 +115,12 @@ impl<G: Generator, F: FnMut() -> G + Send> Cycle<G, F> {
 }
 
 impl<G: Generator, F: FnMut() -> G + Send> Generator for Cycle<G, F> {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         loop {
             self.renew();
-            let Some(current) = &mut self.current else { return Next::Done };
+            let Some(current) = &mut self.current else { return NextOp::Done };
             match current.next(context) {
-                Next::Done => self.current = None,
+                NextOp::Done => self.current = None,
                 other => {
                     self.has_operations = true;
                     return other;

@@ -2,7 +2,7 @@
 
 use super::closures::from_fn;
 use super::rotation::Rotation;
-use crate::{Generator, Next, Op};
+use crate::{Generator, NextOp, Op};
 
 /// Emits an iterator's operations in order, each as soon as a thread is free. Threads are assigned
 /// round-robin.
@@ -16,10 +16,10 @@ where
     from_fn(move |context| {
         // Choose the thread first, because an operation must not be lost after it was taken from the iterator.
         let mut turned = rotation;
-        let Some(thread) = turned.take(context) else { return Next::Pending { until: None } };
-        let Some(op) = ops.next() else { return Next::Done };
+        let Some(thread) = turned.take(context) else { return NextOp::Pending { until: None } };
+        let Some(op) = ops.next() else { return NextOp::Done };
         rotation = turned;
-        Next::Op { op, thread, intended: context.time }
+        NextOp::Op { op, thread, intended: context.time }
     })
 }
 

@@ -1,6 +1,6 @@
 //! Runs generators in virtual time, for their tests.
 
-use crate::{Completion, Generator, Interpreter, Op, Poll, Thread};
+use crate::{Completion, Generator, Interpreter, InterpreterAction, Op, Thread};
 
 /// An operation that was invoked.
 #[derive(Clone, Debug, PartialEq)]
@@ -53,14 +53,14 @@ pub(crate) fn play_with(
     let mut open: Vec<(u64, Thread, Op)> = Vec::new();
     while steps.len() < max_operations {
         let until = match interpreter.poll(now) {
-            Poll::Invoke(invocation) => {
+            InterpreterAction::Invoke(invocation) => {
                 let intended = invocation.event.intended.unwrap();
                 open.push((now + latency, invocation.thread, invocation.op.clone()));
                 steps.push(Step { time: now, thread: invocation.thread, op: invocation.op, intended });
                 continue;
             }
-            Poll::Wait { until } => until,
-            Poll::Finished => break,
+            InterpreterAction::Wait { until } => until,
+            InterpreterAction::Finished => break,
         };
         let first = open.iter().map(|(end, ..)| *end).min();
         now = [until, first].into_iter().flatten().min().expect("the generator waits forever");

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use ordalia_history::Event;
 
 use super::choose::{Children, Waiting};
-use crate::{Context, Generator, Next, Thread};
+use crate::{Context, Generator, NextOp, Thread};
 
 /// The threads of a child, in ascending order.
 pub(crate) type Members = Vec<Thread>;
@@ -32,15 +32,15 @@ fn positions(context: &Context<'_>, members: &[Thread]) -> Cow<'static, [Thread]
 pub(crate) fn next_within(
     context: &Context<'_>,
     members: &[Thread],
-    next: impl FnOnce(&Context<'_>) -> Next,
-) -> Next {
+    next: impl FnOnce(&Context<'_>) -> NextOp,
+) -> NextOp {
     let free = positions(context, members);
     if free.is_empty() {
-        return Next::Pending { until: None };
+        return NextOp::Pending { until: None };
     }
     let next = next(&Context { time: context.time, free: &free, threads: members.len() });
     match next {
-        Next::Op { op, thread, intended } => Next::Op { op, thread: members[thread], intended },
+        NextOp::Op { op, thread, intended } => NextOp::Op { op, thread: members[thread], intended },
         other => other,
     }
 }
@@ -65,7 +65,7 @@ impl Divided {
         Self { children: Children::new(children), members, turn: 0 }
     }
 
-    fn next(&mut self, context: &Context<'_>) -> Next {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         let count = self.children.len();
         let mut waiting = Waiting::default();
         for child in (self.turn..count).chain(0..self.turn) {
@@ -109,11 +109,11 @@ impl<F> Generator for Lazy<F>
 where
     F: FnOnce(usize) -> Vec<(Members, Box<dyn Generator>)> + Send,
 {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         if let Some(plan) = self.plan.take() {
             self.divided = Some(Divided::new(plan(context.threads)));
         }
-        self.divided.as_mut().map_or(Next::Done, |divided| divided.next(context))
+        self.divided.as_mut().map_or(NextOp::Done, |divided| divided.next(context))
     }
 
     fn update(&mut self, context: &Context<'_>, event: &Event) {

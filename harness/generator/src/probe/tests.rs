@@ -5,7 +5,7 @@ use ordalia_node::Body;
 
 use super::*;
 use crate::interpreter::InvokedKind;
-use crate::{Completion, Interpreter, Poll, Reply, generators};
+use crate::{Completion, Interpreter, InterpreterAction, Reply, generators};
 
 const SECOND: u64 = 1_000_000_000;
 const LIMIT: u64 = 10 * SECOND;
@@ -40,7 +40,7 @@ fn probe(
     followers_refuse: bool,
     latency_ns: u64,
     error: impl Fn(u16, &str) -> Option<&'static str>,
-) -> (Probed, Vec<Value>) {
+) -> (ProbeResults, Vec<Value>) {
     let mut interpreter = Interpreter::new(1);
     let mut now = 0;
     let mut values = Vec::new();
@@ -48,7 +48,7 @@ fn probe(
     interpreter.begin(workload.load(), now);
     loop {
         match interpreter.poll(now) {
-            Poll::Invoke(invocation) => {
+            InterpreterAction::Invoke(invocation) => {
                 now += latency_ns;
                 let failed = invocation.node.and_then(|node| error(node.number(), invocation.op.f));
                 let completion = failed.map_or(Completion::ok(Value::Null), |kind| {
@@ -59,17 +59,19 @@ fn probe(
                     values.push(invocation.op.value);
                 } else if invocation.op.value == 2 {
                     let load = interpreter.suspend(now).unwrap();
-                    interpreter
-                        .begin_probe(Probe::new(workload, load, &groups, |_| true, LIMIT).unwrap(), now);
+                    interpreter.begin_probe(
+                        LivenessProbe::new(workload, load, &groups, |_| true, LIMIT).unwrap(),
+                        now,
+                    );
                 }
             }
-            Poll::Wait { until } => now = until.unwrap(),
-            Poll::Finished => return (interpreter.end_probe().unwrap(), values),
+            InterpreterAction::Wait { until } => now = until.unwrap(),
+            InterpreterAction::Finished => return (interpreter.end_probe().unwrap(), values),
         }
     }
 }
 
-fn confirmed(probed: &Probed) -> Vec<bool> {
+fn confirmed(probed: &ProbeResults) -> Vec<bool> {
     probed.nodes.iter().map(|node| probed.is_confirmed(node)).collect()
 }
 
@@ -120,14 +122,14 @@ struct FromProgram {
 }
 
 impl Generator for FromProgram {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         self.asked += 1;
         if self.asked < 1_000 {
-            return Next::Pending { until: Some(context.time + 1_000) };
+            return NextOp::Pending { until: Some(context.time + 1_000) };
         }
         self.asked = 0;
         let op = Op { f: "read", key: None, value: Value::Null };
-        Next::Op { op, thread: context.free[0], intended: context.time }
+        NextOp::Op { op, thread: context.free[0], intended: context.time }
     }
 }
 
@@ -136,17 +138,17 @@ fn the_probe_waits_for_a_load_that_waits_for_its_program() {
     let workload = Slow(0);
     let kinds = BTreeMap::from([("read", InvokedKind { f: "read", thread: 0 })]);
     let load = SuspendedLoad { generator: Box::new(FromProgram { asked: 0 }), time_ns: 0, kinds };
-    let probe = Probe::new(&workload, load, &Group::all_electing(3), |_| true, LIMIT).unwrap();
+    let probe = LivenessProbe::new(&workload, load, &Group::all_electing(3), |_| true, LIMIT).unwrap();
     let mut interpreter = Interpreter::new(1);
     let mut now = 0;
     interpreter.begin_probe(probe, now);
     loop {
         match interpreter.poll(now) {
-            Poll::Invoke(_) => {
+            InterpreterAction::Invoke(_) => {
                 interpreter.complete(now, 0, Completion::ok(Value::Null));
             }
-            Poll::Wait { until } => now = until.unwrap(),
-            Poll::Finished => break,
+            InterpreterAction::Wait { until } => now = until.unwrap(),
+            InterpreterAction::Finished => break,
         }
     }
     let probed = interpreter.end_probe().unwrap();

@@ -12,7 +12,7 @@
 //!
 //! An independent test's `[key value]` tuple is indistinguishable from a plain vector, so it is treated as
 //! the value unless it is tagged (`#jepsen.independent/tuple`, `#jepsen.independent.Tuple` or
-//! `#clojure.lang.MapEntry`) or [`Keys::Plain`] is used. Other tags are dropped. Numbers that would lose
+//! `#clojure.lang.MapEntry`) or [`KeyEncoding::Plain`] is used. Other tags are dropped. Numbers that would lose
 //! precision, such as ratios and exact decimals, are kept as strings.
 
 mod draft;
@@ -29,8 +29,8 @@ pub(crate) use operations::read;
 pub(crate) use parser::Parser;
 pub use writer::write_event;
 
-pub use crate::import::Keys;
-use crate::{Event, Format, Import, ParseError};
+pub use crate::import::KeyEncoding;
+use crate::{Event, Format, ImportOptions, ParseError};
 
 /// Reads a history with tagged keys; see [`parse_with`].
 ///
@@ -38,7 +38,7 @@ use crate::{Event, Format, Import, ParseError};
 /// Fails if the input cannot be read or contains anything other than operations. The message includes the
 /// line number.
 pub fn parse(input: impl Read) -> Result<Vec<Event>, ParseError> {
-    parse_with(input, Keys::Tagged)
+    parse_with(input, KeyEncoding::Tagged)
 }
 
 /// Reads a history, buffering only one operation's text at a time in addition to the parsed events.
@@ -46,8 +46,8 @@ pub fn parse(input: impl Read) -> Result<Vec<Event>, ParseError> {
 /// # Errors
 /// Fails if the input cannot be read or contains anything other than operations. The message includes the
 /// line number.
-pub fn parse_with(input: impl Read, keys: Keys) -> Result<Vec<Event>, ParseError> {
-    Ok(Import { keys, ..Import::default() }
+pub fn parse_with(input: impl Read, keys: KeyEncoding) -> Result<Vec<Event>, ParseError> {
+    Ok(ImportOptions { keys, ..ImportOptions::default() }
         .collect(Format::Edn, BufReader::new(input), Path::new(""))?
         .events)
 }

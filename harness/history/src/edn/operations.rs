@@ -8,12 +8,12 @@ use super::parser::{Parser, closing};
 use crate::import::{Draft, Entries, Entry};
 use crate::source::MAX_FORM_BYTES;
 use crate::window::Window;
-use crate::{Import, ParseError};
+use crate::{ImportOptions, ParseError};
 
 /// Passes on the operations of a text. With a draft, those with Jepsen's names take a faster way.
 pub(crate) fn read(
     input: impl Read,
-    import: &Import,
+    import: &ImportOptions,
     draft: Option<Draft>,
     entries: Entries<'_>,
 ) -> Result<(), ParseError> {
@@ -35,7 +35,7 @@ pub(crate) fn read(
 }
 
 struct Operations<'a> {
-    import: &'a Import,
+    import: &'a ImportOptions,
     draft: Option<Draft>,
     /// The memory for [`Parser::items`].
     items: Vec<Value>,

@@ -6,7 +6,7 @@ use super::number::number;
 use crate::digits::leading_integer;
 use crate::encoding::utf8;
 use crate::read_error::excerpt;
-use crate::{Import, ParseError};
+use crate::{ImportOptions, ParseError};
 
 /// The maximum nesting depth.
 const MAX_DEPTH: u32 = 128;
@@ -60,7 +60,7 @@ pub(crate) struct Parser<'a> {
     /// The items of all open vectors.
     pub(super) items: Vec<Value>,
     /// The import settings, which say which members of an operation are times.
-    pub(super) import: Option<&'a Import>,
+    pub(super) import: Option<&'a ImportOptions>,
     /// The text of the last number that became a float.
     float: &'a str,
 }

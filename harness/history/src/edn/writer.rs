@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use serde_json::Value;
 
-use crate::import::Keys;
+use crate::import::KeyEncoding;
 use crate::{Event, EventType, OpError, Process};
 
 /// Writes one event as an operation map, followed by a newline.
@@ -15,7 +15,7 @@ use crate::{Event, EventType, OpError, Process};
 ///
 /// # Errors
 /// Fails if the writer returns an error.
-pub fn write_event(writer: &mut impl Write, event: &Event, keys: Keys) -> io::Result<()> {
+pub fn write_event(writer: &mut impl Write, event: &Event, keys: KeyEncoding) -> io::Result<()> {
     write!(writer, "{{:index {}, :time {}, :process ", event.index, event.time)?;
     match event.process {
         Process::Client(number) => write!(writer, "{number}")?,
@@ -28,8 +28,8 @@ pub fn write_event(writer: &mut impl Write, event: &Event, keys: Keys) -> io::Re
     writer.write_all(b", :value ")?;
     match (&event.key, keys) {
         (None, _) => write_payload(writer, event)?,
-        (Some(key), Keys::Tagged) => write_pair(writer, b"#jepsen.independent/tuple [", key, event)?,
-        (Some(key), Keys::Plain) => write_pair(writer, b"[", key, event)?,
+        (Some(key), KeyEncoding::Tagged) => write_pair(writer, b"#jepsen.independent/tuple [", key, event)?,
+        (Some(key), KeyEncoding::Plain) => write_pair(writer, b"[", key, event)?,
     }
     if let Some(error) = &event.error {
         writer.write_all(b", :error ")?;

@@ -6,13 +6,13 @@ use std::ops::BitOr;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::settings::{Import, Keys, RESULT};
+use super::settings::{ImportOptions, KeyEncoding, RESULT};
 use super::words::text;
-use crate::{Event, EventType, PackedEvents, Process, Recorded, Setting};
+use crate::{Event, EventType, ImportSetting, LoadedHistory, PackedEvents, Process};
 
 /// Applies the settings of an import to events, and remembers which settings have changed something.
 pub(super) struct Effects<'a> {
-    import: &'a Import,
+    import: &'a ImportOptions,
     /// For each rename: the type of event that its new name stands for, if it does, and whether it was applied.
     renames: Vec<(Option<EventType>, Cell<bool>)>,
     has_split: Cell<bool>,
@@ -21,7 +21,7 @@ pub(super) struct Effects<'a> {
 }
 
 impl<'a> Effects<'a> {
-    pub fn new(import: &'a Import) -> Self {
+    pub fn new(import: &'a ImportOptions) -> Self {
         let rename = |(_, new): &(String, String)| {
             (EventType::deserialize(Value::from(new.as_str())).ok(), Cell::new(false))
         };
@@ -36,7 +36,7 @@ impl<'a> Effects<'a> {
     }
 
     /// The settings that are applied.
-    pub fn import(&self) -> &'a Import {
+    pub fn import(&self) -> &'a ImportOptions {
         self.import
     }
 
@@ -97,7 +97,7 @@ impl<'a> Effects<'a> {
             event.f = self.import.renames[at].1.as_str().into();
             self.renames[at].1.set(true);
         }
-        if self.import.keys == Keys::Plain && is_tuple(event) {
+        if self.import.keys == KeyEncoding::Plain && is_tuple(event) {
             split_key(event);
             self.has_split.set(true);
         }
@@ -142,23 +142,23 @@ impl<'a> Effects<'a> {
     }
 
     /// The settings that have changed nothing.
-    pub fn idle(&self) -> impl Iterator<Item = Setting> {
+    pub fn idle(&self) -> impl Iterator<Item = ImportSetting> {
         let mut idle = Vec::new();
         for ((old, new), (_, is_applied)) in self.import.renames.iter().zip(&self.renames) {
             if !is_applied.get() {
-                idle.push(Setting::Rename(old.clone(), new.clone()));
+                idle.push(ImportSetting::Rename(old.clone(), new.clone()));
             }
         }
-        if self.import.keys == Keys::Plain && !self.has_split.get() {
-            idle.push(Setting::PlainKeys);
+        if self.import.keys == KeyEncoding::Plain && !self.has_split.get() {
+            idle.push(ImportSetting::PlainKeys);
         }
         if self.import.coerce && !self.has_coerced.get() {
-            idle.push(Setting::Coerce);
+            idle.push(ImportSetting::Coerce);
         }
         if !self.has_nil.get()
             && let Some(nil) = &self.import.nil
         {
-            idle.push(Setting::Nil(nil.clone()));
+            idle.push(ImportSetting::Nil(nil.clone()));
         }
         idle.into_iter()
     }
@@ -223,7 +223,7 @@ impl PackedEvents {
     }
 }
 
-impl Recorded {
+impl LoadedHistory {
     /// If no client operation has an invocation, puts one before each completion. They say nothing about real time. Returns
     /// whether it did.
     pub fn invent_invocations(&mut self) -> bool {

@@ -10,12 +10,12 @@ use foldhash::{HashMap, HashSet};
 use serde_json::Value;
 
 use super::fields::{FIELDS, Field};
-use super::settings::{ARGUMENT, Import, RESULT};
+use super::settings::{ARGUMENT, ImportOptions, RESULT};
 use super::unused_data::UnusedData;
 use super::words::{Suggests, folded, is_data, is_failure, kind, text};
 use crate::name::SharedName;
 use crate::read_error::excerpt;
-use crate::{EventType, Name, ParseError, Reading, Setting};
+use crate::{EventType, ImportReport, ImportSetting, Name, ParseError};
 
 /// The most different fields of a file.
 const MAX_COLUMNS: usize = 10_000;
@@ -76,7 +76,7 @@ pub(super) enum Success {
 
 /// All fields of a file.
 pub(super) struct Columns<'a> {
-    import: &'a Import,
+    import: &'a ImportOptions,
     pub all: Vec<Column>,
     by_name: HashMap<String, usize>,
     pub is_first_record: bool,
@@ -90,7 +90,7 @@ pub(super) struct Columns<'a> {
 }
 
 impl<'a> Columns<'a> {
-    pub fn new(import: &'a Import) -> Self {
+    pub fn new(import: &'a ImportOptions) -> Self {
         Self {
             import,
             all: Vec::new(),
@@ -188,7 +188,7 @@ impl<'a> Columns<'a> {
         &self,
         judges_values: bool,
         has_objects: bool,
-        reading: &mut Reading,
+        reading: &mut ImportReport,
     ) -> Result<(), ParseError> {
         // An ignored field that matters would change the verdict. Refuse the history if a field looks like the
         // outcome or the value.
@@ -263,7 +263,7 @@ impl<'a> Columns<'a> {
     }
 
     /// The settings that name no field of the file, or one that is not used as they say.
-    fn idle(&self) -> impl Iterator<Item = Setting> {
+    fn idle(&self) -> impl Iterator<Item = ImportSetting> {
         let named = |name: &str| {
             let plain = folded(name);
             self.all.iter().filter(move |column| folded(&column.name) == plain)
@@ -275,8 +275,8 @@ impl<'a> Columns<'a> {
         let ignored =
             self.import.ignored.iter().filter(|name| !name.ends_with(RESULT) && !name.ends_with(ARGUMENT));
         let ignored = ignored.filter(move |name| named(name).next().is_none());
-        maps.map(|(ours, theirs)| Setting::Map(ours.clone(), theirs.clone()))
-            .chain(ignored.cloned().map(Setting::Ignore))
+        maps.map(|(ours, theirs)| ImportSetting::Map(ours.clone(), theirs.clone()))
+            .chain(ignored.cloned().map(ImportSetting::Ignore))
     }
 }
 

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::Field;
 use super::entry::{Entries, Entry};
-use super::settings::Import;
+use super::settings::ImportOptions;
 use crate::ParseError;
 use crate::edn::Parser;
 use crate::encoding::utf8;
@@ -71,7 +71,11 @@ fn value(cell: String, is_time: bool) -> Value {
     Value::String(cell)
 }
 
-pub(super) fn read(mut input: impl BufRead, import: &Import, entries: Entries<'_>) -> Result<(), ParseError> {
+pub(super) fn read(
+    mut input: impl BufRead,
+    import: &ImportOptions,
+    entries: Entries<'_>,
+) -> Result<(), ParseError> {
     let mut text = Vec::new();
     let mut line = 1;
     read_line(&mut input, &mut text, line)?;

@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 use super::adjust::Effects;
 use super::columns::{Column, Columns};
-use super::settings::Import;
+use super::settings::ImportOptions;
 use super::words::folded;
 use crate::ParseError;
 
@@ -115,7 +115,7 @@ impl Field {
     }
 }
 
-impl Import {
+impl ImportOptions {
     /// The field that the user has mapped to this folded name, and the position of that pair.
     pub(super) fn mapped(&self, plain: &str) -> Option<(Field, usize)> {
         let at = self.fields.iter().position(|(_, theirs)| folded(theirs) == plain)?;

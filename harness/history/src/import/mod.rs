@@ -19,8 +19,9 @@ mod overlaps;
 mod processes;
 mod records;
 mod settings;
-/// The callback of [`Import::stream`]. An error stops the import, and is reported with the current line number.
-pub type Receiver<'a> = dyn FnMut(Streamed<'_>) -> Result<(), Box<dyn std::error::Error + Send + Sync>> + 'a;
+/// The callback of [`ImportOptions::stream`]. An error stops the import, and is reported with the current line number.
+pub type Receiver<'a> =
+    dyn FnMut(StreamItem<'_>) -> Result<(), Box<dyn std::error::Error + Send + Sync>> + 'a;
 
 #[cfg(test)]
 mod tests;
@@ -43,20 +44,20 @@ pub(crate) use jepsen::{has_more_than_registers, is_jepsen};
 pub use nil::replace_by_nil;
 use order::Collector;
 use records::Records;
-pub use settings::{Import, Keys};
+pub use settings::{ImportOptions, KeyEncoding};
 use time::Time;
 
 use crate::encoding::require_utf8;
 use crate::sessions::{self, SessionTxn};
 use crate::source::{CHUNK_BYTES, open, with_head};
 use crate::{
-    Dropped, Event, Format, MicroOps, PackedEvents, ParseError, ReadError, Recorded, detect, edn, jsonl,
-    porcupine,
+    Event, Format, LoadedHistory, MicroOps, PackedEvents, ParseError, ReadError, RecordDropReason, detect,
+    edn, jsonl, porcupine,
 };
 
-/// An item that [`Import::stream`] passes to its receiver.
+/// An item that [`ImportOptions::stream`] passes to its receiver.
 #[derive(Debug)]
-pub enum Streamed<'a> {
+pub enum StreamItem<'a> {
     /// An event from a format that records invocations and completions.
     Event(Event),
     /// An event whose value is a list of micro-operations on integers. The value in the event itself is null.
@@ -65,26 +66,26 @@ pub enum Streamed<'a> {
     Txn(&'a SessionTxn),
 }
 
-impl Import {
+impl ImportOptions {
     /// Reads a history from a file, a Cobra or dbcop directory, or a directory containing one Porcupine
     /// operations file per client.
     ///
     /// # Errors
     /// Fails if the file cannot be read, is not a history, or is too large. The message includes the path
     /// and, where applicable, the line number.
-    pub fn read(&self, path: &Path) -> Result<Recorded, ReadError> {
+    pub fn read(&self, path: &Path) -> Result<LoadedHistory, ReadError> {
         let (format, input) = self.open(path)?;
         self.collect(format, input, path).map_err(|error| error.in_file(path))
     }
 
     /// Reads a file like [`Self::read`], but returns the events in packed form rather than in the
-    /// [`Recorded`]. The memory limit applies to [`PackedEvents::bytes`], so the history can be about four
+    /// [`LoadedHistory`]. The memory limit applies to [`PackedEvents::bytes`], so the history can be about four
     /// times as long.
     ///
     /// # Errors
     /// Fails if the file cannot be read, is not a history, or is too large. The message includes the path
     /// and, where applicable, the line number.
-    pub fn read_packed(&self, path: &Path) -> Result<(PackedEvents, Recorded), ReadError> {
+    pub fn read_packed(&self, path: &Path) -> Result<(PackedEvents, LoadedHistory), ReadError> {
         let (format, mut input) = self.open(path)?;
         self.pack(format, &mut input, path, PackedEvents::bytes).map_err(|error| error.in_file(path))
     }
@@ -94,9 +95,9 @@ impl Import {
         format: Format,
         mut input: impl BufRead,
         path: &Path,
-    ) -> Result<Recorded, ParseError> {
+    ) -> Result<LoadedHistory, ParseError> {
         let (events, recorded) = self.pack(format, &mut input, path, PackedEvents::unpacked_bytes)?;
-        Ok(Recorded { events: events.iter().collect(), ..recorded })
+        Ok(LoadedHistory { events: events.iter().collect(), ..recorded })
     }
 
     /// Reads all events. `bytes` is the estimate of their memory that is limited.
@@ -106,7 +107,7 @@ impl Import {
         input: &mut dyn BufRead,
         path: &Path,
         bytes: fn(&PackedEvents) -> u64,
-    ) -> Result<(PackedEvents, Recorded), ParseError> {
+    ) -> Result<(PackedEvents, LoadedHistory), ParseError> {
         let mut collector = Collector::new(bytes, self.max_bytes);
         let mut recorded = self.scan(format, input, path, false, &mut |event, _, time, line| {
             collector.push(event, time, line)
@@ -119,17 +120,17 @@ impl Import {
     /// # Errors
     /// Fails if the file cannot be read or is not a history, if the receiver rejects an item, or if the
     /// events would need sorting.
-    pub fn stream(&self, path: &Path, receiver: &mut Receiver<'_>) -> Result<Recorded, ReadError> {
+    pub fn stream(&self, path: &Path, receiver: &mut Receiver<'_>) -> Result<LoadedHistory, ReadError> {
         let (format, mut input) = self.open(path)?;
         let mut index = 0;
         let mut last = 0;
-        let mut give = |streamed: Streamed<'_>, line| {
+        let mut give = |streamed: StreamItem<'_>, line| {
             receiver(streamed).map_err(|why| ParseError::Refused { line, why: why.to_string() })
         };
         let recorded = if format.has_only_sessions() {
-            self.stream_sessions(format, input, path, &mut |txn, line| give(Streamed::Txn(txn), line))
+            self.stream_sessions(format, input, path, &mut |txn, line| give(StreamItem::Txn(txn), line))
         } else {
-            let keeps_values = self.keys == Keys::Tagged && !self.coerce && self.nil.is_none();
+            let keeps_values = self.keys == KeyEncoding::Tagged && !self.coerce && self.nil.is_none();
             self.scan(format, &mut input, path, keeps_values, &mut |event, micro_ops, time, line| {
                 let time = time
                     .map_or(Some(index.max(last)), |time| time.nanoseconds_like(event.time))
@@ -139,8 +140,8 @@ impl Import {
                     time.ok_or_else(|| ParseError::form(line, "increasing integer timestamps", "another"))?;
                 let event = Event { index: index - 1, time: last, ..event.take() };
                 match micro_ops {
-                    Some(micro_ops) => give(Streamed::MicroOps(event, micro_ops), line),
-                    None => give(Streamed::Event(event), line),
+                    Some(micro_ops) => give(StreamItem::MicroOps(event, micro_ops), line),
+                    None => give(StreamItem::Event(event), line),
                 }
             })
         };
@@ -155,8 +156,8 @@ impl Import {
         input: impl BufRead,
         path: &Path,
         txns: sessions::Txns<'_>,
-    ) -> Result<Recorded, ParseError> {
-        let mut recorded = Recorded { format, ..Recorded::default() };
+    ) -> Result<LoadedHistory, ParseError> {
+        let mut recorded = LoadedHistory { format, ..LoadedHistory::default() };
         let effects = Effects::new(self);
         let mut count = 0;
         sessions::read(format, input, path, &mut |txn, line| {
@@ -200,9 +201,9 @@ impl Import {
         path: &Path,
         takes_micro_ops: bool,
         events: Events<'_>,
-    ) -> Result<Recorded, ParseError> {
+    ) -> Result<LoadedHistory, ParseError> {
         let effects = Effects::new(self);
-        let mut recorded = Recorded { format, ..Recorded::default() };
+        let mut recorded = LoadedHistory { format, ..LoadedHistory::default() };
         let mut records = Records::new(self, format, &effects);
 
         // The settings of the user are applied to each event before it is passed on.
@@ -225,7 +226,7 @@ impl Import {
             Format::Edn => edn::read(input, self, draft, entries)?,
             Format::Jepsen => {
                 let (count, first) = jepsen::read(input, entries)?;
-                recorded.reading.drop_records(Dropped::NoOperation, count);
+                recorded.reading.drop_records(RecordDropReason::NoOperation, count);
                 if count > 0 {
                     recorded
                         .notices
@@ -253,8 +254,8 @@ impl Import {
 /// # Errors
 /// Fails if the file cannot be read or is in a different format. The message includes the path and, where
 /// applicable, the line number.
-pub fn read(path: &Path, format: Format) -> Result<Recorded, ReadError> {
-    read_with(path, Some(format), Keys::Tagged)
+pub fn read(path: &Path, format: Format) -> Result<LoadedHistory, ReadError> {
+    read_with(path, Some(format), KeyEncoding::Tagged)
 }
 
 /// Reads a history, and detects its format.
@@ -263,14 +264,14 @@ pub fn read(path: &Path, format: Format) -> Result<Recorded, ReadError> {
 ///
 /// # Errors
 /// Fails if the file cannot be read, if its format is unknown, or if its content is malformed.
-pub fn read_auto(path: &Path) -> Result<Recorded, ReadError> {
-    read_with(path, None, Keys::Tagged)
+pub fn read_auto(path: &Path) -> Result<LoadedHistory, ReadError> {
+    read_with(path, None, KeyEncoding::Tagged)
 }
 
 /// Reads a history in the given format, or detects the format. `keys` specifies how keys are encoded in EDN.
 ///
 /// # Errors
 /// Fails if the file cannot be read, is in an unrecognized or unexpected format, or is malformed.
-pub fn read_with(path: &Path, format: Option<Format>, keys: Keys) -> Result<Recorded, ReadError> {
-    Import { format, keys, ..Import::default() }.read(path)
+pub fn read_with(path: &Path, format: Option<Format>, keys: KeyEncoding) -> Result<LoadedHistory, ReadError> {
+    ImportOptions { format, keys, ..ImportOptions::default() }.read(path)
 }

@@ -3,7 +3,7 @@
 use foldhash::HashMap;
 
 use super::time::{BILLION, Time};
-use crate::{Event, EventType, Head, Lines, PackedEvents, PackedHistory, ParseError, Recorded};
+use crate::{Event, EventHeader, EventType, LineMap, LoadedHistory, PackedEvents, PackedHistory, ParseError};
 
 /// The time of the events before the first one that has a time. It is earlier than all others.
 const NO_TIME: Time = Time(i128::MIN);
@@ -13,7 +13,7 @@ const SORTING_BYTES: u64 = 100;
 
 pub(super) struct Collector {
     events: PackedEvents,
-    lines: Lines,
+    lines: LineMap,
     /// The time of the last event. An event without a time inherits its predecessor's.
     last: Time,
     /// The time of each event. It is empty as long as the events have their final times: if the times of the file are rising
@@ -28,7 +28,7 @@ impl Collector {
         let limit = (bytes, max_bytes.unwrap_or(u64::MAX));
         Self {
             events: PackedEvents::default(),
-            lines: Lines::default(),
+            lines: LineMap::default(),
             last: NO_TIME,
             times: Vec::new(),
             limit,
@@ -68,13 +68,13 @@ impl Collector {
     /// The time of each event so far.
     fn times(&mut self) -> &mut Vec<Time> {
         if self.times.is_empty() {
-            let time = |head: Head| if self.last == NO_TIME { NO_TIME } else { head.time.into() };
+            let time = |head: EventHeader| if self.last == NO_TIME { NO_TIME } else { head.time.into() };
             self.times = self.events.heads().map(time).collect();
         }
         &mut self.times
     }
 
-    pub fn finish(mut self, recorded: &mut Recorded) -> PackedEvents {
+    pub fn finish(mut self, recorded: &mut LoadedHistory) -> PackedEvents {
         recorded.numbering.lacks_times = self.last == NO_TIME;
         if self.times.is_empty() && !recorded.has_whole_operations {
             recorded.lines = self.lines;
@@ -151,7 +151,7 @@ fn describe_disorder(times: &[Time], order: &[u64], scale: &Scale) -> String {
 
 /// Sorts the positions of events by their times. At equal times invocations come first, as far as the order of each process
 /// allows, because operations that touch must count as concurrent.
-fn sort(order: &mut [u64], heads: &[Head], times: &[Time]) {
+fn sort(order: &mut [u64], heads: &[EventHeader], times: &[Time]) {
     order.sort_by_key(|at| times[*at as usize]);
     // The number of open operations of each process before the current time.
     let mut open = HashMap::<_, i64>::default();

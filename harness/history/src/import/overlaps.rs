@@ -7,11 +7,11 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 
 use super::time::Time;
-use crate::{EventType, Head, Process, Recorded};
+use crate::{EventHeader, EventType, LoadedHistory, Process};
 
 /// Spreads the operations of each client whose operations overlap over several processes, which keep the client's name. The
 /// history then has no sessions. `events` are the calls and returns of whole operations in turn, and `times` has their times.
-pub(super) fn separate(events: &mut [Head], times: &[Time], recorded: &mut Recorded) {
+pub(super) fn separate(events: &mut [EventHeader], times: &[Time], recorded: &mut LoadedHistory) {
     let time = |at: usize| times.get(at);
     let mut calls = BTreeMap::<u64, Vec<usize>>::new();
     for (at, pair) in events.chunks(2).enumerate() {

@@ -13,13 +13,15 @@ use super::fields::{FIELDS, Field, Fields};
 use super::go::{self, EmptyValues, EventPairs, PUT_IF_VERSION};
 use super::outcome::{Outcome, READS, Silences, WRITES, op_error};
 use super::processes::{Origin, Processes};
-use super::settings::Import;
+use super::settings::ImportOptions;
 use super::words::{is_no_error, is_one_of, kind, text};
 use crate::name::Names;
 use crate::name::SharedName;
 use crate::numbering::Numbers;
 use crate::read_error::excerpt;
-use crate::{Dropped, Event, EventType, Format, Name, Numbering, ParseError, Process, Recorded};
+use crate::{
+    Event, EventNumbering, EventType, Format, LoadedHistory, Name, ParseError, Process, RecordDropReason,
+};
 
 /// The maximum number of names in [`Records::stated_ok`].
 const MAX_STATED: usize = 16;
@@ -76,7 +78,7 @@ impl Times {
 }
 
 impl<'a> Records<'a> {
-    pub fn new(import: &'a Import, format: Format, effects: &'a Effects<'a>) -> Self {
+    pub fn new(import: &'a ImportOptions, format: Format, effects: &'a Effects<'a>) -> Self {
         Self {
             format,
             effects,
@@ -254,7 +256,7 @@ impl<'a> Records<'a> {
     }
 
     /// Adds all that is known about the file, apart from its events.
-    pub fn finish(mut self, recorded: &mut Recorded) -> Result<(), ParseError> {
+    pub fn finish(mut self, recorded: &mut LoadedHistory) -> Result<(), ParseError> {
         for field in Field::ALL.into_iter().filter(|field| self.own_fields.has(*field)) {
             let at = self.columns.find(FIELDS[field as usize].0, 1)?;
             self.columns.all[at].used_as = Some(field);
@@ -265,16 +267,16 @@ impl<'a> Records<'a> {
         if !matches!(self.format, Format::Jsonl | Format::Edn | Format::Csv) {
             reading.used.clear();
         }
-        reading.drop_records(Dropped::Torn, recorded.torn_tail.into());
+        reading.drop_records(RecordDropReason::Torn, recorded.torn_tail.into());
         reading.records = self.numbers.records + reading.dropped.values().sum::<u64>();
-        reading.drop_records(Dropped::Nemesis, self.of_nemesis);
+        reading.drop_records(RecordDropReason::Nemesis, self.of_nemesis);
         reading.lacks_processes = self.processes.are_invented();
         recorded.notices.extend(self.notices());
         recorded.notices.extend(self.false_outcomes.finish()?);
         recorded.initial = self.empty_values.initial();
         recorded.has_whole_operations = self.has_whole_operations;
         recorded.numbering =
-            if self.format.has_only_sessions() { Numbering::default() } else { self.numbers.finish() };
+            if self.format.has_only_sessions() { EventNumbering::default() } else { self.numbers.finish() };
         recorded.numbering.names = self.processes.names();
         Ok(())
     }

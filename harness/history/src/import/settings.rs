@@ -2,7 +2,7 @@
 
 use crate::Format;
 
-/// The end of an entry of [`Import::ignored`] that stands for the results of an operation, as in `delete.result`.
+/// The end of an entry of [`ImportOptions::ignored`] that stands for the results of an operation, as in `delete.result`.
 pub(super) const RESULT: &str = ".result";
 
 /// The same for its arguments. These are still read: the entry only tells the caller not to insist on them.
@@ -10,7 +10,7 @@ pub(super) const ARGUMENT: &str = ".argument";
 
 /// How an EDN history encodes an operation's key.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Keys {
+pub enum KeyEncoding {
     /// Only tagged vectors are key-value pairs: `#jepsen.independent/tuple [key value]`.
     #[default]
     Tagged,
@@ -21,11 +21,11 @@ pub enum Keys {
 
 /// Options for reading a history from a file: its format, its field names and the conversions to apply.
 #[derive(Clone, Debug, Default)]
-pub struct Import {
+pub struct ImportOptions {
     /// The format of the file; `None` to detect it from the content.
     pub format: Option<Format>,
     /// How an EDN history encodes an operation's key.
-    pub keys: Keys,
+    pub keys: KeyEncoding,
     /// Maps entries in `FIELDS` to their names in the file. Several fields can be combined to form the key.
     pub fields: Vec<(String, String)>,
     /// The fields in the file to ignore, regardless of their contents. `F.result` refers to the results of

@@ -6,7 +6,7 @@ use std::path::Path;
 use proptest::prelude::*;
 use proptest::sample::select;
 
-use crate::{Event, Format, Import, Streamed};
+use crate::{Event, Format, ImportOptions, StreamItem};
 
 /// The members of a record as EDN and as JSON. Each list has the usual ones more often.
 const MEMBERS: [&[(&str, &str)]; 8] = [
@@ -86,7 +86,7 @@ fn texts() -> impl Strategy<Value = [String; 2]> {
 }
 
 /// All that is read, as text. The stream ends a piece at `cut`.
-fn read(import: &Import, format: Format, text: &str, cut: usize) -> String {
+fn read(import: &ImportOptions, format: Format, text: &str, cut: usize) -> String {
     let (first, second) = text.as_bytes().split_at(cut.min(text.len()));
     match import.collect(format, BufReader::new(first.chain(second)), Path::new("")) {
         Ok(mut recorded) => {
@@ -103,9 +103,9 @@ proptest! {
     #[test]
     fn drafts_are_read_like_maps(texts in texts(), cut in 0..200_usize) {
         // A word for an outcome rules out drafts.
-        let with_maps = Import { renames: vec![("absent".to_owned(), "ok".to_owned())], ..Import::default() };
+        let with_maps = ImportOptions { renames: vec![("absent".to_owned(), "ok".to_owned())], ..ImportOptions::default() };
         for (format, text) in [Format::Edn, Format::Jsonl].into_iter().zip(texts) {
-            prop_assert_eq!(read(&Import::default(), format, &text, cut), read(&with_maps, format, &text, 0), "{}", text);
+            prop_assert_eq!(read(&ImportOptions::default(), format, &text, cut), read(&with_maps, format, &text, 0), "{}", text);
         }
     }
 }
@@ -115,10 +115,10 @@ fn a_piece_of_a_stream_may_end_anywhere() {
     let edn = "; é\n[#_ x #a{:process 10, :type :invoke, :f :é, :value [\\newline \"\\ud83d\\ude00\" ##Inf -1.5]}\n#_{} {:process 10 :type :ok :f :é}]";
     let json = "[{\"process\":10,\"type\":\"invoke\",\"f\":\"é\",\n\"value\":[\"\\\"}\",true]},\n{\"process\":10,\"type\":\"ok\",\"op\":\"é\"}]";
     for (format, text) in [(Format::Edn, edn), (Format::Jsonl, json)] {
-        let whole = read(&Import::default(), format, text, 0);
+        let whole = read(&ImportOptions::default(), format, text, 0);
         assert!(whole.contains("index: 1"), "{whole}");
         for cut in 1..text.len() {
-            assert_eq!(read(&Import::default(), format, text, cut), whole, "{cut}");
+            assert_eq!(read(&ImportOptions::default(), format, text, cut), whole, "{cut}");
         }
     }
 }
@@ -133,16 +133,16 @@ fn a_stream_with_micro_operations_has_the_events_of_the_file() {
         std::fs::write(&file, text).unwrap();
         let mut events = Vec::new();
         let mut count = 0;
-        let streamed = Import::default().stream(file.path(), &mut |streamed| {
-            count += usize::from(matches!(streamed, Streamed::MicroOps(..)));
+        let streamed = ImportOptions::default().stream(file.path(), &mut |streamed| {
+            count += usize::from(matches!(streamed, StreamItem::MicroOps(..)));
             events.extend(match streamed {
-                Streamed::MicroOps(event, steps) => Some(Event { value: steps.to_value(), ..event }),
-                Streamed::Event(event) => Some(event),
-                Streamed::Txn(_) => None,
+                StreamItem::MicroOps(event, steps) => Some(Event { value: steps.to_value(), ..event }),
+                StreamItem::Event(event) => Some(event),
+                StreamItem::Txn(_) => None,
             });
             Ok(())
         });
-        let read = Import::default().read(file.path()).unwrap();
+        let read = ImportOptions::default().read(file.path()).unwrap();
         assert_eq!((events, count), (read.events, expected));
         assert_eq!(format!("{:?}", streamed.unwrap().reading), format!("{:?}", read.reading));
     }

@@ -10,7 +10,7 @@ use serde_json::{Map, Number, Value};
 
 use crate::digits::leading_integer;
 use crate::name::Names;
-use crate::{Import, Name};
+use crate::{ImportOptions, Name};
 
 /// The maximum nesting depth.
 const MAX_DEPTH: u32 = 128;
@@ -39,7 +39,7 @@ pub(super) struct Reader<'a> {
     /// Whether a number with a fraction or an exponent was read.
     pub(super) has_floats: bool,
     /// The import settings, which say which members are times. A float has too few digits for a time, so times are kept as text.
-    pub(super) import: Option<&'a Import>,
+    pub(super) import: Option<&'a ImportOptions>,
 }
 
 impl<'a> Reader<'a> {

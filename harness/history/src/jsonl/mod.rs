@@ -19,15 +19,15 @@ use crate::import::Draft;
 use crate::parallel::in_order;
 use crate::read_error::excerpt;
 use crate::source::{MAX_FORM_BYTES, open};
-use crate::{Event, Lines, ParseError};
-pub use crate::{ReadError, Recorded};
+use crate::{Event, LineMap, ParseError};
+pub use crate::{LoadedHistory, ReadError};
 
 /// Reads a history from a file, which may be compressed with gzip or zstd.
 ///
 /// # Errors
 /// Fails if the file cannot be read or a line is not an event. The message includes the path and line number.
-/// An incomplete last line is not an error; see [`Recorded::torn_tail`].
-pub fn read(path: &Path) -> Result<Recorded, ReadError> {
+/// An incomplete last line is not an error; see [`LoadedHistory::torn_tail`].
+pub fn read(path: &Path) -> Result<LoadedHistory, ReadError> {
     read_from(open(path)?, path)
 }
 
@@ -35,7 +35,7 @@ pub fn read(path: &Path) -> Result<Recorded, ReadError> {
 ///
 /// # Errors
 /// Fails if the stream cannot be read or is not a history.
-pub fn read_from(reader: impl BufRead, path: &Path) -> Result<Recorded, ReadError> {
+pub fn read_from(reader: impl BufRead, path: &Path) -> Result<LoadedHistory, ReadError> {
     parse(reader).map_err(|error| error.in_file(path))
 }
 
@@ -48,18 +48,18 @@ pub fn stream(
     reader: impl BufRead,
     path: &Path,
     take: &mut dyn FnMut(Vec<Event>),
-) -> Result<Recorded, ReadError> {
+) -> Result<LoadedHistory, ReadError> {
     parse_blocks(reader, take).map_err(|error| error.in_file(path))
 }
 
 /// Reads a history from a stream.
-pub(crate) fn parse(reader: impl BufRead) -> Result<Recorded, ParseError> {
+pub(crate) fn parse(reader: impl BufRead) -> Result<LoadedHistory, ParseError> {
     let mut events = Vec::new();
     let recorded = parse_blocks(reader, &mut |mut block| events.append(&mut block))?;
-    Ok(Recorded { events, ..recorded })
+    Ok(LoadedHistory { events, ..recorded })
 }
 
-fn parse_blocks(reader: impl BufRead, take: &mut dyn FnMut(Vec<Event>)) -> Result<Recorded, ParseError> {
+fn parse_blocks(reader: impl BufRead, take: &mut dyn FnMut(Vec<Event>)) -> Result<LoadedHistory, ParseError> {
     let mut blocks = Blocks::new(reader);
     let mut joined = Joined::default();
     let mut draft = Draft::default();
@@ -91,7 +91,7 @@ fn parse_blocks(reader: impl BufRead, take: &mut dyn FnMut(Vec<Event>)) -> Resul
 struct Block {
     events: Vec<Event>,
     /// The lines of the events, starting at 0.
-    event_lines: Lines,
+    event_lines: LineMap,
     /// The number of lines before the one with an error.
     lines: u64,
     /// The error in the next line, and its text.
@@ -127,7 +127,7 @@ fn read_block(text: &[u8], draft: &mut Draft) -> Block {
 /// The history that is read so far.
 #[derive(Default)]
 struct Joined {
-    recorded: Recorded,
+    recorded: LoadedHistory,
     events: u64,
     lines: u64,
 }

@@ -11,7 +11,7 @@ use crate::import::{Draft, Entries, Entry, Field, FieldSet};
 use crate::read_error::excerpt;
 use crate::source::MAX_FORM_BYTES;
 use crate::window::Window;
-use crate::{Import, ParseError};
+use crate::{ImportOptions, ParseError};
 
 /// The members under which one object may have the whole history.
 const WRAPPERS: [&str; 4] = ["history", "events", "operations", "ops"];
@@ -20,7 +20,7 @@ const WRAPPERS: [&str; 4] = ["history", "events", "operations", "ops"];
 /// faster way.
 pub(crate) fn read(
     input: impl Read,
-    import: &Import,
+    import: &ImportOptions,
     draft: Option<Draft>,
     entries: Entries<'_>,
 ) -> Result<bool, ParseError> {
@@ -41,7 +41,7 @@ pub(crate) fn read(
 }
 
 struct Objects<'a> {
-    import: &'a Import,
+    import: &'a ImportOptions,
     draft: Option<Draft>,
     /// The memory for [`Reader::items`].
     items: Vec<Value>,
@@ -145,7 +145,7 @@ fn first_object(text: &[u8]) -> Option<&[u8]> {
     None
 }
 
-fn record(text: &[u8], import: &Import, line: u64) -> Result<Map<String, Value>, ParseError> {
+fn record(text: &[u8], import: &ImportOptions, line: u64) -> Result<Map<String, Value>, ParseError> {
     let mut reader = Reader::new(text);
     reader.import = Some(import);
     match reader.value().map_err(|refusal| super::refused(line, &refusal, text))? {

@@ -3,7 +3,7 @@ use serde_json::Value;
 
 use super::*;
 
-fn reading(text: &str) -> Result<Recorded, ReadError> {
+fn reading(text: &str) -> Result<LoadedHistory, ReadError> {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("history.jsonl");
     std::fs::write(&path, text).unwrap();

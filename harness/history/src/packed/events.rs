@@ -26,7 +26,7 @@ const FIRST_NAMES: usize = 12;
 
 /// An event's index, time, process and type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Head {
+pub struct EventHeader {
     /// The position of the event in its history.
     pub index: u64,
     /// The time of the event, in nanoseconds.
@@ -37,7 +37,7 @@ pub struct Head {
     pub kind: EventType,
 }
 
-impl From<&Event> for Head {
+impl From<&Event> for EventHeader {
     fn from(event: &Event) -> Self {
         Self { index: event.index, time: event.time, process: event.process, kind: event.kind }
     }
@@ -82,7 +82,7 @@ pub struct PackedEvents {
 /// An event of which only the beginning is read.
 #[derive(Clone, Copy)]
 pub(super) struct Begun<'a> {
-    pub head: Head,
+    pub head: EventHeader,
     /// The number of the operation's name.
     pub f: usize,
     flags: u8,
@@ -192,12 +192,12 @@ impl PackedEvents {
             2 => Process::Service(number),
             _ => Process::Nemesis,
         };
-        let head = Head { index: at as u64, time, process, kind: KINDS[usize::from(flags & 3)] };
+        let head = EventHeader { index: at as u64, time, process, kind: KINDS[usize::from(flags & 3)] };
         Begun { head, f, flags, rest }
     }
 
     /// Iterates over the event headers in order. This is much faster than unpacking the events.
-    pub fn heads(&self) -> impl Iterator<Item = Head> {
+    pub fn heads(&self) -> impl Iterator<Item = EventHeader> {
         (0..self.len).map(|at| self.begin(at).head)
     }
 
@@ -205,7 +205,7 @@ impl PackedEvents {
     pub fn iter(&self) -> impl Iterator<Item = Event> {
         (0..self.len).map(|at| {
             let begun = self.begin(at);
-            let Head { index, time, process, kind } = begun.head;
+            let EventHeader { index, time, process, kind } = begun.head;
             let mut event = Event::new(index, time, process, kind, self.names[begun.f].clone(), Value::Null);
             self.read(begun, &mut event);
             event
@@ -216,7 +216,7 @@ impl PackedEvents {
     #[inline(always)]
     fn read(&self, begun: Begun<'_>, into: &mut Event) {
         let Event { index, time, process, kind, f, key, value, error, node, intended } = into;
-        Head { index: *index, time: *time, process: *process, kind: *kind } = begun.head;
+        EventHeader { index: *index, time: *time, process: *process, kind: *kind } = begun.head;
         f.assign(&self.names[begun.f]);
         if !begun.has_node() {
             *node = None;

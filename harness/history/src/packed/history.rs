@@ -4,7 +4,7 @@ use std::sync::OnceLock;
 
 use serde_json::Value;
 
-use super::events::{Begun, Head, PackedEvents, Rest};
+use super::events::{Begun, EventHeader, PackedEvents, Rest};
 use crate::name::SharedName;
 use crate::operation::{Open, begin, outcome};
 use crate::verdict::History;
@@ -62,7 +62,7 @@ impl PackedHistory {
         let name = |f: usize| events.names()[f].clone();
         let mut differences = Differences { in_keys: false, in_values: vec![false; events.names().len()] };
         for at in 0..events.len() {
-            let event @ Begun { head: Head { index, time, process, kind }, f, .. } = events.begin(at);
+            let event @ Begun { head: EventHeader { index, time, process, kind }, f, .. } = events.begin(at);
             if time < previous {
                 return Err(PairError::TimeBackwards { index, time, previous });
             }

@@ -12,6 +12,6 @@ mod operations;
 mod tests;
 mod value;
 
-pub use events::{Head, PackedEvents};
+pub use events::{EventHeader, PackedEvents};
 pub use history::PackedHistory;
 pub use operations::Operations;

@@ -27,19 +27,19 @@ pub(crate) use etcd::is_log;
 use crate::edn::{self, after_blanks};
 use crate::import::{Draft, Entries};
 use crate::source::{CHUNK_BYTES, with_head};
-use crate::{Event, Format, Import, ParseError};
+use crate::{Event, Format, ImportOptions, ParseError};
 
 /// Reads a history, detecting which of Porcupine's two log formats it uses.
 ///
 /// # Errors
 /// Fails if the input cannot be read or a line matches neither format. The message includes the line number.
 pub fn parse(input: impl BufRead) -> Result<Vec<Event>, ParseError> {
-    Ok(Import::default().collect(Format::Porcupine, input, Path::new(""))?.events)
+    Ok(ImportOptions::default().collect(Format::Porcupine, input, Path::new(""))?.events)
 }
 
 pub(crate) fn read(
     input: impl BufRead,
-    import: &Import,
+    import: &ImportOptions,
     draft: Option<Draft>,
     entries: Entries<'_>,
 ) -> Result<(), ParseError> {

@@ -10,7 +10,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::verdict::details::Details;
-use crate::verdict::{Budget, Checker, Judgement, OperationSource, Verdict, View};
+use crate::verdict::{Budget, Checker, HistoryView, Judgement, OperationSource, Verdict};
 use crate::{FaultWindow, Operation, Outcome, nanos};
 
 /// Measures the fraction of operations that succeeded, and the gaps during which clients were waiting but
@@ -30,7 +30,7 @@ impl Default for Availability {
 
 /// An interval during which at least one client was waiting and none received a response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Gap {
+pub struct AvailabilityGap {
     /// When a client started waiting, or the time of the last response before the gap, in nanoseconds since
     /// the start of the load phase.
     pub start_ns: u64,
@@ -40,7 +40,7 @@ pub struct Gap {
     pub during_faults: Vec<u64>,
 }
 
-impl Gap {
+impl AvailabilityGap {
     /// Returns the length of the gap in nanoseconds.
     pub fn length_ns(&self) -> u64 {
         self.end_ns.saturating_sub(self.start_ns)
@@ -52,7 +52,7 @@ impl Checker for Availability {
         Self::NAME
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         self.judge_source(seen)
     }
 
@@ -69,10 +69,10 @@ impl Availability {
         let mut total = 0;
         let mut answered = 0;
         let mut ok = 0;
-        let mut gaps = Gaps::new(self.min_gap);
+        let mut gaps = AvailabilityGapFinder::new(self.min_gap);
         source.each_of_clients(&mut |operation| {
             total += 1;
-            answered += usize::from(operation.is_answered());
+            answered += usize::from(operation.received_response());
             ok += usize::from(operation.outcome == Outcome::Ok);
             gaps.add(operation);
         });
@@ -84,7 +84,7 @@ impl Availability {
 
         let gaps = gaps.finish(&source.faults());
         let min_gap_ns = nanos(self.min_gap);
-        let length = Gap::length_ns;
+        let length = AvailabilityGap::length_ns;
         let calm = gaps.iter().filter(|gap| gap.during_faults.is_empty());
         judgement.detail("ok_fraction", fraction(ok, total));
         judgement.detail("answered_fraction", fraction(answered, total));
@@ -101,7 +101,7 @@ fn fraction(part: usize, whole: usize) -> Option<f64> {
     (whole > 0).then(|| part as f64 / whole as f64)
 }
 
-fn overlaps(fault: &FaultWindow, gap: &Gap) -> bool {
+fn overlaps(fault: &FaultWindow, gap: &AvailabilityGap) -> bool {
     fault.start_ns < gap.end_ns && fault.end_ns.is_none_or(|end| end > gap.start_ns)
 }
 
@@ -115,7 +115,7 @@ enum Ending {
 /// Finds intervals of at least a minimum length during which clients were waiting and none received a
 /// response.
 #[derive(Debug)]
-pub struct Gaps {
+pub struct AvailabilityGapFinder {
     min_gap_ns: u64,
     /// The completions of the operations that are open at the last invocation, the earliest first.
     endings: BinaryHeap<Reverse<(u64, Ending)>>,
@@ -124,10 +124,10 @@ pub struct Gaps {
     /// The start of the current period without a response.
     since_ns: Option<u64>,
     now_ns: u64,
-    gaps: Vec<Gap>,
+    gaps: Vec<AvailabilityGap>,
 }
 
-impl Gaps {
+impl AvailabilityGapFinder {
     /// Creates an empty collector that ignores gaps shorter than `min_gap`.
     pub fn new(min_gap: Duration) -> Self {
         let min_gap_ns = nanos(min_gap).max(1);
@@ -152,13 +152,13 @@ impl Gaps {
             let at_ns = completed_ns.max(operation.invoked_ns.saturating_add(1));
             self.endings.push(Reverse((
                 at_ns,
-                if operation.is_answered() { Ending::Answered } else { Ending::GaveUp },
+                if operation.received_response() { Ending::Answered } else { Ending::GaveUp },
             )));
         }
     }
 
     /// Returns the gaps in chronological order, each with the faults that were active.
-    pub fn finish(mut self, faults: &[FaultWindow]) -> Vec<Gap> {
+    pub fn finish(mut self, faults: &[FaultWindow]) -> Vec<AvailabilityGap> {
         self.end_until(u64::MAX);
         self.close_span();
         for gap in &mut self.gaps {
@@ -186,7 +186,7 @@ impl Gaps {
         let end_ns = self.now_ns;
         if let Some(start_ns) = self.since_ns.filter(|start| end_ns.saturating_sub(*start) >= self.min_gap_ns)
         {
-            self.gaps.push(Gap { start_ns, end_ns, during_faults: Vec::new() });
+            self.gaps.push(AvailabilityGap { start_ns, end_ns, during_faults: Vec::new() });
         }
     }
 }
@@ -199,7 +199,7 @@ pub struct Unavailability {
     /// The length of the longest gap; 0 if there is none.
     pub longest_gap_ns: u64,
     /// All gaps, in chronological order.
-    pub gaps: Vec<Gap>,
+    pub gaps: Vec<AvailabilityGap>,
 }
 
 impl Details for Unavailability {}

@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 use crate::Value;
 use crate::verdict::details::Details;
 use crate::verdict::{
-    History, JudgedClaim, Judgement, Measured, Metric, OnlineChecker, OperationSource, Scope, Verdict, View,
+    CheckerScope, History, HistoryView, JudgedClaim, Judgement, Metric, MetricInputs, OnlineChecker,
+    OperationSource, Verdict,
 };
 
 /// A file in the run directory, intended for the user or for a report section.
@@ -40,7 +41,7 @@ impl Default for Budget {
 /// The inputs that a checker uses in addition to a history's operations. `ordalia check` rejects flags for
 /// any other inputs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Inputs {
+pub struct CheckerInputs {
     /// The value that the checker assumes for objects before their first update; `None` if it needs none.
     pub initial: Option<Value>,
     /// Whether a [`Budget`] limits the checker.
@@ -55,17 +56,17 @@ pub trait Checker: Send + Sync {
     fn name(&self) -> &str;
 
     /// Returns which operations the checker sees. By default, it sees client operations but not node events.
-    fn scope(&self) -> Scope {
-        Scope::Clients
+    fn scope(&self) -> CheckerScope {
+        CheckerScope::Clients
     }
 
     /// Returns the inputs that the checker uses in addition to the operations.
-    fn inputs(&self) -> Inputs {
-        Inputs::default()
+    fn inputs(&self) -> CheckerInputs {
+        CheckerInputs::default()
     }
 
     /// Judges the operations in the checker's scope, within the budget.
-    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement;
+    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement;
 
     /// Checks a history within the budget.
     fn check(&self, history: &History, budget: &Budget) -> Judgement {
@@ -124,7 +125,7 @@ pub trait Checker: Send + Sync {
     ///
     /// A long run has no metrics if all its checkers are [online](Self::online) or work [in
     /// passes](Self::judge_in_passes), because its history is never loaded into memory.
-    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
+    fn metrics(&self, run: &MetricInputs<'_>) -> Vec<Metric> {
         let _ = run;
         Vec::new()
     }

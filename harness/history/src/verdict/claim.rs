@@ -6,7 +6,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::verdict::{Budget, Checker, Judgement, Verdict, View};
+use crate::verdict::{Budget, Checker, HistoryView, Judgement, Verdict};
 
 /// A property that a user can choose to check a workload's history against.
 pub struct ClaimInfo {
@@ -166,7 +166,7 @@ impl Checker for UnfitClaim {
         "claim"
     }
 
-    fn judge(&self, _: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, _: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut judgement = Judgement::new(Verdict::Unknown);
         judgement.unknown("unsupported", format!("the workload has no claim {:?}", self.0));
         judgement

@@ -6,16 +6,16 @@ use crate::{Event, EventType, Operation, Outcome, Process, Value};
 
 /// The result of shrinking a failure.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Shrunk {
+pub struct ShrunkHistory {
     /// Operations that prove that the whole history is invalid.
-    pub proof: Core,
+    pub proof: FailingSubhistory,
     /// A much smaller subhistory that illustrates the failure, if the proof is long.
-    pub illustration: Option<Core>,
+    pub illustration: Option<FailingSubhistory>,
 }
 
-impl Shrunk {
+impl ShrunkHistory {
     /// Returns the subhistory to display: the smaller of the proof and the illustration.
-    pub fn shown(&self) -> &Core {
+    pub fn shown(&self) -> &FailingSubhistory {
         self.illustration.as_ref().unwrap_or(&self.proof)
     }
 }
@@ -23,7 +23,7 @@ impl Shrunk {
 /// A set of operations on one key that has no legal order. Operations are identified by their position in
 /// [`History::operations`](crate::verdict::History::operations).
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Core {
+pub struct FailingSubhistory {
     /// The key; `None` if the test has a single object.
     pub key: Option<Value>,
     /// The operations, in order of invocation.
@@ -37,7 +37,7 @@ pub struct Core {
     pub sound: bool,
 }
 
-impl Core {
+impl FailingSubhistory {
     /// Returns the subhistory as events that any checker can read. Indices start at 0, and times and
     /// processes are preserved. The first event is a nemesis event that describes the subhistory and lists
     /// the original index of each subsequent event.

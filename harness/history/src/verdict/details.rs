@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::{Name, Numbering, Operation, Process, Value};
+use crate::{EventNumbering, Name, Operation, Process, Value};
 
 /// A struct whose fields are details of a judgement. [`Judgement::set`](super::Judgement::set) writes them, and
 /// [`Judgement::get`](super::Judgement::get) reads them. Each field becomes a member of the judgement in `verdict.json`.
@@ -44,17 +44,17 @@ impl Details for CheckTime {}
 
 /// Where a property is violated; see [`Findings::broken_at`](super::Findings::broken_at).
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Locations {
+pub struct ViolationLocations {
     /// Distinct JSON objects in the checker's own format.
     pub locations: Vec<Value>,
 }
 
-impl Details for Locations {}
+impl Details for ViolationLocations {}
 
 /// The verdicts for all levels in a hierarchy, from a checker that decides them together. Each list contains
 /// level names.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Levels {
+pub struct LevelVerdicts {
     /// The levels that hold.
     pub holds: Vec<String>,
     /// The levels that are violated.
@@ -67,7 +67,7 @@ pub struct Levels {
     pub weakest: Vec<String>,
 }
 
-impl Details for Levels {}
+impl Details for LevelVerdicts {}
 
 /// The model against which a history was checked.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -83,12 +83,12 @@ impl Details for CheckedModel {}
 
 /// The models that support a history's operations. Present only if the selected model does not.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct OtherModels {
+pub struct CompatibleModels {
     /// The names of the models. The list may be empty.
     pub other_models: Vec<String>,
 }
 
-impl Details for OtherModels {}
+impl Details for CompatibleModels {}
 
 /// The size of a history as its model sees it.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
@@ -153,20 +153,20 @@ impl Details for FirstFailure {}
 
 /// The operations around a [`FirstFailure`]. Present only if a search found the failure.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct FailureSurroundings {
+pub struct FirstFailureContext {
     /// The operation that cannot be linearized, as formatted by the model.
     pub shown: String,
     /// The number of completed operations on the key.
     pub key_operations: u64,
     /// The operation that produced the first of the possible states; `None` for the initial state.
-    pub since: Option<Mention>,
+    pub since: Option<CitedOperation>,
     /// The latest few operations that are concurrent with the failed one.
-    pub concurrent: Vec<Mention>,
+    pub concurrent: Vec<CitedOperation>,
     /// The total number of concurrent operations.
     pub concurrent_count: u64,
 }
 
-impl Details for FailureSurroundings {}
+impl Details for FirstFailureContext {}
 
 /// Identifies an operation in a history.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -196,7 +196,7 @@ impl OperationRef {
         }
     }
 
-    pub(super) fn renumber(&mut self, numbering: &Numbering) {
+    pub(super) fn renumber(&mut self, numbering: &EventNumbering) {
         self.process_name = numbering.name(self.process).map(str::to_owned);
         self.invoke_index = numbering.number(self.invoke_index);
         self.complete_index = self.complete_index.map(|index| numbering.number(index));
@@ -205,7 +205,7 @@ impl OperationRef {
 
 /// An operation that an explanation mentions.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Mention {
+pub struct CitedOperation {
     /// The operation as formatted by the model, such as `write 5`.
     pub shown: String,
     /// Where the operation is in the history.

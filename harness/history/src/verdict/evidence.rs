@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::jsonl;
 use crate::verdict::{
-    Budget, EvidenceFile, Examination, History, Judgement, LinearizabilityChecker, Verdict,
+    Budget, EvidenceFile, History, Judgement, LinearizabilityAnalysis, LinearizabilityChecker, Verdict,
 };
 
 /// The name of the file that stores the [`Visualization`](crate::verdict::Visualization) needed to render a
@@ -37,7 +37,7 @@ pub fn examine_with_evidence(
 pub fn evidence(
     linearizability_checker: &dyn LinearizabilityChecker,
     history: &History,
-    found: &Examination,
+    found: &LinearizabilityAnalysis,
     budget: &Budget,
 ) -> Vec<EvidenceFile> {
     let (visualization, minimal) = match found.judgement.valid {
@@ -54,7 +54,7 @@ pub fn evidence(
 fn show(
     linearizability_checker: &dyn LinearizabilityChecker,
     history: &History,
-    found: &Examination,
+    found: &LinearizabilityAnalysis,
     budget: &Budget,
 ) -> (Option<Vec<u8>>, Option<Vec<u8>>) {
     let mut visualization = linearizability_checker.visualize(history, found);

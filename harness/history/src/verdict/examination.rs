@@ -8,25 +8,24 @@ use crate::verdict::{Finding, History, Judgement, Verdict, message, wording};
 
 /// A judgement with the detailed result for each key.
 #[derive(Clone, Debug)]
-pub struct Examination {
+pub struct LinearizabilityAnalysis {
     /// The judgement on the whole history.
     pub judgement: Judgement,
     /// The per-key results, ordered by each key's first operation.
-    pub keys: Vec<KeyExamination>,
+    pub keys: Vec<KeyAnalysis>,
 }
 
-impl Examination {
+impl LinearizabilityAnalysis {
     /// Returns the key with the earliest failure.
-    pub fn first_failure(&self, history: &History) -> Option<&KeyExamination> {
-        let failed =
-            |key: &&KeyExamination| key.stuck.and_then(|at| history.operations.get(at)?.complete_index);
+    pub fn first_failure(&self, history: &History) -> Option<&KeyAnalysis> {
+        let failed = |key: &&KeyAnalysis| key.stuck.and_then(|at| history.operations.get(at)?.complete_index);
         self.keys.iter().filter(|key| key.stuck.is_some()).min_by_key(failed)
     }
 }
 
 /// The result for one key. Operations are identified by their position in [`History::operations`].
 #[derive(Clone, Debug)]
-pub struct KeyExamination {
+pub struct KeyAnalysis {
     /// The key; `None` if the test has a single object.
     pub key: Option<Value>,
     /// Whether the key's history is linearizable.
@@ -82,7 +81,7 @@ impl Failure {
 /// A recorded operation that a model does not support.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("event {event}: the {model} model expected {expected}, found {found}")]
-pub struct Unsupported {
+pub struct UnsupportedOperation {
     /// The index of the unsupported operation's event in the history.
     pub event: u64,
     /// The model's name.
@@ -93,7 +92,7 @@ pub struct Unsupported {
     pub found: String,
 }
 
-impl Unsupported {
+impl UnsupportedOperation {
     /// Returns a finding that explains why this model cannot check the history.
     pub fn finding(&self) -> Finding {
         let Self { event, model, expected, found } = self;

@@ -24,14 +24,14 @@ impl History {
     }
 
     /// Returns the part of the history that is visible to a checker with the given scope.
-    pub fn view(&self, scope: Scope) -> View<'_> {
-        let is_whole = scope == Scope::Everyone || self.operations.iter().all(Operation::is_client);
+    pub fn view(&self, scope: CheckerScope) -> HistoryView<'_> {
+        let is_whole = scope == CheckerScope::Everyone || self.operations.iter().all(Operation::is_client);
         let operations = if is_whole {
             Cow::Borrowed(self.operations.as_slice())
         } else {
             Cow::Owned(self.operations.iter().filter(|operation| operation.is_client()).cloned().collect())
         };
-        View { events: &self.events, operations }
+        HistoryView { events: &self.events, operations }
     }
 }
 
@@ -42,7 +42,7 @@ pub fn clients(operations: &[Operation]) -> impl Iterator<Item = (usize, &Operat
 
 /// Determines which operations a checker sees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Scope {
+pub enum CheckerScope {
     /// Client operations: requests to the system under test, and its responses.
     Clients,
     /// Operations from clients, nodes and external services.
@@ -51,7 +51,7 @@ pub enum Scope {
 
 /// The part of a history that a checker sees.
 #[derive(Clone, Debug)]
-pub struct View<'a> {
+pub struct HistoryView<'a> {
     /// All events in chronological order, including faults.
     pub events: &'a [Event],
     /// The operations in the checker's scope, in invocation order.

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use crate::Numbering;
-use crate::verdict::details::{Details, FailureSurroundings, FirstFailure};
+use crate::EventNumbering;
+use crate::verdict::details::{Details, FirstFailure, FirstFailureContext};
 use crate::verdict::finding::shallow;
 use crate::verdict::{Finding, Message, Verdict};
 
@@ -150,7 +150,7 @@ impl Judgement {
 
     /// Renumbers events and renames processes to match the imported file. Checkers identify events only by
     /// their position after sorting.
-    pub fn renumber(&mut self, numbering: &Numbering) {
+    pub fn renumber(&mut self, numbering: &EventNumbering) {
         for finding in &mut self.findings {
             finding.renumber(numbering);
         }
@@ -165,7 +165,7 @@ impl Judgement {
             }
             self.set(&failure);
         }
-        if let Some(mut surroundings) = self.get::<FailureSurroundings>() {
+        if let Some(mut surroundings) = self.get::<FirstFailureContext>() {
             for mention in surroundings.since.iter_mut().chain(&mut surroundings.concurrent) {
                 mention.at.renumber(numbering);
             }

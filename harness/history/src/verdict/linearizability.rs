@@ -3,15 +3,21 @@
 use std::sync::Arc;
 
 use crate::Operations;
-use crate::verdict::certificate::{Certificate, Proved, Refusal};
+use crate::verdict::certificate::{Certificate, VerificationError, VerifiedVerdict};
 use crate::verdict::{
-    Budget, Checker, Examination, History, KeyExamination, Progress, Shrunk, Unsupported, Visualization,
+    Budget, Checker, History, KeyAnalysis, LinearizabilityAnalysis, Progress, ShrunkHistory,
+    UnsupportedOperation, Visualization,
 };
 
 /// A checker that also produces detailed results, shrunk failing histories and certificates.
 pub trait LinearizabilityChecker: Checker {
     /// Checks a history, and returns the detailed result.
-    fn examine(&self, history: &History, budget: &Budget, progress: &Arc<Progress>) -> Examination {
+    fn examine(
+        &self,
+        history: &History,
+        budget: &Budget,
+        progress: &Arc<Progress>,
+    ) -> LinearizabilityAnalysis {
         self.examine_operations((&history.operations).into(), budget, progress)
     }
 
@@ -21,11 +27,11 @@ pub trait LinearizabilityChecker: Checker {
         operations: Operations<'_>,
         budget: &Budget,
         progress: &Arc<Progress>,
-    ) -> Examination;
+    ) -> LinearizabilityAnalysis;
 
     /// Shrinks one key's failure to the relevant operations. Returns `None` if the key did not fail or this
     /// checker does not support shrinking.
-    fn shrink(&self, history: &History, found: &KeyExamination, budget: &Budget) -> Option<Shrunk> {
+    fn shrink(&self, history: &History, found: &KeyAnalysis, budget: &Budget) -> Option<ShrunkHistory> {
         let _ = (history, found, budget);
         None
     }
@@ -35,23 +41,27 @@ pub trait LinearizabilityChecker: Checker {
     ///
     /// # Errors
     /// Fails with an explanation if the certificate is not a valid proof.
-    fn verify(&self, history: &History, certificate: &Certificate) -> Result<Proved, Refusal> {
+    fn verify(
+        &self,
+        history: &History,
+        certificate: &Certificate,
+    ) -> Result<VerifiedVerdict, VerificationError> {
         let _ = (history, certificate);
-        Err(Refusal::Uncertified(self.name().to_owned()))
+        Err(VerificationError::Uncertified(self.name().to_owned()))
     }
 
     /// Checks whether the model supports the history.
     ///
     /// # Errors
     /// Fails at the first operation that the model does not support.
-    fn fits(&self, operations: Operations<'_>) -> Result<(), Unsupported> {
+    fn fits(&self, operations: Operations<'_>) -> Result<(), UnsupportedOperation> {
         let _ = operations;
         Ok(())
     }
 
     /// Returns the result with the model's labels, for rendering a diagram. Without a model, there are no
     /// labels.
-    fn visualize(&self, history: &History, examination: &Examination) -> Visualization {
+    fn visualize(&self, history: &History, examination: &LinearizabilityAnalysis) -> Visualization {
         let _ = history;
         Visualization::without_words(examination)
     }

@@ -8,7 +8,7 @@ use crate::verdict::{History, Unit};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
-pub enum Better {
+pub enum MetricDirection {
     /// Higher values are better.
     Higher,
     /// Lower values are better.
@@ -28,7 +28,7 @@ pub struct Metric {
     /// The unit of the metric's values.
     pub unit: Unit,
     /// Whether higher or lower values of the metric are better.
-    pub better: Better,
+    pub better: MetricDirection,
     /// The value, in the metric's unit. Non-finite metrics, such as the mean of an empty sample, are omitted
     /// from the verdict.
     pub value: f64,
@@ -37,12 +37,12 @@ pub struct Metric {
 impl Metric {
     /// Creates a metric for which lower values are better.
     pub fn cost(name: &str, title: &str, unit: Unit, value: f64) -> Self {
-        Self { name: name.to_owned(), title: title.to_owned(), unit, better: Better::Lower, value }
+        Self { name: name.to_owned(), title: title.to_owned(), unit, better: MetricDirection::Lower, value }
     }
 
     /// Creates a metric for which higher values are better.
     pub fn quality(name: &str, title: &str, unit: Unit, value: f64) -> Self {
-        Self { better: Better::Higher, ..Self::cost(name, title, unit, value) }
+        Self { better: MetricDirection::Higher, ..Self::cost(name, title, unit, value) }
     }
 }
 
@@ -60,7 +60,7 @@ pub struct MessageCounts {
 
 /// The run data passed to [`Checker::metrics`](crate::verdict::Checker::metrics).
 #[derive(Clone, Copy, Debug)]
-pub struct Measured<'a> {
+pub struct MetricInputs<'a> {
     /// The history of the run.
     pub history: &'a History,
     /// The number of nodes in the run.
@@ -72,7 +72,7 @@ pub struct Measured<'a> {
     pub messages: Option<MessageCounts>,
 }
 
-impl Measured<'_> {
+impl MetricInputs<'_> {
     /// Returns the operations named `f` that were invoked during the load phase.
     pub fn load<'a>(&'a self, f: &'a str) -> impl Iterator<Item = &'a crate::Operation> {
         self.history

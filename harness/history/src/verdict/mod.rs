@@ -34,15 +34,15 @@ mod unit;
 mod visualization;
 pub mod wording;
 
-pub use availability::{Availability, Gap, Gaps, Unavailability};
+pub use availability::{Availability, AvailabilityGap, AvailabilityGapFinder, Unavailability};
 pub use certificate::Certificate;
-pub use checker::{Budget, Checker, CheckerInfo, EvidenceFile, Inputs, TestVerdict};
+pub use checker::{Budget, Checker, CheckerInfo, CheckerInputs, EvidenceFile, TestVerdict};
 pub use claim::{ClaimInfo, Criteria, JudgedClaim, WeakerClaims};
 pub use evidence::{LINEARIZATION, MINIMAL, evidence, examine_with_evidence};
-pub use examination::{Examination, Failure, KeyExamination, Unsupported};
+pub use examination::{Failure, KeyAnalysis, LinearizabilityAnalysis, UnsupportedOperation};
 pub use final_reads::{Divergence, FinalReadResults, NodeReads};
-pub use finding::{Facts, Finding, Findings, Interval, Message, MessageWriter, Part};
-pub use history::{History, Scope, View, clients};
+pub use finding::{Finding, FindingEvidence, Findings, Interval, Message, MessagePart, MessageWriter};
+pub use history::{CheckerScope, History, HistoryView, clients};
 pub use judgement::Judgement;
 pub use kind::{
     READ_ONLY_TXN, WRITING_TXN, is_read_step, objects_read, objects_shown, only_reads, operation_kind,
@@ -50,15 +50,15 @@ pub use kind::{
 };
 pub use lattice::Verdict;
 pub use linearizability::LinearizabilityChecker;
-pub use metric::{Better, Measured, MessageCounts, Metric};
-pub use online::{OnlineChecker, OnlineStatus, Reread};
-pub use probed::{Attempts, Probed, ProbedNode};
+pub use metric::{MessageCounts, Metric, MetricDirection, MetricInputs};
+pub use online::{HistoryReloader, OnlineChecker, OnlineStatus};
+pub use probed::{ProbeAttempts, ProbeResults, ProbedNode};
 pub use progress::Progress;
 pub use quantile::quantile;
-pub use recovery::{Answers, FaultRecovery, Recoveries, Recovery, recoveries};
+pub use recovery::{FaultRecovery, FirstResponses, Recoveries, Recovery, recoveries};
 pub use source::OperationSource;
 pub use unit::Unit;
 pub use visualization::{KeyVisualization, Visualization};
 
-pub use self::core::{Core, Shrunk};
+pub use self::core::{FailingSubhistory, ShrunkHistory};
 pub use crate::message;

@@ -5,7 +5,7 @@ use crate::{Operation, Value};
 
 /// Reloads the operations on the given keys as a history whose events keep their original indices. Returns
 /// `None` if this is not possible.
-pub type Reread<'a> = dyn Fn(&[Option<Value>]) -> Option<History> + 'a;
+pub type HistoryReloader<'a> = dyn Fn(&[Option<Value>]) -> Option<History> + 'a;
 
 /// The progress of an [`OnlineChecker`].
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -36,5 +36,5 @@ pub trait OnlineChecker: Send {
 
     /// Finishes the check. Invalid and undecided keys are reloaded so that they can be checked and explained
     /// in full.
-    fn finish(self: Box<Self>, reread: &Reread<'_>) -> (Judgement, Vec<EvidenceFile>);
+    fn finish(self: Box<Self>, reread: &HistoryReloader<'_>) -> (Judgement, Vec<EvidenceFile>);
 }

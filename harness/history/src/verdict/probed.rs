@@ -13,7 +13,7 @@ const ENOUGH_FAILED: u64 = 20;
 
 /// The outcomes of a set of probe operations.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Attempts {
+pub struct ProbeAttempts {
     /// The number of operations that succeeded.
     pub ok: u64,
     /// The number of operations that the node rejected with a definite error.
@@ -25,7 +25,7 @@ pub struct Attempts {
     pub last_error: Option<OpError>,
 }
 
-impl Attempts {
+impl ProbeAttempts {
     /// Returns the number of operations that did not succeed.
     pub fn failed(&self) -> u64 {
         self.refused.saturating_add(self.unanswered)
@@ -53,13 +53,13 @@ pub struct ProbedNode {
     pub name: String,
     /// The outcomes by [operation type](crate::verdict::operation_kind). Types that were not sent to the node
     /// are absent.
-    pub attempts: BTreeMap<String, Attempts>,
+    pub attempts: BTreeMap<String, ProbeAttempts>,
 }
 
 impl ProbedNode {
     /// Returns the combined outcomes of all operation types.
-    pub fn total(&self) -> Attempts {
-        Attempts::sum(self.attempts.values())
+    pub fn total(&self) -> ProbeAttempts {
+        ProbeAttempts::sum(self.attempts.values())
     }
 
     /// Returns whether an operation of the given type succeeded on the node.
@@ -76,7 +76,7 @@ impl ProbedNode {
 /// The results of the end-of-run probe. Probe operations are not recorded in the history, so they cannot mask
 /// what the final reads found.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Probed {
+pub struct ProbeResults {
     /// How long the probe took, in nanoseconds.
     pub took_ns: u64,
     /// The [operation types](crate::verdict::operation_kind) that must succeed. If empty, any operation is
@@ -91,10 +91,10 @@ pub struct Probed {
     pub nodes: Vec<ProbedNode>,
 }
 
-impl Probed {
+impl ProbeResults {
     /// Returns the outcomes of one operation type across all nodes.
-    pub fn attempts_of(&self, kind: &str) -> Attempts {
-        Attempts::sum(self.nodes.iter().filter_map(|node| node.attempts.get(kind)))
+    pub fn attempts_of(&self, kind: &str) -> ProbeAttempts {
+        ProbeAttempts::sum(self.nodes.iter().filter_map(|node| node.attempts.get(kind)))
     }
 
     /// Returns the required operation types that did not succeed on any node.

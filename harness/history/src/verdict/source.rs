@@ -1,6 +1,6 @@
 //! The interface of a history that is read in passes, and need not fit in memory.
 
-use crate::verdict::{History, View};
+use crate::verdict::{History, HistoryView};
 use crate::{FaultWindow, Operation, fault_windows};
 
 /// A source of history operations that can be traversed any number of times.
@@ -41,7 +41,7 @@ impl OperationSource for History {
     }
 }
 
-impl OperationSource for View<'_> {
+impl OperationSource for HistoryView<'_> {
     fn each(&self, visit: &mut dyn FnMut(&Operation)) {
         self.operations.iter().for_each(visit);
     }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::Value;
-use crate::verdict::{Examination, Failure, Finding, KeyExamination, Shrunk, Verdict};
+use crate::verdict::{Failure, Finding, KeyAnalysis, LinearizabilityAnalysis, ShrunkHistory, Verdict};
 
 /// The result of a check, with display labels. It is stored with the run so that the diagram can be rendered
 /// without rerunning the check.
@@ -60,7 +60,7 @@ pub struct KeyVisualization {
 
 impl Visualization {
     /// Creates a visualization without the model's labels.
-    pub fn without_words(examination: &Examination) -> Self {
+    pub fn without_words(examination: &LinearizabilityAnalysis) -> Self {
         Self {
             verdict: examination.judgement.valid,
             findings: examination.judgement.findings.clone(),
@@ -74,7 +74,7 @@ impl Visualization {
 
 impl Visualization {
     /// Adds the operations that prove and illustrate a key's failure.
-    pub fn mark(&mut self, shrunk: &Shrunk) {
+    pub fn mark(&mut self, shrunk: &ShrunkHistory) {
         for key in self.keys.iter_mut().filter(|key| key.key == shrunk.proof.key) {
             key.core.clone_from(&shrunk.proof.operations);
             key.minimal.clone_from(&shrunk.shown().operations);
@@ -93,7 +93,7 @@ impl Visualization {
 }
 
 impl KeyVisualization {
-    fn without_words(key: &KeyExamination) -> Self {
+    fn without_words(key: &KeyAnalysis) -> Self {
         Self {
             key: key.key.clone(),
             verdict: key.verdict,

@@ -8,7 +8,7 @@ use std::io::{Read, Write};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use ordalia_history::{
-    Event, EventType, Format, OpError, Process, Recorded, Value, detect, edn, pair, porcupine, read,
+    Event, EventType, Format, LoadedHistory, OpError, Process, Value, detect, edn, pair, porcupine, read,
     read_auto,
 };
 use proptest::collection::vec;
@@ -234,7 +234,7 @@ fn gzip(text: &[u8]) -> Vec<u8> {
 }
 
 /// Reads a file with this content, in the given or the detected format.
-fn file(content: &[u8], format: Option<Format>) -> Result<Recorded, ordalia_history::ReadError> {
+fn file(content: &[u8], format: Option<Format>) -> Result<LoadedHistory, ordalia_history::ReadError> {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("history");
     fs::write(&path, content).unwrap();
@@ -311,7 +311,7 @@ fn a_truncated_compressed_file_says_how_far_it_could_be_read() {
     let directory = tempfile::tempdir().unwrap();
     for (name, format) in [("history.gz", "gzip"), ("history.zst", "zstd")] {
         let path = directory.path().join(name);
-        let mut sink = ordalia_history::Sink::create(&path).unwrap();
+        let mut sink = ordalia_history::HistorySink::create(&path).unwrap();
         sink.write_all(KEY_VALUE.as_bytes()).unwrap();
         sink.finish().unwrap();
         let whole = fs::read(&path).unwrap();

@@ -13,8 +13,8 @@ use std::io::Write;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use ordalia_history::edn::Keys;
-use ordalia_history::{Event, Format, Sink, edn, jsonl, pair, read, read_auto, read_with};
+use ordalia_history::edn::KeyEncoding;
+use ordalia_history::{Event, Format, HistorySink, edn, jsonl, pair, read, read_auto, read_with};
 use ordalia_tiers::second_tier;
 
 const SAMPLES: [&str; 4] = [
@@ -144,10 +144,10 @@ impl Rng {
 
 /// Writes the events, and reads them again.
 fn again(path: &Path, format: Format, events: &[Event]) -> Vec<Event> {
-    let mut sink = Sink::create(path).unwrap();
+    let mut sink = HistorySink::create(path).unwrap();
     for event in events {
         match format {
-            Format::Edn => edn::write_event(&mut sink, event, Keys::Tagged).unwrap(),
+            Format::Edn => edn::write_event(&mut sink, event, KeyEncoding::Tagged).unwrap(),
             _ => jsonl::write_event(&mut sink, event).unwrap(),
         }
     }
@@ -163,7 +163,7 @@ fn trial(rng: &mut Rng, directory: &Path) -> bool {
         rng.damage(&mut text);
     }
     let path = directory.join(["h", "h.gz", "h.zst"][rng.below(8).saturating_sub(5)]);
-    let mut sink = Sink::create(&path).unwrap();
+    let mut sink = HistorySink::create(&path).unwrap();
     sink.write_all(&text).unwrap();
     sink.finish().unwrap();
     if path.extension().is_some() && rng.below(2) == 0 {
@@ -171,7 +171,7 @@ fn trial(rng: &mut Rng, directory: &Path) -> bool {
         rng.damage(&mut packed);
         fs::write(&path, packed).unwrap();
     }
-    let _ = read_with(&path, None, Keys::Plain);
+    let _ = read_with(&path, None, KeyEncoding::Plain);
     for format in [
         Format::Jsonl,
         Format::Edn,

@@ -4,9 +4,9 @@
 
 use std::io::Write;
 
-use ordalia_history::edn::Keys;
+use ordalia_history::edn::KeyEncoding;
 use ordalia_history::{
-    Event, EventType, Format, Name, OpError, Process, Sink, Value, edn, jsonl, read_auto, read_with,
+    Event, EventType, Format, HistorySink, Name, OpError, Process, Value, edn, jsonl, read_auto, read_with,
 };
 use proptest::collection::vec;
 use proptest::option;
@@ -84,12 +84,12 @@ fn history() -> impl Strategy<Value = Vec<Event>> {
 fn through(
     name: &str,
     events: &[Event],
-    keys: Keys,
-    write: impl Fn(&mut Sink, &Event) -> std::io::Result<()>,
+    keys: KeyEncoding,
+    write: impl Fn(&mut HistorySink, &Event) -> std::io::Result<()>,
 ) -> Vec<Event> {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join(name);
-    let mut sink = Sink::create(&path).unwrap();
+    let mut sink = HistorySink::create(&path).unwrap();
     for event in events {
         write(&mut sink, event).unwrap();
     }
@@ -102,10 +102,10 @@ fn through(
 proptest! {
     #[test]
     fn json_lines_roundtrip_through_edn(events in history()) {
-        let lines = through("h.jsonl", &events, Keys::Tagged, jsonl::write_event);
+        let lines = through("h.jsonl", &events, KeyEncoding::Tagged, jsonl::write_event);
         prop_assert_eq!(&lines, &events);
-        let edn = |keys| move |sink: &mut Sink, event: &Event| edn::write_event(sink, event, keys);
-        prop_assert_eq!(&through("h.edn.gz", &lines, Keys::Tagged, edn(Keys::Tagged)), &events);
+        let edn = |keys| move |sink: &mut HistorySink, event: &Event| edn::write_event(sink, event, keys);
+        prop_assert_eq!(&through("h.edn.gz", &lines, KeyEncoding::Tagged, edn(KeyEncoding::Tagged)), &events);
     }
 
     #[test]
@@ -114,8 +114,8 @@ proptest! {
             let nemesis = event.process == Process::Nemesis;
             event.key = if nemesis { None } else { event.key.take().or(Some(json!("k"))) };
         }
-        let edn = |sink: &mut Sink, event: &Event| edn::write_event(sink, event, Keys::Plain);
-        prop_assert_eq!(&through("h.edn", &events, Keys::Plain, edn), &events);
+        let edn = |sink: &mut HistorySink, event: &Event| edn::write_event(sink, event, KeyEncoding::Plain);
+        prop_assert_eq!(&through("h.edn", &events, KeyEncoding::Plain, edn), &events);
     }
 }
 
@@ -130,7 +130,7 @@ fn edn_has_the_form_that_knossos_and_elle_expect() {
     std::fs::write(&path, line).unwrap();
     let mut text = Vec::new();
     for event in read_auto(&path).unwrap().events {
-        edn::write_event(&mut text, &event, Keys::Tagged).unwrap();
+        edn::write_event(&mut text, &event, KeyEncoding::Tagged).unwrap();
     }
     let expected = r#"{:index 0, :time 7, :process 0, :type :ok, :f :txn, :value [[:append 1 "a"] [:r "x" [1 nil]]], :node "n1"}
 {:index 1, :time 8, :process 1, :type :fail, :f :cas, :value #jepsen.independent/tuple ["k" [1 2]], :error [:precondition-failed "was 3"]}
@@ -152,7 +152,7 @@ fn compression_is_detected_from_the_content() {
     let directory = tempfile::tempdir().unwrap();
     for (name, magic) in [("a.gz", &[0x1f, 0x8b][..]), ("a.zst", &[0x28, 0xb5, 0x2f, 0xfd]), ("a", b"{\"")] {
         let path = directory.path().join(name);
-        let mut sink = Sink::create(&path).unwrap();
+        let mut sink = HistorySink::create(&path).unwrap();
         sink.write_all(text.as_bytes()).unwrap();
         sink.finish().unwrap();
         let bytes = std::fs::read(&path).unwrap();

@@ -66,7 +66,7 @@ type Outlet = Box<dyn FnMut(Vec<Outbound>) -> Result<(), HostError>>;
 
 /// A driver with its inbox and a journal of its effects.
 struct Fixture {
-    driver: Driver<Recorded, Outlet>,
+    driver: NodeLoop<Recorded, Outlet>,
     inbox: Inbox,
     journal: Journal,
     status: Rc<RefCell<Status>>,
@@ -102,7 +102,7 @@ impl Fixture {
             NodeConfig { id: nodes[0], nodes, options: Default::default(), bugs: Default::default() };
         let directory = Directory::open(path).unwrap();
         let disk = Recorded { directory, journal: Arc::clone(&journal), fails: false };
-        let driver = Driver::start(program::<Ledger>(), &config, 1, disk, Clock::start(), outlet).unwrap();
+        let driver = NodeLoop::start(program::<Ledger>(), &config, 1, disk, Clock::start(), outlet).unwrap();
         Fixture { driver, inbox: Inbox::new(100), journal, status }
     }
 

@@ -35,7 +35,7 @@ use tokio::sync::oneshot;
 use tokio::task::{LocalSet, spawn_local};
 
 use crate::clock::Clock;
-use crate::driver::{Driver, Inbound, Outbound};
+use crate::driver::{Inbound, NodeLoop, Outbound};
 use crate::http::HttpClient;
 use crate::inbox::Inbox;
 use crate::node_events::NodeEventLog;
@@ -128,7 +128,7 @@ async fn core<D: Disk>(
         router.flush();
         Ok(())
     };
-    match Driver::start(program, &config, seed, disk, Clock::start(), outlet)?.run(router.inbox()).await? {}
+    match NodeLoop::start(program, &config, seed, disk, Clock::start(), outlet)?.run(router.inbox()).await? {}
 }
 
 async fn accept(listener: &TcpListener, router: &Rc<Router>) {

@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use ordalia_node::process::Program;
 use ordalia_node::wire::{Envelope, ReplyBody, RequestBody, StatusBody};
-use ordalia_node::{Body, ErrorCode, NodeConfig, NodeId, Refusal, Status, Ticket};
+use ordalia_node::{Body, ErrorCode, ErrorReply, NodeConfig, NodeId, Status, Ticket};
 use serde::Serialize;
 use tokio::net::tcp::OwnedWriteHalf;
 
@@ -106,11 +106,11 @@ impl Router {
             }
             _ if inbound::is_too_deep(line.body.get()) => {
                 let text = format!("expected values that are nested at most {} deep", inbound::DEEPEST);
-                self.refuse(connection, client, msg_id, Refusal::new(ErrorCode::MalformedRequest, text));
+                self.refuse(connection, client, msg_id, ErrorReply::new(ErrorCode::MalformedRequest, text));
             }
             _ if !line.dest.is_empty() && line.dest != self.name => {
                 let text = format!("this is {}, not {}", self.name, line.dest);
-                self.refuse(connection, client, msg_id, Refusal::new(ErrorCode::NodeNotFound, text));
+                self.refuse(connection, client, msg_id, ErrorReply::new(ErrorCode::NodeNotFound, text));
             }
             _ => self.ask_core(connection, client, msg_id, |ticket| Inbound::Request { ticket, request }),
         }
@@ -120,7 +120,7 @@ impl Router {
     fn reject_body(&self, connection: &Connection, client: &str, body: &str, error: &serde_json::Error) {
         match inbound::message_id(body) {
             Some(msg_id) => {
-                let refusal = Refusal::new(ErrorCode::MalformedRequest, error.to_string());
+                let refusal = ErrorReply::new(ErrorCode::MalformedRequest, error.to_string());
                 self.refuse(connection, client, msg_id, refusal);
             }
             None if inbound::is_ping(body) => {}
@@ -143,7 +143,7 @@ impl Router {
         if self.push(inbound(ticket)).is_err()
             && let Some(pending) = connection.tickets.redeem(ticket)
         {
-            let refusal = Refusal::new(ErrorCode::TemporarilyUnavailable, "too many inputs are waiting");
+            let refusal = ErrorReply::new(ErrorCode::TemporarilyUnavailable, "too many inputs are waiting");
             self.refuse(connection, &pending.client, pending.msg_id, refusal);
         }
     }
@@ -162,7 +162,7 @@ impl Router {
     fn reject_line(&self, connection: &Connection, line: &[u8], error: &serde_json::Error) {
         match inbound::rescue_id(line) {
             Some(msg_id) => {
-                let refusal = Refusal::new(ErrorCode::MalformedRequest, error.to_string());
+                let refusal = ErrorReply::new(ErrorCode::MalformedRequest, error.to_string());
                 self.refuse(connection, "", msg_id, refusal);
             }
             None => self.warn(connection, &format!("a line is not a message: {error}")),
@@ -255,12 +255,12 @@ impl Router {
         }
     }
 
-    fn reply(&self, connection: &Connection, pending: &PendingRequest, result: Result<Body, Refusal>) {
+    fn reply(&self, connection: &Connection, pending: &PendingRequest, result: Result<Body, ErrorReply>) {
         self.write(connection, &pending.client, ReplyBody::new(pending.msg_id, result));
     }
 
     /// Refuses a request without asking the core.
-    fn refuse(&self, connection: &Connection, client: &str, msg_id: u64, refusal: Refusal) {
+    fn refuse(&self, connection: &Connection, client: &str, msg_id: u64, refusal: ErrorReply) {
         self.write(connection, client, ReplyBody::new(msg_id, Err(refusal)));
         connection.outbox.wake();
     }

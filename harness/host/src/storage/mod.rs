@@ -28,7 +28,7 @@ pub use disk::{Directory, Disk};
 pub use error::StorageError;
 use frame::Found;
 use generation::{Generations, log_name, snapshot_name, temporary_name};
-use ordalia_node::Recovered;
+use ordalia_node::RecoveredState;
 use ordalia_node::process::Payload;
 
 /// The durable state of one node.
@@ -55,7 +55,7 @@ impl<D: Disk> Storage<D> {
     pub fn open<R>(
         disk: D,
         parse: impl Fn(&str) -> serde_json::Result<R>,
-    ) -> Result<(Self, Recovered<R>), StorageError> {
+    ) -> Result<(Self, RecoveredState<R>), StorageError> {
         let mut disk = disk;
         let names = disk.list().map_err(|source| failed(&disk, "list the directory of", "log-0", source))?;
         let found = Generations::new(&names);
@@ -68,7 +68,7 @@ impl<D: Disk> Storage<D> {
         let mut storage = Self { disk, generation, log, staged, required, snapshot, fsyncs };
         if found.is_empty() {
             storage.create_first_log()?;
-            return Ok((storage, Recovered::default()));
+            return Ok((storage, RecoveredState::default()));
         }
         found.check().map_err(|(file, because)| StorageError::Missing {
             file: storage.disk.describe(&file),
@@ -79,7 +79,7 @@ impl<D: Disk> Storage<D> {
         for file in found.left_over(&names) {
             storage.disk.remove(&file).map_err(|source| failed(&storage.disk, "remove", &file, source))?;
         }
-        Ok((storage, Recovered { snapshot, records }))
+        Ok((storage, RecoveredState { snapshot, records }))
     }
 
     /// Returns a mutable reference to the underlying disk.

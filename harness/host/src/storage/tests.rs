@@ -12,7 +12,7 @@ fn number(json: &str) -> serde_json::Result<u32> {
     serde_json::from_str(json)
 }
 
-fn open(path: &Path) -> Result<(Storage<Directory>, Recovered<u32>), StorageError> {
+fn open(path: &Path) -> Result<(Storage<Directory>, RecoveredState<u32>), StorageError> {
     Storage::open(Directory::open(path).unwrap(), number)
 }
 
@@ -135,7 +135,7 @@ fn a_snapshot_replaces_earlier_records() {
     with_snapshot(directory.path());
     assert_eq!(names(directory.path()), ["log-1", "snapshot-1"]);
     let recovered = open(directory.path()).unwrap().1;
-    assert_eq!(recovered, Recovered { snapshot: Some(b"state".to_vec()), records: vec![4, 5] });
+    assert_eq!(recovered, RecoveredState { snapshot: Some(b"state".to_vec()), records: vec![4, 5] });
 }
 
 #[test]
@@ -149,7 +149,7 @@ fn a_snapshot_replaces_earlier_records_of_the_same_commit_but_not_later_ones() {
     storage.stage(&Payload::new(4_u32)).unwrap();
     storage.commit().unwrap();
     let recovered = open(directory.path()).unwrap().1;
-    assert_eq!(recovered, Recovered { snapshot: Some(Vec::new()), records: vec![2, 3] });
+    assert_eq!(recovered, RecoveredState { snapshot: Some(Vec::new()), records: vec![2, 3] });
     storage.require_commit();
     storage.commit().unwrap();
     assert_eq!(open(directory.path()).unwrap().1.records, [2, 3, 4]);

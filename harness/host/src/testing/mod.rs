@@ -12,12 +12,13 @@ use std::time::Duration;
 use memory::{Image, MemoryDisk};
 use ordalia_node::process::{Payload, program};
 use ordalia_node::{
-    Body, HttpCallError, Node, NodeConfig, NodeEvent, NodeId, Recovered, Refusal, Status, Ticket, Time,
+    Body, ErrorReply, HttpCallError, Node, NodeConfig, NodeEvent, NodeId, RecoveredState, Status, Ticket,
+    Time,
 };
 
 use crate::HostError;
 use crate::clock::Clock;
-use crate::driver::{Driver, Inbound, Outbound};
+use crate::driver::{Inbound, NodeLoop, Outbound};
 use crate::inbox::Inbox;
 use crate::network::tickets::{PendingRequest, Tickets};
 use crate::storage::Storage;
@@ -40,7 +41,7 @@ pub enum Event<N: Node> {
         /// The number of the [request](TestHost::request).
         request_id: u64,
         /// The response body or error.
-        result: Result<Body, Refusal>,
+        result: Result<Body, ErrorReply>,
     },
     /// The node added an event to the history.
     NodeEvent(NodeEvent),
@@ -52,7 +53,7 @@ pub enum Event<N: Node> {
         url: String,
     },
     /// A write became durable. Contains the state that would be recovered after a crash.
-    Durable(Recovered<N::Record>),
+    Durable(RecoveredState<N::Record>),
 }
 
 /// An event before its ticket or its disk image is resolved.
@@ -72,7 +73,7 @@ pub struct TestHost<N: Node> {
     disk: MemoryDisk,
     journal: Journal,
     /// The running process, if there is one, with its inbox and its tickets.
-    process: Option<(Driver<MemoryDisk, Outlet>, Inbox, Tickets)>,
+    process: Option<(NodeLoop<MemoryDisk, Outlet>, Inbox, Tickets)>,
     incarnations: u32,
     durable: Image,
     events: Vec<Event<N>>,
@@ -114,7 +115,7 @@ impl<N: Node> TestHost<N> {
         let disk = self.disk.clone();
         let clock = self.clock.clone();
         let seed = u64::from(self.incarnations);
-        let started = guarded(|| Driver::start(program::<N>(), &self.config, seed, disk, clock, outlet));
+        let started = guarded(|| NodeLoop::start(program::<N>(), &self.config, seed, disk, clock, outlet));
         self.read_journal(&tickets, started.is_ok());
         let process = started.inspect_err(|_| self.disk.crash())?;
         self.process = Some((process, Inbox::new(INBOX), tickets));
@@ -263,7 +264,7 @@ impl<N: Node> TestHost<N> {
         self.durable = image;
     }
 
-    fn recovered(&self, image: &Image) -> Option<Recovered<N::Record>> {
+    fn recovered(&self, image: &Image) -> Option<RecoveredState<N::Record>> {
         let disk = MemoryDisk::with_files(image.clone());
         Storage::open(disk, |json| serde_json::from_str(json)).ok().map(|(_, recovered)| recovered)
     }

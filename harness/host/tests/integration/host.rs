@@ -13,7 +13,7 @@ use ordalia_host::client::{ClientError, WireClient, status};
 use ordalia_host::storage::{Directory, Disk};
 use ordalia_host::{Host, HostError, HostSettings};
 use ordalia_node::wire::peer_head;
-use ordalia_node::{Body, ErrorCode, Key, NodeConfig, NodeId, Refusal, Value};
+use ordalia_node::{Body, ErrorCode, ErrorReply, Key, NodeConfig, NodeId, Value};
 use serde_json::json;
 use socket2::{Domain, Socket, Type};
 use tempfile::tempdir;
@@ -413,7 +413,7 @@ fn an_address_in_use_is_an_error() {
 
 #[test]
 fn each_error_is_definite_or_indefinite() {
-    let refused = |code| ClientError::Refused(Refusal::new(code, ""));
+    let refused = |code| ClientError::Refused(ErrorReply::new(code, ""));
     assert!(refused(ErrorCode::PreconditionFailed).is_definite());
     assert!(!refused(ErrorCode::Timeout).is_definite());
     assert!(!refused(ErrorCode::Other(99)).is_definite());

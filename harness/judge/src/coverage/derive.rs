@@ -4,13 +4,15 @@ use std::collections::BTreeSet;
 
 use ordalia_history::verdict::{Budget, Criteria, History};
 use ordalia_history::{FaultEffect, nanos};
-use ordalia_nemesis::{FaultKind, Outage, RequestedFault, Schedule, Suspect, TimedFault, Until, Wait};
+use ordalia_nemesis::{
+    FaultKind, HealTrigger, Outage, PossibleLeader, RequestedFault, Schedule, TimedFault, WaitCondition,
+};
 use ordalia_node::Group;
 use ordalia_store::plan::Failover;
-use ordalia_store::record::{Reported, RunInfo};
+use ordalia_store::record::{ReportedStatusField, RunInfo};
 
 use super::failovers::SERVING_LAG_NS;
-use super::{Entry, Need, Requirement};
+use super::{CoverageEntry, Requirement, RequirementScope};
 use crate::Stats;
 use crate::run::required_reads;
 
@@ -29,7 +31,7 @@ pub(super) const COMMON_EFFECTS: [(FaultEffect, &str); 7] = [
 ///
 /// An external workload program reveals its operation types only at run time, at which point they also become
 /// requirements.
-pub fn requirements(info: &RunInfo, schedule: &Schedule, criteria: &Criteria) -> Vec<Entry> {
+pub fn requirements(info: &RunInfo, schedule: &Schedule, criteria: &Criteria) -> Vec<CoverageEntry> {
     let stats = criteria.checkers.iter().find(|checker| checker.name() == Stats::NAME);
     let empty = History { events: Vec::new(), operations: Vec::new() };
     let mut operations = Vec::new();
@@ -44,19 +46,19 @@ pub(super) fn derive(
     info: &RunInfo,
     schedule: &Schedule,
     criteria: &Criteria,
-    operations: Vec<Entry>,
-) -> Vec<Entry> {
+    operations: Vec<CoverageEntry>,
+) -> Vec<CoverageEntry> {
     let mut entries = Vec::new();
     add_faults(info, schedule, &mut entries);
     add_failovers(info, schedule, &mut entries);
     entries.extend(operations);
-    entries.push(Entry::new(Requirement::Claim(claim_name(criteria)), Need::Run));
+    entries.push(CoverageEntry::new(Requirement::Claim(claim_name(criteria)), RequirementScope::Run));
     for reads in required_reads(info) {
-        entries.push(Entry::new(Requirement::FinalRead(reads.name.clone()), Need::Run));
+        entries.push(CoverageEntry::new(Requirement::FinalRead(reads.name.clone()), RequirementScope::Run));
     }
-    if info.reported.contains(&Reported::State) && info.nodes > 1 {
-        entries.push(Entry::new(Requirement::SomeStates, Need::Run));
-        entries.push(Entry::new(Requirement::AllStates, Need::Batch));
+    if info.reported.contains(&ReportedStatusField::State) && info.nodes > 1 {
+        entries.push(CoverageEntry::new(Requirement::SomeStates, RequirementScope::Run));
+        entries.push(CoverageEntry::new(Requirement::AllStates, RequirementScope::Batch));
     }
     add_optional(info, &mut entries);
     entries
@@ -74,7 +76,7 @@ fn claim_name(criteria: &Criteria) -> String {
     names.join(", ")
 }
 
-fn add_faults(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<Entry>) {
+fn add_faults(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEntry>) {
     let mut requested = schedule.request.as_ref().map(|request| request.faults.clone()).unwrap_or_default();
     let scheduled = BTreeSet::from_iter(schedule.faults.iter().map(RequestedFault::satisfied_by));
 
@@ -85,32 +87,35 @@ fn add_faults(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<Entry>) {
     };
     for timed in schedule.faults.iter().filter(is_handwritten) {
         let name = format!("{} ({})", timed.name(), timed.label(None));
-        entries.push(Entry::new(Requirement::Step { id: timed.id, name }, Need::Run));
+        entries.push(CoverageEntry::new(Requirement::Step { id: timed.id, name }, RequirementScope::Run));
     }
     if schedule.seed.is_none() {
         requested.extend(scheduled.iter().cloned());
     }
 
     if requested.is_empty() && !scheduled.is_empty() {
-        entries.push(Entry::new(Requirement::AnyFault, Need::Run));
+        entries.push(CoverageEntry::new(Requirement::AnyFault, RequirementScope::Run));
     }
     for fault in &requested {
-        entries.push(Entry::new(Requirement::Fault(fault.clone()), Need::Run));
+        entries.push(CoverageEntry::new(Requirement::Fault(fault.clone()), RequirementScope::Run));
     }
     if let Some(request) = schedule.request.as_ref().filter(|request| !request.triggers.is_empty()) {
-        entries.push(Entry::new(Requirement::TriggeredFault(None), Need::Run));
+        entries.push(CoverageEntry::new(Requirement::TriggeredFault(None), RequirementScope::Run));
         for name in &request.triggers {
-            entries.push(Entry::new(Requirement::TriggeredFault(Some(name.clone())), Need::Optional));
+            entries.push(CoverageEntry::new(
+                Requirement::TriggeredFault(Some(name.clone())),
+                RequirementScope::Optional,
+            ));
         }
     }
     for fault in scheduled {
         if !requested.iter().any(|other| other.kind == fault.kind && other.custom == fault.custom) {
-            entries.push(Entry::new(Requirement::Fault(fault), Need::Optional));
+            entries.push(CoverageEntry::new(Requirement::Fault(fault), RequirementScope::Optional));
         }
     }
 }
 
-fn add_failovers(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<Entry>) {
+fn add_failovers(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEntry>) {
     let groups = info.all_groups();
     let main = Group::electing(&groups);
     let is_replicated = if main.is_empty() { Group::for_clients(&groups).len() > 1 } else { main.len() > 1 };
@@ -121,21 +126,23 @@ fn add_failovers(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<Entry>) 
     let main_failover = Requirement::Failover { group: None, cause: None };
     if declares_no_failover(info) {
         let advice = "the target declares none".to_owned();
-        entries.push(Entry { advice, ..Entry::new(main_failover, Need::Optional) });
+        entries
+            .push(CoverageEntry { advice, ..CoverageEntry::new(main_failover, RequirementScope::Optional) });
         return;
     }
 
     let others = Group::with_other_leaders(&groups).into_iter().map(|group| Some(group.name.clone()));
     for group in [None].into_iter().chain(others) {
         let need = failover_need(info, schedule, &groups, &group);
-        entries.push(Entry::new(Requirement::Failover { group: group.clone(), cause: None }, need));
+        entries.push(CoverageEntry::new(Requirement::Failover { group: group.clone(), cause: None }, need));
 
         // A fault that outlasts the known failover time must cause a failover. Otherwise that time is wrong for this kind of
         // fault, and the test has missed whatever happens after the real one.
-        let is_timed = need == Need::Run && schedule.request.is_some() && info.plan.failover_time.is_some();
+        let is_timed =
+            need == RequirementScope::Run && schedule.request.is_some() && info.plan.failover_time.is_some();
         for cause in [Outage::Crash, Outage::Silence] {
             if is_timed && is_planned(info, schedule, &groups, &group, Some(cause)) {
-                entries.push(Entry::new(
+                entries.push(CoverageEntry::new(
                     Requirement::Failover { group: group.clone(), cause: Some(cause) },
                     need,
                 ));
@@ -145,22 +152,27 @@ fn add_failovers(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<Entry>) 
 }
 
 /// A failover is required if the fault selection can cause one, or if a handwritten schedule is long enough to.
-fn failover_need(info: &RunInfo, schedule: &Schedule, groups: &[Group], group: &Option<String>) -> Need {
+fn failover_need(
+    info: &RunInfo,
+    schedule: &Schedule,
+    groups: &[Group],
+    group: &Option<String>,
+) -> RequirementScope {
     match &schedule.request {
         // Nobody has chosen sampled faults, so the batch needs a failover even if this seed plans none.
         Some(request)
             if request.is_sampled && schedule.faults.iter().any(|timed| timed.outage().is_some()) =>
         {
-            Need::Batch
+            RequirementScope::Batch
         }
-        Some(request) if !request.failovers.contains(group) => Need::Optional,
-        Some(request) if request.is_sampled => Need::Batch,
-        Some(_) => Need::Run,
+        Some(request) if !request.failovers.contains(group) => RequirementScope::Optional,
+        Some(request) if request.is_sampled => RequirementScope::Batch,
+        Some(_) => RequirementScope::Run,
         // A majority-based target of two nodes cannot fail over.
-        None if info.simulated && !Group::has_spare_elector(groups) => Need::Optional,
-        None if !is_planned(info, schedule, groups, group, None) => Need::Optional,
-        None if schedule.seed.is_some() => Need::Batch,
-        None => Need::Run,
+        None if info.simulated && !Group::has_spare_elector(groups) => RequirementScope::Optional,
+        None if !is_planned(info, schedule, groups, group, None) => RequirementScope::Optional,
+        None if schedule.seed.is_some() => RequirementScope::Batch,
+        None => RequirementScope::Run,
     }
 }
 
@@ -174,7 +186,7 @@ fn is_planned(
 ) -> bool {
     let long = schedule.faults.iter().filter(|timed| outlasts_failover(info, schedule, timed));
     let faults = long.filter(|timed| cause.is_none() || timed.outage() == cause);
-    let suspects = Suspect::all(groups, group.as_deref());
+    let suspects = PossibleLeader::all(groups, group.as_deref());
     suspects.iter().all(|suspect| faults.clone().any(|timed| timed.removes(suspect, groups)))
 }
 
@@ -182,7 +194,7 @@ fn is_planned(
 pub(super) fn outlasts_failover(info: &RunInfo, schedule: &Schedule, timed: &TimedFault) -> bool {
     // A fault that another trigger ends may be over at once, and a disk fault restarts its node.
     let ends_by_failover =
-        |until: &Until| [TimedFault::NEW_LEADER, TimedFault::SERVED].contains(&&*until.trigger);
+        |until: &HealTrigger| [TimedFault::NEW_LEADER, TimedFault::SERVED].contains(&&*until.trigger);
     timed.until.as_ref().is_none_or(ends_by_failover)
         && timed.fault.kind() != FaultKind::Disk
         && timed.for_ms >= info.plan.pace().unwrap_or_default().shortest_failover_ms()
@@ -196,7 +208,9 @@ fn disturbs_successor(schedule: &Schedule, timed: &TimedFault) -> bool {
     }
     let soon_ms = timed.end_ms()..timed.end_ms().saturating_add(SERVING_LAG_NS / 1_000_000);
     schedule.faults.iter().any(|next| {
-        next.wait == Some(Wait::EarlierFaults) && next.outage().is_some() && soon_ms.contains(&next.at_ms)
+        next.wait == Some(WaitCondition::EarlierFaults)
+            && next.outage().is_some()
+            && soon_ms.contains(&next.at_ms)
     })
 }
 
@@ -211,7 +225,7 @@ fn declares_no_failover(info: &RunInfo) -> bool {
 }
 
 /// Adds what nobody has asked for, but what a reader should know about.
-fn add_optional(info: &RunInfo, entries: &mut Vec<Entry>) {
+fn add_optional(info: &RunInfo, entries: &mut Vec<CoverageEntry>) {
     let mut optional = Vec::new();
     for group in &info.groups {
         optional.push(Requirement::Role(group.name.clone()));
@@ -228,5 +242,7 @@ fn add_optional(info: &RunInfo, entries: &mut Vec<Entry>) {
     if info.plan.preload.is_some() || (info.plan.failover_time.is_some() && info.plan.value_size.is_none()) {
         optional.push(Requirement::LargeValues);
     }
-    entries.extend(optional.into_iter().map(|requirement| Entry::new(requirement, Need::Optional)));
+    entries.extend(
+        optional.into_iter().map(|requirement| CoverageEntry::new(requirement, RequirementScope::Optional)),
+    );
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::nanos;
 use ordalia_history::verdict::text::duration;
-use ordalia_nemesis::{Injection, Link, Outage, Schedule, Suspect};
+use ordalia_nemesis::{Injection, Link, Outage, PossibleLeader, Schedule};
 use ordalia_node::NodeId;
 use ordalia_store::plan::span;
 use ordalia_store::record::{RunInfo, StatusSample};
@@ -68,36 +68,38 @@ impl<'a> FailoverEvidence<'a> {
     }
 
     /// Whether a fault removed a suspect, and no other node. A fault that names a node removes the leader if that node leads.
-    fn has_removed(&self, fault: &Effective<'_>, suspect: &Suspect) -> bool {
+    fn has_removed(&self, fault: &Effective<'_>, suspect: &PossibleLeader) -> bool {
         if fault.timed.removes(suspect, &self.info.all_groups()) {
             return true;
         }
-        let (Suspect::Leader(electing), Some(injection)) = (suspect, &fault.injection) else { return false };
+        let (PossibleLeader::Leader(electing), Some(injection)) = (suspect, &fault.injection) else {
+            return false;
+        };
         let leader = self.leadership.leader_at(fault.window.start_ns, electing);
         fault.timed.outage().is_some()
             && leader.is_some_and(|leader| injection.removed(&NodeId::all(self.info.nodes)) == [leader])
     }
 
     /// Whether the leader was removed for long enough that another node should have replaced it.
-    pub fn was_due(&self, schedule: &Schedule, suspect: &Suspect) -> bool {
+    pub fn was_due(&self, schedule: &Schedule, suspect: &PossibleLeader) -> bool {
         let is_long = |fault: &&Effective<'_>| outlasts_failover(self.info, schedule, fault.timed);
-        matches!(suspect, Suspect::Leader(_))
+        matches!(suspect, PossibleLeader::Leader(_))
             && self.faults.counted().filter(is_long).any(|fault| self.has_removed(fault, suspect))
     }
 
     /// How often the system continued without a suspect. With a `cause`, only faults that remove a node in that way count.
-    pub fn count(&self, suspect: &Suspect, cause: Option<Outage>) -> u64 {
+    pub fn count(&self, suspect: &PossibleLeader, cause: Option<Outage>) -> u64 {
         let faults = self.faults.effective.iter().filter(|fault| fault.timed.outage().is_some());
         let faults = faults.filter(|fault| cause.is_none() || fault.timed.outage() == cause);
         let count = match suspect {
-            Suspect::Leader(electing) => {
+            PossibleLeader::Leader(electing) => {
                 let own = self.failovers.iter().filter(|failover| electing.contains(&failover.leader));
                 own.filter(|failover| {
                     cause.is_none() || faults.clone().any(|fault| has_caused(fault, failover))
                 })
                 .count()
             }
-            Suspect::Node(node) => faults.filter(|fault| self.continues_without(*node, fault)).count(),
+            PossibleLeader::Node(node) => faults.filter(|fault| self.continues_without(*node, fault)).count(),
         };
         count as u64
     }
@@ -123,11 +125,11 @@ impl<'a> FailoverEvidence<'a> {
     }
 
     /// Explains why no failover was observed for these suspects, and what to change.
-    pub fn advise(&self, suspects: &[Suspect], cause: Option<Outage>) -> String {
+    pub fn advise(&self, suspects: &[PossibleLeader], cause: Option<Outage>) -> String {
         let mut names = Vec::new();
         let mut longest_ns = None;
         for suspect in suspects {
-            if let Suspect::Node(node) = suspect {
+            if let PossibleLeader::Node(node) = suspect {
                 names.push(node.to_string());
             }
             for fault in &self.faults.effective {

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use ordalia_history::verdict::text::duration;
 use ordalia_history::{FaultPhase, FaultWindow};
-use ordalia_nemesis::{FaultRecord, Injection, RequestedFault, TimedFault, Until, Waited};
+use ordalia_nemesis::{FaultRecord, HealTrigger, Injection, RecoveryWaitOutcome, RequestedFault, TimedFault};
 use ordalia_node::NodeId;
 use serde::Deserialize;
 
@@ -140,7 +140,7 @@ impl<'a> FaultEvidence<'a> {
         timed.origin.as_ref()?;
         for record in self.records.get(&id).into_iter().flatten() {
             if let Some(until) = &timed.until
-                && record.evidence[Until::FIRED] == false
+                && record.evidence[HealTrigger::FIRED] == false
             {
                 let time = duration(timed.for_ms.saturating_mul(1_000_000));
                 return Some(format!(
@@ -148,7 +148,7 @@ impl<'a> FaultEvidence<'a> {
                     until.trigger
                 ));
             }
-            if Waited::deserialize(&record.evidence).is_ok_and(|waited| !waited.has_recovered) {
+            if RecoveryWaitOutcome::deserialize(&record.evidence).is_ok_and(|waited| !waited.has_recovered) {
                 let why = "it timed out waiting for the cluster to recover and acknowledge a write; increase --recovery-time";
                 return Some(why.to_owned());
             }

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 
 use ordalia_history::FaultEffect;
 use ordalia_history::verdict::{Criteria, Judgement, Verdict};
-use ordalia_nemesis::{ReachedPoint, Suspect};
+use ordalia_nemesis::{CrashPointHit, PossibleLeader};
 use ordalia_store::record::{RunInfo, StateHash};
 
 use super::derive::{COMMON_EFFECTS, derive, may_name_leader};
 use super::failovers::{FailoverEvidence, Leadership};
 use super::faults::FaultEvidence;
 use super::writes::Writes;
-use super::{Coverage, Entry, Need, Requirement, is_shortage};
+use super::{Coverage, CoverageEntry, Requirement, RequirementScope, is_shortage};
 use crate::Stats;
 use crate::run::{Replayed, advise_on_unread, required_reads};
 
@@ -35,7 +35,7 @@ pub(crate) fn measure(
     leadership: &Leadership,
     criteria: &Criteria,
     judgements: &BTreeMap<String, Judgement>,
-    operations: Vec<Entry>,
+    operations: Vec<CoverageEntry>,
 ) -> Coverage {
     let writes = Writes::new(run);
     let has_state = operations.iter().any(|entry| entry.requirement == Requirement::ObservedWrite);
@@ -52,7 +52,7 @@ pub(crate) fn measure(
         let losses = faults.effective.iter().filter(|fault| fault.window.has(FaultEffect::LosesUnsyncedData));
         coverage.writes_at_risk =
             losses.take(MAX_LISTED).map(|fault| writes.at_risk(&fault.window).len() as u64).collect();
-        let reached = run.faults.iter().flat_map(|record| ReachedPoint::all(&record.evidence));
+        let reached = run.faults.iter().flat_map(|record| CrashPointHit::all(&record.evidence));
         coverage.crash_points = reached.filter_map(|reached| reached.point).collect();
     }
 
@@ -68,7 +68,7 @@ pub(crate) fn measure(
 
 impl Evidence<'_> {
     /// This match has no wildcard, so that a new requirement does not compile until it has evidence.
-    fn record(&self, entry: &mut Entry) {
+    fn record(&self, entry: &mut CoverageEntry) {
         let info = self.run.info;
         match entry.requirement.clone() {
             Requirement::Fault(requested) => {
@@ -88,15 +88,15 @@ impl Evidence<'_> {
                 entry.record(u64::from(problem.is_none()), || problem.unwrap_or_default());
             }
             Requirement::Failover { group, cause } => {
-                let mut suspects = Suspect::all(&info.all_groups(), group.as_deref());
+                let mut suspects = PossibleLeader::all(&info.all_groups(), group.as_deref());
                 let counts = suspects.iter().map(|suspect| self.failovers.count(suspect, cause));
                 entry.observed = counts.min().unwrap_or(0);
                 if may_name_leader(info, self.run.schedule)
                     && suspects.iter().any(|suspect| self.failovers.was_due(self.run.schedule, suspect))
                 {
-                    entry.need = Need::Run;
+                    entry.need = RequirementScope::Run;
                 }
-                if entry.need != Need::Optional {
+                if entry.need != RequirementScope::Optional {
                     suspects.retain(|suspect| self.failovers.count(suspect, cause) == 0);
                     entry.record(entry.observed, || self.failovers.advise(&suspects, cause));
                 }
@@ -149,7 +149,7 @@ impl Evidence<'_> {
     }
 
     /// The claim is decided if each of the workload's checkers has reached a verdict.
-    fn record_claim(&self, entry: &mut Entry) {
+    fn record_claim(&self, entry: &mut CoverageEntry) {
         let mut undecided = Vec::new();
         let mut is_too_short = true;
         for checker in self.criteria.checkers.iter().filter(|checker| checker.name() != Stats::NAME) {

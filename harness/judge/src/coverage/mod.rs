@@ -2,7 +2,7 @@
 //!
 //! The absence of violations means little if the faults hit nothing or the clients observed nothing. So each test has a list of
 //! [`Requirement`]s, which `derive.rs` computes from its plan and its target before it starts. `measure.rs` records the run's
-//! evidence against that list. A [`RunVerdict`] is valid only if the list is fully met, and a [`Pool`] applies the same rule to
+//! evidence against that list. A [`RunVerdict`] is valid only if the list is fully met, and a [`CoveragePool`] applies the same rule to
 //! the combined evidence of a batch. Neither verdict can be constructed outside this module.
 //!
 //! A run that is unknown only because it lacks evidence is *thin*. Other runs of its batch can make up for that. They cannot make
@@ -30,10 +30,10 @@ pub(crate) use measure::measure;
 use ordalia_history::verdict::details::Details;
 use ordalia_history::verdict::text::many;
 use ordalia_history::verdict::{JudgedClaim, Judgement, TestVerdict, Verdict};
-pub use pool::{BatchVerdict, Pool};
-pub use requirement::{Entry, Need, Requirement};
+pub use pool::{BatchVerdict, CoveragePool};
+pub use requirement::{CoverageEntry, Requirement, RequirementScope};
 use serde::{Deserialize, Serialize};
-pub use shortfall::Shortfall;
+pub use shortfall::CoverageShortfall;
 pub(crate) use shortfall::shortfall;
 
 /// The name of the coverage judgement in a verdict.
@@ -71,7 +71,7 @@ pub struct Coverage {
     /// The workload's name.
     pub workload: String,
     /// The requirements, including the optional ones.
-    pub requirements: Vec<Entry>,
+    pub requirements: Vec<CoverageEntry>,
     /// Whether the run is unknown only because it lacks evidence that other runs can provide.
     pub is_thin: bool,
     /// The number of faults that took effect with data at risk.
@@ -95,8 +95,8 @@ impl Coverage {
     }
 
     /// Returns the per-run requirements that lack evidence.
-    pub fn unmet(&self) -> impl Iterator<Item = &Entry> {
-        self.requirements.iter().filter(|entry| entry.need == Need::Run && !entry.is_met())
+    pub fn unmet(&self) -> impl Iterator<Item = &CoverageEntry> {
+        self.requirements.iter().filter(|entry| entry.need == RequirementScope::Run && !entry.is_met())
     }
 }
 
@@ -177,7 +177,7 @@ fn name_unmet(coverage: &Coverage, limit: usize, judgement: &mut Judgement) {
 }
 
 /// The kind of a finding about these unmet requirements.
-fn kind_of(entries: &[&Entry]) -> &'static str {
+fn kind_of(entries: &[&CoverageEntry]) -> &'static str {
     let is_unread = entries.iter().any(|entry| matches!(entry.requirement, Requirement::FinalRead(_)));
     if is_unread { FINAL_READ_FAILED } else { NOT_TESTED }
 }

@@ -8,7 +8,7 @@ use ordalia_history::verdict::text::{count, many};
 use ordalia_nemesis::RequestedFault;
 use serde::{Deserialize, Serialize};
 
-use super::{Coverage, Entry, Need, Requirement, RunVerdict, wording};
+use super::{Coverage, CoverageEntry, Requirement, RequirementScope, RunVerdict, wording};
 
 /// A requirement, with its workload if evidence from other workloads does not count for it.
 type Key = (Requirement, Option<String>);
@@ -19,8 +19,8 @@ type Key = (Requirement, Option<String>);
 /// A batch's requirements are the union of its runs' requirements, and observations from every run count
 /// towards them.
 #[derive(Clone, Debug, Default)]
-pub struct Pool {
-    entries: BTreeMap<Key, Entry>,
+pub struct CoveragePool {
+    entries: BTreeMap<Key, CoverageEntry>,
     /// The worst verdict of the runs that are not thin.
     worst: Option<Verdict>,
     thin: u64,
@@ -51,7 +51,7 @@ pub struct BatchVerdict {
     pub unmet: Vec<String>,
 }
 
-impl Pool {
+impl CoveragePool {
     /// Adds a run that was just judged.
     pub fn add_run(&mut self, run: &RunVerdict) {
         self.add(run.valid, Some(run.coverage()));
@@ -79,8 +79,9 @@ impl Pool {
         }
     }
 
-    fn merge(&mut self, key: Key, entry: &Entry) {
-        let pooled = self.entries.entry(key).or_insert_with(|| Entry { observed: 0, ..entry.clone() });
+    fn merge(&mut self, key: Key, entry: &CoverageEntry) {
+        let pooled =
+            self.entries.entry(key).or_insert_with(|| CoverageEntry { observed: 0, ..entry.clone() });
         pooled.observed = pooled.observed.saturating_add(entry.observed);
         pooled.needed = pooled.needed.max(entry.needed);
         if entry.need > pooled.need || pooled.advice.is_empty() {
@@ -92,7 +93,7 @@ impl Pool {
     /// Returns whether a run's coverage could change the [conclusion](Self::conclude). Large batches store
     /// coverage only in that case.
     pub fn needs(&self, coverage: &Coverage) -> bool {
-        let is_new = |entry: &Entry| match self.entries.get(&key(entry, coverage)) {
+        let is_new = |entry: &CoverageEntry| match self.entries.get(&key(entry, coverage)) {
             Some(pooled) => entry.need > pooled.need || (!pooled.is_met() && entry.observed > 0),
             None => true,
         };
@@ -101,7 +102,7 @@ impl Pool {
 
     /// Adds a batch-level requirement. `advise` is called only if the requirement is unmet.
     pub fn require(&mut self, requirement: Requirement, is_met: bool, advise: impl FnOnce() -> String) {
-        let mut entry = Entry::new(requirement.clone(), Need::Batch);
+        let mut entry = CoverageEntry::new(requirement.clone(), RequirementScope::Batch);
         entry.record(u64::from(is_met), advise);
         self.entries.insert((requirement, None), entry);
     }
@@ -142,8 +143,9 @@ impl Pool {
     /// Requires every fault kind sampled by any run, since a search is expected to try them all.
     pub fn require_sampled_faults(&mut self) {
         for entry in self.entries.values_mut() {
-            if matches!(entry.requirement, Requirement::Fault(_)) && entry.need == Need::Optional {
-                entry.need = Need::Batch;
+            if matches!(entry.requirement, Requirement::Fault(_)) && entry.need == RequirementScope::Optional
+            {
+                entry.need = RequirementScope::Batch;
                 entry.advice = "it had no effect in any test; use a longer --budget, or list only the other \
                      faults in --faults"
                     .to_owned();
@@ -159,7 +161,7 @@ impl Pool {
             BTreeSet::from_iter(self.entries.keys().filter_map(|(_, workload)| workload.as_ref()));
         let mut unmet = Vec::new();
         for ((_, workload), entry) in &self.entries {
-            if entry.need == Need::Optional || entry.is_met() {
+            if entry.need == RequirementScope::Optional || entry.is_met() {
                 continue;
             }
             if let Requirement::Profile(name) = &entry.requirement {
@@ -192,7 +194,7 @@ impl Pool {
         }
     }
 
-    /// Returns the verdict like [`Pool::conclude`], but includes fault and failover counts. The pool must
+    /// Returns the verdict like [`CoveragePool::conclude`], but includes fault and failover counts. The pool must
     /// contain every run's coverage.
     pub fn conclude_with_counts(&self) -> BatchVerdict {
         let entries = Vec::from_iter(self.entries.values().cloned());
@@ -204,7 +206,7 @@ impl Pool {
 }
 
 /// Explains an unmet requirement of a batch. The advice of a single run would give that run's count instead of the total.
-fn explain(pooled: &Entry) -> String {
+fn explain(pooled: &CoverageEntry) -> String {
     if pooled.observed == 0 {
         return pooled.explain();
     }
@@ -217,7 +219,7 @@ fn explain(pooled: &Entry) -> String {
     )
 }
 
-fn key(entry: &Entry, coverage: &Coverage) -> Key {
+fn key(entry: &CoverageEntry, coverage: &Coverage) -> Key {
     let workload = entry.requirement.is_per_workload().then(|| coverage.workload.clone());
     (entry.requirement.clone(), workload)
 }
@@ -250,6 +252,6 @@ impl BatchVerdict {
 impl Default for BatchVerdict {
     /// The verdict on a batch without runs, which is unknown.
     fn default() -> Self {
-        Pool::default().conclude()
+        CoveragePool::default().conclude()
     }
 }

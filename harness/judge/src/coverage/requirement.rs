@@ -153,7 +153,7 @@ impl fmt::Display for Requirement {
 /// Specifies which verdicts depend on a requirement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Need {
+pub enum RequirementScope {
     /// The requirement was not requested, and is only listed under "tested" or "not tested".
     Optional,
     /// A batch must meet the requirement, but a single run need not, because its faults are sampled from its
@@ -165,11 +165,11 @@ pub enum Need {
 
 /// A requirement with the evidence for it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Entry {
+pub struct CoverageEntry {
     /// What must be demonstrated.
     pub requirement: Requirement,
     /// Which verdicts depend on the requirement.
-    pub need: Need,
+    pub need: RequirementScope,
     /// The number of observations required, at least 1.
     pub needed: u64,
     /// The number of observations so far.
@@ -180,9 +180,9 @@ pub struct Entry {
     pub advice: String,
 }
 
-impl Entry {
+impl CoverageEntry {
     /// Creates an entry with no evidence that requires a single observation.
-    pub fn new(requirement: Requirement, need: Need) -> Self {
+    pub fn new(requirement: Requirement, need: RequirementScope) -> Self {
         Self { requirement, need, needed: 1, observed: 0, advice: String::new() }
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_nemesis::{Suspect, TimedFault};
+use ordalia_nemesis::{PossibleLeader, TimedFault};
 
 use super::failovers::{FailoverEvidence, Leadership};
 use super::faults::FaultEvidence;
@@ -12,14 +12,14 @@ use crate::run::Replayed;
 
 /// The unmet requirements that a running test could still satisfy with more load or more faults.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Shortfall {
+pub struct CoverageShortfall {
     /// Whether too few operations of some type have completed.
     pub needs_load: bool,
     /// The distinct scheduled faults that were intended to satisfy an unmet requirement.
     pub faults: Vec<TimedFault>,
 }
 
-impl Shortfall {
+impl CoverageShortfall {
     /// Returns whether there is nothing to gain from extending the test.
     pub fn is_empty(&self) -> bool {
         !self.needs_load && self.faults.is_empty()
@@ -37,7 +37,11 @@ impl Shortfall {
 }
 
 /// Finds the shortfall of a running test from its coverage so far.
-pub(crate) fn shortfall(run: &Replayed<'_>, leadership: &Leadership, coverage: &Coverage) -> Shortfall {
+pub(crate) fn shortfall(
+    run: &Replayed<'_>,
+    leadership: &Leadership,
+    coverage: &Coverage,
+) -> CoverageShortfall {
     let writes = Writes::new(run);
     let faults = FaultEvidence::new(run, &writes, false);
     let failovers = FailoverEvidence::new(run.info, leadership, &faults, &writes);
@@ -46,7 +50,7 @@ pub(crate) fn shortfall(run: &Replayed<'_>, leadership: &Leadership, coverage: &
     let mut invoked = BTreeSet::new();
     run.history.each(&mut |operation| _ = invoked.insert(operation.f.clone()));
 
-    let mut shortfall = Shortfall::default();
+    let mut shortfall = CoverageShortfall::default();
     for entry in coverage.unmet() {
         match &entry.requirement {
             Requirement::Responses(name) | Requirement::Successes(name) => {
@@ -60,7 +64,7 @@ pub(crate) fn shortfall(run: &Replayed<'_>, leadership: &Leadership, coverage: &
                 shortfall.add_longest(run.schedule.triggered_faults(name.as_deref()))
             }
             Requirement::Failover { group, cause } => {
-                for suspect in Suspect::all(&groups, group.as_deref()) {
+                for suspect in PossibleLeader::all(&groups, group.as_deref()) {
                     if failovers.count(&suspect, *cause) == 0 {
                         let removing =
                             run.schedule.faults.iter().filter(|timed| timed.removes(&suspect, &groups));

@@ -1,11 +1,11 @@
 use std::time::Duration;
 
-use ordalia_history::verdict::{Budget, Checker, Criteria, History, View};
+use ordalia_history::verdict::{Budget, Checker, Criteria, History, HistoryView};
 use ordalia_history::{Event, EventType, FaultPhase, Process, Value};
 use ordalia_nemesis::{
-    CutMode, FaultKind, FaultRecord, FaultRequest, Kill, Partition, PartitionShape, Pause, PowerLoss,
-    RequestedFault, Role, Roles, Schedule, Targets, TimedFault, Unsynced, Until, Upgrade, Version, Wait,
-    both_ways,
+    CutMode, FaultKind, FaultRecord, FaultRequest, HealTrigger, Kill, Partition, PartitionShape, Pause,
+    PowerLoss, RequestedFault, Role, Roles, Schedule, Targets, TimedFault, UnsyncedDataLoss, Upgrade,
+    Version, WaitCondition, both_ways,
 };
 use ordalia_node::{Group, NodeId, Status};
 use ordalia_store::plan::Failover;
@@ -25,7 +25,7 @@ impl Checker for Lenient {
         "lenient"
     }
 
-    fn judge(&self, _: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, _: &HistoryView<'_>, _: &Budget) -> Judgement {
         Judgement::new(Verdict::Valid)
     }
 }
@@ -147,7 +147,7 @@ impl Run {
         History::new(events).unwrap()
     }
 
-    fn measure(&self) -> (Coverage, Shortfall) {
+    fn measure(&self) -> (Coverage, CoverageShortfall) {
         let faults = self.records();
         let history = self.history(&faults);
         let run = Replayed {
@@ -159,7 +159,10 @@ impl Run {
         };
         let criteria = Criteria::from(vec![Box::new(Lenient) as Box<dyn Checker>]);
         let judgements = [("lenient".to_owned(), Judgement::new(Verdict::Valid))].into();
-        let observed = Entry { observed: 1, ..Entry::new(Requirement::ObservedWrite, Need::Run) };
+        let observed = CoverageEntry {
+            observed: 1,
+            ..CoverageEntry::new(Requirement::ObservedWrite, RequirementScope::Run)
+        };
         let coverage = measure(&run, &self.leadership(), &criteria, &judgements, vec![observed]);
         let shortfall = shortfall(&run, &self.leadership(), &coverage);
         (coverage, shortfall)
@@ -174,7 +177,7 @@ impl Run {
     }
 
     fn advice(&self) -> String {
-        self.coverage().unmet().map(Entry::explain).collect()
+        self.coverage().unmet().map(CoverageEntry::explain).collect()
     }
 
     /// The verdict, if all other judgements have this one.
@@ -196,7 +199,11 @@ fn kill(at_s: u64, for_s: u64, targets: Targets) -> TimedFault {
 
 fn power_loss(at_s: u64) -> TimedFault {
     let targets = Targets::Nodes(NodeId::all(3));
-    TimedFault::new(1_000 * at_s, 200, PowerLoss { targets, loses: Unsynced::Everything, directories: None })
+    TimedFault::new(
+        1_000 * at_s,
+        200,
+        PowerLoss { targets, loses: UnsyncedDataLoss::Everything, directories: None },
+    )
 }
 
 /// A run whose leader is killed from 10 s to 40 s, and that requires a failover.
@@ -365,11 +372,12 @@ fn a_script_requires_a_failover_only_if_it_removes_the_leader_for_long_enough() 
 #[test]
 fn a_script_that_removes_the_new_leader_at_once_requires_no_failover() {
     let unmet_after = |pause_s: u64| {
-        let elected = Until { trigger: TimedFault::NEW_LEADER.to_owned(), node: None, delay_ms: 0 };
+        let elected = HealTrigger { trigger: TimedFault::NEW_LEADER.to_owned(), node: None, delay_ms: 0 };
         let first = kill(10, 30, Targets::Role(Role::Leader)).until(elected);
-        let second = TimedFault { wait: Some(Wait::EarlierFaults), ..kill(40 + pause_s, 1, node(2)) };
+        let second =
+            TimedFault { wait: Some(WaitCondition::EarlierFaults), ..kill(40 + pause_s, 1, node(2)) };
         let mut run = Run::new(vec![first, second], &[(1, 1)]).into_script();
-        run.heal_evidence = serde_json::json!({ Until::FIRED: true });
+        run.heal_evidence = serde_json::json!({ HealTrigger::FIRED: true });
         run.unmet()
     };
     assert_eq!(unmet_after(0), NONE);
@@ -386,8 +394,8 @@ fn a_script_that_names_a_node_requires_a_failover_only_if_that_node_leads() {
 #[test]
 fn a_step_that_times_out_is_named_with_its_line() {
     let mut run = Run::new(vec![kill(10, 1, node(2))], &[(1, 1)]).into_script();
-    run.heal_evidence = serde_json::json!({ Until::FIRED: false });
-    run.schedule.faults[0].until = Some(Until::at(NodeId::new(2), "elected"));
+    run.heal_evidence = serde_json::json!({ HealTrigger::FIRED: false });
+    run.schedule.faults[0].until = Some(HealTrigger::at(NodeId::new(2), "elected"));
     let advice = run.advice();
     assert!(advice.contains("faults.toml:3") && advice.contains("waiting for elected"), "{advice}");
 }
@@ -437,7 +445,7 @@ fn covered_and_thin() -> (RunVerdict, Run) {
 }
 
 fn conclude(runs: &[&RunVerdict]) -> BatchVerdict {
-    let mut pool = Pool::default();
+    let mut pool = CoveragePool::default();
     for run in runs {
         pool.add_run(run);
     }
@@ -467,7 +475,7 @@ fn another_unknown_judgement_is_never_pooled_away() {
 
 #[test]
 fn a_batch_without_coverage_is_unknown() {
-    let mut pool = Pool::default();
+    let mut pool = CoveragePool::default();
     pool.add(Verdict::Valid, None);
     assert_eq!(pool.conclude().verdict(), Verdict::Unknown);
 }
@@ -475,10 +483,10 @@ fn a_batch_without_coverage_is_unknown() {
 #[test]
 fn operation_counts_add_up_within_a_workload_only() {
     let thin = |workload: &str| {
-        let entry = Entry {
+        let entry = CoverageEntry {
             needed: 10,
             observed: 9,
-            ..Entry::new(Requirement::Responses("cas".to_owned()), Need::Run)
+            ..CoverageEntry::new(Requirement::Responses("cas".to_owned()), RequirementScope::Run)
         };
         Coverage {
             workload: workload.to_owned(),
@@ -488,7 +496,7 @@ fn operation_counts_add_up_within_a_workload_only() {
         }
     };
     for (second, verdict) in [("register", Verdict::Valid), ("versions", Verdict::Unknown)] {
-        let mut pool = Pool::default();
+        let mut pool = CoveragePool::default();
         pool.add(Verdict::Unknown, Some(&thin("register")));
         pool.add(Verdict::Unknown, Some(&thin(second)));
         assert_eq!(pool.conclude().verdict(), verdict);
@@ -498,7 +506,7 @@ fn operation_counts_add_up_within_a_workload_only() {
 #[test]
 fn a_pool_needs_only_coverage_that_adds_evidence() {
     let (covered, thin) = covered_and_thin();
-    let mut pool = Pool::default();
+    let mut pool = CoveragePool::default();
     pool.add_run(&thin.verdict(Verdict::Valid));
     assert!(pool.needs(covered.coverage()));
     pool.add_run(&covered);

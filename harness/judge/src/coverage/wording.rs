@@ -2,7 +2,7 @@
 
 use ordalia_history::verdict::text::{count, duration, many};
 
-use super::{Coverage, Entry, Need, Requirement};
+use super::{Coverage, CoverageEntry, Requirement, RequirementScope};
 
 /// The maximum number of crash points that are named.
 const MAX_CRASH_POINTS: usize = 3;
@@ -25,7 +25,7 @@ impl Coverage {
             phrases.push(format!("{} (see verdict.json)", many(others, "other crash point")));
         }
         let preload = self.requirements.iter().find(|entry| entry.requirement == Requirement::LargeValues);
-        if let Some(Entry { observed: bytes @ 1.., .. }) = preload
+        if let Some(CoverageEntry { observed: bytes @ 1.., .. }) = preload
             && self.faults > 0
         {
             phrases.push(format!("with {} bytes of other data in the system (--preload)", count(*bytes)));
@@ -36,7 +36,7 @@ impl Coverage {
     /// Returns the number of failovers under load, across all groups.
     pub fn failovers(&self) -> u64 {
         let is_failover =
-            |entry: &&Entry| matches!(entry.requirement, Requirement::Failover { cause: None, .. });
+            |entry: &&CoverageEntry| matches!(entry.requirement, Requirement::Failover { cause: None, .. });
         self.requirements.iter().filter(is_failover).map(|entry| entry.observed).fold(0, u64::saturating_add)
     }
 
@@ -48,12 +48,12 @@ impl Coverage {
 
 /// Describes the entries that are met. `totals` are the number of faults and the length of the longest in nanoseconds. Without
 /// them, the phrases have no numbers.
-pub(super) fn tested(entries: &[Entry], totals: Option<(u64, u64)>) -> Vec<String> {
+pub(super) fn tested(entries: &[CoverageEntry], totals: Option<(u64, u64)>) -> Vec<String> {
     let mut phrases = Vec::new();
     let mut faults = Vec::new();
     let mut roles = Vec::new();
     let mut operations = Vec::new();
-    for Entry { requirement, observed, .. } in entries.iter().filter(|entry| entry.is_met()) {
+    for CoverageEntry { requirement, observed, .. } in entries.iter().filter(|entry| entry.is_met()) {
         match requirement {
             Requirement::Failover { group, cause: None } => {
                 let failovers =
@@ -92,7 +92,7 @@ pub(super) fn tested(entries: &[Entry], totals: Option<(u64, u64)>) -> Vec<Strin
 }
 
 /// Names the entries that are not met.
-pub(super) fn not_tested(entries: &[Entry]) -> Vec<String> {
+pub(super) fn not_tested(entries: &[CoverageEntry]) -> Vec<String> {
     let mut phrases: Vec<String> = Vec::new();
     for entry in entries.iter().filter(|entry| !entry.is_met()) {
         let phrase = match &entry.requirement {
@@ -105,7 +105,9 @@ pub(super) fn not_tested(entries: &[Entry]) -> Vec<String> {
             // The kind of fault that has this effect is named already.
             Requirement::Effect(name) if phrases.iter().any(|phrase| is_kind_of(phrase, name)) => continue,
             Requirement::Fault(fault) => fault.to_string(),
-            Requirement::Failover { .. } if entry.need == Need::Optional && !entry.advice.is_empty() => {
+            Requirement::Failover { .. }
+                if entry.need == RequirementScope::Optional && !entry.advice.is_empty() =>
+            {
                 format!("{}, because {}", entry.requirement, entry.advice)
             }
             other => other.to_string(),

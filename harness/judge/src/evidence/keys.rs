@@ -115,7 +115,7 @@ impl KeyEvidence {
         update(&mut self.keys, name, |key| {
             if writes {
                 key.write(operation, self.commits, || {
-                    !operation.is_answered() && is_calm(operation, &self.faults)
+                    !operation.received_response() && is_calm(operation, &self.faults)
                 });
             }
             if shows_write || is_ok && operation.f == "read" {

@@ -9,7 +9,7 @@ use foldhash::{HashMap, HashSet};
 
 use crate::evidence::keys::{ENOUGH_WRITES, are_most_keys, is_calm};
 use ordalia_history::verdict::wording::values;
-use ordalia_history::verdict::{Judgement, OperationSource, View, message};
+use ordalia_history::verdict::{HistoryView, Judgement, OperationSource, message};
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Value};
 
 /// What the operations of one kind got on one key.
@@ -22,7 +22,11 @@ struct Attempts {
 
 /// Makes the verdict unknown if most keys never served an operation type that `is_required` accepts, or if
 /// most keys were not accessed after the last restart.
-pub fn judge_opaque_keys(seen: &View<'_>, is_required: &dyn Fn(&str) -> bool, judgement: &mut Judgement) {
+pub fn judge_opaque_keys(
+    seen: &HistoryView<'_>,
+    is_required: &dyn Fn(&str) -> bool,
+    judgement: &mut Judgement,
+) {
     let faults = seen.faults();
     let mut by_kind: BTreeMap<&str, HashMap<&Value, Attempts>> = BTreeMap::new();
     for operation in seen.operations.iter() {
@@ -31,8 +35,8 @@ pub fn judge_opaque_keys(seen: &View<'_>, is_required: &dyn Fn(&str) -> bool, ju
             continue;
         }
         let attempts = by_kind.entry(&operation.f).or_default().entry(key).or_default();
-        attempts.is_answered |= operation.is_answered();
-        attempts.rejected += usize::from(!operation.is_answered() && is_calm(operation, &faults));
+        attempts.is_answered |= operation.received_response();
+        attempts.rejected += usize::from(!operation.received_response() && is_calm(operation, &faults));
     }
     for (f, keys) in &by_kind {
         judge_kind(f, keys, judgement);
@@ -65,7 +69,7 @@ fn judge_revisits(operations: &[Operation], faults: &[FaultWindow], judgement: &
     let Some(restart_ns) = restarts.map(|fault| fault.start_ns).max() else { return };
     let mut before = HashSet::default();
     let mut after = HashSet::default();
-    for operation in operations.iter().filter(|operation| operation.is_answered()) {
+    for operation in operations.iter().filter(|operation| operation.received_response()) {
         match &operation.key {
             Some(key) if operation.invoked_ns < restart_ns => _ = before.insert(key),
             Some(key) => _ = after.insert(key),
@@ -123,7 +127,7 @@ mod tests {
             let operations = operations((0..50).map(|at| (at / 10, at / 10 < working)));
             let mut judgement = Judgement::new(Verdict::Valid);
             judge_opaque_keys(
-                &View { events: &[], operations: operations.into() },
+                &HistoryView { events: &[], operations: operations.into() },
                 &|_| true,
                 &mut judgement,
             );

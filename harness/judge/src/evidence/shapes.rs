@@ -80,8 +80,8 @@ impl ShapeEvidence {
                 continue;
             }
             if !is_shaped {
-                since.is_serving = operation.is_answered();
-            } else if since.has_committed && !since.is_serving && !operation.is_answered() {
+                since.is_serving = operation.received_response();
+            } else if since.has_committed && !since.is_serving && !operation.received_response() {
                 // A load may end in an outage. That the final reads commit afterwards says nothing about the shape.
                 continue;
             }

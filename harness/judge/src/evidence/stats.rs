@@ -7,11 +7,11 @@ use serde::{Deserialize, Serialize};
 use crate::evidence::keys::{Accesses, KeyEvidence};
 use crate::evidence::late::LateEvidence;
 use crate::evidence::shapes::ShapeEvidence;
-use crate::{Entry, Need, Requirement, TOO_FEW};
+use crate::{CoverageEntry, Requirement, RequirementScope, TOO_FEW};
 use ordalia_history::verdict::details::Details;
 use ordalia_history::verdict::text::{count, many};
 use ordalia_history::verdict::{
-    Budget, Checker, Judgement, OperationSource, Scope, Verdict, View, operation_kind,
+    Budget, Checker, CheckerScope, HistoryView, Judgement, OperationSource, Verdict, operation_kind,
 };
 use ordalia_history::{Name, Operation, Outcome};
 
@@ -41,7 +41,7 @@ type ShowsWrite = fn(&Operation) -> bool;
 /// The requirements that [`Stats`] has stated, with their counts.
 #[derive(Serialize, Deserialize)]
 struct Stated {
-    requirements: Vec<Entry>,
+    requirements: Vec<CoverageEntry>,
 }
 
 impl Details for Stated {}
@@ -78,7 +78,7 @@ impl Stats {
     pub const NAME: &str = "stats";
 
     /// Moves the stated requirements out of a judgement of this checker, into the coverage of a run.
-    pub(crate) fn take_requirements(judgement: &mut Judgement) -> Vec<Entry> {
+    pub(crate) fn take_requirements(judgement: &mut Judgement) -> Vec<CoverageEntry> {
         judgement.take::<Stated>().map(|stated| stated.requirements).unwrap_or_default()
     }
 
@@ -139,15 +139,15 @@ impl Checker for Stats {
         Self::NAME
     }
 
-    fn scope(&self) -> Scope {
-        Scope::Everyone
+    fn scope(&self) -> CheckerScope {
+        CheckerScope::Everyone
     }
 
     fn requires(&self, f: &str) -> bool {
         self.expected.contains(f) || !self.rare.contains(f)
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         self.judge_source(seen)
     }
 
@@ -189,9 +189,9 @@ impl WriteEvidence {
     }
 
     /// The requirement that a read observes a write.
-    fn requirement(&self) -> Entry {
+    fn requirement(&self) -> CoverageEntry {
         let WriteCounts { invoked, committed, seen_by } = self.counts;
-        let mut entry = Entry::new(Requirement::ObservedWrite, Need::Run);
+        let mut entry = CoverageEntry::new(Requirement::ObservedWrite, RequirementScope::Run);
         entry.record(if committed == 0 { 0 } else { seen_by }, || {
             let invoked = many(invoked, "write");
             if committed == 0 {
@@ -248,7 +248,7 @@ impl Stats {
             }
         });
 
-        let mut any = Entry::new(Requirement::AnyOperation, Need::Run);
+        let mut any = CoverageEntry::new(Requirement::AnyOperation, RequirementScope::Run);
         any.record(source.operation_count() as u64, || {
             "no operation was invoked; use a --rate above 0".to_owned()
         });
@@ -275,7 +275,7 @@ impl Stats {
     }
 
     /// The requirements on the responses and on the successes of one kind of operation.
-    fn requirements(&self, kind: &str, count: &Count) -> [Entry; 2] {
+    fn requirements(&self, kind: &str, count: &Count) -> [CoverageEntry; 2] {
         let tried = count.ok + count.fail + count.info;
         let timeouts = count.errors.get("timeout").copied().unwrap_or(0);
         let change =
@@ -284,12 +284,14 @@ impl Stats {
             format!("{observed} of {tried} {kind} operations {what}; expected at least {needed}; {change}")
         };
 
-        let mut responses = Entry::new(Requirement::Responses(kind.to_owned()), Need::Run);
+        let mut responses =
+            CoverageEntry::new(Requirement::Responses(kind.to_owned()), RequirementScope::Run);
         responses.needed = self.min_answered;
         let responded = count.ok + count.refused;
         responses.record(responded, || advise(responded, "received a response", self.min_answered));
 
-        let mut successes = Entry::new(Requirement::Successes(kind.to_owned()), Need::Run);
+        let mut successes =
+            CoverageEntry::new(Requirement::Successes(kind.to_owned()), RequirementScope::Run);
         successes.needed = self.min_ok;
         // Too few responses explain too few successes.
         let has_responses = responses.is_met();

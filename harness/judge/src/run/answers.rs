@@ -5,7 +5,7 @@ use ordalia_history::verdict::wording::{key_prefix, wrong};
 use ordalia_history::verdict::{Judgement, Message, OperationSource, Verdict, message};
 use ordalia_history::{Operation, Outcome, Value};
 
-use ordalia_store::record::{MALFORMED_ANSWER, MatchedAnswers};
+use ordalia_store::record::{MALFORMED_ANSWER, ParsedResponses};
 
 /// The malformed responses in a history.
 #[derive(Default)]
@@ -32,7 +32,7 @@ impl Malformed {
         match first_without_doubt(history) {
             Some(op) => {
                 let mut fitted = 0_u64;
-                history.each(&mut |other| fitted += u64::from(other.f == op.f && other.is_answered()));
+                history.each(&mut |other| fitted += u64::from(other.f == op.f && other.received_response()));
                 let malformed = many(self.count, "malformed response");
                 let f = &op.f;
                 let counts = format!(
@@ -67,10 +67,10 @@ fn first_without_doubt(history: &dyn OperationSource) -> Option<Operation> {
 }
 
 /// Collects the response formats that the clients parsed successfully.
-fn matched_answers(history: &dyn OperationSource) -> MatchedAnswers {
-    let mut matched = MatchedAnswers::default();
+fn matched_answers(history: &dyn OperationSource) -> ParsedResponses {
+    let mut matched = ParsedResponses::default();
     history.each_of_clients(&mut |op| {
-        if op.is_answered() {
+        if op.received_response() {
             let result = if op.outcome == Outcome::Ok { &op.output } else { &Value::Null };
             matched.note(&op.f, op.key.as_ref(), result, op.completed_ns.unwrap_or(u64::MAX));
         }

@@ -1,6 +1,6 @@
 //! A store that the test has filled is right to reject further writes, so that is no liveness violation.
 
-use ordalia_history::verdict::{Judgement, Part, Verdict};
+use ordalia_history::verdict::{Judgement, MessagePart, Verdict};
 use ordalia_history::{FaultEffect, OpError};
 use ordalia_nemesis::Schedule;
 use ordalia_store::record::RunInfo;
@@ -37,7 +37,7 @@ pub(super) fn excuse_full_store(info: &RunInfo, schedule: &Schedule, liveness: &
         finding.valid = Verdict::Unknown;
         finding.kind = STORE_FULL.to_owned();
         let advice = format!(". The test filled the store; raise its size limit, or use {alternative}");
-        finding.message.push(Part::Text(advice));
+        finding.message.push(MessagePart::Text(advice));
     }
     liveness.valid = liveness.findings.iter().map(|finding| finding.valid).max().unwrap_or(Verdict::Valid);
 }
@@ -55,7 +55,7 @@ fn means_full(error: &OpError) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_history::verdict::{Attempts, Probed, ProbedNode};
+    use ordalia_history::verdict::{ProbeAttempts, ProbeResults, ProbedNode};
 
     use super::*;
 
@@ -63,9 +63,11 @@ mod tests {
     fn verdict(message: &str) -> Verdict {
         let last_error = Some(OpError::with_text("crash", message));
         let attempts =
-            [("write".to_owned(), Attempts { refused: 30, last_error, ..Attempts::default() })].into();
+            [("write".to_owned(), ProbeAttempts { refused: 30, last_error, ..ProbeAttempts::default() })]
+                .into();
         let nodes = vec![ProbedNode { name: "n1".to_owned(), attempts }];
-        let probe = Some(Probed { kinds: ["write".to_owned()].into(), nodes, ..Probed::default() });
+        let probe =
+            Some(ProbeResults { kinds: ["write".to_owned()].into(), nodes, ..ProbeResults::default() });
 
         let mut liveness = Judgement::new(Verdict::Valid);
         liveness.broken(KIND_NOT_RECOVERED, "no write succeeds");

@@ -77,7 +77,7 @@ fn judge_assertions(history: &dyn OperationSource, judgement: &mut Judgement) {
     // For each kind of operation, the first failure and the number of failures.
     let mut failures: BTreeMap<Name, (Operation, usize)> = BTreeMap::new();
     history.each_of_clients(&mut |op| {
-        if op.is_answered() {
+        if op.received_response() {
             answered.insert(op.f.clone());
         } else if op.has_error(CLIENT_ASSERTION) {
             let (_, count) = failures.entry(op.f.clone()).or_insert_with(|| (op.clone(), 0));
@@ -115,7 +115,7 @@ fn judge_exceptions(history: &dyn OperationSource, concurrency: u64, judgement: 
     history.each_of_clients(&mut |op| {
         let Process::Client(process) = op.process else { return };
         let connection = (process % concurrency.max(1), op.node.clone());
-        if op.is_answered() {
+        if op.received_response() {
             last_answers.insert(connection, op.invoked_ns);
         } else if op.has_error(CLIENT_EXCEPTION)
             && let Some(&answered_ns) = last_answers.get(&connection)

@@ -15,7 +15,7 @@ use super::recorded::Replayed;
 use super::status::StatusJudge;
 use super::{STATUS, conclude, judge_claim};
 use crate::coverage::{self, LeaderChanges};
-use crate::{RunVerdict, Shortfall, Stats};
+use crate::{CoverageShortfall, RunVerdict, Stats};
 use ordalia_store::record::write_whole;
 use ordalia_store::record::{
     RecordError, RunDirectory, RunInfo, StoredHistory, each_json_line, merge_node_events, read_fault_records,
@@ -91,7 +91,7 @@ pub fn find_shortfall(
     info: &RunInfo,
     schedule: &Schedule,
     criteria: &Criteria,
-) -> Result<Shortfall, JudgeError> {
+) -> Result<CoverageShortfall, JudgeError> {
     let faults = read_fault_records(&directory.faults())?;
     let history = StoredHistory::open(&directory.history())?;
     let run = Replayed { info, schedule, faults: &faults, history: &history, is_torn: false };
@@ -142,7 +142,7 @@ fn write_evidence(directory: &RunDirectory, files: Vec<EvidenceFile>) -> Result<
 mod tests {
     use crate::Stats;
     use ordalia_history::verdict::{
-        Availability, OnlineChecker, OnlineStatus, Recovery, Reread, Verdict, View,
+        Availability, HistoryReloader, HistoryView, OnlineChecker, OnlineStatus, Recovery, Verdict,
     };
     use ordalia_history::{Event, Operation};
     use serde_json::json;
@@ -198,7 +198,7 @@ mod tests {
             "notes"
         }
 
-        fn judge(&self, _: &View<'_>, _: &Budget) -> Judgement {
+        fn judge(&self, _: &HistoryView<'_>, _: &Budget) -> Judgement {
             Judgement::new(Verdict::Valid)
         }
 
@@ -220,7 +220,7 @@ mod tests {
             OnlineStatus::default()
         }
 
-        fn finish(self: Box<Self>, reread: &Reread<'_>) -> (Judgement, Vec<EvidenceFile>) {
+        fn finish(self: Box<Self>, reread: &HistoryReloader<'_>) -> (Judgement, Vec<EvidenceFile>) {
             let mut judgement = Judgement::new(Verdict::Valid);
             let events = reread(&[Some("a".into())]).unwrap().events;
             judgement.detail("told", self.told.join(" "));

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use ordalia_history::FaultPhase;
 use ordalia_history::verdict::details::Details;
 use ordalia_history::verdict::{Judgement, TestVerdict, Verdict};
-use ordalia_nemesis::{FaultKind, Schedule, Until};
+use ordalia_nemesis::{FaultKind, HealTrigger, Schedule};
 use ordalia_store::record::{FaultRecord, RunInfo};
 use serde::{Deserialize, Serialize};
 
@@ -20,7 +20,7 @@ const MAX_SPARED: usize = 10;
 
 /// Ways in which a run's faults fell short, even though their injectors worked.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct FaultLimits {
+pub struct FaultLimitations {
     /// The names of the triggers that faults waited for but that never fired.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub never_fired: BTreeSet<String>,
@@ -29,9 +29,9 @@ pub struct FaultLimits {
     pub spared: BTreeSet<String>,
 }
 
-impl Details for FaultLimits {}
+impl Details for FaultLimitations {}
 
-impl FaultLimits {
+impl FaultLimitations {
     /// Reads the limitations from a verdict. They are empty for a standalone history.
     pub fn from_verdict(verdict: &TestVerdict) -> Self {
         verdict.checkers.get(FAULTS).and_then(Judgement::get).unwrap_or_default()
@@ -46,7 +46,7 @@ pub(super) fn judge_faults(info: &RunInfo, schedule: &Schedule, records: &[Fault
         judgement
             .unknown("no-effect", format!("fault {} ({}) had no effect: {why}", record.fault, record.label));
     }
-    judgement.set(&FaultLimits {
+    judgement.set(&FaultLimitations {
         never_fired: never_fired(info, schedule, records),
         spared: spared(schedule, records),
     });
@@ -91,7 +91,7 @@ fn never_fired(info: &RunInfo, schedule: &Schedule, records: &[FaultRecord]) -> 
 
     let begun = records.iter().filter(|record| record.phase == FaultPhase::Start);
     let begun = BTreeSet::from_iter(begun.map(|record| record.fault));
-    let ended = records.iter().filter(|record| record.evidence[Until::FIRED] == true);
+    let ended = records.iter().filter(|record| record.evidence[HealTrigger::FIRED] == true);
     let ended = BTreeSet::from_iter(ended.map(|record| record.fault));
 
     let mut awaited = BTreeSet::new();

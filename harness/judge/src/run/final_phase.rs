@@ -44,7 +44,7 @@ impl FinalPhase {
             return;
         }
         self.asked_ns.get_or_insert(operation.invoked_ns);
-        if operation.is_answered()
+        if operation.received_response()
             && let Some(completed_ns) = operation.completed_ns
         {
             self.answered_ns =
@@ -61,7 +61,7 @@ impl FinalPhase {
     fn add_read(&mut self, keys: Vec<Value>, operation: &Operation) {
         // A refusal says that a key is absent, but an aborted transaction shows nothing.
         let shows_state =
-            operation.is_answered() && (operation.f != "txn" || operation.outcome == Outcome::Ok);
+            operation.received_response() && (operation.f != "txn" || operation.outcome == Outcome::Ok);
         if shows_state {
             self.reads.insert(keys, None);
             return;

@@ -8,7 +8,7 @@
 use ordalia_history::verdict::wording::node;
 use ordalia_history::verdict::{Judgement, TestVerdict, Verdict, message};
 
-use ordalia_store::record::{CrossCheck, Repetition, RunInfo};
+use ordalia_store::record::{CrossCheck, ReplayOutcome, RunInfo};
 
 /// Returns the sole judgement for a run that the deterministic engine could not finish or reproduce, and
 /// `None` for any other run.
@@ -18,7 +18,7 @@ pub(super) fn judge_engine(info: &RunInfo) -> Option<Judgement> {
     let advice = "this does not indicate a problem with the system; test it without --deterministic";
     match (&determinism.failure, &determinism.repetition) {
         (Some(why), _) => judgement.unknown("engine-failed", format!("{why}; {advice}")),
-        (None, Some(Repetition::Differs(why))) => {
+        (None, Some(ReplayOutcome::Differs(why))) => {
             judgement.unknown("not-repeated", format!("the run was not reproducible: {why}; {advice}"));
         }
         _ => return None,

@@ -30,20 +30,20 @@ pub use blame::withdraw_unconverged;
 pub use capacity::STORE_FULL;
 pub use clients::ClientExceptions;
 pub use directory::{find_shortfall, judge_directory};
-pub use faults::FaultLimits;
+pub use faults::FaultLimitations;
 use final_phase::FinalPhase;
 pub(crate) use final_phase::{advise_on_unread, required_reads};
 use names::ANSWERS;
 pub use names::{ASSERTIONS, CLIENTS, JUDGEMENTS, LIVENESS, REQUIRED_AVAILABILITY, STATUS};
 use ordalia_history::verdict::{
-    Budget, Checker, Criteria, History, Judgement, Measured, Metric, TestVerdict, Verdict,
+    Budget, Checker, Criteria, History, Judgement, Metric, MetricInputs, TestVerdict, Verdict,
 };
 use ordalia_node::Assertions;
-pub use probe::FailingKinds;
-pub use recorded::Recorded;
+pub use probe::FailingOperationTypes;
+pub use recorded::RecordedRun;
 pub(crate) use recorded::Replayed;
-pub use status::StatusGaps;
-pub use suspects::Suspects;
+pub use status::StatusCheckCaveats;
+pub use suspects::SuspectFaults;
 pub use weaker::judge_claim;
 
 use ordalia_store::record::{PreloadCheck, RunInfo, StatusSample};
@@ -54,12 +54,12 @@ use crate::{RunVerdict, Stats, TOO_FEW, is_shortage};
 /// Judges a run by checking its history against the workload's criteria and verifying that the run went as
 /// planned. `status` contains the node status samples in chronological order.
 pub fn judge(
-    run: &Recorded<'_>,
+    run: &RecordedRun<'_>,
     status: &[StatusSample],
     criteria: &Criteria,
     budget: &Budget,
 ) -> RunVerdict {
-    let Recorded { info, schedule, faults, history, is_torn } = *run;
+    let RecordedRun { info, schedule, faults, history, is_torn } = *run;
     let mut judgements = BTreeMap::new();
     for checker in &criteria.checkers {
         judgements.insert(checker.name().to_owned(), checker.check(history, budget));
@@ -185,7 +185,7 @@ fn metrics(info: &RunInfo, loaded_history: Option<&History>, checkers: &[Box<dyn
         metrics.extend(traffic.metrics());
     }
     if let Some(history) = loaded_history {
-        let measured = Measured { history, nodes: *nodes, load_ns: load.end_ns, messages: *messages };
+        let measured = MetricInputs { history, nodes: *nodes, load_ns: load.end_ns, messages: *messages };
         for checker in checkers {
             metrics.extend(checker.metrics(&measured));
         }
@@ -235,7 +235,8 @@ fn add_context(run: &Replayed<'_>, verdict: &mut TestVerdict) {
             operations.insert(operation.invoke_index, operation.clone());
         }
     });
-    let suspects = Suspects { windows: &run.history.faults(), records: run.faults, nodes: run.info.nodes };
+    let suspects =
+        SuspectFaults { windows: &run.history.faults(), records: run.faults, nodes: run.info.nodes };
     for finding in violations {
         let cited = Vec::from_iter(finding.facts.operations.iter().filter_map(|index| operations.get(index)));
         let ranked = suspects.rank(finding, &cited);

@@ -2,21 +2,21 @@
 
 use std::collections::HashSet;
 
-use ordalia_history::verdict::{EvidenceFile, History, Judgement, OnlineChecker, Scope};
-use ordalia_history::{Operation, Paired, Value};
+use ordalia_history::verdict::{CheckerScope, EvidenceFile, History, Judgement, OnlineChecker};
+use ordalia_history::{Operation, PairingUpdate, Value};
 
 use ordalia_store::record::StoredHistory;
 
 /// Tells the checker of each operation in its scope, in the order of the events, and returns its result.
 pub(super) fn follow(
     mut checker: Box<dyn OnlineChecker + '_>,
-    scope: Scope,
+    scope: CheckerScope,
     history: &StoredHistory,
 ) -> (Judgement, Vec<EvidenceFile>) {
-    let is_in_scope = |operation: &Operation| scope == Scope::Everyone || operation.is_client();
+    let is_in_scope = |operation: &Operation| scope == CheckerScope::Everyone || operation.is_client();
     let open = history.replay(&mut |_, paired| match paired {
-        Paired::Invoked(_, operation) if is_in_scope(operation) => checker.invoked(operation),
-        Paired::Completed(_, operation) if is_in_scope(&operation) => checker.completed(&operation),
+        PairingUpdate::Invoked(_, operation) if is_in_scope(operation) => checker.invoked(operation),
+        PairingUpdate::Completed(_, operation) if is_in_scope(&operation) => checker.completed(&operation),
         _ => {}
     });
     // The checker must also learn of the operations that were still open at the end of the history.
@@ -32,9 +32,9 @@ fn excerpt(history: &StoredHistory, keys: &[Option<Value>]) -> Option<History> {
     let mut events = Vec::new();
     history.replay(&mut |event, paired| {
         let is_kept = match paired {
-            Paired::Invoked(_, operation) => keys.contains(&operation.key),
-            Paired::Completed(_, operation) => keys.contains(&operation.key),
-            Paired::Nemesis => true,
+            PairingUpdate::Invoked(_, operation) => keys.contains(&operation.key),
+            PairingUpdate::Completed(_, operation) => keys.contains(&operation.key),
+            PairingUpdate::Nemesis => true,
         };
         if is_kept {
             events.push(event);

@@ -10,7 +10,8 @@ use ordalia_history::verdict::details::Details;
 use ordalia_history::verdict::text::{many, one_line, shorten};
 use ordalia_history::verdict::wording::{at, describe, listed, node, span};
 use ordalia_history::verdict::{
-    Attempts, Judgement, Message, OperationSource, Probed, ProbedNode, Verdict, message, operation_kind,
+    Judgement, Message, OperationSource, ProbeAttempts, ProbeResults, ProbedNode, Verdict, message,
+    operation_kind,
 };
 use ordalia_history::{Operation, Outcome};
 use serde::{Deserialize, Serialize};
@@ -24,16 +25,16 @@ pub(super) const KIND_NOT_RECOVERED: &str = "kind-not-recovered";
 /// The operations that were still failing at the end of a run. The [`LIVENESS`](crate::LIVENESS) judgement
 /// includes these details if there were any.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct FailingKinds {
+pub struct FailingOperationTypes {
     /// The operation types that did not succeed on any node.
     pub failing_kinds: Vec<String>,
 }
 
-impl Details for FailingKinds {}
+impl Details for FailingOperationTypes {}
 
-/// Adds the findings of the probe, and its [`FailingKinds`].
+/// Adds the findings of the probe, and its [`FailingOperationTypes`].
 pub(super) fn judge_probe(
-    probed: &Probed,
+    probed: &ProbeResults,
     followers_served: bool,
     history: &dyn OperationSource,
     judgement: &mut Judgement,
@@ -67,13 +68,14 @@ pub(super) fn judge_probe(
         judgement.unknown("kind-not-tried", why);
     }
     if !failing.is_empty() {
-        judgement.set(&FailingKinds { failing_kinds: failing.into_iter().map(str::to_owned).collect() });
+        judgement
+            .set(&FailingOperationTypes { failing_kinds: failing.into_iter().map(str::to_owned).collect() });
     }
     judgement.detail("probe_ns", probed.took_ns);
 }
 
 /// Judges a kind of operation that always failed.
-fn judge_kind(kind: &str, probed: &Probed, history: &dyn OperationSource, judgement: &mut Judgement) {
+fn judge_kind(kind: &str, probed: &ProbeResults, history: &dyn OperationSource, judgement: &mut Judgement) {
     let tried = failures(&probed.attempts_of(kind), probed);
     let is_of_kind = |operation: &Operation| operation_kind(&operation.f, &operation.input) == kind;
     match last_success(history, is_of_kind) {
@@ -107,7 +109,7 @@ impl<'a> Shortfall<'a> {
     /// `failing` are the kinds that no node serves. They are not held against a single node.
     fn new(
         node: &ProbedNode,
-        probed: &'a Probed,
+        probed: &'a ProbeResults,
         failing: &[&str],
         history: &dyn OperationSource,
     ) -> Option<Self> {
@@ -138,7 +140,7 @@ impl<'a> Shortfall<'a> {
     fn report(
         &self,
         nodes: &[&ProbedNode],
-        probed: &Probed,
+        probed: &ProbeResults,
         history: &dyn OperationSource,
         judgement: &mut Judgement,
     ) {
@@ -175,7 +177,7 @@ impl<'a> Shortfall<'a> {
 }
 
 /// The outcomes at a node of one kind of operation, or of all.
-fn attempts(node: &ProbedNode, kind: Option<&str>) -> Attempts {
+fn attempts(node: &ProbedNode, kind: Option<&str>) -> ProbeAttempts {
     kind.map_or_else(|| node.total(), |kind| node.attempts.get(kind).cloned().unwrap_or_default())
 }
 
@@ -187,7 +189,7 @@ fn sent_to(node: &ProbedNode, kind: Option<&str>) -> impl Fn(&Operation) -> bool
 }
 
 /// Describes failed attempts: `31 attempts in 30.0 s failed (timeout: …)`
-fn failures(attempts: &Attempts, probed: &Probed) -> Message {
+fn failures(attempts: &ProbeAttempts, probed: &ProbeResults) -> Message {
     let error =
         attempts.last_error.as_ref().map(|error| shorten(&one_line(&error.to_string()), ERROR_LENGTH));
     let count = many(attempts.failed(), "attempt");

@@ -7,7 +7,7 @@ use ordalia_store::record::{FaultRecord, RunInfo};
 
 /// The recorded data used to judge a run.
 #[derive(Debug)]
-pub struct Recorded<'a, H: ?Sized = History> {
+pub struct RecordedRun<'a, H: ?Sized = History> {
     /// The run's settings and outcome.
     pub info: &'a RunInfo,
     /// The planned faults.
@@ -21,4 +21,4 @@ pub struct Recorded<'a, H: ?Sized = History> {
 }
 
 /// A record whose history may be too long for the memory.
-pub(crate) type Replayed<'a> = Recorded<'a, dyn OperationSource + 'a>;
+pub(crate) type Replayed<'a> = RecordedRun<'a, dyn OperationSource + 'a>;

@@ -25,7 +25,7 @@ use ordalia_history::{FaultEffect, FaultWindow};
 use ordalia_node::{NodeId, Status};
 use serde::{Deserialize, Serialize};
 
-use ordalia_store::record::{Reported, RunInfo, StateHash, StatusSample};
+use ordalia_store::record::{ReportedStatusField, RunInfo, StateHash, StatusSample};
 
 /// A term that a node has reported for at least this long must be on its disk, in nanoseconds.
 const DURABLE_AFTER_NS: u64 = 2_000_000_000;
@@ -40,7 +40,7 @@ const MAY_LOSE_DATA: [FaultEffect; 4] = [
 
 /// What the [`STATUS`](crate::STATUS) judgement could not establish. Each field is a sentence, and is usually absent.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct StatusGaps {
+pub struct StatusCheckCaveats {
     /// Why no states were compared, although the target reports them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub states_not_compared: Option<String>,
@@ -52,7 +52,7 @@ pub struct StatusGaps {
     pub doubtful_leader: Option<String>,
 }
 
-impl Details for StatusGaps {}
+impl Details for StatusCheckCaveats {}
 
 /// Judges the samples of a run one by one, in order of time.
 pub(super) struct StatusJudge<'a> {
@@ -238,7 +238,8 @@ impl<'a> StatusJudge<'a> {
                     "{id} once claimed to be the leader in term {term}, as did {leader}, but its term \
                      was changing at the time"
                 );
-                self.judgement.set(&StatusGaps { doubtful_leader: Some(why), ..StatusGaps::default() });
+                self.judgement
+                    .set(&StatusCheckCaveats { doubtful_leader: Some(why), ..StatusCheckCaveats::default() });
                 return;
             }
         }
@@ -324,8 +325,8 @@ impl<'a> StatusJudge<'a> {
     pub(super) fn finish(mut self) -> Judgement {
         self.finish_claims();
         let expected = [
-            (Reported::Term, "term", self.terms),
-            (Reported::CommitIndex, "commit index", self.commit_indexes),
+            (ReportedStatusField::Term, "term", self.terms),
+            (ReportedStatusField::CommitIndex, "commit index", self.commit_indexes),
         ];
         for (part, what, count) in expected {
             if self.info.reported.contains(&part) && count == 0 {
@@ -333,7 +334,7 @@ impl<'a> StatusJudge<'a> {
                 self.judgement.unknown("not-reported", why);
             }
         }
-        let needs_term = self.info.reported.contains(&Reported::Term) && self.terms > 0;
+        let needs_term = self.info.reported.contains(&ReportedStatusField::Term) && self.terms > 0;
         if let Some((node, _)) =
             self.nodes.iter().find(|(_, seen)| needs_term && seen.has_led && !seen.has_term)
         {
@@ -341,7 +342,7 @@ impl<'a> StatusJudge<'a> {
             self.judgement.unknown("not-reported", why);
         }
         self.judgement.detail("terms_with_a_leader", self.leaders.len());
-        if self.info.reported.contains(&Reported::State) {
+        if self.info.reported.contains(&ReportedStatusField::State) {
             self.compare_states();
         }
         self.judgement
@@ -372,7 +373,7 @@ impl<'a> StatusJudge<'a> {
             }
         }
         self.judgement.detail("states_compared", compared);
-        let mut gaps = StatusGaps::default();
+        let mut gaps = StatusCheckCaveats::default();
         if compared > 0 {
             gaps.state_left_out = self.left_out();
         } else if first_states.is_empty() {

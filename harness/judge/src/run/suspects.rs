@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use ordalia_history::verdict::{Failure, Finding};
 use ordalia_history::{FaultEffect, FaultPhase, FaultWindow, Operation};
-use ordalia_nemesis::{FaultRecord, Injection, ReachedPoint};
+use ordalia_nemesis::{CrashPointHit, FaultRecord, Injection};
 use ordalia_node::NodeId;
 use serde::Deserialize;
 
@@ -16,7 +16,7 @@ const NEGLIGIBLE_RATIO: u64 = 10;
 
 /// A run's faults, as candidate causes for a finding.
 #[derive(Clone, Copy, Debug)]
-pub struct Suspects<'a> {
+pub struct SuspectFaults<'a> {
     /// When each fault was active, ordered by start time.
     pub windows: &'a [FaultWindow],
     /// What each fault did. Empty for a standalone history.
@@ -39,7 +39,7 @@ struct Discarded {
     names: u64,
 }
 
-impl<'a> Suspects<'a> {
+impl<'a> SuspectFaults<'a> {
     /// Returns the faults that could have caused a finding, most likely first. `cited` contains the finding's
     /// operations.
     pub fn rank(&self, finding: &Finding, cited: &[&Operation]) -> Vec<&'a FaultWindow> {
@@ -97,7 +97,7 @@ impl<'a> Suspects<'a> {
     /// Returns whether the fault is a crash whose nodes never reached a crash point.
     pub fn has_missed(&self, fault: &FaultWindow) -> bool {
         fault.has(FaultEffect::InterruptsStep)
-            && self.records_of(fault).any(|record| ReachedPoint::has_missed(&record.evidence))
+            && self.records_of(fault).any(|record| CrashPointHit::has_missed(&record.evidence))
     }
 
     /// Whether the fault hit a node, or its links to at least half of the cluster.
@@ -211,7 +211,7 @@ mod tests {
             finding.facts.add_operation(operation);
         }
         finding.facts.wrong = Some(write_ns + 100);
-        let suspects = Suspects { windows: &windows, records: &records, nodes: 3 };
+        let suspects = SuspectFaults { windows: &windows, records: &records, nodes: 3 };
         suspects.rank(&finding, &cited).first().map(|suspect| suspect.fault)
     }
 

@@ -1,6 +1,6 @@
 //! What holds instead of a violated claim.
 
-use ordalia_history::verdict::details::Levels;
+use ordalia_history::verdict::details::LevelVerdicts;
 use ordalia_history::verdict::{
     Budget, ClaimInfo, Criteria, History, JudgedClaim, Judgement, TestVerdict, Verdict, WeakerClaims,
 };
@@ -57,7 +57,7 @@ pub fn judge_claim(
 /// The verdict on a claim, if a judgement lists it in its details. The checker of isolation decides most levels at once.
 fn listed_verdict(claim: &ClaimInfo, judgements: &[&Judgement]) -> Option<Verdict> {
     for judgement in judgements {
-        let Some(levels) = judgement.get::<Levels>() else { continue };
+        let Some(levels) = judgement.get::<LevelVerdicts>() else { continue };
         if levels.holds.iter().any(|name| name == claim.name) {
             return Some(Verdict::Valid);
         }

@@ -7,12 +7,12 @@
 use ordalia_node::Group;
 
 use crate::definition::Weighted;
-use crate::pace::{Length, Pace, TABLE_FAILOVER_MS};
+use crate::pace::{Length, SystemTiming, TABLE_FAILOVER_MS};
 use crate::rng::Rng;
 use crate::table::{FaultTable, aimed_rows};
 use crate::{
-    Aim, Fault, FaultKind, FaultRequest, PartitionShape, Preset, Profile, RequestedFault, Role, Schedule,
-    Selection, Subject, Suspect, Targets, TimedFault,
+    ClusterUnderTest, Fault, FaultKind, FaultRequest, GroupFault, NodeSelection, PartitionShape,
+    PossibleLeader, Preset, Profile, RequestedFault, Role, Schedule, Targets, TimedFault,
 };
 
 /// The kinds that take a node away from its peers, so that another one must take over. A cut comes first, because only there the
@@ -22,7 +22,7 @@ const REMOVING: [FaultKind; 4] =
 
 /// The faults that a schedule is guaranteed to contain.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Agenda {
+pub enum GuaranteedFaults {
     /// All faults are random. That suits the sampled faults of a simulator, which runs thousands of seeds.
     #[default]
     Empty,
@@ -53,7 +53,7 @@ impl Item {
     }
 
     /// The name of the group at which the item is aimed.
-    fn group<'s>(&self, subject: &'s Subject) -> Option<&'s str> {
+    fn group<'s>(&self, subject: &'s ClusterUnderTest) -> Option<&'s str> {
         let (position, _) = self.form?.0.aim?;
         Some(&subject.groups[position].name)
     }
@@ -79,10 +79,10 @@ pub(super) enum Purpose {
 
 /// Lists the faults that a schedule with this profile must have.
 pub(super) fn items(
-    subject: &Subject,
+    subject: &ClusterUnderTest,
     profile: &Profile,
     table: &FaultTable,
-    pace: &Pace,
+    pace: &SystemTiming,
     rng: &mut Rng,
 ) -> Vec<Item> {
     let mut items = Vec::new();
@@ -90,9 +90,9 @@ pub(super) fn items(
     let removals = removals(subject, table);
     // The sequences of presets have their own timing and their own failovers, and need the whole load.
     let has_presets = !profile.presets.is_empty();
-    let is_full = profile.agenda == Agenda::Full && !has_presets;
+    let is_full = profile.agenda == GuaranteedFaults::Full && !has_presets;
 
-    let has_failovers = profile.needs_failover || profile.agenda != Agenda::Required;
+    let has_failovers = profile.needs_failover || profile.agenda != GuaranteedFaults::Required;
     if pace.failover_ms.is_some() && has_failovers && !has_presets {
         let count = if is_full { removals.len() } else { 1 };
         for (position, removal) in removals.iter().take(count).enumerate() {
@@ -126,7 +126,7 @@ pub(super) fn items(
 /// What the verdict requires of a schedule with these items.
 pub(super) fn request(
     items: &[Item],
-    subject: &Subject,
+    subject: &ClusterUnderTest,
     profile: &Profile,
     table: &FaultTable,
 ) -> FaultRequest {
@@ -217,7 +217,7 @@ fn require_kinds(items: &mut Vec<Item>, profile: &Profile, table: &FaultTable, u
 }
 
 /// Lengths near and below the failover time, and around each other timeout. The kinds take turns with them.
-fn further_lengths(removals: &[Removal], pace: &Pace, rng: &mut Rng) -> Vec<Item> {
+fn further_lengths(removals: &[Removal], pace: &SystemTiming, rng: &mut Rng) -> Vec<Item> {
     let mut lengths = Vec::new();
     if let Some(failover_ms) = pace.failover_ms {
         lengths.extend([Length::Near(failover_ms), Length::Below(failover_ms)]);
@@ -251,11 +251,11 @@ impl Removal {
 
 /// For each kind of the table that can do so, the row that takes the leader away. Without a known leader, it takes any single
 /// serving node.
-fn removals(subject: &Subject, table: &FaultTable) -> Vec<Removal> {
+fn removals(subject: &ClusterUnderTest, table: &FaultTable) -> Vec<Removal> {
     let serving = Group::for_clients(&subject.groups);
     let has_leader = subject.has_leader();
-    let selects = |row: &Weighted, selection: Selection| match row.aim {
-        Some((_, aimed)) if has_leader => aimed == selection && selection == Selection::Leader,
+    let selects = |row: &Weighted, selection: NodeSelection| match row.aim {
+        Some((_, aimed)) if has_leader => aimed == selection && selection == NodeSelection::Leader,
         Some((position, aimed)) => aimed == selection && subject.groups[position].nodes == serving,
         None => row.variant == selection.name(),
     };
@@ -263,12 +263,12 @@ fn removals(subject: &Subject, table: &FaultTable) -> Vec<Removal> {
     let mut removals = Vec::new();
     for kind in REMOVING {
         let rows = table.rows_of(kind);
-        if let Some(&row) = rows.iter().find(|row| has_leader && selects(row, Selection::Leader)) {
+        if let Some(&row) = rows.iter().find(|row| has_leader && selects(row, NodeSelection::Leader)) {
             removals.push(Removal { kind, row, needs_aim: false });
-        } else if let Some(&row) = rows.iter().find(|row| selects(row, Selection::One)) {
+        } else if let Some(&row) = rows.iter().find(|row| selects(row, NodeSelection::One)) {
             // The nodes that serve clients come first, and theirs is the failover that was measured.
             let is_for_any_group = !has_leader && row.aim.is_none() && subject.groups.len() > 1;
-            let aim = if is_for_any_group { Some((0, Selection::One)) } else { row.aim };
+            let aim = if is_for_any_group { Some((0, NodeSelection::One)) } else { row.aim };
             removals.push(Removal { kind, row: Weighted { aim, ..row }, needs_aim: has_leader });
         } else if let Some(&row) = rows.iter().find(|row| removes_minority(kind, row, subject)) {
             removals.push(Removal { kind, row, needs_aim: has_leader });
@@ -278,7 +278,7 @@ fn removals(subject: &Subject, table: &FaultTable) -> Vec<Removal> {
 }
 
 /// Whether the faults of a row take a minority away, and that minority can be chosen to contain the leader or a given node.
-fn removes_minority(kind: FaultKind, row: &Weighted, subject: &Subject) -> bool {
+fn removes_minority(kind: FaultKind, row: &Weighted, subject: &ClusterUnderTest) -> bool {
     let size = usize::from(subject.size());
     if row.aim.is_some() || subject.groups.len() > 1 {
         return false;
@@ -290,7 +290,7 @@ fn removes_minority(kind: FaultKind, row: &Weighted, subject: &Subject) -> bool 
         let side = shape.smaller_side(size);
         return 2 * side < size && (side == 1 || subject.has_leader());
     }
-    row.variant == Selection::Minority.name()
+    row.variant == NodeSelection::Minority.name()
 }
 
 /// The items for a failover by one kind. Only the first kind is required. Without a known leader, each serving node is removed
@@ -298,7 +298,7 @@ fn removes_minority(kind: FaultKind, row: &Weighted, subject: &Subject) -> bool 
 fn failover(
     removal: &Removal,
     is_first: bool,
-    subject: &Subject,
+    subject: &ClusterUnderTest,
     profile: &Profile,
     unit_ms: u64,
     rng: &mut Rng,
@@ -307,14 +307,14 @@ fn failover(
     let item =
         removal.item(Length::Above(unit_ms), if is_required { Purpose::Failover } else { Purpose::Breadth });
     // A partition and a kill are the two ways in which a node goes away: silently, or with its connections.
-    let is_thorough = profile.agenda == Agenda::Full && REMOVING[..2].contains(&removal.kind);
+    let is_thorough = profile.agenda == GuaranteedFaults::Full && REMOVING[..2].contains(&removal.kind);
     if subject.has_leader() || !(is_required || is_thorough) {
         return vec![item];
     }
 
     let mut items = Vec::new();
-    for suspect in rng.shuffled(&Suspect::all(&subject.groups, None)) {
-        let Suspect::Node(node) = suspect else { continue };
+    for suspect in rng.shuffled(&PossibleLeader::all(&subject.groups, None)) {
+        let PossibleLeader::Node(node) = suspect else { continue };
         let purpose = if is_required || items.is_empty() { item.purpose } else { Purpose::Depth };
         items.push(Item { targets: Some(Targets::Nodes(vec![node])), purpose, ..item.clone() });
     }
@@ -322,16 +322,16 @@ fn failover(
 }
 
 /// A failover of each group that has another leader than the main one. A full agenda has one by a partition and one by a kill.
-fn other_leaders(subject: &Subject, profile: &Profile, unit_ms: u64, rng: &mut Rng) -> Vec<Item> {
+fn other_leaders(subject: &ClusterUnderTest, profile: &Profile, unit_ms: u64, rng: &mut Rng) -> Vec<Item> {
     let mut kinds = unrestricted_kinds(profile);
     kinds.truncate(2);
 
     let mut items = Vec::new();
     for group in Group::with_other_leaders(&subject.groups) {
-        let count = if profile.agenda == Agenda::Full { kinds.len() } else { 1 };
+        let count = if profile.agenda == GuaranteedFaults::Full { kinds.len() } else { 1 };
         let mut purpose = if profile.needs_failover { Purpose::Failover } else { Purpose::Breadth };
         for kind in rng.shuffled(&kinds).into_iter().take(count) {
-            let aim = Aim { kind, group: group.name.clone(), selection: Some(Selection::Leader) };
+            let aim = GroupFault { kind, group: group.name.clone(), selection: Some(NodeSelection::Leader) };
             if let Some(&row) = aimed_rows(&aim, &subject.groups, subject.size()).first() {
                 items.push(Item::new(kind, row, Length::Above(unit_ms), purpose));
                 purpose = Purpose::Depth;
@@ -349,16 +349,16 @@ fn unrestricted_kinds(profile: &Profile) -> Vec<FaultKind> {
 }
 
 /// A fault for each group that the profile aims at. If it has a kind for any node, each other group gets one too.
-fn roles(subject: &Subject, profile: &Profile, unit_ms: u64, rng: &mut Rng) -> Vec<Item> {
+fn roles(subject: &ClusterUnderTest, profile: &Profile, unit_ms: u64, rng: &mut Rng) -> Vec<Item> {
     let kinds = unrestricted_kinds(profile);
-    let has_each_role = profile.agenda != Agenda::Required && profile.presets.is_empty();
+    let has_each_role = profile.agenda != GuaranteedFaults::Required && profile.presets.is_empty();
 
     let mut aims = profile.aims.clone();
     if has_each_role && subject.groups.len() > 1 && !kinds.is_empty() {
         for group in rng.shuffled(&subject.groups) {
             // Clients need some node to talk to, but a helper is missed only if all of its nodes are away.
-            let selection = if group.takes_clients { Selection::One } else { Selection::All };
-            aims.push(Aim {
+            let selection = if group.takes_clients { NodeSelection::One } else { NodeSelection::All };
+            aims.push(GroupFault {
                 kind: kinds[rng.index(kinds.len())],
                 group: group.name,
                 selection: Some(selection),
@@ -393,7 +393,12 @@ fn is_one_way(timed: &TimedFault) -> bool {
 }
 
 /// Whether a schedule can meet its request: it has each fault at a certain time, and an undisturbed fault for each failover.
-pub(super) fn is_met(schedule: &Schedule, subject: &Subject, pace: &Pace, table: &FaultTable) -> bool {
+pub(super) fn is_met(
+    schedule: &Schedule,
+    subject: &ClusterUnderTest,
+    pace: &SystemTiming,
+    table: &FaultTable,
+) -> bool {
     let Some(request) = &schedule.request else { return true };
     for fault in &request.faults {
         let rows = table.rows_of(fault.kind);
@@ -421,7 +426,7 @@ pub(super) fn is_met(schedule: &Schedule, subject: &Subject, pace: &Pace, table:
             .any(|other| other.id != timed.id && other.outage().is_some() && overlaps(other))
     };
     for group in &request.failovers {
-        for suspect in Suspect::all(&subject.groups, group.as_deref()) {
+        for suspect in PossibleLeader::all(&subject.groups, group.as_deref()) {
             let mut removing =
                 schedule.faults.iter().filter(|timed| timed.removes(&suspect, &subject.groups));
             if !removing.any(|timed| timed.for_ms >= needed_ms && is_undisturbed(timed)) {
@@ -433,7 +438,7 @@ pub(super) fn is_met(schedule: &Schedule, subject: &Subject, pace: &Pace, table:
 }
 
 /// Whether random faults happen to hit each role that these items are aimed at.
-pub(super) fn has_roles(items: &[Item], schedule: &Schedule, subject: &Subject) -> bool {
+pub(super) fn has_roles(items: &[Item], schedule: &Schedule, subject: &ClusterUnderTest) -> bool {
     let is_hit_alone = |group: &Group| {
         schedule.faults.iter().any(|timed| match timed.fault.targets() {
             _ if timed.group.as_ref() == Some(&group.name) => true,

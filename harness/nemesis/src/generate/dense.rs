@@ -12,7 +12,7 @@ use super::timeline::{Bouts, Gap};
 use crate::deck::Deck;
 use crate::moves::{Cluster, Move, MoveBuilder, Span};
 use crate::rng::Rng;
-use crate::{FaultKind, Pace, Scope, Subject, TimedFault};
+use crate::{AllowedFaults, ClusterUnderTest, FaultKind, SystemTiming, TimedFault};
 
 /// The load before the first bout, in milliseconds.
 const LEAD_MS: u64 = 300;
@@ -78,7 +78,7 @@ pub(super) struct DenseBouts<'a> {
     cluster: Cluster,
     /// The actual leader takes the place of this one when a bout has waited for the recovery.
     leader: Option<NodeId>,
-    pace: Option<&'a Pace>,
+    pace: Option<&'a SystemTiming>,
     duration_ms: u64,
     rng: Rng,
 }
@@ -87,9 +87,9 @@ impl<'a> DenseBouts<'a> {
     /// The bouts have only the kinds of fault that `scope` claims. They wait for the recovery only with a `pace` and `may_wait`.
     pub fn new(
         mix: &Mix,
-        subject: &Subject,
-        scope: Scope,
-        pace: Option<&'a Pace>,
+        subject: &ClusterUnderTest,
+        scope: AllowedFaults,
+        pace: Option<&'a SystemTiming>,
         may_wait: bool,
         duration_ms: u64,
         mut rng: Rng,
@@ -195,17 +195,21 @@ mod tests {
     use ordalia_history::FaultEffect;
 
     use super::*;
-    use crate::{Agenda, Preset, Profile, RequestedFault, Support, generate_for};
+    use crate::{FaultCapabilities, GuaranteedFaults, Preset, Profile, RequestedFault, generate_for};
 
     /// A minute of a mix for a target file, which claims all faults but those that are `on_request`.
     fn minute(name: &str, nodes: u16, on_request: &[FaultKind]) -> Vec<TimedFault> {
-        let support = Support { is_external: true, on_request: on_request.to_vec(), ..Support::default() };
-        let profile = Profile::parse_for(name, &Scope::everything().supporting(support)).unwrap();
+        let support = FaultCapabilities {
+            is_external: true,
+            on_request: on_request.to_vec(),
+            ..FaultCapabilities::default()
+        };
+        let profile = Profile::parse_for(name, &AllowedFaults::everything().supporting(support)).unwrap();
         generate_for(
             1,
-            &Subject::electing(nodes),
+            &ClusterUnderTest::electing(nodes),
             60_000,
-            &Profile { pace: Some(Pace::default()), ..profile },
+            &Profile { pace: Some(SystemTiming::default()), ..profile },
         )
         .faults
     }
@@ -242,8 +246,9 @@ mod tests {
 
     #[test]
     fn a_mix_that_the_user_names_requires_its_main_kind() {
-        let profile = Profile { agenda: Agenda::Required, ..Profile::parse("crash-points").unwrap() };
-        let request = generate_for(1, &Subject::electing(3), 10_000, &profile).request.unwrap();
+        let profile =
+            Profile { agenda: GuaranteedFaults::Required, ..Profile::parse("crash-points").unwrap() };
+        let request = generate_for(1, &ClusterUnderTest::electing(3), 10_000, &profile).request.unwrap();
         assert_eq!(request.faults, [RequestedFault::new(FaultKind::Crash)]);
     }
 
@@ -253,7 +258,7 @@ mod tests {
             let profile = Profile::parse(preset.name()).unwrap();
             for nodes in 1..=7 {
                 for seed in 0..5 {
-                    let schedule = generate_for(seed, &Subject::electing(nodes), 30_000, &profile);
+                    let schedule = generate_for(seed, &ClusterUnderTest::electing(nodes), 30_000, &profile);
                     assert_eq!(schedule.check(), Ok(()), "{preset}, {nodes} nodes, seed {seed}");
                     assert!(schedule.end_ms() <= 30_000);
                 }
@@ -270,9 +275,9 @@ mod tests {
 
     #[test]
     fn a_fault_waits_for_its_trigger_until_a_restarted_node_has_recovered() {
-        let pace = Some(Pace { recovery_ms: 10_000, ..Pace::default() });
+        let pace = Some(SystemTiming { recovery_ms: 10_000, ..SystemTiming::default() });
         let profile = Profile { pace, ..Profile::parse("triggers").unwrap() };
-        let faults = generate_for(1, &Subject::electing(3), 60_000, &profile).faults;
+        let faults = generate_for(1, &ClusterUnderTest::electing(3), 60_000, &profile).faults;
         assert!(
             faults[1].trigger.is_some() && faults[1].end_ms() > faults[0].end_ms() + 10_000,
             "{faults:?}"

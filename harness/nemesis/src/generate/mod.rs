@@ -15,9 +15,9 @@ use sparse::SparseBouts;
 use timeline::lay_out;
 
 use crate::rng::Rng;
-use crate::{Profile, Schedule, Subject};
+use crate::{ClusterUnderTest, Profile, Schedule};
 
-pub use agenda::Agenda;
+pub use agenda::GuaranteedFaults;
 
 /// Generates a schedule for a load phase of `duration_ms` and a cluster of `nodes` nodes.
 ///
@@ -26,7 +26,7 @@ pub use agenda::Agenda;
 /// faults, such as a crash during a partition. Faults that are impossible in a small cluster are omitted,
 /// such as targeting a majority of two nodes or partitioning a single node, so the schedule may be empty.
 pub fn generate(seed: u64, nodes: u16, duration_ms: u64, profile: &Profile) -> Schedule {
-    generate_for(seed, &Subject::new(nodes), duration_ms, profile)
+    generate_for(seed, &ClusterUnderTest::new(nodes), duration_ms, profile)
 }
 
 /// Like [`generate`], but for a cluster with known groups, triggers and election timeout.
@@ -36,14 +36,14 @@ pub fn generate(seed: u64, nodes: u16, duration_ms: u64, profile: &Profile) -> S
 /// most 3. Half of the partitions split only the first group, because the others depend on its consensus.
 /// Disk corruption affects only the first group, because tolerating it requires a majority.
 ///
-/// If a [pace](Profile::pace) is set, the schedule starts with its [`Agenda`]. Otherwise the system is fast
+/// If a [pace](Profile::pace) is set, the schedule starts with its [`GuaranteedFaults`]. Otherwise the system is fast
 /// enough that random faults usually cover the agenda, and they are replaced only if they do not. If the load
 /// phase is too short for the agenda, the required faults are packed closely together, and a fault is
 /// [omitted](Schedule::missing_faults) only if it still does not fit.
-pub fn generate_for(seed: u64, subject: &Subject, duration_ms: u64, profile: &Profile) -> Schedule {
+pub fn generate_for(seed: u64, subject: &ClusterUnderTest, duration_ms: u64, profile: &Profile) -> Schedule {
     let sparse = || SparseBouts::new(seed, subject, duration_ms, profile);
     let generate = |sparse: SparseBouts<'_>| complete(lay_out(sparse), seed, subject, duration_ms, profile);
-    if profile.agenda == Agenda::Empty {
+    if profile.agenda == GuaranteedFaults::Empty {
         return generate(sparse());
     }
 
@@ -64,7 +64,7 @@ pub fn generate_for(seed: u64, subject: &Subject, duration_ms: u64, profile: &Pr
 
 /// The minimum duration of the load phase, in milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct NeededTime {
+pub struct RequiredLoadTime {
     /// The time needed for the first failover, or `None` if the agenda has none.
     pub failover_ms: Option<u64>,
     /// The time needed for the faults that the verdict requires, with any seed.
@@ -74,7 +74,7 @@ pub struct NeededTime {
 }
 
 /// Returns the load duration that a profile's agenda requires.
-pub fn needed_ms(subject: &Subject, profile: &Profile) -> NeededTime {
+pub fn needed_ms(subject: &ClusterUnderTest, profile: &Profile) -> RequiredLoadTime {
     SparseBouts::new(0, subject, 0, profile).with_agenda().needed()
 }
 
@@ -82,7 +82,7 @@ pub fn needed_ms(subject: &Subject, profile: &Profile) -> NeededTime {
 fn complete(
     mut faults: Vec<crate::TimedFault>,
     seed: u64,
-    subject: &Subject,
+    subject: &ClusterUnderTest,
     duration_ms: u64,
     profile: &Profile,
 ) -> Schedule {

@@ -5,14 +5,16 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
-use super::NeededTime;
+use super::RequiredLoadTime;
 use super::agenda::{self, Item, Purpose};
 use super::timeline::{Bouts, Gap};
 use crate::definition::Weighted;
 use crate::moves::{SingleFaults, Span};
 use crate::pace::{ELECTION_MS, TABLE_LONGEST_MS};
 use crate::rng::Rng;
-use crate::{FaultKind, FaultRequest, Pace, PartitionShape, Profile, Schedule, Subject, TimedFault};
+use crate::{
+    ClusterUnderTest, FaultKind, FaultRequest, PartitionShape, Profile, Schedule, SystemTiming, TimedFault,
+};
 
 /// The shortest random fault, in milliseconds.
 const SHORTEST_MS: u64 = 100;
@@ -36,16 +38,16 @@ const MIN_ROLES_MS: u64 = 8_000;
 /// The bouts of the sparse mix.
 pub(super) struct SparseBouts<'a> {
     singles: SingleFaults<'a>,
-    subject: &'a Subject,
+    subject: &'a ClusterUnderTest,
     seed: u64,
     /// The length of the load.
     duration_ms: u64,
     /// The pace of the profile, or the default pace.
-    pace: Pace,
+    pace: SystemTiming,
     /// The faults that come before the random ones.
     agenda: VecDeque<Item>,
     /// The pace for the lengths of the agenda. Without a pace in the profile, it follows from the election timeout.
-    agenda_pace: Pace,
+    agenda_pace: SystemTiming,
     /// The length to which a failover of the agenda is shortened at most, in milliseconds.
     min_failover_ms: u64,
     /// The same for the other items.
@@ -62,7 +64,12 @@ pub(super) struct SparseBouts<'a> {
 }
 
 impl<'a> SparseBouts<'a> {
-    pub(super) fn new(seed: u64, subject: &'a Subject, duration_ms: u64, profile: &'a Profile) -> Self {
+    pub(super) fn new(
+        seed: u64,
+        subject: &'a ClusterUnderTest,
+        duration_ms: u64,
+        profile: &'a Profile,
+    ) -> Self {
         let singles = SingleFaults::new(subject, profile, Rng::new(seed, 1));
         let table = singles.table();
 
@@ -77,7 +84,8 @@ impl<'a> SparseBouts<'a> {
         };
 
         let election_ms = subject.election_timeout.map_or(ELECTION_MS, |timeout| timeout.as_millis() as u64);
-        let by_elections = Pace { failover_ms: Some(election_ms.saturating_mul(2)), ..Pace::default() };
+        let by_elections =
+            SystemTiming { failover_ms: Some(election_ms.saturating_mul(2)), ..SystemTiming::default() };
         let agenda_pace = profile.pace.clone().unwrap_or(by_elections);
         Self {
             singles,
@@ -146,7 +154,7 @@ impl<'a> SparseBouts<'a> {
     }
 
     /// The time that the agenda needs if each of its faults is as long as it can be.
-    pub(super) fn needed(&self) -> NeededTime {
+    pub(super) fn needed(&self) -> RequiredLoadTime {
         let lead_ms = self.pace.first_write_ms.saturating_add(FIRST_MS.1 + self.extra_lead_ms());
         let mut agenda_ms = lead_ms;
         let mut required_ms = lead_ms;
@@ -167,7 +175,7 @@ impl<'a> SparseBouts<'a> {
         let has_failover = self.agenda.front().is_some_and(|item| item.purpose == Purpose::Failover);
         let failover_ms = lead_ms.saturating_add(self.min_failover_ms).saturating_mul(10) / 9;
         let failover_ms = has_failover.then_some(failover_ms);
-        NeededTime { failover_ms, required_ms, agenda_ms: agenda_ms.max(failover_ms.unwrap_or(0)) }
+        RequiredLoadTime { failover_ms, required_ms, agenda_ms: agenda_ms.max(failover_ms.unwrap_or(0)) }
     }
 
     /// The longest planned time between the end of one bout and the next one.

@@ -6,13 +6,14 @@ use ordalia_node::{Group, NodeId};
 
 use super::*;
 use crate::{
-    Bandwidth, Disk, DiskFault, Fault, FaultKind, Pace, Partition, PartitionShape, Role, Targets, TimedFault,
+    Bandwidth, Disk, DiskFault, Fault, FaultKind, Partition, PartitionShape, Role, SystemTiming, Targets,
+    TimedFault,
 };
 
 #[test]
 fn same_arguments_give_the_same_bytes_and_other_seeds_other_schedules() {
     let profile = Profile::parse("all,rounds,figure-8").unwrap();
-    let text = |seed| generate_for(seed, &Subject::electing(5), 30_000, &profile).to_json();
+    let text = |seed| generate_for(seed, &ClusterUnderTest::electing(5), 30_000, &profile).to_json();
     assert_eq!(text(7), text(7));
     assert_ne!(text(7), text(8));
 }
@@ -31,7 +32,7 @@ const FIRST_OF_SEED_1: &str =
 fn schedules_for_real_processes_do_not_change() {
     let kinds = "kill,pause,partition,delay,loss,duplicate,reorder,bandwidth";
     let real = Profile::parse(kinds).unwrap();
-    let schedule = |seed| generate_for(seed, &Subject::electing(5), 60_000, &real);
+    let schedule = |seed| generate_for(seed, &ClusterUnderTest::electing(5), 60_000, &real);
     let text: Vec<String> = (1..9).map(|seed| schedule(seed).to_json()).collect();
     let sum = text.concat().bytes().fold(0xcbf2_9ce4_8422_2325_u64, |sum, byte| {
         (sum ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)
@@ -42,18 +43,18 @@ fn schedules_for_real_processes_do_not_change() {
 /// FNV-1a over the schedules.
 const SUM_OF_EIGHT_SEEDS: u64 = 0x6f01_96b5_1b94_fac0;
 
-fn two_groups(first: u16, all: u16) -> Subject {
+fn two_groups(first: u16, all: u16) -> ClusterUnderTest {
     let (ensemble, sensors) = NodeId::all(all).into_iter().partition(|node| node.number() <= first);
     let group = |name, nodes| Group { takes_clients: true, elects: true, ..Group::new(name, nodes) };
     let groups = vec![group("ensemble", ensemble), group("sensors", sensors)];
-    Subject { groups, ..Subject::electing(all) }
+    ClusterUnderTest { groups, ..ClusterUnderTest::electing(all) }
 }
 
 #[test]
 fn one_group_is_the_whole_cluster() {
     let profile = Profile::parse("all,rounds,figure-8,triggers").unwrap();
     for seed in 0..10 {
-        let whole = generate_for(seed, &Subject::electing(5), 30_000, &profile);
+        let whole = generate_for(seed, &ClusterUnderTest::electing(5), 30_000, &profile);
         assert_eq!(generate_for(seed, &two_groups(5, 5), 30_000, &profile).to_json(), whole.to_json());
     }
 }
@@ -62,7 +63,7 @@ fn one_group_is_the_whole_cluster() {
 fn a_first_group_without_links_is_not_divided_alone() {
     let inner = |within_first| {
         let profile = Profile::parse("partition:halves,partition:one").unwrap();
-        let subject = Subject { within_first, ..two_groups(3, 7) };
+        let subject = ClusterUnderTest { within_first, ..two_groups(3, 7) };
         let schedules = (0..10).map(|seed| generate_for(seed, &subject, 60_000, &profile));
         let faults: Vec<_> = schedules.flat_map(|schedule| schedule.faults).collect();
         let is_inner = |fault: &Fault| {
@@ -122,7 +123,7 @@ fn flips_leave_a_majority_and_disks_fail_in_every_way() {
 
 #[test]
 fn the_triggers_mix_waits_for_each_trigger_of_the_target() {
-    let subject = Subject::electing(5);
+    let subject = ClusterUnderTest::electing(5);
     let schedule = generate_for(1, &subject, 60_000, &Profile::parse("triggers").unwrap());
     let awaited = BTreeSet::from_iter(schedule.faults.into_iter().filter_map(|timed| timed.trigger));
     assert_eq!(awaited, BTreeSet::from_iter(subject.triggers));
@@ -130,15 +131,15 @@ fn the_triggers_mix_waits_for_each_trigger_of_the_target() {
 
 #[test]
 fn the_triggers_mix_requests_the_triggers_of_the_target() {
-    let subject = Subject::electing(5);
-    let profile = Profile { agenda: Agenda::Required, ..Profile::parse("kill,triggers").unwrap() };
+    let subject = ClusterUnderTest::electing(5);
+    let profile = Profile { agenda: GuaranteedFaults::Required, ..Profile::parse("kill,triggers").unwrap() };
     assert_eq!(generate_for(1, &subject, 60_000, &profile).request.unwrap().triggers, subject.triggers);
 }
 
 /// The book's appendix on detection quotes these numbers.
 #[test]
 fn only_the_agenda_guarantees_a_failover_of_a_slow_system() {
-    let pace = Pace {
+    let pace = SystemTiming {
         first_write_ms: 4_000,
         failover_ms: Some(20_000),
         recovery_ms: 10_000,
@@ -147,7 +148,7 @@ fn only_the_agenda_guarantees_a_failover_of_a_slow_system() {
     let causes_failover = |timed: &TimedFault| {
         timed.fault.role() == Some(Role::Leader) && timed.for_ms >= pace.shortest_failover_ms()
     };
-    for (agenda, expected) in [(Agenda::Empty, 516), (Agenda::Full, 1_000)] {
+    for (agenda, expected) in [(GuaranteedFaults::Empty, 516), (GuaranteedFaults::Full, 1_000)] {
         let profile =
             Profile { agenda, pace: Some(pace.clone()), needs_failover: true, ..Profile::default() };
         let schedules = (0..1_000).map(|seed| generate(seed, 3, 120_000, &profile));
@@ -165,7 +166,7 @@ fn the_triggers_mix_is_empty_for_a_target_without_triggers() {
 
 #[test]
 fn without_a_leader_no_fault_targets_the_leader() {
-    let subject = Subject { groups: Group::all_leaderless(5), ..Subject::electing(5) };
+    let subject = ClusterUnderTest { groups: Group::all_leaderless(5), ..ClusterUnderTest::electing(5) };
     let profile = Profile::parse("all,triggers,rounds").unwrap();
     for seed in 0..10 {
         let schedule = generate_for(seed, &subject, 60_000, &profile);
@@ -224,7 +225,7 @@ fn short_tests_have_faults_too() {
 /// The schedules of a sweep with these kinds, for some seeds.
 fn swept(kinds: &[FaultKind]) -> Vec<Schedule> {
     let profile = Profile::new(kinds.iter().copied());
-    let schedules = (0..40).map(|seed| generate_for(seed, &Subject::electing(5), 60_000, &profile));
+    let schedules = (0..40).map(|seed| generate_for(seed, &ClusterUnderTest::electing(5), 60_000, &profile));
     schedules.inspect(|schedule| assert_eq!(schedule.check(), Ok(()))).collect()
 }
 
@@ -247,8 +248,10 @@ fn only_sweeps_and_names_have_the_variants_that_other_schedules_lack() {
 #[test]
 fn some_pauses_are_as_long_as_an_election_timeout() {
     let profile = Profile::new([FaultKind::Pause]);
-    let subject =
-        Subject { election_timeout: Some(std::time::Duration::from_millis(1000)), ..Subject::electing(5) };
+    let subject = ClusterUnderTest {
+        election_timeout: Some(std::time::Duration::from_millis(1000)),
+        ..ClusterUnderTest::electing(5)
+    };
     let schedules = (0..20).map(|seed| generate_for(seed, &subject, 60_000, &profile));
     let lengths: Vec<u64> =
         schedules.flat_map(|schedule| schedule.faults).map(|timed| timed.for_ms).collect();
@@ -258,26 +261,26 @@ fn some_pauses_are_as_long_as_an_election_timeout() {
 
 /// The default faults for a system that needs 20 s to fail over and 10 s to recover.
 fn slow_profile() -> Profile {
-    let pace = crate::Pace {
+    let pace = crate::SystemTiming {
         first_write_ms: 4_000,
         failover_ms: Some(20_000),
         recovery_ms: 10_000,
         timeouts_ms: vec![],
     };
-    Profile { pace: Some(pace), agenda: Agenda::Full, needs_failover: true, ..Profile::default() }
+    Profile { pace: Some(pace), agenda: GuaranteedFaults::Full, needs_failover: true, ..Profile::default() }
 }
 
 /// The faults of some seeds, each in a load of the time that the agenda needs.
-fn slow_schedules(subject: &Subject, profile: &Profile) -> Vec<Schedule> {
+fn slow_schedules(subject: &ClusterUnderTest, profile: &Profile) -> Vec<Schedule> {
     let duration_ms = needed_ms(subject, profile).agenda_ms;
     (0..30).map(|seed| generate_for(seed, subject, duration_ms, profile)).collect()
 }
 
 #[test]
 fn the_first_fault_of_a_slow_system_waits_for_data_and_outlasts_a_failover() {
-    for schedule in slow_schedules(&Subject::new(3), &slow_profile()) {
+    for schedule in slow_schedules(&ClusterUnderTest::new(3), &slow_profile()) {
         let first = &schedule.faults[0];
-        assert!(matches!(first.wait, Some(crate::Wait::Recovery { .. })));
+        assert!(matches!(first.wait, Some(crate::WaitCondition::Recovery { .. })));
         assert_eq!(first.fault.role(), Some(crate::Role::Leader));
         assert!(first.for_ms >= 30_000, "{first:?}");
     }
@@ -287,7 +290,7 @@ fn the_first_fault_of_a_slow_system_waits_for_data_and_outlasts_a_failover() {
 fn lengths_fall_below_near_and_above_each_timeout() {
     let mut profile = slow_profile();
     profile.pace.as_mut().unwrap().timeouts_ms = vec![100_000];
-    for schedule in slow_schedules(&Subject::new(3), &profile) {
+    for schedule in slow_schedules(&ClusterUnderTest::new(3), &profile) {
         for timeout_ms in [20_000, 100_000] {
             for percent in [20..=40, 85..=115, 140..=190] {
                 let is_within =
@@ -316,7 +319,8 @@ fn each_role_is_hit_alone() {
 
 #[test]
 fn without_a_known_leader_each_node_is_cut_off_and_killed_for_longer_than_a_failover() {
-    let subject = Subject { groups: ordalia_node::Group::all_leaderless(5), ..Subject::new(5) };
+    let subject =
+        ClusterUnderTest { groups: ordalia_node::Group::all_leaderless(5), ..ClusterUnderTest::new(5) };
     let nodes = ordalia_node::NodeId::all(5);
     for schedule in slow_schedules(&subject, &slow_profile()) {
         let mut removed = std::collections::BTreeSet::new();
@@ -345,7 +349,7 @@ fn each_group_that_elects_has_a_failover() {
 
 #[test]
 fn most_later_faults_wait_for_the_recovery_and_some_do_not() {
-    let schedule = generate_for(1, &Subject::new(3), 3_600_000, &slow_profile());
+    let schedule = generate_for(1, &ClusterUnderTest::new(3), 3_600_000, &slow_profile());
     let waiting = schedule.faults.iter().filter(|timed| timed.wait.is_some()).count();
     let percent = 100 * waiting / schedule.faults.len();
     assert!((51..90).contains(&percent), "{percent} %");
@@ -353,7 +357,7 @@ fn most_later_faults_wait_for_the_recovery_and_some_do_not() {
 
 #[test]
 fn the_shortest_load_for_a_failover_has_one() {
-    let subject = Subject::new(3);
+    let subject = ClusterUnderTest::new(3);
     let profile = Profile { kinds: Profile::new([FaultKind::Kill]).kinds, ..slow_profile() };
     let duration_ms = needed_ms(&subject, &profile).failover_ms.unwrap();
     for seed in 0..30 {
@@ -364,9 +368,9 @@ fn the_shortest_load_for_a_failover_has_one() {
 
 #[test]
 fn a_quick_system_always_has_a_failover_with_an_agenda() {
-    let profile = Profile { agenda: Agenda::Brief, needs_failover: true, ..Profile::default() };
+    let profile = Profile { agenda: GuaranteedFaults::Brief, needs_failover: true, ..Profile::default() };
     for seed in 0..200 {
-        let schedule = generate_for(seed, &Subject::new(5), 10_000, &profile);
+        let schedule = generate_for(seed, &ClusterUnderTest::new(5), 10_000, &profile);
         let fails_over = |timed: &crate::TimedFault| {
             timed.fault.role() == Some(crate::Role::Leader) && timed.for_ms >= 1_200
         };
@@ -377,8 +381,12 @@ fn a_quick_system_always_has_a_failover_with_an_agenda() {
 #[test]
 fn a_fixed_duration_is_that_of_every_fault() {
     for profile in [Profile::default(), slow_profile()] {
-        let schedule =
-            generate_for(1, &Subject::new(3), 200_000, &Profile { fixed_ms: Some(7_000), ..profile });
+        let schedule = generate_for(
+            1,
+            &ClusterUnderTest::new(3),
+            200_000,
+            &Profile { fixed_ms: Some(7_000), ..profile },
+        );
         assert!(
             schedule.faults.len() > 3 && schedule.faults.iter().all(|timed| timed.for_ms == 7_000),
             "{schedule:?}"
@@ -388,7 +396,7 @@ fn a_fixed_duration_is_that_of_every_fault() {
 
 /// The profile of a list of faults that the user has requested for a quick system.
 fn requested(faults: &str) -> Profile {
-    Profile { agenda: Agenda::Required, needs_failover: true, ..Profile::parse(faults).unwrap() }
+    Profile { agenda: GuaranteedFaults::Required, needs_failover: true, ..Profile::parse(faults).unwrap() }
 }
 
 #[test]
@@ -397,7 +405,7 @@ fn each_requested_kind_is_scheduled_even_in_a_short_load() {
     for kind in FaultKind::ALL.iter().filter(|kind| **kind != FaultKind::Custom) {
         let profile = requested(&format!("kill,partition,{kind}"));
         for seed in 0..20 {
-            let schedule = generate_for(seed, &Subject::electing(5), 2_000, &profile);
+            let schedule = generate_for(seed, &ClusterUnderTest::electing(5), 2_000, &profile);
             assert!(schedule.request.as_ref().unwrap().faults.iter().any(|fault| fault.kind == *kind));
             assert!(schedule.missing_faults().is_empty(), "{schedule:?}");
         }
@@ -407,7 +415,8 @@ fn each_requested_kind_is_scheduled_even_in_a_short_load() {
 #[test]
 fn a_load_that_is_too_short_lacks_the_same_faults_with_every_seed() {
     for seed in 0..20 {
-        let schedule = generate_for(seed, &Subject::new(3), 500, &requested("kill,partition,pause,delay"));
+        let schedule =
+            generate_for(seed, &ClusterUnderTest::new(3), 500, &requested("kill,partition,pause,delay"));
         assert_eq!(schedule.missing_faults().len(), 2, "{schedule:?}");
     }
 }
@@ -415,10 +424,11 @@ fn a_load_that_is_too_short_lacks_the_same_faults_with_every_seed() {
 #[test]
 fn the_order_of_the_requested_faults_does_not_matter() {
     let subject = two_groups(3, 5);
-    let scope = crate::Scope::everything().with_groups(subject.groups.clone());
+    let scope = crate::AllowedFaults::everything().with_groups(subject.groups.clone());
     let [first, second] = [0, 1].map(|position| format!("kill:{}", subject.groups[position].name));
     let schedule = |faults: String| {
-        let profile = Profile { agenda: Agenda::Required, ..Profile::parse_for(&faults, &scope).unwrap() };
+        let profile =
+            Profile { agenda: GuaranteedFaults::Required, ..Profile::parse_for(&faults, &scope).unwrap() };
         generate_for(1, &subject, 10_000, &profile)
     };
     assert_eq!(schedule(format!("{first},pause,{second}")), schedule(format!("{second},{first},pause")));
@@ -426,7 +436,7 @@ fn the_order_of_the_requested_faults_does_not_matter() {
 
 #[test]
 fn a_fault_of_any_one_node_is_aimed_at_the_leader_once() {
-    let schedule = generate_for(1, &Subject::new(3), 10_000, &requested("kill:one"));
+    let schedule = generate_for(1, &ClusterUnderTest::new(3), 10_000, &requested("kill:one"));
     assert_eq!(schedule.faults[0].fault.role(), Some(crate::Role::Leader));
 }
 
@@ -434,7 +444,7 @@ fn a_fault_of_any_one_node_is_aimed_at_the_leader_once() {
 fn faults_that_cannot_cause_a_failover_request_none() {
     for faults in ["kill:all", "delay"] {
         assert_eq!(
-            generate_for(1, &Subject::new(3), 10_000, &requested(faults)).request.unwrap().failovers,
+            generate_for(1, &ClusterUnderTest::new(3), 10_000, &requested(faults)).request.unwrap().failovers,
             []
         );
     }
@@ -445,7 +455,7 @@ fn a_requested_partition_cuts_both_directions_at_least_once() {
     let is_two_way = |timed: &TimedFault| matches!(&timed.fault, Fault::Partition(partition) if partition.shape != PartitionShape::OneWay);
     let profile = Profile { needs_failover: false, ..requested("kill,partition") };
     for seed in 0..200 {
-        let schedule = generate_for(seed, &Subject::new(2), 4_000, &profile);
+        let schedule = generate_for(seed, &ClusterUnderTest::new(2), 4_000, &profile);
         assert!(schedule.faults.iter().any(is_two_way), "{schedule:?}");
     }
 }
@@ -453,8 +463,12 @@ fn a_requested_partition_cuts_both_directions_at_least_once() {
 #[test]
 fn each_of_several_named_variants_is_required_and_scheduled() {
     for seed in 0..50 {
-        let schedule =
-            generate_for(seed, &Subject::new(3), 8_000, &requested("kill:one,kill:all,kill:majority"));
+        let schedule = generate_for(
+            seed,
+            &ClusterUnderTest::new(3),
+            8_000,
+            &requested("kill:one,kill:all,kill:majority"),
+        );
         let requested = schedule.request.iter().flat_map(|request| &request.faults).map(ToString::to_string);
         assert_eq!(Vec::from_iter(requested), ["kill:all", "kill:majority", "kill:one"]);
         assert!(schedule.missing_faults().is_empty(), "{schedule:?}");
@@ -464,7 +478,7 @@ fn each_of_several_named_variants_is_required_and_scheduled() {
 #[test]
 fn a_fault_of_a_minority_requests_a_failover() {
     for faults in ["kill:minority", "partition:minority", "partition:halves", "partition:majority"] {
-        let schedule = generate_for(1, &Subject::new(5), 10_000, &requested(faults));
+        let schedule = generate_for(1, &ClusterUnderTest::new(5), 10_000, &requested(faults));
         assert!(schedule.faults.iter().any(|timed| timed.fault.role().is_some()), "{schedule:?}");
         assert_eq!(schedule.request.unwrap().failovers, [None], "{faults}");
     }
@@ -472,7 +486,7 @@ fn a_fault_of_a_minority_requests_a_failover() {
 
 #[test]
 fn halves_that_follow_the_leader_put_it_on_the_smaller_side() {
-    let schedule = generate_for(1, &Subject::new(5), 10_000, &requested("partition:halves"));
+    let schedule = generate_for(1, &ClusterUnderTest::new(5), 10_000, &requested("partition:halves"));
     let timed = schedule.faults.iter().find(|timed| timed.fault.role().is_some()).unwrap();
     let nodes = NodeId::all(5);
     let roles = crate::Roles { leader: Some(nodes[3]), trigger: None };
@@ -482,6 +496,6 @@ fn halves_that_follow_the_leader_put_it_on_the_smaller_side() {
 
 #[test]
 fn equal_halves_request_no_failover() {
-    let schedule = generate_for(1, &Subject::new(4), 10_000, &requested("partition:halves"));
+    let schedule = generate_for(1, &ClusterUnderTest::new(4), 10_000, &requested("partition:halves"));
     assert_eq!(schedule.request.unwrap().failovers, []);
 }

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::{TimedFault, Wait};
+use crate::{TimedFault, WaitCondition};
 
 /// A mix, as it applies to one cluster and one seed. Times are in milliseconds since the start of the load.
 pub(super) trait Bouts {
@@ -21,7 +21,7 @@ pub(super) struct Gap {
     /// The time without faults, in which clients observe any damage.
     pub calm_ms: u64,
     /// What the next bout waits for in addition.
-    pub wait: Option<Wait>,
+    pub wait: Option<WaitCondition>,
     /// The expected length of that wait.
     pub waiting_ms: u64,
 }

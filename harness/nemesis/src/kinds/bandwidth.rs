@@ -3,7 +3,7 @@
 //! A jammed link first fills: its messages wait in a queue. Then it drains, and for a while all that arrives is old.
 
 use ordalia_history::FaultEffect;
-use ordalia_node::{Hazard, NodeId};
+use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::definition::{Definition, KindInfo, ParameterError, Variant, swept, weighted};
@@ -32,7 +32,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     about: "limits the bandwidth between nodes",
     evidence: "messages sent over a throttled link",
     effects: &[FaultEffect::DelaysMessages],
-    hazards: &[Hazard::Delay],
+    hazards: &[FailureMode::Delay],
     traits: &[],
     variants: &[
         Variant::new("steady", 2, "applies a constant limit"),

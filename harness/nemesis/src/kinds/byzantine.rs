@@ -6,7 +6,7 @@
 
 use ordalia_history::FaultEffect;
 use ordalia_node::byzantine::Strategy;
-use ordalia_node::{Hazard, NodeId};
+use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::definition::{Definition, KindInfo, Variant, weighted};
@@ -29,7 +29,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
          with --beyond-assumptions",
     evidence: "a message sent by a node while it was Byzantine",
     effects: &[FaultEffect::Byzantine],
-    hazards: &[Hazard::Byzantine],
+    hazards: &[FailureMode::Byzantine],
     traits: &[],
     variants: &[
         Variant::new("random", 2, "alters one number in each message"),

@@ -4,12 +4,12 @@
 //! it twice.
 
 use ordalia_history::FaultEffect;
-use ordalia_node::{Hazard, NodeId};
+use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::definition::{Definition, KindInfo, Trait, weighted};
 use crate::label::targets_label;
-use crate::selection::{self, Selection};
+use crate::selection::{self, NodeSelection};
 use crate::{Injection, Roles, Targets};
 
 /// Cuts all clients off from some nodes until the fault is healed.
@@ -25,7 +25,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     about: "cuts clients off from some nodes (real processes only)",
     evidence: "a dropped request or response",
     effects: &[FaultEffect::CutsClients],
-    hazards: &[Hazard::Cut],
+    hazards: &[FailureMode::Cut],
     traits: &[Trait::OnRequest],
     variants: selection::VARIANTS,
     table: &[
@@ -35,7 +35,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
         weighted("majority", 1, 300, 1500),
         weighted("all", 1, 300, 1000),
     ],
-    draw: |variant, draw| ClientCut { targets: draw.targets(Selection::named(variant)) }.into(),
+    draw: |variant, draw| ClientCut { targets: draw.targets(NodeSelection::named(variant)) }.into(),
 };
 
 impl Definition for ClientCut {

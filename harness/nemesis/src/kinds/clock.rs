@@ -7,7 +7,7 @@
 //! other program, only the wall clock is skewed, and it is corrected when the fault is healed.
 
 use ordalia_history::FaultEffect;
-use ordalia_node::{Hazard, NodeId};
+use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::definition::{Definition, KindInfo, ParameterError, Variant, weighted};
@@ -43,7 +43,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     about: "makes node clocks jump, or run fast or slow",
     evidence: "a running node that read its skewed clock",
     effects: &[FaultEffect::MovesClock],
-    hazards: &[Hazard::Clock],
+    hazards: &[FailureMode::Clock],
     traits: &[],
     variants: &[
         Variant::new("drift", 1, "drifts by up to 20%, with jumps of up to 2 s"),

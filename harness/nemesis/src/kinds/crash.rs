@@ -8,13 +8,13 @@
 //! *crash point*.
 
 use ordalia_history::FaultEffect;
-use ordalia_node::{Hazard, NodeId};
+use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::definition::{Definition, KindInfo, weighted};
 use crate::label::targets_label;
-use crate::{Fault, Injection, Roles, Targets, Unsynced};
+use crate::{Fault, Injection, Roles, Targets, UnsyncedDataLoss};
 
 /// Kills processes between two effects of a step. Healing restarts them with their data intact.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,7 +31,7 @@ pub struct Crash {
     pub point: Option<CrashPoint>,
     /// For an unmodified program, the unsynced data that it loses, as in a power loss. Absent for a plain kill.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub loses: Option<Unsynced>,
+    pub loses: Option<UnsyncedDataLoss>,
 }
 
 impl Crash {
@@ -61,7 +61,7 @@ pub enum CrashPoint {
 
 /// The evidence that an unmodified program has crashed. It is in the last record of the fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ReachedPoint {
+pub struct CrashPointHit {
     /// The node that crashed.
     pub node: NodeId,
     /// The crash point, such as `after rename(log.tmp, log), before fsync(snapshot)`. `None` if the node reached none.
@@ -69,7 +69,7 @@ pub struct ReachedPoint {
     pub point: Option<String>,
 }
 
-impl ReachedPoint {
+impl CrashPointHit {
     /// Returns true if a record's evidence shows that no node reached its crash point.
     pub fn has_missed(evidence: &Value) -> bool {
         Self::all(evidence).map(|reached| reached.point.is_some()).max() == Some(false)
@@ -105,7 +105,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     about: "kills processes between two file operations or messages, then restarts them",
     evidence: "a killed process",
     effects: &[FaultEffect::EndsProcess, FaultEffect::InterruptsStep],
-    hazards: &[Hazard::Restart],
+    hazards: &[FailureMode::Restart],
     traits: &[],
     variants: &[],
     table: &[weighted("", 1, 100, 300), weighted("", 1, 600, 1500)],
@@ -153,7 +153,7 @@ mod tests {
 
     #[test]
     fn a_reached_point_is_named_by_its_rarer_operation() {
-        let aim = |text: &str| ReachedPoint { node: NodeId::new(1), point: Some(text.to_owned()) }.aim();
+        let aim = |text: &str| CrashPointHit { node: NodeId::new(1), point: Some(text.to_owned()) }.aim();
         assert_eq!(aim("after truncate(wal), before rename(a, b)"), Some((CrashPoint::Rename, 0)));
         assert_eq!(aim("after truncate(meta), before write(meta)"), Some((CrashPoint::Truncate, 1)));
         assert_eq!(aim("after write(wal), before a send"), None);

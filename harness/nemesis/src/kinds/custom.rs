@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::definition::{Definition, KindInfo, Trait, weighted};
 use crate::label::targets_label;
-use crate::selection::Selection;
+use crate::selection::NodeSelection;
 use crate::{Injection, Roles, Targets};
 
 /// Starts a target-defined fault. Healing stops it.
@@ -25,7 +25,7 @@ pub struct CustomKind {
     /// The name in lists of faults, in schedules and in histories.
     pub name: String,
     /// How the fault's nodes are selected.
-    pub selection: Selection,
+    pub selection: NodeSelection,
 }
 
 pub(crate) const INFO: KindInfo = KindInfo {

@@ -1,7 +1,7 @@
 //! Messages between nodes arrive late.
 
 use ordalia_history::FaultEffect;
-use ordalia_node::{Hazard, NodeId};
+use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::check::MAX_DELAY_MS;
@@ -27,7 +27,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     about: "delays messages between nodes",
     evidence: "messages sent over a delayed link",
     effects: &[FaultEffect::DelaysMessages, FaultEffect::Lingers],
-    hazards: &[Hazard::Delay],
+    hazards: &[FailureMode::Delay],
     traits: &[],
     variants: &[
         Variant::new("both-ways", 2, "in both directions"),

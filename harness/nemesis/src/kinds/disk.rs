@@ -5,7 +5,7 @@
 //! incorrect data.
 
 use ordalia_history::FaultEffect;
-use ordalia_node::{Hazard, NodeId};
+use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::check::MAX_DELAY_MS;
@@ -74,7 +74,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     about: "slows disks down, injects I/O errors or corrupts stored data",
     evidence: "a slow or failed write or sync in the data directory, or corrupted data",
     effects: &[FaultEffect::EndsProcess, FaultEffect::DisturbsDisk, FaultEffect::Lingers],
-    hazards: &[Hazard::Restart, Hazard::Delay],
+    hazards: &[FailureMode::Restart, FailureMode::Delay],
     traits: &[],
     variants: &[
         Variant::new("slow", 1, "makes writes take longer to become durable"),

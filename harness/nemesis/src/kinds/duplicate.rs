@@ -1,7 +1,7 @@
 //! Messages between nodes arrive twice.
 
 use ordalia_history::FaultEffect;
-use ordalia_node::{Hazard, NodeId};
+use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::definition::{Definition, KindInfo, ParameterError, weighted};
@@ -23,7 +23,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     about: "duplicates messages between nodes",
     evidence: "messages that were delivered twice",
     effects: &[FaultEffect::DuplicatesMessages],
-    hazards: &[Hazard::Loss],
+    hazards: &[FailureMode::Loss],
     traits: &[],
     variants: &[],
     table: &[weighted("", 1, 500, 3000)],

@@ -6,7 +6,7 @@
 //! the type's name.
 
 use ordalia_history::FaultEffect;
-use ordalia_node::{Hazard, NodeId};
+use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::definition::{Definition, KindInfo, ParameterError, weighted};
@@ -32,7 +32,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     about: "holds back one type of message between nodes, and lets all others through",
     evidence: "messages that were held back",
     effects: &[FaultEffect::DelaysMessages, FaultEffect::ReordersMessages],
-    hazards: &[Hazard::Delay, Hazard::Reorder],
+    hazards: &[FailureMode::Delay, FailureMode::Reorder],
     traits: &[],
     variants: &[],
     table: &[weighted("", 1, 200, 1000), weighted("", 1, 1000, 3000)],

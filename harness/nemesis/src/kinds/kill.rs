@@ -4,12 +4,12 @@
 //! long time needs a snapshot, and takes part in elections with an old log.
 
 use ordalia_history::FaultEffect;
-use ordalia_node::{Hazard, NodeId};
+use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::definition::{Definition, KindInfo, weighted};
 use crate::label::targets_label;
-use crate::selection::{self, Selection};
+use crate::selection::{self, NodeSelection};
 use crate::{Fault, Injection, Roles, Targets};
 
 /// Kills processes. Healing restarts them with their data intact.
@@ -25,7 +25,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     about: "kills processes with SIGKILL, then restarts them with their data intact",
     evidence: "a process terminated by the signal",
     effects: &[FaultEffect::EndsProcess, FaultEffect::KeepsDown],
-    hazards: &[Hazard::Restart],
+    hazards: &[FailureMode::Restart],
     traits: &[],
     variants: selection::VARIANTS,
     table: &[
@@ -37,7 +37,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
         weighted("one", 1, 300, 2500),
         weighted("one", 1, 100, 300),
     ],
-    draw: |variant, draw| Kill { targets: draw.targets(Selection::named(variant)) }.into(),
+    draw: |variant, draw| Kill { targets: draw.targets(NodeSelection::named(variant)) }.into(),
 };
 
 impl Definition for Kill {

@@ -5,12 +5,12 @@
 //! cut off in the middle of a change.
 
 use ordalia_history::FaultEffect;
-use ordalia_node::{Hazard, NodeId};
+use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::definition::{Definition, KindInfo, Trait, Variant, weighted};
 use crate::label::targets_label;
-use crate::selection::Selection;
+use crate::selection::NodeSelection;
 use crate::{Fault, Injection, Roles, Targets};
 
 /// Removes nodes from the cluster, then adds them back one at a time, at even intervals over the fault's
@@ -31,7 +31,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     about: "removes nodes from the cluster, then adds them back one at a time",
     evidence: "the cluster's confirmation that a node was removed",
     effects: &[FaultEffect::ChangesMembers, FaultEffect::EndsProcess],
-    hazards: &[Hazard::Restart],
+    hazards: &[FailureMode::Restart],
     traits: &[Trait::OnRequest, Trait::Declared],
     variants: &[
         Variant::new("one", 2, "one random node"),
@@ -49,7 +49,9 @@ pub(crate) const INFO: KindInfo = KindInfo {
         "replace" => {
             Membership { targets: Targets::Nodes(draw.some_of_first_group(2)), replaces: true }.into()
         }
-        _ => Membership { targets: draw.targets_in(0, Selection::named(variant)), replaces: false }.into(),
+        _ => {
+            Membership { targets: draw.targets_in(0, NodeSelection::named(variant)), replaces: false }.into()
+        }
     },
 };
 

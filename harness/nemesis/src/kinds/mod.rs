@@ -24,11 +24,11 @@ mod replay;
 mod restart_all;
 mod upgrade;
 
-pub use crash::{CrashPoint, ReachedPoint};
+pub use crash::{CrashPoint, CrashPointHit};
 pub use custom::CustomKind;
 pub use disk::DiskFault;
 pub use partition::PartitionShape;
-pub use power_loss::Unsynced;
+pub use power_loss::UnsyncedDataLoss;
 use serde::{Deserialize, Serialize};
 pub use upgrade::Version;
 

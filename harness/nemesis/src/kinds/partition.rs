@@ -5,7 +5,7 @@
 //! rings, nodes disagree about which nodes are alive.
 
 use ordalia_history::FaultEffect;
-use ordalia_node::{Hazard, NodeId};
+use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::definition::{Definition, KindInfo, Variant, swept, weighted};
@@ -81,7 +81,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     about: "cuts network links between nodes in various patterns",
     evidence: "a link that carried no traffic",
     effects: &[FaultEffect::CutsLinks],
-    hazards: &[Hazard::Cut],
+    hazards: &[FailureMode::Cut],
     traits: &[],
     variants: VARIANTS,
     table: &[

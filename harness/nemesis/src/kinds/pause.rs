@@ -4,12 +4,12 @@
 //! about as long as an election timeout, it continues just before or during the election.
 
 use ordalia_history::FaultEffect;
-use ordalia_node::{Hazard, NodeId};
+use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::definition::{Definition, KindInfo, swept, weighted};
 use crate::label::targets_label;
-use crate::selection::{self, Selection};
+use crate::selection::{self, NodeSelection};
 use crate::{Fault, Injection, Roles, Targets};
 
 /// Pauses processes until the fault is healed.
@@ -25,7 +25,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     about: "pauses processes with SIGSTOP, then resumes them",
     evidence: "a process in the \"stopped\" state",
     effects: &[FaultEffect::Pauses],
-    hazards: &[Hazard::Delay],
+    hazards: &[FailureMode::Delay],
     traits: &[],
     variants: selection::VARIANTS,
     table: &[
@@ -39,7 +39,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
         swept("leader", 2, 560, 640).by_election(),
         swept("one", 2, 270, 640).by_election(),
     ],
-    draw: |variant, draw| Pause { targets: draw.targets(Selection::named(variant)) }.into(),
+    draw: |variant, draw| Pause { targets: draw.targets(NodeSelection::named(variant)) }.into(),
 };
 
 impl Definition for Pause {

@@ -4,12 +4,12 @@
 //! is harmless. In a replicated system, it is exposed only when a majority loses power simultaneously.
 
 use ordalia_history::FaultEffect;
-use ordalia_node::{Hazard, NodeId};
+use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::definition::{Definition, KindInfo, Trait, Variant, weighted};
 use crate::label::targets_label;
-use crate::selection::Selection;
+use crate::selection::NodeSelection;
 use crate::{Fault, Injection, Roles, Targets};
 
 /// Kills processes and discards their unsynced data. Healing restarts them.
@@ -20,7 +20,7 @@ pub struct PowerLoss {
     pub targets: Targets,
     /// Which of the unsynced data is lost.
     #[serde(default)]
-    pub loses: Unsynced,
+    pub loses: UnsyncedDataLoss,
     /// Whether file creations, renames and deletions are also lost unless their directory was synced.
     /// Defaults to true unless the target disables it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -30,7 +30,7 @@ pub struct PowerLoss {
 /// The part of the unsynced data that is lost.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Unsynced {
+pub enum UnsyncedDataLoss {
     /// All unsynced data.
     #[default]
     Everything,
@@ -47,7 +47,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     about: "kills processes, discards their unsynced writes, then restarts them",
     evidence: "a process that was killed after writing to its data directory",
     effects: &[FaultEffect::EndsProcess, FaultEffect::KeepsDown, FaultEffect::LosesUnsyncedData],
-    hazards: &[Hazard::Restart],
+    hazards: &[FailureMode::Restart],
     traits: &[Trait::OnRequest],
     variants: &[
         Variant::new("one", 1, "one random node"),
@@ -74,16 +74,19 @@ pub(crate) const INFO: KindInfo = KindInfo {
     ],
     draw: |variant, draw| {
         let (selection, loses) = match variant {
-            "torn" => (Selection::All, Unsynced::Torn),
-            "blocks" => (Selection::All, Unsynced::Blocks),
-            "directories" => (Selection::All, Unsynced::Everything),
+            "torn" => (NodeSelection::All, UnsyncedDataLoss::Torn),
+            "blocks" => (NodeSelection::All, UnsyncedDataLoss::Blocks),
+            "directories" => (NodeSelection::All, UnsyncedDataLoss::Everything),
             _ => {
-                let common_losses = [Unsynced::Suffix, Unsynced::Torn];
-                (Selection::named(variant), common_losses.get(draw.rng.index(6)).copied().unwrap_or_default())
+                let common_losses = [UnsyncedDataLoss::Suffix, UnsyncedDataLoss::Torn];
+                (
+                    NodeSelection::named(variant),
+                    common_losses.get(draw.rng.index(6)).copied().unwrap_or_default(),
+                )
             }
         };
         // A write is lost only if all its copies are, in whichever group of nodes they are.
-        let is_all = selection == Selection::All && draw.groups.len() > 1;
+        let is_all = selection == NodeSelection::All && draw.groups.len() > 1;
         let targets = if is_all { Targets::Nodes(draw.nodes.clone()) } else { draw.targets(selection) };
         PowerLoss { targets, loses, directories: (variant == "directories").then_some(true) }.into()
     },
@@ -98,10 +101,10 @@ impl Definition for PowerLoss {
     /// For example `power loss of n1 n2 (torn writes)`.
     fn label(&self, resolved: Option<&Injection>) -> String {
         let part = match self.loses {
-            Unsynced::Everything => None,
-            Unsynced::Suffix => Some("later writes"),
-            Unsynced::Torn => Some("torn writes"),
-            Unsynced::Blocks => Some("random blocks"),
+            UnsyncedDataLoss::Everything => None,
+            UnsyncedDataLoss::Suffix => Some("later writes"),
+            UnsyncedDataLoss::Torn => Some("torn writes"),
+            UnsyncedDataLoss::Blocks => Some("random blocks"),
         };
         let names =
             self.directories.map(|are_lost| if are_lost { "directories" } else { "directories intact" });
@@ -114,7 +117,7 @@ impl Definition for PowerLoss {
         // A fault that preserves names must still preserve them when simplified, or it could expose a
         // different bug.
         let directories = self.directories.filter(|are_lost| !are_lost);
-        let plain = Self { targets: self.targets.clone(), loses: Unsynced::Everything, directories };
+        let plain = Self { targets: self.targets.clone(), loses: UnsyncedDataLoss::Everything, directories };
         if plain == *self { Vec::new() } else { vec![plain.into()] }
     }
 }

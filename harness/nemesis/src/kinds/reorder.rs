@@ -1,7 +1,7 @@
 //! Messages between nodes overtake each other.
 
 use ordalia_history::FaultEffect;
-use ordalia_node::{Hazard, NodeId};
+use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::definition::{Definition, KindInfo, ParameterError, weighted};
@@ -23,7 +23,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     about: "reorders messages between nodes",
     evidence: "messages delivered out of order",
     effects: &[FaultEffect::ReordersMessages],
-    hazards: &[Hazard::Reorder],
+    hazards: &[FailureMode::Reorder],
     traits: &[],
     variants: &[],
     table: &[weighted("", 1, 500, 3000)],

@@ -4,7 +4,7 @@
 //! has forgotten them. Like a duplicate, this violates the assumption that messages arrive once.
 
 use ordalia_history::FaultEffect;
-use ordalia_node::{Hazard, NodeId};
+use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::definition::{Definition, KindInfo, ParameterError, weighted};
@@ -27,7 +27,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     about: "redelivers old messages between nodes",
     evidence: "messages that were captured and redelivered",
     effects: &[FaultEffect::DuplicatesMessages, FaultEffect::DelaysMessages],
-    hazards: &[Hazard::Loss, Hazard::Delay],
+    hazards: &[FailureMode::Loss, FailureMode::Delay],
     traits: &[],
     variants: &[],
     table: &[weighted("", 1, 500, 3000)],

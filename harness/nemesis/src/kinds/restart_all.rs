@@ -4,7 +4,7 @@
 //! undo its decisions.
 
 use ordalia_history::FaultEffect;
-use ordalia_node::{Hazard, NodeId};
+use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::definition::{Definition, KindInfo, Trait, weighted};
@@ -25,7 +25,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     about: "kills all nodes simultaneously, then restarts them one at a time in random order",
     evidence: "processes terminated by the signal",
     effects: &[FaultEffect::EndsProcess, FaultEffect::StopsCluster],
-    hazards: &[Hazard::Restart, Hazard::Blackout],
+    hazards: &[FailureMode::Restart, FailureMode::Blackout],
     traits: &[Trait::OnRequest],
     variants: &[],
     table: &[weighted("", 1, 500, 3000)],

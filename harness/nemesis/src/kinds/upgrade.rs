@@ -3,7 +3,7 @@
 //! A node keeps its version after the fault, so the cluster usually runs mixed versions between faults.
 
 use ordalia_history::FaultEffect;
-use ordalia_node::{Hazard, NodeId};
+use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::definition::{Definition, KindInfo, Trait, Variant, weighted};
@@ -38,7 +38,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     about: "restarts nodes one at a time with a different software version",
     evidence: "a node running a different version or, for upgrade:restart, a new process",
     effects: &[FaultEffect::EndsProcess, FaultEffect::ChangesVersion],
-    hazards: &[Hazard::Restart],
+    hazards: &[FailureMode::Restart],
     traits: &[Trait::OnRequest, Trait::Declared],
     variants: &[
         Variant::new(

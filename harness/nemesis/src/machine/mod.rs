@@ -4,7 +4,7 @@
 //! one step or for one node after the other, at its time or at a trigger. If it cannot begin before its end, it is skipped.
 //!
 //! The nemesis reads no clock and does no I/O. A driver calls [`Nemesis::step`] for a fault, first with
-//! [`Input::Start`]. It writes the record of the step, does what [`Next`] says, and passes the result to the next step.
+//! [`Input::Start`]. It writes the record of the step, does what [`NemesisAction`] says, and passes the result to the next step.
 //! Steps of different faults may interleave in any way. All times are nanoseconds since the start of the load.
 
 mod progress;
@@ -27,19 +27,19 @@ pub struct Nemesis {
     /// The number of faults in the original schedule.
     planned: usize,
     /// The faults that wait for [`Input::Fired`].
-    listening: BTreeSet<Handle>,
+    listening: BTreeSet<FaultHandle>,
     nodes: u16,
     seed: Option<u64>,
     leader: Option<NodeId>,
     tail_ms: Option<u64>,
     request: Option<FaultRequest>,
     stages: stages::Stages,
-    polling: Polling,
+    polling: PollingConfig,
 }
 
 /// When a planned fault needs its first step. A driver may also give all faults their first step at once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Turn {
+pub enum FaultStartTime {
     /// At this time since the start of the load, in milliseconds.
     AtMs(u64),
     /// When all earlier faults are over, because this fault waits for them.
@@ -50,14 +50,14 @@ pub enum Turn {
 
 /// How a [`Nemesis`] polls node statuses to detect roles and triggers.
 #[derive(Clone, Debug)]
-pub struct Polling {
+pub struct PollingConfig {
     /// The time between two requests for a cluster view, in nanoseconds. It must not be 0.
     pub interval_ns: u64,
     /// The triggers that the nemesis looks for in the status. The driver reports all others with [`Input::Fired`].
     pub triggers: Vec<Trigger>,
 }
 
-impl Polling {
+impl PollingConfig {
     /// After so long a wait for a new leader, the requests become rarer.
     const SLOW_ELECTION_NS: u64 = 3_000_000_000;
 
@@ -82,11 +82,11 @@ impl Polling {
 
 /// Identifies a fault of one [`Nemesis`]. Unlike the fault's number, it stays the same when faults are added.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Handle(usize);
+pub struct FaultHandle(usize);
 
 /// The reason for a wait. The driver passes it back with [`Input::Alarm`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Alarm {
+pub enum WakeReason {
     /// The next step of the fault is due.
     Due,
     /// The fault's window has elapsed. If it is still waiting for a trigger, it is skipped or healed.
@@ -99,9 +99,9 @@ pub enum Alarm {
 pub enum Input {
     /// The first input of each fault.
     Start,
-    /// A [`Next::Wait`] deadline was reached.
-    Alarm(Alarm),
-    /// The response to [`Next::Observe`].
+    /// A [`NemesisAction::Wait`] deadline was reached.
+    Alarm(WakeReason),
+    /// The response to [`NemesisAction::Observe`].
     View(ClusterView),
     /// A node has fired the trigger for which the fault [listens](Nemesis::listeners).
     Fired {
@@ -112,9 +112,9 @@ pub enum Input {
         /// The cluster at that time.
         view: ClusterView,
     },
-    /// The response to [`Next::CheckRecovery`].
+    /// The response to [`NemesisAction::CheckRecovery`].
     Recovered(bool),
-    /// The response to [`Next::Begin`] or [`Next::End`].
+    /// The response to [`NemesisAction::Begin`] or [`NemesisAction::End`].
     Done(Outcome),
     /// The fault must end now. If it has not begun, it never will, and it leaves no record.
     Stop,
@@ -122,9 +122,9 @@ pub enum Input {
 
 /// What a driver must do for a fault.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Next {
+pub enum NemesisAction {
     /// Respond with [`Input::Alarm`] at this time, in nanoseconds since the start of the load.
-    Wait(u64, Alarm),
+    Wait(u64, WakeReason),
     /// Poll the node statuses, and respond with [`Input::View`].
     Observe,
     /// Check whether the cluster is healthy, and respond with [`Input::Recovered`].
@@ -147,12 +147,12 @@ pub struct Step {
     /// A record that the driver must write before continuing.
     pub record: Option<FaultRecord>,
     /// The driver's next action.
-    pub next: Next,
+    pub next: NemesisAction,
 }
 
 impl Nemesis {
     /// Creates the nemesis for a valid schedule.
-    pub fn new(schedule: &Schedule, polling: Polling) -> Self {
+    pub fn new(schedule: &Schedule, polling: PollingConfig) -> Self {
         let stages = stages::Stages::new(&schedule.faults);
         let mut faults = Vec::with_capacity(schedule.faults.len());
         for (position, timed) in schedule.faults.iter().cloned().enumerate() {
@@ -173,21 +173,21 @@ impl Nemesis {
     }
 
     /// Iterates over the scheduled faults in chronological order, excluding any added later.
-    pub fn planned(&self) -> impl Iterator<Item = Handle> + use<> {
-        (0..self.planned).map(Handle)
+    pub fn planned(&self) -> impl Iterator<Item = FaultHandle> + use<> {
+        (0..self.planned).map(FaultHandle)
     }
 
     /// Returns the latest point at which a scheduled fault needs its first step.
     ///
     /// # Panics
     /// Panics if the handle belongs to another nemesis.
-    pub fn turn(&self, handle: Handle) -> Turn {
+    pub fn turn(&self, handle: FaultHandle) -> FaultStartTime {
         if self.stages.begin_at(handle.0) {
-            Turn::AfterEarlier
+            FaultStartTime::AfterEarlier
         } else if self.stages.holds(handle.0) {
-            Turn::WithPrevious
+            FaultStartTime::WithPrevious
         } else {
-            Turn::AtMs(self.faults[handle.0].timed.at_ms)
+            FaultStartTime::AtMs(self.faults[handle.0].timed.at_ms)
         }
     }
 
@@ -195,7 +195,7 @@ impl Nemesis {
     ///
     /// # Panics
     /// Panics if the handle belongs to another nemesis.
-    pub fn step(&mut self, handle: Handle, now_ns: u64, mut input: Input) -> Step {
+    pub fn step(&mut self, handle: FaultHandle, now_ns: u64, mut input: Input) -> Step {
         if self.faults[handle.0].is_held() && !matches!(input, Input::Stop) {
             match self.stages.decide(handle.0, &self.faults, now_ns, &input, self.polling.interval_ns) {
                 stages::Decision::Hold(next) => return Step { record: None, next },
@@ -227,12 +227,12 @@ impl Nemesis {
     }
 
     /// Returns the [assumed leader](TimedFault::leader) for the stage that starts with this fault.
-    pub fn assumed_leader(&self, handle: Handle) -> Option<NodeId> {
+    pub fn assumed_leader(&self, handle: FaultHandle) -> Option<NodeId> {
         self.faults.get(handle.0)?.timed.leader
     }
 
     /// Aims the stage that begins with this fault at the actual leader. Call this before [`Input::Recovered`] opens the stage.
-    pub fn follow_leader(&mut self, handle: Handle, leader: NodeId) {
+    pub fn follow_leader(&mut self, handle: FaultHandle, leader: NodeId) {
         let Some(assumed) = self.assumed_leader(handle) else { return };
         for position in handle.0..self.planned {
             if position > handle.0 && self.stages.begin_at(position) {
@@ -242,9 +242,9 @@ impl Nemesis {
         }
     }
 
-    /// Responds to [`Next::CheckRecovery`] based only on a cluster view, and retargets the stage at that
+    /// Responds to [`NemesisAction::CheckRecovery`] based only on a cluster view, and retargets the stage at that
     /// view's leader.
-    pub fn prepare_stage(&mut self, handle: Handle, view: &ClusterView) -> Input {
+    pub fn prepare_stage(&mut self, handle: FaultHandle, view: &ClusterView) -> Input {
         if view.settled()
             && let Some(leader) = view.roles().leader
         {
@@ -255,18 +255,18 @@ impl Nemesis {
 
     /// Returns the group that a fault targets. Views for this fault must come from the group's
     /// [voters](ordalia_node::Group::electing_for).
-    pub fn group(&self, handle: Handle) -> Option<&str> {
+    pub fn group(&self, handle: FaultHandle) -> Option<&str> {
         self.faults.get(handle.0)?.timed.group.as_deref()
     }
 
     /// Returns a fault's id in its schedule.
-    pub fn id(&self, handle: Handle) -> Option<u64> {
+    pub fn id(&self, handle: FaultHandle) -> Option<u64> {
         Some(self.faults.get(handle.0)?.timed.id)
     }
 
     /// Returns the latest end time of a fault whose stage is open, in milliseconds since the start of the
     /// load.
-    pub fn end_ms(&self, handle: Handle) -> u64 {
+    pub fn end_ms(&self, handle: FaultHandle) -> u64 {
         self.faults.get(handle.0).map_or(0, |fault| fault.start_ms.saturating_add(fault.timed.for_ms))
     }
 
@@ -276,13 +276,13 @@ impl Nemesis {
     }
 
     /// Returns the faults that are waiting for [`Input::Fired`] from the named trigger.
-    pub fn listeners(&self, trigger: &str) -> Vec<Handle> {
-        let waits = |handle: &Handle| self.faults[handle.0].listens_for(&self.polling) == Some(trigger);
+    pub fn listeners(&self, trigger: &str) -> Vec<FaultHandle> {
+        let waits = |handle: &FaultHandle| self.faults[handle.0].listens_for(&self.polling) == Some(trigger);
         self.listening.iter().copied().filter(waits).collect()
     }
 
     /// Returns a fault and the name of its trigger, if the fault waits for [`Input::Fired`].
-    pub fn listener(&self, handle: Handle) -> Option<(&TimedFault, &str)> {
+    pub fn listener(&self, handle: FaultHandle) -> Option<(&TimedFault, &str)> {
         let fault = self.faults.get(handle.0)?;
         Some((&fault.timed, fault.listens_for(&self.polling)?))
     }
@@ -293,12 +293,12 @@ impl Nemesis {
     }
 
     /// Adds a fault that begins at `at_ms`, the present time, and lasts until `end_ms`.
-    pub fn add(&mut self, at_ms: u64, end_ms: u64, fault: Fault) -> Handle {
+    pub fn add(&mut self, at_ms: u64, end_ms: u64, fault: Fault) -> FaultHandle {
         self.add_timed(TimedFault::new(at_ms, end_ms.saturating_sub(at_ms).max(1), fault))
     }
 
     /// Adds a fault whose `at_ms` is the present time.
-    pub fn add_timed(&mut self, timed: TimedFault) -> Handle {
+    pub fn add_timed(&mut self, timed: TimedFault) -> FaultHandle {
         let at_ms = timed.at_ms;
         // A stage may have opened before its planned time. The faults that have begun must keep their numbers.
         let planned = &self.faults[..self.planned];
@@ -308,7 +308,7 @@ impl Nemesis {
         let later = planned.iter().filter(|fault| fault.timed.at_ms > planned_ms).count();
         let id = (self.faults.len() - later) as u64;
         self.faults.push(Progress::due(TimedFault { id, at_ms: planned_ms, ..timed }, at_ms));
-        Handle(self.faults.len() - 1)
+        FaultHandle(self.faults.len() - 1)
     }
 
     /// Records in the [schedule](Self::schedule) that a fault ends at `end_ms`. Send [`Input::Stop`] to
@@ -316,7 +316,7 @@ impl Nemesis {
     ///
     /// # Panics
     /// Panics if the handle belongs to another nemesis.
-    pub fn shorten(&mut self, handle: Handle, end_ms: u64) {
+    pub fn shorten(&mut self, handle: FaultHandle, end_ms: u64) {
         let fault = &mut self.faults[handle.0];
         fault.timed.for_ms = end_ms.saturating_sub(fault.start_ms).max(1);
     }

@@ -4,8 +4,11 @@ use ordalia_history::FaultPhase;
 use ordalia_node::NodeId;
 use serde_json::{Value, json};
 
-use super::{Alarm, Input, Next, Polling, Step, concerns};
-use crate::{ClusterView, FaultRecord, Injection, Leader, Link, Outcome, Roles, TimedFault, Until, Waited};
+use super::{Input, NemesisAction, PollingConfig, Step, WakeReason, concerns};
+use crate::{
+    ClusterView, FaultRecord, HealTrigger, Injection, Leader, Link, Outcome, RecoveryWaitOutcome, Roles,
+    TimedFault,
+};
 
 /// A fault, and how far it has come.
 #[derive(Debug)]
@@ -14,7 +17,7 @@ pub(super) struct Progress {
     /// When the fault is due, in milliseconds since the start of the load. It differs from the planned time if its stage has moved.
     pub(super) start_ms: u64,
     /// How its wait for the recovery has ended, if it had one.
-    waited: Option<Waited>,
+    waited: Option<RecoveryWaitOutcome>,
     state: State,
     /// The leader in the last view before the fault began, if there was such a view. The first view after that may be too late:
     /// it waits for a paused leader, and shows its successor.
@@ -70,7 +73,7 @@ struct InForce {
 }
 
 /// The state after an input, and what the driver must do.
-type Transition = (State, Option<FaultRecord>, Next);
+type Transition = (State, Option<FaultRecord>, NemesisAction);
 
 impl Progress {
     pub(super) fn new(timed: TimedFault) -> Self {
@@ -94,7 +97,7 @@ impl Progress {
         Self { state: State::Held, ..Self::new(timed) }
     }
 
-    pub(super) fn release(&mut self, start_ms: u64, waited: Option<Waited>) {
+    pub(super) fn release(&mut self, start_ms: u64, waited: Option<RecoveryWaitOutcome>) {
         self.state = State::Ahead;
         self.start_ms = start_ms;
         self.waited = waited;
@@ -113,7 +116,7 @@ impl Progress {
     }
 
     /// The trigger that the driver must report, if the fault waits for one.
-    pub(super) fn listens_for(&self, polling: &Polling) -> Option<&str> {
+    pub(super) fn listens_for(&self, polling: &PollingConfig) -> Option<&str> {
         match &self.state {
             State::Listening => self.timed.trigger.as_deref(),
             State::Awaiting { .. } => {
@@ -136,7 +139,7 @@ impl Progress {
         }
     }
 
-    pub(super) fn step(&mut self, now_ns: u64, input: Input, nodes: u16, polling: &Polling) -> Step {
+    pub(super) fn step(&mut self, now_ns: u64, input: Input, nodes: u16, polling: &PollingConfig) -> Step {
         // The transition takes the state by value. `Over` is only a placeholder.
         let state = std::mem::replace(&mut self.state, State::Over);
         if let Input::View(view) = &input {
@@ -168,12 +171,12 @@ impl Progress {
 struct Moment<'a> {
     timed: &'a TimedFault,
     start_ms: u64,
-    waited: Option<Waited>,
+    waited: Option<RecoveryWaitOutcome>,
     leader_before: Option<Option<Leader>>,
     co_leaders: &'a [Leader],
     now_ns: u64,
     nodes: u16,
-    polling: &'a Polling,
+    polling: &'a PollingConfig,
 }
 
 impl Moment<'_> {
@@ -181,19 +184,23 @@ impl Moment<'_> {
         match (state, input) {
             // The fault waits for its time.
             (State::Ahead, Input::Start) => wait(State::Ahead, nanos(self.start_ms)),
-            (State::Ahead, Input::Alarm(Alarm::Due)) | (State::Due, Input::Start) => self.come_due(),
+            (State::Ahead, Input::Alarm(WakeReason::Due)) | (State::Due, Input::Start) => self.come_due(),
 
             // It waits for its trigger and its role, and then for its delay.
-            (State::Polling { .. }, Input::Alarm(Alarm::Due)) if self.now_ns >= self.end_ns() => self.skip(),
-            (state @ State::Polling { .. }, Input::Alarm(Alarm::Due)) => (state, None, Next::Observe),
+            (State::Polling { .. }, Input::Alarm(WakeReason::Due)) if self.now_ns >= self.end_ns() => {
+                self.skip()
+            }
+            (state @ State::Polling { .. }, Input::Alarm(WakeReason::Due)) => {
+                (state, None, NemesisAction::Observe)
+            }
             (State::Polling { first_leader }, Input::View(view)) => {
                 self.observe(first_leader.unwrap_or(view.leader()), &view)
             }
             (State::Listening, Input::Fired { node, receiver, view }) if self.begins_at(node) => {
                 self.fire(node, receiver, &view)
             }
-            (State::Listening, Input::Alarm(Alarm::GiveUp)) => self.skip(),
-            (State::Delayed(injection), Input::Alarm(Alarm::Due)) => self.begin(injection),
+            (State::Listening, Input::Alarm(WakeReason::GiveUp)) => self.skip(),
+            (State::Delayed(injection), Input::Alarm(WakeReason::Due)) => self.begin(injection),
 
             // The injection has begun. It ends at a trigger or at its time.
             (State::Beginning(in_force), Input::Done(outcome)) => {
@@ -209,7 +216,9 @@ impl Moment<'_> {
             (State::Awaiting { in_force, .. }, Input::Alarm(_)) if self.now_ns >= self.end_ns() => {
                 self.end_awaited(in_force, false)
             }
-            (state @ State::Awaiting { .. }, Input::Alarm(Alarm::Due)) => (state, None, Next::Observe),
+            (state @ State::Awaiting { .. }, Input::Alarm(WakeReason::Due)) => {
+                (state, None, NemesisAction::Observe)
+            }
             (State::Awaiting { in_force, last_leader }, Input::View(view)) => {
                 self.look_for_end(in_force, last_leader.unwrap_or(view.leader()), &view)
             }
@@ -219,7 +228,7 @@ impl Moment<'_> {
             (State::Released(in_force), Input::Alarm(_) | Input::Stop) => self.end_awaited(in_force, true),
 
             // It ends, in one step or for one node after the other.
-            (State::Active(in_force), Input::Alarm(Alarm::Due)) => self.end_part(in_force),
+            (State::Active(in_force), Input::Alarm(WakeReason::Due)) => self.end_part(in_force),
             (State::Active(in_force), Input::Stop) => self.end(in_force),
             (State::EndingPart(mut in_force), Input::Done(outcome)) => {
                 in_force.ended.push(outcome);
@@ -236,10 +245,10 @@ impl Moment<'_> {
                 | State::Listening
                 | State::Delayed(_),
                 Input::Stop,
-            ) => (State::Over, None, Next::Idle),
+            ) => (State::Over, None, NemesisAction::Idle),
 
             // The fault does not wait for this input.
-            (state, _) => (state, None, Next::Idle),
+            (state, _) => (state, None, NemesisAction::Idle),
         }
     }
 
@@ -247,7 +256,7 @@ impl Moment<'_> {
     fn come_due(&self) -> Transition {
         // The driver reports this trigger, so there is nothing to poll for.
         if self.timed.trigger.as_deref().is_some_and(|name| self.polling.is_reported(name)) {
-            return (State::Listening, None, Next::Wait(self.end_ns(), Alarm::GiveUp));
+            return (State::Listening, None, NemesisAction::Wait(self.end_ns(), WakeReason::GiveUp));
         }
 
         // To recognize a new leader later, the fault must know the present one.
@@ -257,7 +266,7 @@ impl Moment<'_> {
         if !needs_view && let Some(injection) = self.resolve(Roles::default()) {
             return self.begin(injection);
         }
-        (State::Polling { first_leader: None }, None, Next::Observe)
+        (State::Polling { first_leader: None }, None, NemesisAction::Observe)
     }
 
     /// Looks for the trigger and the role in a view. `first_leader` is the leader when the fault began to wait.
@@ -303,7 +312,7 @@ impl Moment<'_> {
             |injection: &Injection| receiver.is_none_or(|to| concerns(Link { from: node, to }, injection));
         match self.resolve(Roles { trigger: Some(node), ..view.roles() }).filter(is_concerned) {
             Some(injection) => self.delay(injection),
-            None => (State::Listening, None, Next::Idle),
+            None => (State::Listening, None, NemesisAction::Idle),
         }
     }
 
@@ -322,14 +331,19 @@ impl Moment<'_> {
         let resolved = serde_json::to_value(&injection).unwrap_or_default();
         let record = FaultRecord { resolved, ..self.first_record(FaultPhase::Start, &label) };
         let in_force = InForce { label, left: injection.clone(), ended: Vec::new() };
-        (State::Beginning(in_force), Some(record), Next::Begin(self.timed.id, injection))
+        (State::Beginning(in_force), Some(record), NemesisAction::Begin(self.timed.id, injection))
     }
 
     /// Begins to wait for the trigger that ends the fault.
-    fn await_trigger(&self, record: Option<FaultRecord>, in_force: InForce, until: &Until) -> Transition {
+    fn await_trigger(
+        &self,
+        record: Option<FaultRecord>,
+        in_force: InForce,
+        until: &HealTrigger,
+    ) -> Transition {
         let next = match self.polling.is_reported(&until.trigger) {
-            true => Next::Wait(self.end_ns(), Alarm::GiveUp),
-            false => Next::Observe,
+            true => NemesisAction::Wait(self.end_ns(), WakeReason::GiveUp),
+            false => NemesisAction::Observe,
         };
         (State::Awaiting { in_force, last_leader: self.leader_before }, record, next)
     }
@@ -373,7 +387,7 @@ impl Moment<'_> {
     /// Ends a fault that has waited for a trigger, and records whether the trigger fired.
     fn end_awaited(&self, in_force: InForce, has_fired: bool) -> Transition {
         let (state, record, next) = self.end(in_force);
-        let evidence = json!({ Until::FIRED: has_fired });
+        let evidence = json!({ HealTrigger::FIRED: has_fired });
         (state, record.map(|record| FaultRecord { evidence, ..record }), next)
     }
 
@@ -381,21 +395,21 @@ impl Moment<'_> {
     fn wait_for_end(&self, record: Option<FaultRecord>, in_force: InForce) -> Transition {
         let steps = u64::from(self.timed.fault.steps_to_end(&in_force.left));
         let until_ns = self.now_ns + self.end_ns().saturating_sub(self.now_ns) / steps;
-        (State::Active(in_force), record, Next::Wait(until_ns, Alarm::Due))
+        (State::Active(in_force), record, NemesisAction::Wait(until_ns, WakeReason::Due))
     }
 
     /// Ends the fault for its next node, or completely if only one step is left.
     fn end_part(&self, mut in_force: InForce) -> Transition {
         let has_parts = self.timed.fault.steps_to_end(&in_force.left) > 1;
         if has_parts && let Some(part) = in_force.left.split_first() {
-            return (State::EndingPart(in_force), None, Next::End(self.timed.id, part));
+            return (State::EndingPart(in_force), None, NemesisAction::End(self.timed.id, part));
         }
         self.end(in_force)
     }
 
     fn end(&self, in_force: InForce) -> Transition {
         let record = self.record(FaultPhase::Heal, &in_force.label, Outcome::default());
-        let next = Next::End(self.timed.id, in_force.left.clone());
+        let next = NemesisAction::End(self.timed.id, in_force.left.clone());
         (State::Ending(in_force), Some(record), next)
     }
 
@@ -407,7 +421,7 @@ impl Moment<'_> {
             in_force.ended.push(last_outcome);
             Outcome::gather(in_force.ended)
         };
-        (State::Over, Some(self.record(FaultPhase::Healed, &in_force.label, outcome)), Next::Idle)
+        (State::Over, Some(self.record(FaultPhase::Healed, &in_force.label, outcome)), NemesisAction::Idle)
     }
 
     /// Skips the fault. Its record says neither that it was effective nor that it failed.
@@ -418,7 +432,7 @@ impl Moment<'_> {
         };
         let error = Some(format!("{why}; the fault was skipped"));
         let record = FaultRecord { error, ..self.first_record(FaultPhase::Healed, &self.timed.label(None)) };
-        (State::Over, Some(record), Next::Idle)
+        (State::Over, Some(record), NemesisAction::Idle)
     }
 
     fn resolve(&self, roles: Roles) -> Option<Injection> {
@@ -452,7 +466,7 @@ impl Moment<'_> {
 }
 
 fn wait(state: State, until_ns: u64) -> Transition {
-    (state, None, Next::Wait(until_ns, Alarm::Due))
+    (state, None, NemesisAction::Wait(until_ns, WakeReason::Due))
 }
 
 fn nanos(ms: u64) -> u64 {

@@ -1,8 +1,8 @@
-//! Holds back the faults that follow a [`Wait`], until their stage opens.
+//! Holds back the faults that follow a [`WaitCondition`], until their stage opens.
 
 use super::progress::Progress;
-use super::{Alarm, Input, Next};
-use crate::{TimedFault, Wait, Waited};
+use super::{Input, NemesisAction, WakeReason};
+use crate::{RecoveryWaitOutcome, TimedFault, WaitCondition};
 
 const NANOS_PER_MS: u64 = 1_000_000;
 
@@ -14,7 +14,7 @@ pub(super) struct Stages(Vec<Stage>);
 struct Stage {
     /// The position of its first fault, which is the one that waits.
     first: usize,
-    wait: Wait,
+    wait: WaitCondition,
     /// The planned start of the first fault, in milliseconds.
     planned_ms: u64,
     /// The planned time between the end of the earlier faults and the first fault, in milliseconds.
@@ -28,9 +28,9 @@ struct Stage {
 /// What becomes of a fault that is held.
 pub(super) enum Decision {
     /// It stays held, and the driver does this.
-    Hold(Next),
+    Hold(NemesisAction),
     /// It begins at this time. The first fault of a stage also gets the outcome of its wait for the recovery.
-    Release { start_ms: u64, waited: Option<Waited> },
+    Release { start_ms: u64, waited: Option<RecoveryWaitOutcome> },
 }
 
 impl Stages {
@@ -80,8 +80,9 @@ impl Stages {
             return Decision::Release { start_ms: start_ms.saturating_add(offset_ms), waited: None };
         }
 
-        let look_again_after =
-            |wait_ns: u64| Decision::Hold(Next::Wait(now_ns.saturating_add(wait_ns), Alarm::Due));
+        let look_again_after = |wait_ns: u64| {
+            Decision::Hold(NemesisAction::Wait(now_ns.saturating_add(wait_ns), WakeReason::Due))
+        };
         if position != stage.first {
             // No fault of a closed stage can be due before the gap has passed.
             return look_again_after(stage.gap_ms.saturating_mul(NANOS_PER_MS).max(poll_interval_ns));
@@ -97,15 +98,15 @@ impl Stages {
 
         let since_ns = *stage.calm_since_ns.get_or_insert(now_ns);
         let mut waited = None;
-        if let Wait::Recovery { limit_ms } = stage.wait {
+        if let WaitCondition::Recovery { limit_ms } = stage.wait {
             let Input::Recovered(has_recovered) = *input else {
-                return Decision::Hold(Next::CheckRecovery { since_ns });
+                return Decision::Hold(NemesisAction::CheckRecovery { since_ns });
             };
             let is_over_limit = now_ns.saturating_sub(since_ns) >= limit_ms.saturating_mul(NANOS_PER_MS);
             if !has_recovered && !is_over_limit {
                 return look_again_after(poll_interval_ns);
             }
-            waited = Some(Waited { waited_until_ns: now_ns, has_recovered });
+            waited = Some(RecoveryWaitOutcome { waited_until_ns: now_ns, has_recovered });
         }
         let start_ms = (now_ns / NANOS_PER_MS).saturating_add(stage.gap_ms);
         stage.start_ms = Some(start_ms);
@@ -119,16 +120,16 @@ mod tests {
     use ordalia_node::NodeId;
 
     use super::*;
-    use crate::{Fault, FaultRecord, Nemesis, Outcome, Polling, Schedule, Until};
+    use crate::{Fault, FaultRecord, HealTrigger, Nemesis, Outcome, PollingConfig, Schedule};
 
-    fn kill(at_ms: u64, for_ms: u64, wait: Option<Wait>) -> TimedFault {
+    fn kill(at_ms: u64, for_ms: u64, wait: Option<WaitCondition>) -> TimedFault {
         TimedFault { wait, ..TimedFault::new(at_ms, for_ms, Fault::kill(NodeId::new(1))) }
     }
 
     /// Runs a schedule in a cluster that has recovered from `recovered_ms` on, and in which each trigger fires at once. Returns the
     /// first record of each fault.
     fn starts(faults: Vec<TimedFault>, recovered_ms: u64) -> Vec<FaultRecord> {
-        let polling = Polling { interval_ns: 10 * NANOS_PER_MS, triggers: Vec::new() };
+        let polling = PollingConfig { interval_ns: 10 * NANOS_PER_MS, triggers: Vec::new() };
         let mut nemesis = Nemesis::new(&Schedule::new(3, None, faults), polling);
         let mut pending = Vec::from_iter(nemesis.planned().map(|fault| (0, fault, Input::Start)));
         let mut records = Vec::new();
@@ -138,15 +139,17 @@ mod tests {
             let step = nemesis.step(fault, now_ns, input);
             records.extend(step.record.filter(|record| record.phase == FaultPhase::Start));
             let (at_ns, input) = match step.next {
-                Next::Wait(_, Alarm::GiveUp) => {
+                NemesisAction::Wait(_, WakeReason::GiveUp) => {
                     (now_ns, Input::Fired { node: NodeId::new(2), receiver: None, view: Default::default() })
                 }
-                Next::Wait(until_ns, alarm) => (until_ns.max(now_ns), Input::Alarm(alarm)),
-                Next::CheckRecovery { .. } => {
+                NemesisAction::Wait(until_ns, alarm) => (until_ns.max(now_ns), Input::Alarm(alarm)),
+                NemesisAction::CheckRecovery { .. } => {
                     (now_ns, Input::Recovered(now_ns >= recovered_ms * NANOS_PER_MS))
                 }
-                Next::Begin(..) | Next::End(..) => (now_ns, Input::Done(Outcome::default())),
-                Next::Observe | Next::Idle => continue,
+                NemesisAction::Begin(..) | NemesisAction::End(..) => {
+                    (now_ns, Input::Done(Outcome::default()))
+                }
+                NemesisAction::Observe | NemesisAction::Idle => continue,
             };
             pending.push((at_ns, fault, input));
         }
@@ -159,32 +162,34 @@ mod tests {
 
     #[test]
     fn a_late_recovery_moves_its_whole_stage() {
-        let recovery = Some(Wait::Recovery { limit_ms: 60_000 });
+        let recovery = Some(WaitCondition::Recovery { limit_ms: 60_000 });
         let faults = vec![kill(100, 100, None), kill(500, 100, recovery), kill(550, 100, None)];
         assert_eq!(times_ms(&starts(faults, 5_000)), [100, 5_300, 5_350]);
     }
 
     #[test]
     fn a_stage_begins_at_the_limit_of_its_wait_and_records_that() {
-        let records = starts(vec![kill(500, 100, Some(Wait::Recovery { limit_ms: 2_000 }))], u32::MAX.into());
+        let records =
+            starts(vec![kill(500, 100, Some(WaitCondition::Recovery { limit_ms: 2_000 }))], u32::MAX.into());
         assert_eq!(times_ms(&records), [2_500]);
         assert_eq!(records[0].evidence["has_recovered"], false);
     }
 
     #[test]
     fn a_stage_begins_early_if_a_trigger_ends_the_fault_before_it() {
-        let until = Until { trigger: "elected".to_owned(), node: None, delay_ms: 0 };
-        let faults = vec![kill(100, 60_000, None).until(until), kill(60_400, 100, Some(Wait::EarlierFaults))];
+        let until = HealTrigger { trigger: "elected".to_owned(), node: None, delay_ms: 0 };
+        let faults =
+            vec![kill(100, 60_000, None).until(until), kill(60_400, 100, Some(WaitCondition::EarlierFaults))];
         let times_ms = times_ms(&starts(faults, 0));
         assert!((400..=410).contains(&times_ms[1]), "{times_ms:?}");
     }
 
     #[test]
     fn only_the_stage_that_opens_follows_the_leader() {
-        let recovery = Some(Wait::Recovery { limit_ms: 1_000 });
+        let recovery = Some(WaitCondition::Recovery { limit_ms: 1_000 });
         let first = TimedFault { leader: Some(NodeId::new(1)), ..kill(0, 10, recovery) };
         let schedule = Schedule::new(3, None, vec![first, kill(20, 10, None), kill(40, 10, recovery)]);
-        let mut nemesis = Nemesis::new(&schedule, Polling { interval_ns: 1, triggers: Vec::new() });
+        let mut nemesis = Nemesis::new(&schedule, PollingConfig { interval_ns: 1, triggers: Vec::new() });
         nemesis.follow_leader(nemesis.planned().next().unwrap(), NodeId::new(3));
 
         let faults = nemesis.schedule().faults;

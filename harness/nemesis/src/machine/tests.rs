@@ -2,7 +2,7 @@ use ordalia_history::FaultEffect;
 use ordalia_node::Status;
 
 use super::*;
-use crate::{Kill, Pause, RestartAll, Role, Targets, Until};
+use crate::{HealTrigger, Kill, Pause, RestartAll, Role, Targets};
 
 const MS: u64 = 1_000_000;
 
@@ -12,7 +12,7 @@ struct Driver {
     /// The status of the nodes that the driver reports.
     view: ClusterView,
     /// The alarms that have not rung, with their times.
-    alarms: Vec<(u64, Alarm)>,
+    alarms: Vec<(u64, WakeReason)>,
     records: Vec<FaultRecord>,
     log: Vec<String>,
 }
@@ -21,7 +21,7 @@ impl Driver {
     fn new(fault: TimedFault) -> Self {
         let in_status: fn(&Status) -> bool = |status| status.role == "candidate";
         let election = Trigger { name: "election", events: &[], in_status: Some(in_status) };
-        let polling = Polling { interval_ns: 10 * MS, triggers: vec![election] };
+        let polling = PollingConfig { interval_ns: 10 * MS, triggers: vec![election] };
         let nemesis = Nemesis::new(&Schedule::new(3, None, vec![fault]), polling);
         let mut driver = Self {
             nemesis,
@@ -35,15 +35,17 @@ impl Driver {
     }
 
     fn tell(&mut self, now_ms: u64, input: Input) {
-        let Step { record, next } = self.nemesis.step(Handle(0), now_ms * MS, input);
+        let Step { record, next } = self.nemesis.step(FaultHandle(0), now_ms * MS, input);
         self.records.extend(record);
         let (what, injection) = match next {
-            Next::Wait(until_ns, alarm) => return self.alarms.push((until_ns / MS, alarm)),
-            Next::Observe => return self.tell(now_ms, Input::View(self.view.clone())),
-            Next::CheckRecovery { .. } => return self.tell(now_ms, Input::Recovered(self.view.settled())),
-            Next::Idle => return,
-            Next::Begin(_, injection) => ("begin", injection),
-            Next::End(_, injection) => ("end", injection),
+            NemesisAction::Wait(until_ns, alarm) => return self.alarms.push((until_ns / MS, alarm)),
+            NemesisAction::Observe => return self.tell(now_ms, Input::View(self.view.clone())),
+            NemesisAction::CheckRecovery { .. } => {
+                return self.tell(now_ms, Input::Recovered(self.view.settled()));
+            }
+            NemesisAction::Idle => return,
+            NemesisAction::Begin(_, injection) => ("begin", injection),
+            NemesisAction::End(_, injection) => ("end", injection),
         };
         let nodes = injection.nodes().unwrap_or_default();
         self.log.push(format!(
@@ -137,7 +139,7 @@ fn a_new_leader_is_one_after_the_leader_at_the_time_of_the_fault() {
 
 #[test]
 fn a_slow_election_is_polled_less_often() {
-    let polling = Polling { interval_ns: 10 * MS, triggers: Vec::new() };
+    let polling = PollingConfig { interval_ns: 10 * MS, triggers: Vec::new() };
     assert_eq!(polling.election_interval_ns(1_000 * MS), 10 * MS);
     assert_eq!(polling.election_interval_ns(30_000 * MS), 600 * MS);
 }
@@ -195,11 +197,12 @@ fn a_stop_ends_what_is_left_and_lets_nothing_begin() {
 fn added_faults_have_the_numbers_of_the_final_schedule() {
     let targets = || Targets::Nodes(NodeId::all(1));
     let planned = [10, 20, 30].map(|at_ms| TimedFault::new(at_ms, 5, Kill { targets: targets() }));
-    let polling = Polling { interval_ns: MS, triggers: Vec::new() };
+    let polling = PollingConfig { interval_ns: MS, triggers: Vec::new() };
     let mut nemesis = Nemesis::new(&Schedule::new(3, None, planned.into()), polling);
     let added = nemesis.add(20, 100, Pause { targets: targets() }.into());
-    let due = || Input::Alarm(Alarm::Due);
-    let inputs = [(Handle(0), due()), (Handle(1), due()), (added, Input::Start), (Handle(2), due())];
+    let due = || Input::Alarm(WakeReason::Due);
+    let inputs =
+        [(FaultHandle(0), due()), (FaultHandle(1), due()), (added, Input::Start), (FaultHandle(2), due())];
     let numbers = inputs.map(|(handle, input)| nemesis.step(handle, 0, input).record.unwrap().fault);
     assert_eq!(numbers, [0, 1, 2, 3]);
     nemesis.shorten(added, 27);
@@ -207,23 +210,23 @@ fn added_faults_have_the_numbers_of_the_final_schedule() {
     assert_eq!((pause.id, pause.label(None).as_str(), pause.for_ms), (2, "pause n1", 7));
 }
 
-fn pause_until(until: Until) -> TimedFault {
+fn pause_until(until: HealTrigger) -> TimedFault {
     TimedFault::new(100, 90, Pause { targets: Targets::Nodes(vec![NodeId::new(1)]) }).until(until)
 }
 
 #[test]
 fn a_fault_ends_when_its_node_leads_again() {
-    let mut driver = Driver::new(pause_until(Until::at(NodeId::new(2), TimedFault::NEW_LEADER)));
+    let mut driver = Driver::new(pause_until(HealTrigger::at(NodeId::new(2), TimedFault::NEW_LEADER)));
     driver.set(2, "leader", 1).run_until(125).set(3, "leader", 2).run_until(145).set(2, "leader", 3);
     assert_eq!(driver.run_until(999).log, ["100 begin n1", "150 end n1"]);
-    assert_eq!(driver.records[2].evidence[Until::FIRED], true);
+    assert_eq!(driver.records[2].evidence[HealTrigger::FIRED], true);
 }
 
 #[test]
 fn a_fault_ends_after_a_trigger_of_its_node_and_a_delay() {
-    let until = |trigger| Until { delay_ms: 7, ..Until::at(NodeId::new(3), trigger) };
+    let until = |trigger| HealTrigger { delay_ms: 7, ..HealTrigger::at(NodeId::new(3), trigger) };
     let mut reported = Driver::new(pause_until(until("append")));
-    assert_eq!(reported.run_until(100).nemesis.listeners("append"), [Handle(0)]);
+    assert_eq!(reported.run_until(100).nemesis.listeners("append"), [FaultHandle(0)]);
     reported.fire(120, 2, None).fire(130, 3, None);
     assert_eq!(reported.run_until(999).log, ["100 begin n1", "137 end n1"]);
     let mut polled = Driver::new(pause_until(until("election")));
@@ -234,27 +237,30 @@ fn a_fault_ends_after_a_trigger_of_its_node_and_a_delay() {
 #[test]
 fn a_fault_ends_at_its_time_if_its_trigger_does_not_fire() {
     for trigger in [TimedFault::NEW_LEADER, "append", "election"] {
-        let mut driver = Driver::new(pause_until(Until::at(NodeId::new(2), trigger)));
+        let mut driver = Driver::new(pause_until(HealTrigger::at(NodeId::new(2), trigger)));
         assert_eq!(driver.set(2, "leader", 1).run_until(999).log, ["100 begin n1", "190 end n1"]);
-        assert_eq!(driver.records[2].evidence[Until::FIRED], false);
+        assert_eq!(driver.records[2].evidence[HealTrigger::FIRED], false);
         assert!(!driver.nemesis.is_listening());
     }
 }
 
 #[test]
 fn a_successor_in_the_first_view_after_the_start_ends_the_fault() {
-    let until = Until { trigger: TimedFault::NEW_LEADER.to_owned(), node: None, delay_ms: 0 };
+    let until = HealTrigger { trigger: TimedFault::NEW_LEADER.to_owned(), node: None, delay_ms: 0 };
     let mut driver = Driver::new(pause_until(until));
     let before = driver.set(1, "leader", 1).view.clone();
     driver.set(2, "leader", 2).alarms.clear();
-    assert_eq!(driver.nemesis.step(Handle(0), 100 * MS, Input::Alarm(Alarm::Due)).next, Next::Observe);
+    assert_eq!(
+        driver.nemesis.step(FaultHandle(0), 100 * MS, Input::Alarm(WakeReason::Due)).next,
+        NemesisAction::Observe
+    );
     driver.tell(100, Input::View(before));
     assert_eq!(driver.log, ["100 begin n1", "100 end n1"]);
 }
 
 #[test]
 fn the_leader_of_another_shard_is_no_successor() {
-    let until = Until { trigger: TimedFault::NEW_LEADER.to_owned(), node: None, delay_ms: 0 };
+    let until = HealTrigger { trigger: TimedFault::NEW_LEADER.to_owned(), node: None, delay_ms: 0 };
     let mut driver = Driver::new(kill(Role::Leader).until(until));
     let status = |role: &str| Some(Status { role: role.into(), ..Status::default() });
     for (node, role) in [(1, "follower"), (2, "leader"), (3, "leader")] {

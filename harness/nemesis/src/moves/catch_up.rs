@@ -7,8 +7,8 @@ use super::cluster::without;
 use super::phases::cut;
 use super::{MoveBuilder, Span};
 use crate::{
-    Bandwidth, CrashPoint, CutMode, FaultKind, Kill, Partition, PartitionShape, Pause, Targets, TimedFault,
-    Unsynced, Until, both_ways, one_way,
+    Bandwidth, CrashPoint, CutMode, FaultKind, HealTrigger, Kill, Partition, PartitionShape, Pause, Targets,
+    TimedFault, UnsyncedDataLoss, both_ways, one_way,
 };
 
 /// The time that a move leaves for its last election and some requests, in percent of the election timeout.
@@ -21,7 +21,7 @@ impl MoveBuilder<'_> {
         let Some(leader) = self.leader.or_else(|| self.voter()) else { return };
         let followers = without(&self.cluster.voters, &[leader]);
         let reign_ms = self.log_between(self.cluster.percent(3), self.cluster.percent(60));
-        let until = Until { trigger: TimedFault::NEW_LEADER.to_owned(), node: None, delay_ms: 0 };
+        let until = HealTrigger { trigger: TimedFault::NEW_LEADER.to_owned(), node: None, delay_ms: 0 };
 
         // At first the leader still receives forwarded requests, which lengthen its log.
         let cut_ms = span.start_ms + self.cluster.percent(80);
@@ -29,11 +29,11 @@ impl MoveBuilder<'_> {
         let isolated = Span { start_ms: cut_ms, length_ms: span.length_ms * 2 / 3 };
         let timed = isolated.with(cut(both_ways(&[leader], &followers), CutMode::Reject));
         // Without a known leader there is no election to wait for, and only the first cut remains.
-        self.add(timed.until(Until { delay_ms: reign_ms + self.cluster.percent(20), ..until.clone() }));
+        self.add(timed.until(HealTrigger { delay_ms: reign_ms + self.cluster.percent(20), ..until.clone() }));
 
         let successor = Partition { shape: PartitionShape::Leader, ..cut(Vec::new(), CutMode::Reject) };
         let timed = Span::between(cut_ms, span.end_ms()).with(successor).on(TimedFault::NEW_LEADER, reign_ms);
-        self.add(timed.until(Until { delay_ms: self.cluster.percent(50), ..until }));
+        self.add(timed.until(HealTrigger { delay_ms: self.cluster.percent(50), ..until }));
     }
 
     pub(super) fn relieve(&mut self, span: Span) {
@@ -57,7 +57,11 @@ impl MoveBuilder<'_> {
         // From here on, the latest commits depend on what the pivot has stored.
         self.reset(switch_ms..span.end_ms(), both_ways(pivot, first_side));
         if self.rng.random_ratio(3, 4) {
-            self.cut_power(Span { start_ms: switch_ms, length_ms: 1 }, pivot.to_vec(), Unsynced::Everything);
+            self.cut_power(
+                Span { start_ms: switch_ms, length_ms: 1 },
+                pivot.to_vec(),
+                UnsyncedDataLoss::Everything,
+            );
         }
     }
 

@@ -3,7 +3,7 @@
 use ordalia_node::{Group, NodeId};
 
 use crate::pace::ELECTION_MS;
-use crate::{Scope, Subject, TimedFault};
+use crate::{AllowedFaults, ClusterUnderTest, TimedFault};
 
 /// The range of time scales, in milliseconds. Within it, no fraction of a timeout is zero, and no multiple overflows.
 const MIN_ELECTION_MS: u128 = 30;
@@ -23,14 +23,14 @@ pub struct Cluster {
     /// The time that a restarted node needs to recover. 0 if it is not known.
     pub recovery_ms: u64,
     /// The faults that moves may use.
-    pub scope: Scope,
+    pub scope: AllowedFaults,
     /// The triggers for which moves may wait, besides a new leader.
     pub triggers: Vec<String>,
 }
 
 impl Cluster {
     /// Describes the cluster of a subject. Moves use only the faults that `scope` claims.
-    pub fn new(subject: &Subject, mut scope: Scope) -> Self {
+    pub fn new(subject: &ClusterUnderTest, mut scope: AllowedFaults) -> Self {
         scope.claimed.retain(|kind| subject.size() > 1 || !kind.is_of_links());
         let min_ms = if scope.support.is_external { MIN_EXTERNAL_ELECTION_MS } else { MIN_ELECTION_MS };
         let election_ms = match subject.election_timeout {
@@ -84,7 +84,7 @@ impl Cluster {
     /// A cluster of voters with an election timeout of 300 ms, which tolerates all faults.
     #[cfg(test)]
     pub fn with_voters(nodes: u16) -> Self {
-        Self::new(&Subject::new(nodes), Scope::everything())
+        Self::new(&ClusterUnderTest::new(nodes), AllowedFaults::everything())
     }
 }
 

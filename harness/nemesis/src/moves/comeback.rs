@@ -14,7 +14,7 @@
 use rand::RngExt;
 
 use super::{MoveBuilder, Span};
-use crate::{Replay, TimedFault, Until, both_ways, one_way};
+use crate::{HealTrigger, Replay, TimedFault, both_ways, one_way};
 
 impl MoveBuilder<'_> {
     pub(super) fn comeback(&mut self, span: Span) {
@@ -43,7 +43,7 @@ impl MoveBuilder<'_> {
             both_ways(rival, &[leader, voters].concat()),
         );
         let replay = Replay { links: one_way(holders, leader), probability: 1.0 };
-        let again = Until::at(leader[0], TimedFault::NEW_LEADER);
+        let again = HealTrigger::at(leader[0], TimedFault::NEW_LEADER);
         self.add(Span::between(deposed_ms, divided_ms).with(replay).until(again));
 
         // The holders reach the leader, but do not hear it.
@@ -61,13 +61,17 @@ impl MoveBuilder<'_> {
 
 #[cfg(test)]
 mod tests {
-    use crate::{FaultKind, Profile, Subject, generate_for};
+    use crate::{ClusterUnderTest, FaultKind, Profile, generate_for};
 
     #[test]
     fn from_five_nodes_on_old_answers_wait_for_the_second_election_of_their_receiver() {
         for nodes in 3..=9 {
-            let schedule =
-                generate_for(1, &Subject::electing(nodes), 30_000, &Profile::parse("comeback").unwrap());
+            let schedule = generate_for(
+                1,
+                &ClusterUnderTest::electing(nodes),
+                30_000,
+                &Profile::parse("comeback").unwrap(),
+            );
             assert_eq!(schedule.check(), Ok(()));
             let replays = Vec::from_iter(
                 schedule.faults.iter().filter(|timed| timed.fault.kind() == FaultKind::Replay),

@@ -5,8 +5,8 @@ use rand::RngExt;
 
 use super::{MoveBuilder, Span};
 use crate::{
-    Delay, Duplicate, Hold, Link, Loss, PartitionShape, Replay, TimedFault, Until, all_links, both_ways,
-    one_way,
+    Delay, Duplicate, HealTrigger, Hold, Link, Loss, PartitionShape, Replay, TimedFault, all_links,
+    both_ways, one_way,
 };
 
 /// The types of message that are held, by the order in which they appear on a link. Most links carry only two.
@@ -101,7 +101,7 @@ impl MoveBuilder<'_> {
             if let Some(first) = begins_at {
                 timed = timed.on(first, 0);
             }
-            self.add(timed.until(Until { delay_ms, ..Until::at(node, trigger) }));
+            self.add(timed.until(HealTrigger { delay_ms, ..HealTrigger::at(node, trigger) }));
         }
     }
 
@@ -120,9 +120,9 @@ impl MoveBuilder<'_> {
         let timed = copying.with(Replay { links, probability: 1.0 });
 
         let timed = match self.rng.random_range(0..4) {
-            0 => timed.until(Until::at(actor, TimedFault::NEW_LEADER)),
+            0 => timed.until(HealTrigger::at(actor, TimedFault::NEW_LEADER)),
             1 if self.cluster.has_trigger(TimedFault::RESTART) => {
-                timed.until(Until::at(actor, TimedFault::RESTART))
+                timed.until(HealTrigger::at(actor, TimedFault::RESTART))
             }
             _ => timed,
         };

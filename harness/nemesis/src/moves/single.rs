@@ -6,11 +6,11 @@ use crate::definition::Weighted;
 use crate::draw::Draw;
 use crate::rng::Rng;
 use crate::table::FaultTable;
-use crate::{Fault, FaultKind, Profile, Subject, Targets, TimedFault};
+use crate::{ClusterUnderTest, Fault, FaultKind, Profile, Targets, TimedFault};
 
 /// Makes the single faults of one schedule. Permanent damage and Byzantine nodes are limited across all of them.
 pub(crate) struct SingleFaults<'a> {
-    subject: &'a Subject,
+    subject: &'a ClusterUnderTest,
     profile: &'a Profile,
     table: FaultTable,
     draw: Draw,
@@ -19,7 +19,7 @@ pub(crate) struct SingleFaults<'a> {
 }
 
 impl<'a> SingleFaults<'a> {
-    pub fn new(subject: &'a Subject, profile: &'a Profile, rng: Rng) -> Self {
+    pub fn new(subject: &'a ClusterUnderTest, profile: &'a Profile, rng: Rng) -> Self {
         let mut draw = Draw::new(subject, rng);
         if let Some(nodes) = profile.damaged_nodes {
             draw.limit_damage(nodes);

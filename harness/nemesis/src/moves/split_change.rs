@@ -94,11 +94,11 @@ impl MoveBuilder<'_> {
 mod tests {
     use std::collections::BTreeSet;
 
-    use crate::{FaultKind, Profile, Subject, generate_for};
+    use crate::{ClusterUnderTest, FaultKind, Profile, generate_for};
 
     fn kinds(nodes: u16, faults: &str) -> BTreeSet<FaultKind> {
         let profile = Profile::parse(faults).unwrap();
-        let schedule = generate_for(5, &Subject::electing(nodes), 120_000, &profile);
+        let schedule = generate_for(5, &ClusterUnderTest::electing(nodes), 120_000, &profile);
         assert!(schedule.end_ms() <= 120_000);
         schedule.faults.iter().map(|timed| timed.fault.kind()).collect()
     }
@@ -114,7 +114,8 @@ mod tests {
     #[test]
     fn no_node_is_lost_for_good_while_the_members_change() {
         let has_lasting = |faults| {
-            let schedule = generate_for(5, &Subject::electing(5), 600_000, &Profile::parse(faults).unwrap());
+            let schedule =
+                generate_for(5, &ClusterUnderTest::electing(5), 600_000, &Profile::parse(faults).unwrap());
             schedule.faults.iter().any(|timed| timed.fault.is_lasting())
         };
         assert!(has_lasting("disk") && !has_lasting("disk,membership") && !has_lasting("disk,split-change"));

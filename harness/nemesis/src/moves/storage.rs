@@ -5,11 +5,16 @@ use rand::RngExt;
 use rand::seq::SliceRandom;
 
 use super::{MoveBuilder, Span};
-use crate::{Crash, CrashPoint, FaultKind, Kill, PowerLoss, Targets, Unsynced};
+use crate::{Crash, CrashPoint, FaultKind, Kill, PowerLoss, Targets, UnsyncedDataLoss};
 
 /// The ways to lose data. One that is listed twice is chosen twice as often.
-const LOSSES: [Unsynced; 5] =
-    [Unsynced::Everything, Unsynced::Everything, Unsynced::Torn, Unsynced::Torn, Unsynced::Suffix];
+const LOSSES: [UnsyncedDataLoss; 5] = [
+    UnsyncedDataLoss::Everything,
+    UnsyncedDataLoss::Everything,
+    UnsyncedDataLoss::Torn,
+    UnsyncedDataLoss::Torn,
+    UnsyncedDataLoss::Suffix,
+];
 /// How long the last node of a staggered power loss outlives the others, in milliseconds. In that time it acknowledges the writes
 /// that they have confirmed.
 const STAGGER_MS: u64 = 80;
@@ -23,11 +28,11 @@ impl MoveBuilder<'_> {
         nodes
     }
 
-    fn sample_loss(&mut self) -> Unsynced {
+    fn sample_loss(&mut self) -> UnsyncedDataLoss {
         LOSSES[self.rng.random_range(0..LOSSES.len())]
     }
 
-    pub(super) fn cut_power(&mut self, span: Span, mut nodes: Vec<NodeId>, loses: Unsynced) {
+    pub(super) fn cut_power(&mut self, span: Span, mut nodes: Vec<NodeId>, loses: UnsyncedDataLoss) {
         nodes.sort_unstable();
         self.add(span.with(PowerLoss { targets: Targets::Nodes(nodes), loses, directories: None }));
     }
@@ -43,11 +48,15 @@ impl MoveBuilder<'_> {
 
     pub(super) fn stagger(&mut self, span: Span) {
         let last = self.actor();
-        self.cut_power(Span { length_ms: 2 * STAGGER_MS, ..span }, self.others(last), Unsynced::Everything);
+        self.cut_power(
+            Span { length_ms: 2 * STAGGER_MS, ..span },
+            self.others(last),
+            UnsyncedDataLoss::Everything,
+        );
         self.cut_power(
             Span::between(span.start_ms + STAGGER_MS, span.end_ms()),
             vec![last],
-            Unsynced::Everything,
+            UnsyncedDataLoss::Everything,
         );
     }
 

@@ -2,13 +2,13 @@
 
 use ordalia_node::{Group, NodeId};
 
-use super::{Begin, ScriptStep, StepError};
+use super::{ScriptStep, StepError, StepStart};
 use crate::aim::{hit, retarget};
 use crate::draw::Draw;
 use crate::rng::Rng;
 use crate::{
-    CustomKind, CutMode, Fault, FaultKind, Pace, Schedule, Selection, Subject, Targets, TimedFault, Unsynced,
-    Wait,
+    ClusterUnderTest, CustomKind, CutMode, Fault, FaultKind, NodeSelection, Schedule, SystemTiming, Targets,
+    TimedFault, UnsyncedDataLoss, WaitCondition,
 };
 
 /// The parts of the name of a fault.
@@ -17,7 +17,7 @@ struct Name<'a> {
     custom: Option<&'a CustomKind>,
     variant: Option<&'static str>,
     group: Option<&'a Group>,
-    selection: Option<Selection>,
+    selection: Option<NodeSelection>,
 }
 
 impl Schedule {
@@ -28,14 +28,14 @@ impl Schedule {
     /// Fails on the first step with an unknown name or an invalid setting.
     pub fn from_steps(
         steps: &[ScriptStep],
-        subject: &Subject,
+        subject: &ClusterUnderTest,
         custom: &[CustomKind],
-        pace: &Pace,
+        pace: &SystemTiming,
         seed: u64,
     ) -> Result<Self, StepError> {
         let mut draw = Draw::new(subject, Rng::new(seed, 1));
         let nodes = u16::try_from(draw.nodes.len()).unwrap_or(u16::MAX);
-        let recovery = Wait::Recovery { limit_ms: pace.wait_limit_ms() };
+        let recovery = WaitCondition::Recovery { limit_ms: pace.wait_limit_ms() };
         let mut faults: Vec<TimedFault> = Vec::new();
         let mut end_ms = 0;
         for step in steps {
@@ -44,9 +44,9 @@ impl Schedule {
             let fault = make_fault(step, &name, &mut draw).map_err(refuse)?;
 
             let (from_ms, wait) = match (faults.last(), step.begin) {
-                (None, _) | (_, Begin::AfterRecovery) => (end_ms, Some(recovery)),
-                (Some(_), Begin::AfterEarlier) => (end_ms, Some(Wait::EarlierFaults)),
-                (Some(previous), Begin::WithPrevious) => (previous.at_ms, None),
+                (None, _) | (_, StepStart::AfterRecovery) => (end_ms, Some(recovery)),
+                (Some(_), StepStart::AfterEarlier) => (end_ms, Some(WaitCondition::EarlierFaults)),
+                (Some(previous), StepStart::WithPrevious) => (previous.at_ms, None),
             };
             // A trigger gets much time, because the step ends as soon as it fires.
             let has_trigger = step.on.is_some() || step.until.is_some();
@@ -97,7 +97,7 @@ impl<'a> Name<'a> {
         let mut name = Self { kind, custom: own, variant: None, group: None, selection: None };
         for part in parts {
             let variant = kind.variants().find(|variant| *variant == part);
-            let selection = Selection::ALL.into_iter().find(|selection| selection.name() == part);
+            let selection = NodeSelection::ALL.into_iter().find(|selection| selection.name() == part);
             let group = groups.iter().find(|group| group.name == part);
             if name.group.is_none() && name.variant.is_none() && variant.is_some() {
                 name.variant = variant;
@@ -124,7 +124,7 @@ impl<'a> Name<'a> {
 fn make_fault(step: &ScriptStep, name: &Name<'_>, draw: &mut Draw) -> Result<Fault, String> {
     require_one_target(step, name)?;
     let info = name.kind.info();
-    let single_node = name.kind.variants().find(|variant| *variant == Selection::One.name());
+    let single_node = name.kind.variants().find(|variant| *variant == NodeSelection::One.name());
     let variant =
         name.variant.or(single_node).or(info.table.first().map(|row| row.variant)).unwrap_or_default();
     let min_nodes = match info.variants.iter().find(|known| known.name == variant) {
@@ -139,7 +139,7 @@ fn make_fault(step: &ScriptStep, name: &Name<'_>, draw: &mut Draw) -> Result<Fau
         ));
     }
     let is_at_leader =
-        name.variant == Some(Selection::Leader.name()) || name.selection == Some(Selection::Leader);
+        name.variant == Some(NodeSelection::Leader.name()) || name.selection == Some(NodeSelection::Leader);
     if is_at_leader && !draw.has_leader {
         return Err(format!("{} requires a leader, but the target does not elect one", step.fault));
     }
@@ -149,7 +149,9 @@ fn make_fault(step: &ScriptStep, name: &Name<'_>, draw: &mut Draw) -> Result<Fau
     // A person who writes "cut off" or "power loss" means the plain form.
     match &mut fault {
         Fault::Partition(partition) => partition.mode = CutMode::Drop,
-        Fault::PowerLoss(loss) if !["torn", "blocks"].contains(&variant) => loss.loses = Unsynced::Everything,
+        Fault::PowerLoss(loss) if !["torn", "blocks"].contains(&variant) => {
+            loss.loses = UnsyncedDataLoss::Everything
+        }
         _ => {}
     }
     choose_nodes(&mut fault, step, name, draw)?;
@@ -160,7 +162,7 @@ fn make_fault(step: &ScriptStep, name: &Name<'_>, draw: &mut Draw) -> Result<Fau
 fn require_one_target(step: &ScriptStep, name: &Name<'_>) -> Result<(), String> {
     // Selections choose nodes. The shape of a partition and a direction choose links, which `nodes` would replace.
     let is_choice = |variant: &str| {
-        Selection::ALL.iter().any(|selection| selection.name() == variant)
+        NodeSelection::ALL.iter().any(|selection| selection.name() == variant)
             || !step.nodes.is_empty() && (name.kind == FaultKind::Partition || variant == "one-way")
     };
     let mut choices = Vec::new();
@@ -197,8 +199,8 @@ fn choose_nodes(
     if name.group.is_none() && name.selection.is_none() {
         return Ok(());
     }
-    let selection = name.selection.unwrap_or(Selection::All);
-    if selection == Selection::Leader && name.kind.is_of_links() && name.kind != FaultKind::Partition {
+    let selection = name.selection.unwrap_or(NodeSelection::All);
+    if selection == NodeSelection::Leader && name.kind.is_of_links() && name.kind != FaultKind::Partition {
         return Err("a partition is the only network fault that can target a leader".to_owned());
     }
     let everyone = Group::new("", NodeId::all(draw.nodes.len() as u16));

@@ -5,9 +5,12 @@ use std::collections::BTreeSet;
 use ordalia_node::{Group, NodeId};
 use serde_json::Value;
 
-use super::{Begin, ScriptStep};
+use super::{ScriptStep, StepStart};
 use crate::links::both_ways;
-use crate::{CutMode, Fault, Link, PartitionShape, Role, Schedule, Targets, TimedFault, Unsynced, Wait};
+use crate::{
+    CutMode, Fault, Link, PartitionShape, Role, Schedule, Targets, TimedFault, UnsyncedDataLoss,
+    WaitCondition,
+};
 
 impl Schedule {
     /// Returns steps that produce the same faults in a cluster with these groups, using roles instead of
@@ -21,12 +24,13 @@ impl Schedule {
             let leader = if steps.is_empty() { self.leader } else { None };
             let mut step = describe(timed, groups, leader, self.nodes);
             if timed.at_ms < end_ms {
-                step.begin = Begin::WithPrevious;
+                step.begin = StepStart::WithPrevious;
                 step.after_ms = timed.at_ms.saturating_sub(previous_ms);
             } else {
                 let waits_for_recovery =
-                    matches!(timed.wait, Some(Wait::Recovery { .. })) && !steps.is_empty();
-                step.begin = if waits_for_recovery { Begin::AfterRecovery } else { Begin::AfterEarlier };
+                    matches!(timed.wait, Some(WaitCondition::Recovery { .. })) && !steps.is_empty();
+                step.begin =
+                    if waits_for_recovery { StepStart::AfterRecovery } else { StepStart::AfterEarlier };
                 step.after_ms = timed.at_ms - end_ms;
             }
             previous_ms = timed.at_ms;
@@ -54,7 +58,9 @@ fn describe(timed: &TimedFault, groups: &[Group], leader: Option<NodeId>, cluste
     step.settings.remove("name");
     match &timed.fault {
         Fault::Partition(partition) if partition.mode == CutMode::Drop => _ = step.settings.remove("mode"),
-        Fault::PowerLoss(loss) if loss.loses == Unsynced::Everything => _ = step.settings.remove("loses"),
+        Fault::PowerLoss(loss) if loss.loses == UnsyncedDataLoss::Everything => {
+            _ = step.settings.remove("loses")
+        }
         _ => {}
     }
 

@@ -14,7 +14,7 @@ use ordalia_node::NodeId;
 use serde_json::{Map, Value};
 use thiserror::Error;
 
-use crate::Until;
+use crate::HealTrigger;
 
 /// One fault of a script.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -24,7 +24,7 @@ pub struct ScriptStep {
     /// The nodes that the fault affects or isolates. Empty if the fault name already selects them.
     pub nodes: Vec<NodeId>,
     /// The point from which [`after_ms`](Self::after_ms) is measured.
-    pub begin: Begin,
+    pub begin: StepStart,
     /// The time until the fault begins, in milliseconds.
     pub after_ms: u64,
     /// The duration, or with a trigger the longest duration, in milliseconds. With `None`, the fault outlasts a failover.
@@ -34,7 +34,7 @@ pub struct ScriptStep {
     /// The node at which that trigger must fire; `None` for any node.
     pub on_node: Option<NodeId>,
     /// The trigger that ends the fault.
-    pub until: Option<Until>,
+    pub until: Option<HealTrigger>,
     /// Fault fields in schedule format, such as `mode` or `delay_ms`. They override the sampled values.
     pub settings: Map<String, Value>,
     /// Where the step is written, such as `faults.toml:7`.
@@ -44,7 +44,7 @@ pub struct ScriptStep {
 /// The point from which a step's delay is measured. For the first step, this is always the first acknowledged
 /// write.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Begin {
+pub enum StepStart {
     /// The end of all earlier steps.
     #[default]
     AfterEarlier,

@@ -1,12 +1,18 @@
 use ordalia_node::{Group, NodeId};
 
 use super::*;
-use crate::{Fault, Pace, Profile, Role, Roles, Schedule, Subject, TimedFault, Wait, generate_for};
+use crate::{
+    ClusterUnderTest, Fault, Profile, Role, Roles, Schedule, SystemTiming, TimedFault, WaitCondition,
+    generate_for,
+};
 
 /// Three nodes that elect a leader, and a cache.
-fn cluster() -> Subject {
+fn cluster() -> ClusterUnderTest {
     let (store, cache) = Group::split(4, ("store", 3), "cache");
-    Subject { groups: vec![Group { elects: true, takes_clients: true, ..store }, cache], ..Subject::new(4) }
+    ClusterUnderTest {
+        groups: vec![Group { elects: true, takes_clients: true, ..store }, cache],
+        ..ClusterUnderTest::new(4)
+    }
 }
 
 fn step(fault: &str) -> ScriptStep {
@@ -14,17 +20,17 @@ fn step(fault: &str) -> ScriptStep {
 }
 
 fn compile(steps: &[ScriptStep]) -> Result<Schedule, StepError> {
-    Schedule::from_steps(steps, &cluster(), &[], &Pace::default(), 1)
+    Schedule::from_steps(steps, &cluster(), &[], &SystemTiming::default(), 1)
 }
 
 #[test]
 fn a_step_begins_when_the_earlier_ones_are_over() {
-    let until = Until { trigger: TimedFault::NEW_LEADER.to_owned(), node: None, delay_ms: 0 };
+    let until = HealTrigger { trigger: TimedFault::NEW_LEADER.to_owned(), node: None, delay_ms: 0 };
     let cut = ScriptStep { after_ms: 5_000, until: Some(until), ..step("partition:leader") };
     let faults = compile(&[cut, step("kill:cache")]).unwrap().faults;
 
     assert_eq!((faults[0].at_ms, faults[0].fault.role()), (5_000, Some(Role::Leader)));
-    assert_eq!((faults[1].at_ms, faults[1].wait), (faults[0].end_ms(), Some(Wait::EarlierFaults)));
+    assert_eq!((faults[1].at_ms, faults[1].wait), (faults[0].end_ms(), Some(WaitCondition::EarlierFaults)));
     assert_eq!(faults[1].fault, Fault::kill(NodeId::all(4)[3]));
 }
 
@@ -73,7 +79,7 @@ fn the_script_of_a_schedule_has_no_links_for_a_cut_of_the_leader() {
 
 #[test]
 fn the_script_of_a_schedule_makes_the_same_injections_at_the_same_times() {
-    let subject = Subject { triggers: Subject::electing(4).triggers, ..cluster() };
+    let subject = ClusterUnderTest { triggers: ClusterUnderTest::electing(4).triggers, ..cluster() };
     let profile = Profile::parse("all,triggers,membership,upgrade:restart,clock:strobe").unwrap();
     let nodes = NodeId::all(4);
     let roles = Roles { leader: Some(nodes[1]), trigger: Some(nodes[2]) };

@@ -1,4 +1,4 @@
-//! Byzantine nodes: a [`Filter`] sits between a node and the network, and tampers with the messages that the
+//! Byzantine nodes: a [`MessageCorruptor`] sits between a node and the network, and tampers with the messages that the
 //! node sends to its peers.
 //!
 //! The node itself runs unmodified. Its responses to clients remain correct, because that code represents the
@@ -17,10 +17,10 @@ use serde::{Deserialize, Serialize};
 use crate::process::{Effects, Payload, Process, Program};
 use crate::{Env, NodeId, Time};
 
-/// The environment variable that holds the path of a real node's [`Order`] file. The node is honest while the
+/// The environment variable that holds the path of a real node's [`ByzantineDirective`] file. The node is honest while the
 /// file does not exist.
 pub const ORDER_VARIABLE: &str = "ORDALIA_BYZANTINE";
-/// The name of the [`Order`] file, which is stored alongside the node's log. After sending a message under a
+/// The name of the [`ByzantineDirective`] file, which is stored alongside the node's log. After sending a message under a
 /// directive, the node creates a file with the same name and the fault id as its extension.
 pub const ORDER_FILE: &str = "byzantine.json";
 
@@ -29,7 +29,7 @@ const DELAY: Duration = Duration::from_millis(500);
 
 /// A directive from the nemesis that makes a node Byzantine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Order {
+pub struct ByzantineDirective {
     /// The id of the fault in the schedule.
     pub fault: u64,
     /// What the node does to its messages while the directive is active.
@@ -38,9 +38,9 @@ pub struct Order {
 
 /// Tampers with a node's outgoing messages. Drivers call it after each step.
 #[derive(Debug)]
-pub struct Filter {
+pub struct MessageCorruptor {
     /// The active directive.
-    pub order: Order,
+    pub order: ByzantineDirective,
     /// The number of messages that the node has sent through the filter.
     pub messages: u64,
     /// The first message of each type.
@@ -48,9 +48,9 @@ pub struct Filter {
     delayed: VecDeque<(Time, NodeId, Payload)>,
 }
 
-impl Filter {
+impl MessageCorruptor {
     /// Creates a filter that follows `order`.
-    pub fn new(order: Order) -> Self {
+    pub fn new(order: ByzantineDirective) -> Self {
         Self { order, messages: 0, first: Vec::new(), delayed: VecDeque::new() }
     }
 

@@ -19,8 +19,8 @@ pub use shell::program;
 
 use crate::byzantine::Behaviour;
 use crate::{
-    Body, Emits, Env, HttpCallError, Inspection, Invariant, NodeConfig, NodeId, Purpose, Recovered, Refusal,
-    StartError, Status, Ticket, Time, Topology,
+    Body, EffectTypes, Env, ErrorReply, HttpCallError, Invariant, MessagePurpose, NodeConfig, NodeId,
+    RecoveredState, ReplicaDump, StartError, Status, Ticket, Time, Topology,
 };
 
 /// The code that all nodes of a cluster run.
@@ -45,7 +45,7 @@ pub trait Program: Sync {
     fn start(
         &self,
         config: &NodeConfig,
-        disk: &Recovered<Payload>,
+        disk: &RecoveredState<Payload>,
         env: &mut Env,
         out: &mut Effects,
     ) -> Result<Box<dyn Process>, StartError>;
@@ -54,7 +54,7 @@ pub trait Program: Sync {
     ///
     /// # Errors
     /// Fails with the error to send to the client if the request is unsupported or malformed.
-    fn read_request(&self, body: &Body) -> Result<Request, Refusal>;
+    fn read_request(&self, body: &Body) -> Result<Request, ErrorReply>;
 
     /// Parses a peer message.
     ///
@@ -69,7 +69,7 @@ pub trait Program: Sync {
     fn read_record(&self, json: &str) -> serde_json::Result<Payload>;
 
     /// Classifies a message; see [`Node::purpose`](crate::Node::purpose).
-    fn purpose(&self, message: &Payload) -> Purpose;
+    fn purpose(&self, message: &Payload) -> MessagePurpose;
 }
 
 /// One incarnation of a node, from startup until it crashes. It manages its own timers; the driver only
@@ -92,7 +92,7 @@ pub trait Process: Any {
     fn brief_status(&self) -> Status;
 
     /// Returns the state machine and log length, if exposed; see [`Node::inspect`](crate::Node::inspect).
-    fn inspect(&self) -> Option<Inspection>;
+    fn inspect(&self) -> Option<ReplicaDump>;
 
     /// Returns the messages to send instead of `message` while Byzantine; see
     /// [`Node::falsify`](crate::Node::falsify).
@@ -133,9 +133,9 @@ pub enum Input {
 /// The type-erased effect types shared by every [`Process`]. There are no timer effects, because processes
 /// manage their own timers.
 #[derive(Debug)]
-pub struct Erased;
+pub struct ErasedEffectTypes;
 
-impl Emits for Erased {
+impl EffectTypes for ErasedEffectTypes {
     type Message = Payload;
     type Record = Payload;
     type Timer = Infallible;
@@ -143,7 +143,7 @@ impl Emits for Erased {
 }
 
 /// An effect emitted by a [`Process`].
-pub type Effect = crate::Effect<Erased>;
+pub type Effect = crate::Effect<ErasedEffectTypes>;
 
 /// The list that a [`Process`] writes its effects to.
-pub type Effects = crate::Effects<Erased>;
+pub type Effects = crate::Effects<ErasedEffectTypes>;

@@ -6,7 +6,7 @@ use std::mem::discriminant;
 
 use serde::Serialize;
 
-use crate::{Body, Recovered};
+use crate::{Body, RecoveredState};
 
 /// A type-erased message or record. `Debug` delegates to the inner value.
 pub struct Payload(Box<dyn AnyPayload>);
@@ -87,14 +87,14 @@ impl Debug for Payload {
     }
 }
 
-impl Recovered<Payload> {
+impl RecoveredState<Payload> {
     /// Returns a copy of the durable state with typed records.
     ///
     /// # Panics
     /// Panics if a record is not an `R`.
-    pub fn typed<R: Any + Clone>(&self) -> Recovered<R> {
+    pub fn typed<R: Any + Clone>(&self) -> RecoveredState<R> {
         let records = self.records.iter().map(|record| record.get::<R>().clone()).collect();
-        Recovered { snapshot: self.snapshot.clone(), records }
+        RecoveredState { snapshot: self.snapshot.clone(), records }
     }
 }
 

@@ -9,8 +9,8 @@ use super::timers::Timers;
 use super::{Effects, Input, Payload, Process, Program, Reply, Request};
 use crate::byzantine::Behaviour;
 use crate::{
-    Body, Effect, Env, Inspection, Invariant, Node, NodeConfig, Purpose, Recovered, Refusal, StartError,
-    Status, Time, Topology,
+    Body, Effect, Env, ErrorReply, Invariant, MessagePurpose, Node, NodeConfig, RecoveredState, ReplicaDump,
+    StartError, Status, Time, Topology,
 };
 
 /// Returns the program whose processes are nodes of type `N`.
@@ -36,7 +36,7 @@ impl<N: Node> Program for NodeProgram<N> {
     fn start(
         &self,
         config: &NodeConfig,
-        disk: &Recovered<Payload>,
+        disk: &RecoveredState<Payload>,
         env: &mut Env,
         out: &mut Effects,
     ) -> Result<Box<dyn Process>, StartError> {
@@ -47,7 +47,7 @@ impl<N: Node> Program for NodeProgram<N> {
         Ok(shell)
     }
 
-    fn read_request(&self, body: &Body) -> Result<Request, Refusal> {
+    fn read_request(&self, body: &Body) -> Result<Request, ErrorReply> {
         Ok(Box::new(N::INFO.read_with(body, N::parse_request)?))
     }
 
@@ -59,7 +59,7 @@ impl<N: Node> Program for NodeProgram<N> {
         serde_json::from_str::<N::Record>(json).map(Payload::new)
     }
 
-    fn purpose(&self, message: &Payload) -> Purpose {
+    fn purpose(&self, message: &Payload) -> MessagePurpose {
         N::purpose(message.get())
     }
 }
@@ -140,7 +140,7 @@ impl<N: Node> Process for Shell<N> {
         self.node.brief_status()
     }
 
-    fn inspect(&self) -> Option<Inspection> {
+    fn inspect(&self) -> Option<ReplicaDump> {
         self.node.inspect()
     }
 

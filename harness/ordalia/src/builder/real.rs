@@ -9,16 +9,16 @@ use std::{env, process};
 use anyhow::Context;
 use ordalia_checker::Verdict;
 use ordalia_host::{HostError, HostSettings};
-use ordalia_judge::{Pool, RunVerdict};
+use ordalia_judge::{CoveragePool, RunVerdict};
 use ordalia_node::Node;
-use ordalia_runner::{PANICKED, Silent};
+use ordalia_runner::{NoopObserver, PANICKED};
 use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::RunDirectory;
 use tokio::sync::watch;
 
 use super::report::findings;
 use super::{FailedRun, Test, TestReport, assert_valid, test_function};
-use crate::catalog::Files;
+use crate::catalog::TargetFileSupport;
 use crate::run::RealTest;
 use crate::{Catalog, Error};
 
@@ -75,7 +75,7 @@ fn run_node<N: Node + 'static>(settings: &str) -> anyhow::Result<()> {
 /// # Ok::<(), ordalia::Error>(())
 /// ```
 pub fn system(target: &str) -> Test<Real> {
-    let files = Files {
+    let files = TargetFileSupport {
         load: ordalia_external::load,
         template: ordalia_external::TEMPLATE,
         schema: ordalia_external::SCHEMA,
@@ -119,13 +119,13 @@ impl Test<Real> {
         }
         let results = std::path::absolute(&self.results)?;
         let (_sender, never) = watch::channel(false);
-        let mut pool = Pool::default();
+        let mut pool = CoveragePool::default();
         for seed in self.chosen_seeds()? {
             let plan = TestPlan { mode: Mode::Real, ..self.plan.with_seed(seed) };
             let command = self.reproduce_command(seed);
             let test = match RealTest::new(&self.catalog, &plan, &results)?.calibrated(
                 &self.catalog,
-                &Silent,
+                &NoopObserver,
                 &never,
             ) {
                 Err(Error::Calibration(invalid)) => {
@@ -139,7 +139,7 @@ impl Test<Real> {
                 calibrated => calibrated?,
             };
             let test = test.in_test_function(&self.catalog, &test_function(), command)?;
-            let (run, verdict) = test.run(&Silent, &never)?;
+            let (run, verdict) = test.run(&NoopObserver, &never)?;
             pool.add_run(&verdict);
             if verdict.valid != Verdict::Valid && !verdict.coverage().is_thin {
                 return self.describe(&format!("seed {seed}"), seed, &run, &verdict);

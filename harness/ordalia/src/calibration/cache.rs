@@ -4,7 +4,9 @@ use std::path::Path;
 
 use ordalia_campaign::shard::checksum;
 use ordalia_store::plan::{SettingsTable, TestPlan};
-use ordalia_store::record::{ConfinedPath, Fingerprint, RecordError, Stale, read_snapshot, write_snapshot};
+use ordalia_store::record::{
+    ConfinedPath, Fingerprint, RecordError, StaleReason, read_snapshot, write_snapshot,
+};
 
 use super::DIRECTORY;
 use crate::{Catalog, Error};
@@ -30,7 +32,7 @@ impl Cache {
     }
 
     /// Returns the cached timing, if there is one. The next calibration replaces a stale file.
-    pub(super) fn read(&self) -> Result<Option<TestPlan>, Stale> {
+    pub(super) fn read(&self) -> Result<Option<TestPlan>, StaleReason> {
         let stored = read_snapshot::<SettingsTable>(&self.file, &self.system)?;
         Ok(stored
             .map(|table| super::timing::only_timing(&table.0))

@@ -29,7 +29,7 @@ use ordalia_nemesis::{Profile, Schedule};
 use ordalia_runner::placement::Site;
 use ordalia_runner::{Observer, lock};
 use ordalia_store::plan::{Failover, Mode, Preload, Rate, TestPlan, span};
-use ordalia_store::record::{Ending, RunDirectory, RunInfo, last_lines};
+use ordalia_store::record::{ExitReason, RunDirectory, RunInfo, last_lines};
 use tokio::sync::watch;
 
 use self::cache::Cache;
@@ -37,7 +37,7 @@ use self::requested::Requested;
 use self::timing::Measured;
 pub use self::timing::{lines, slowest, with_timing};
 use self::watcher::Watcher;
-use crate::catalog::Startable;
+use crate::catalog::RunnableTarget;
 use crate::run::fitting::min_liveness;
 use crate::run::{RealTest, info_of, real_scope, wrong_faults};
 use crate::script::Script;
@@ -87,7 +87,7 @@ impl RealTest {
     pub fn needs_calibration(&self, catalog: &Catalog) -> bool {
         let plan = &self.settings().plan;
         let is_external =
-            matches!(catalog.startable_with(&plan.target, &plan.options), Ok(Startable::System(_)));
+            matches!(catalog.startable_with(&plan.target, &plan.options), Ok(RunnableTarget::System(_)));
         let is_recorded = plan.schedule.as_deref().is_some_and(|path| !Script::is_script(path));
         // A seed may generate no faults, but the other tests in a search share its timing.
         let has_faults = !self.settings().schedule.faults.is_empty() || self.settings().has_drawn_kinds;
@@ -219,7 +219,7 @@ impl RealTest {
         let nodes = self.settings().schedule.nodes;
         let deaths = info_of(&run)?.deaths;
         let has_crashed = !deaths.is_empty();
-        if deaths.iter().any(|death| matches!(death.how, Ending::Status(_))) {
+        if deaths.iter().any(|death| matches!(death.how, ExitReason::Status(_))) {
             observer.note("a node exited; if a service manager is meant to restart it, set watchdog = true in the target file");
         }
         if let Some(missed) = missed_failover.filter(|_| verdict.valid != Verdict::Invalid) {

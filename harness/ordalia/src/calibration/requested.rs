@@ -3,7 +3,7 @@
 //! Any other fault could destroy data that the user has not put at risk, and a violation under it would be
 //! irrelevant to the test.
 
-use ordalia_nemesis::{FaultKind, Profile, Role, Roles, Schedule, Selection};
+use ordalia_nemesis::{FaultKind, NodeSelection, Profile, Role, Roles, Schedule};
 use ordalia_node::{Group, NodeId};
 
 /// The nodes that one fault of a calibration hits.
@@ -22,7 +22,7 @@ struct Request {
     /// The nodes that the fault may hit.
     nodes: Vec<NodeId>,
     /// How many of them it hits. `None` allows every selection.
-    selection: Option<Selection>,
+    selection: Option<NodeSelection>,
 }
 
 /// The faults that a test requests.
@@ -66,7 +66,7 @@ impl Requested {
             ..Profile::none()
         };
         for kind in presets.all_kinds() {
-            requests.push(Request { kind, nodes: cluster.clone(), selection: Some(Selection::Minority) });
+            requests.push(Request { kind, nodes: cluster.clone(), selection: Some(NodeSelection::Minority) });
         }
         Self { requests, is_exact }
     }
@@ -79,20 +79,20 @@ impl Requested {
             let kind = timed.fault.kind();
             if timed.fault.role() == Some(Role::Leader) {
                 let nodes = Group::electing_for(groups, timed.group.as_deref());
-                requests.push(Request { kind, nodes, selection: Some(Selection::Leader) });
+                requests.push(Request { kind, nodes, selection: Some(NodeSelection::Leader) });
                 continue;
             }
 
             let injection = timed.fault.resolve(&Roles::default(), &cluster);
             let nodes = injection.map(|injection| injection.removed(&cluster)).unwrap_or_default();
             if is_exact || (nodes.len() > 1 && !kind.is_of_links()) {
-                requests.push(Request { kind, nodes, selection: Some(Selection::All) });
+                requests.push(Request { kind, nodes, selection: Some(NodeSelection::All) });
                 continue;
             }
             // The seed may have chosen the node, and the timing must suit every seed.
             for set in Group::replica_sets(groups) {
                 if nodes.is_empty() || nodes.iter().any(|node| set.nodes.contains(node)) {
-                    requests.push(Request { kind, nodes: set.nodes, selection: Some(Selection::One) });
+                    requests.push(Request { kind, nodes: set.nodes, selection: Some(NodeSelection::One) });
                 }
             }
         }
@@ -119,22 +119,22 @@ impl Request {
         let is_single = matches!(victims, Victims::Leader(_) | Victims::Nodes([_]));
         match self.selection {
             None => true,
-            Some(Selection::One) => is_single,
-            Some(Selection::Leader) => matches!(victims, Victims::Leader(_)),
-            Some(Selection::All) => {
+            Some(NodeSelection::One) => is_single,
+            Some(NodeSelection::Leader) => matches!(victims, Victims::Leader(_)),
+            Some(NodeSelection::All) => {
                 matches!(victims, Victims::Nodes(nodes) if nodes.len() == self.nodes.len())
             }
             // A fault of several nodes causes the same failovers as the fault of a single one.
-            Some(Selection::Minority | Selection::Majority) => is_single && !is_exact,
+            Some(NodeSelection::Minority | NodeSelection::Majority) => is_single && !is_exact,
         }
     }
 }
 
 /// How many nodes a variant hits. The other shapes of a partition cut off a part of the cluster, and the other variants of a power
 /// loss hit all of it.
-fn selection(kind: FaultKind, variant: &str) -> Selection {
-    let other = if kind.is_of_links() { Selection::Minority } else { Selection::All };
-    Selection::ALL.into_iter().find(|selection| selection.name() == variant).unwrap_or(other)
+fn selection(kind: FaultKind, variant: &str) -> NodeSelection {
+    let other = if kind.is_of_links() { NodeSelection::Minority } else { NodeSelection::All };
+    NodeSelection::ALL.into_iter().find(|selection| selection.name() == variant).unwrap_or(other)
 }
 
 /// All nodes of the groups.

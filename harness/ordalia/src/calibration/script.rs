@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use ordalia_nemesis::{
-    Begin, FaultKind, MAX_SUSPECTS, Pace, Schedule, ScriptStep, StepError, Subject, TimedFault, Until, Wait,
+    ClusterUnderTest, FaultKind, HealTrigger, MAX_SUSPECTS, Schedule, ScriptStep, StepError, StepStart,
+    SystemTiming, TimedFault, WaitCondition,
 };
 use ordalia_node::{Group, NodeId};
 use ordalia_store::plan::span;
@@ -67,11 +68,12 @@ pub(super) fn schedule(
     if let Some(first) = steps.first_mut() {
         first.after_ms = CALM_MS;
     }
-    let subject = Subject { groups: groups.to_vec(), ..Subject::new(cluster.len() as u16) };
-    let mut schedule = Schedule::from_steps(&steps, &subject, &[], &Pace::default(), 0)?;
+    let subject = ClusterUnderTest { groups: groups.to_vec(), ..ClusterUnderTest::new(cluster.len() as u16) };
+    let mut schedule = Schedule::from_steps(&steps, &subject, &[], &SystemTiming::default(), 0)?;
     for timed in &mut schedule.faults {
         // The runner ends the calibration at its limit, before the fault would begin regardless.
-        timed.wait = Some(Wait::Recovery { limit_ms: span::in_ms(limits.recovery.saturating_mul(2)) });
+        timed.wait =
+            Some(WaitCondition::Recovery { limit_ms: span::in_ms(limits.recovery.saturating_mul(2)) });
     }
     schedule.tail_ms = Some(if steps.is_empty() { CALM_MS } else { GAP_MS });
     Ok(schedule)
@@ -156,7 +158,7 @@ impl Steps<'_> {
     fn push_until(&mut self, trigger: &str, step: ScriptStep) {
         self.steps.push(ScriptStep {
             for_ms: Some(self.failover_limit_ms),
-            until: Some(Until { trigger: trigger.to_owned(), node: None, delay_ms: 0 }),
+            until: Some(HealTrigger { trigger: trigger.to_owned(), node: None, delay_ms: 0 }),
             ..step
         });
     }
@@ -166,7 +168,7 @@ fn step(fault: String, nodes: &[NodeId]) -> ScriptStep {
     ScriptStep {
         fault,
         nodes: nodes.to_vec(),
-        begin: Begin::AfterRecovery,
+        begin: StepStart::AfterRecovery,
         after_ms: GAP_MS,
         for_ms: Some(BLINK_MS),
         ..ScriptStep::default()
@@ -175,7 +177,7 @@ fn step(fault: String, nodes: &[NodeId]) -> ScriptStep {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_nemesis::{Profile, Scope};
+    use ordalia_nemesis::{AllowedFaults, Profile};
 
     use super::*;
 
@@ -192,7 +194,7 @@ mod tests {
     }
 
     fn for_list(faults: &str, is_exact: bool) -> Vec<String> {
-        let profile = Profile::parse_for(faults, &Scope::everything().with_groups(groups())).unwrap();
+        let profile = Profile::parse_for(faults, &AllowedFaults::everything().with_groups(groups())).unwrap();
         labels(&groups(), &Requested::from_profile(&profile, &groups(), is_exact))
     }
 
@@ -233,8 +235,8 @@ mod tests {
     fn a_script_allows_only_its_own_nodes_of_a_running_system() {
         let groups = Group::all_leaderless(3);
         let steps = [step("kill".to_owned(), &[NodeId::new(3)])];
-        let subject = Subject { groups: groups.clone(), ..Subject::new(3) };
-        let script = Schedule::from_steps(&steps, &subject, &[], &Pace::default(), 0).unwrap();
+        let subject = ClusterUnderTest { groups: groups.clone(), ..ClusterUnderTest::new(3) };
+        let script = Schedule::from_steps(&steps, &subject, &[], &SystemTiming::default(), 0).unwrap();
         assert_eq!(labels(&groups, &Requested::from_script(&script, &groups, true)), ["kill n3"]);
     }
 }

@@ -7,9 +7,9 @@ use ordalia_history::verdict::OperationSource;
 use ordalia_history::verdict::only_reads;
 use ordalia_history::verdict::text::duration;
 use ordalia_history::{FaultPhase, Outcome, Process, nanos};
-use ordalia_nemesis::{FaultRecord, Injection, Schedule, TimedFault, Until, Waited};
+use ordalia_nemesis::{FaultRecord, HealTrigger, Injection, RecoveryWaitOutcome, Schedule, TimedFault};
 use ordalia_node::{Group, NodeId};
-use ordalia_store::plan::{Failover, Preload, SETTINGS, Section, Setting, TestPlan, span};
+use ordalia_store::plan::{Failover, HelpSection, Preload, SETTINGS, Setting, TestPlan, span};
 use ordalia_store::record::{RunDirectory, RunInfo, StoredHistory, read_fault_records, read_json};
 use serde::Deserialize;
 
@@ -82,7 +82,7 @@ pub(super) fn read(run: &RunDirectory) -> Result<Measured, Error> {
     let mut refusals_ns = Vec::new();
     history.each_of_clients(&mut |operation| {
         let Some(completed_ns) = operation.completed_ns else { return };
-        if !operation.is_answered() {
+        if !operation.received_response() {
             if operation.outcome == Outcome::Fail {
                 refusals_ns.push(completed_ns);
             }
@@ -143,7 +143,7 @@ fn from_faults(
         };
         if let Some(until) = &timed.until {
             let length_ns = heal.time.saturating_sub(start.time);
-            if heal.evidence[Until::FIRED] != true {
+            if heal.evidence[HealTrigger::FIRED] != true {
                 measured.missed_failover = Some(describe_missed_failover(&start.label, length_ns));
             } else if until.trigger == TimedFault::SERVED {
                 failover_ns =
@@ -155,7 +155,7 @@ fn from_faults(
 
         // The next fault has waited for the recovery. After the last one, the end of the load has.
         let next = records.iter().find(|record| record.fault == timed.id + 1);
-        let waited = next.and_then(|next| Waited::deserialize(&next.evidence).ok());
+        let waited = next.and_then(|next| RecoveryWaitOutcome::deserialize(&next.evidence).ok());
         let last_wait_end_ns = info.load_duration_ms().saturating_sub(GAP_MS).saturating_mul(NANOS_PER_MS);
         let recovered_ns = waited.map_or(last_wait_end_ns, |waited| waited.waited_until_ns);
         recovery_ns = recovery_ns.max(Some(recovered_ns.saturating_sub(heal.time)));
@@ -228,7 +228,7 @@ fn interruption_ns(
         let request = (operation.f.clone(), operation.key.clone(), operation.input.clone());
         let is_retry =
             previous.insert(process % info.concurrency().max(1) as u64, request.clone()) == Some(request);
-        if is_retry && !operation.is_answered() {
+        if is_retry && !operation.received_response() {
             return;
         }
 
@@ -243,7 +243,7 @@ fn interruption_ns(
         };
         let invoked_ns = operation.invoked_ns.max(start.time);
         let (latency_ns, served_ns) = by_node.entry(node.to_owned()).or_default();
-        if !operation.is_answered() {
+        if !operation.received_response() {
             *served_ns = None;
             return;
         }
@@ -266,7 +266,7 @@ fn rounded(time_ns: u64) -> Duration {
 fn timing_settings() -> impl Iterator<Item = &'static Setting> {
     SETTINGS
         .iter()
-        .filter(|setting| setting.spec.section == Section::Timing || setting.spec.name == "preload")
+        .filter(|setting| setting.spec.section == HelpSection::Timing || setting.spec.name == "preload")
 }
 
 /// A plan with only the timing of another one.
@@ -345,14 +345,14 @@ mod tests {
         let mut timed = Vec::new();
         let mut records = Vec::new();
         for (id, &(seconds, has_fired)) in (0_u64..).zip(faults) {
-            let until = Until { trigger: TimedFault::NEW_LEADER.to_owned(), node: None, delay_ms: 0 };
+            let until = HealTrigger { trigger: TimedFault::NEW_LEADER.to_owned(), node: None, delay_ms: 0 };
             timed.push(TimedFault::new(id, 1, ordalia_nemesis::Fault::kill(NodeId::new(1))).until(until));
             for (phase, offset) in
                 [(FaultPhase::Start, 0), (FaultPhase::Heal, seconds), (FaultPhase::Healed, seconds)]
             {
                 let record = serde_json::json!({
                     "time": (100 * id + offset) * 1_000 * NANOS_PER_MS, "fault": id, "kind": "kill", "phase": phase,
-                    "label": "kill n1", "evidence": {Until::FIRED: has_fired},
+                    "label": "kill n1", "evidence": {HealTrigger::FIRED: has_fired},
                 });
                 records.push(serde_json::from_value(record).unwrap());
             }

@@ -5,7 +5,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-use ordalia_campaign::{Cell, CheckerVerdict, Job, JobOutcome, JobResult, Watcher, not_valid, storable};
+use ordalia_campaign::{
+    CampaignObserver, Cell, CheckerVerdict, Job, JobOutcome, JobResult, not_valid, storable,
+};
 use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_judge::RunVerdict;
 use ordalia_node::{Assertions, BoxError};
@@ -26,7 +28,7 @@ pub(super) const KEPT_PER_CELL: u32 = 20;
 /// Runs the jobs of a campaign.
 pub(super) struct LocalExecutor<'a> {
     campaign: &'a Campaign<'a>,
-    watcher: &'a dyn Watcher,
+    watcher: &'a dyn CampaignObserver,
     /// The timing of each cell that was given or has been measured. All seeds of a cell share it.
     timings: Mutex<BTreeMap<String, TestPlan>>,
     /// Becomes true when the campaign is to stop.
@@ -53,7 +55,7 @@ impl Observer for DirectoryObserver<'_> {
 }
 
 /// An observer that passes the notes of a calibration on to the campaign's watcher.
-struct NoteObserver<'a>(&'a dyn Watcher);
+struct NoteObserver<'a>(&'a dyn CampaignObserver);
 
 impl Observer for NoteObserver<'_> {
     fn note(&self, text: &str) {
@@ -74,7 +76,7 @@ impl<'a> LocalExecutor<'a> {
     /// An executor that has stored no run yet.
     pub(super) fn new(
         campaign: &'a Campaign<'a>,
-        watcher: &'a dyn Watcher,
+        watcher: &'a dyn CampaignObserver,
         interrupted: watch::Receiver<bool>,
     ) -> Self {
         let directory = campaign.results.clone();

@@ -10,8 +10,9 @@ use std::time::Duration;
 
 use executor::LocalExecutor;
 use ordalia_campaign::{
-    CampaignDirectory, CampaignError, FileError, Job, Journal, Limits, Past, Plan, PlanRecord, Schedulers,
-    Stored, Summary, Watcher, Work, open_journal, read_plan, read_schedulers,
+    CampaignDirectory, CampaignError, CampaignObserver, CampaignRunner, FileError, Job, Journal,
+    JournalState, Limits, Plan, PlanRecord, SchedulerSettings, StoredCampaign, Summary, open_journal,
+    read_plan, read_schedulers,
 };
 use ordalia_history::verdict::text::many;
 use ordalia_store::plan::{Mode, TestPlan};
@@ -35,7 +36,7 @@ pub fn read(catalog: &Catalog, file: &Path) -> Result<(Plan, String), Error> {
 ///
 /// # Errors
 /// Fails for the same reasons as [`read`].
-pub fn schedulers(catalog: &Catalog, file: &Path) -> Result<Schedulers, Error> {
+pub fn schedulers(catalog: &Catalog, file: &Path) -> Result<SchedulerSettings, Error> {
     read_schedulers(file, catalog).map_err(file_failure)
 }
 
@@ -82,7 +83,7 @@ impl Campaign<'_> {
     /// Fails if the results cannot be written.
     pub fn run(
         &self,
-        watcher: &dyn Watcher,
+        watcher: &dyn CampaignObserver,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<(CampaignDirectory, Summary), Error> {
         if let Some(cell) = self.plan.open_cell()
@@ -105,7 +106,7 @@ impl Campaign<'_> {
         }
         let executor = LocalExecutor::new(self, watcher, interrupted.clone());
         let stop = || *interrupted.borrow();
-        let work = Work { plan: self.plan, executor: &executor, watcher, stop: &stop };
+        let work = CampaignRunner { plan: self.plan, executor: &executor, watcher, stop: &stop };
         let worked = work.run(&self.order, journal, &past, self.limits)?;
         let summary = Summary::new(self.plan, &record, &worked);
         directory.write_summary(&summary)?;
@@ -118,7 +119,7 @@ impl Campaign<'_> {
     /// the cell's runs recalibrate and report the failure.
     pub fn calibrate(
         &self,
-        watcher: &dyn Watcher,
+        watcher: &dyn CampaignObserver,
         interrupted: &watch::Receiver<bool>,
     ) -> (BTreeMap<String, TestPlan>, BTreeMap<String, InvalidCalibration>) {
         let executor = LocalExecutor::new(self, watcher, interrupted.clone());
@@ -151,20 +152,23 @@ impl Campaign<'_> {
     }
 
     /// The directory of the campaign to resume, or a new directory.
-    fn directory(&self, watcher: &dyn Watcher) -> Result<(CampaignDirectory, PlanRecord), Error> {
+    fn directory(&self, watcher: &dyn CampaignObserver) -> Result<(CampaignDirectory, PlanRecord), Error> {
         let record = PlanRecord { system: self.fingerprint(), ..PlanRecord::new(self.plan) };
-        let stored =
-            if self.fresh { Stored::Nothing } else { CampaignDirectory::find(&self.results, &record)? };
+        let stored = if self.fresh {
+            StoredCampaign::Nothing
+        } else {
+            CampaignDirectory::find(&self.results, &record)?
+        };
         match stored {
-            Stored::Unfinished(directory) => {
+            StoredCampaign::Unfinished(directory) => {
                 watcher.note(&format!("resuming {}", directory.root().display()));
                 let record = directory.record()?;
                 return Ok((directory, record));
             }
-            Stored::Outdated(directory, stale) => {
+            StoredCampaign::Outdated(directory, stale) => {
                 watcher.note(&format!("{stale}, so {} will not be resumed", directory.root().display()));
             }
-            Stored::Nothing => {}
+            StoredCampaign::Nothing => {}
         }
         let stamp = ordalia_store::record::time_stamp();
         let directory = CampaignDirectory::create(&self.results, &stamp, &record, self.text)?;
@@ -182,8 +186,8 @@ impl Campaign<'_> {
 fn resume_journal(
     path: &ConfinedPath,
     system: &Fingerprint,
-    watcher: &dyn Watcher,
-) -> Result<(Journal, Past), Error> {
+    watcher: &dyn CampaignObserver,
+) -> Result<(Journal, JournalState), Error> {
     let (journal, past) = open_journal(path, system).map_err(as_usage)?;
     if let Some(stale) = &past.discarded {
         watcher.note(&discarded(stale));

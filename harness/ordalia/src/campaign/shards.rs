@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use ordalia_campaign::gate::Baseline;
-use ordalia_campaign::shard::{Attempt, Merged, Shards};
+use ordalia_campaign::shard::{Attempt, MergedResults, Shards};
 use ordalia_campaign::{
-    CampaignDirectory, CampaignSettings, Division, Ended, NotReached, Plan, PlanRecord, Results, Row,
-    Summary, Watcher, Work, Worked,
+    CampaignDirectory, CampaignObserver, CampaignOutcome, CampaignRunner, CampaignSettings,
+    CampaignStopReason, JobSummary, Plan, PlanRecord, Results, ShardAllocation, Summary,
+    UnreachedCoveragePoints,
 };
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
@@ -21,15 +22,16 @@ use super::executor::{KEPT_PER_CELL, LocalExecutor};
 use super::{Campaign, resume_journal};
 use crate::run::SimTest;
 use crate::shard::{
-    Definition, Note, Outcome, Published, Tests, Worker, as_failure, import, note_attempts, replace_command,
+    NoteCallback, Outcome, PublishedShard, ShardSetDefinition, ShardedBatch, Worker, as_failure, import,
+    note_attempts, replace_command,
 };
 use crate::{Catalog, Error};
 
 /// What a shard records beside the rows of its jobs.
 #[derive(Serialize, Deserialize)]
 struct Totals {
-    ended: Ended,
-    not_reached: NotReached,
+    ended: CampaignStopReason,
+    not_reached: UnreachedCoveragePoints,
     machine: Option<String>,
 }
 
@@ -38,8 +40,8 @@ impl Campaign<'_> {
     ///
     /// # Errors
     /// Fails if this executable cannot be read.
-    pub fn definition(&self, shards: u32) -> Result<Definition, Error> {
-        self.define(shards, Tests::Campaign)
+    pub fn definition(&self, shards: u32) -> Result<ShardSetDefinition, Error> {
+        self.define(shards, ShardedBatch::Campaign)
     }
 
     /// Defines `shards` shards of a gate that compares this campaign with a baseline.
@@ -51,18 +53,22 @@ impl Campaign<'_> {
         shards: u32,
         baseline: &Baseline,
         any_machine: bool,
-    ) -> Result<Definition, Error> {
-        self.define(shards, |campaign| Tests::Gate { campaign, baseline: baseline.clone(), any_machine })
+    ) -> Result<ShardSetDefinition, Error> {
+        self.define(shards, |campaign| ShardedBatch::Gate {
+            campaign,
+            baseline: baseline.clone(),
+            any_machine,
+        })
     }
 
     fn define(
         &self,
         shards: u32,
-        tests: impl FnOnce(CampaignSettings) -> Tests,
-    ) -> Result<Definition, Error> {
+        tests: impl FnOnce(CampaignSettings) -> ShardedBatch,
+    ) -> Result<ShardSetDefinition, Error> {
         let tests = tests(CampaignSettings::new(self.plan, self.check_time, self.check_memory));
         let plans = self.plan.cells.iter().map(|cell| &cell.plan);
-        Ok(Definition::new(tests, shards, plans, self.fingerprint())?.with_campaign_file(self.text))
+        Ok(ShardSetDefinition::new(tests, shards, plans, self.fingerprint())?.with_campaign_file(self.text))
     }
 
     /// Runs jobs in a worker's directory, skipping any already in this round's journal. [`Campaign::order`]
@@ -74,9 +80,9 @@ impl Campaign<'_> {
         &self,
         worker: &Worker,
         round: usize,
-        watcher: &dyn Watcher,
+        watcher: &dyn CampaignObserver,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<Worked, Error> {
+    ) -> Result<CampaignOutcome, Error> {
         let directory = worker.directory();
         let journal = ConfinedPath::new(&directory).join(format!("journal-{}.jsonl", round + 1));
         let (journal, past) = resume_journal(&journal, worker.system(), watcher)?;
@@ -91,7 +97,7 @@ impl Campaign<'_> {
         let kept = KEPT_PER_CELL.div_ceil(worker.shard().count());
         let executor = LocalExecutor::new(self, watcher, interrupted.clone()).storing(directory, kept);
         let stop = || *interrupted.borrow();
-        let work = Work { plan: self.plan, executor: &executor, watcher, stop: &stop };
+        let work = CampaignRunner { plan: self.plan, executor: &executor, watcher, stop: &stop };
         Ok(work.run(&self.order, journal, &past, self.limits)?)
     }
 
@@ -103,12 +109,12 @@ impl Campaign<'_> {
     pub fn publish(
         &self,
         worker: Worker,
-        rounds: &[Worked],
+        rounds: &[CampaignOutcome],
         machine: Option<String>,
-        note: Note<'_>,
-    ) -> Result<Published, Error> {
-        let of_round = |(worked, round): (&Worked, u8)| Row::all(self.plan, worked, round);
-        let mut rows: Vec<Row> = rounds.iter().zip(0..=u8::MAX).flat_map(of_round).collect();
+        note: NoteCallback<'_>,
+    ) -> Result<PublishedShard, Error> {
+        let of_round = |(worked, round): (&CampaignOutcome, u8)| JobSummary::all(self.plan, worked, round);
+        let mut rows: Vec<JobSummary> = rounds.iter().zip(0..=u8::MAX).flat_map(of_round).collect();
         for row in rows.iter_mut().filter(|row| row.verdict == Verdict::Valid) {
             row.directory = None;
         }
@@ -116,14 +122,16 @@ impl Campaign<'_> {
         let first = rounds.first();
         let outcome = Outcome {
             totals: Totals {
-                ended: first.map_or(Ended::Interrupted, |worked| worked.ended.clone()),
-                not_reached: first.map(|worked| NotReached::new(self.plan, worked)).unwrap_or_default(),
+                ended: first.map_or(CampaignStopReason::Interrupted, |worked| worked.ended.clone()),
+                not_reached: first
+                    .map(|worked| UnreachedCoveragePoints::new(self.plan, worked))
+                    .unwrap_or_default(),
                 machine,
             },
             tests: &rows,
             planned: (self.order.len() + later) as u64,
             runs: rows.iter().filter_map(|row| row.directory.as_deref()).collect(),
-            interrupted: rounds.iter().any(|worked| worked.ended == Ended::Interrupted),
+            interrupted: rounds.iter().any(|worked| worked.ended == CampaignStopReason::Interrupted),
         };
         let mut published = worker.publish(&outcome, note)?;
         if let Some(first) = first
@@ -136,7 +144,7 @@ impl Campaign<'_> {
 
     /// The worst verdict of the jobs of a shard. Cells that expect a violation do not count, because only all shards together can
     /// show whether they have found it. The same goes for thin runs.
-    fn shard_verdict(&self, worked: &Worked) -> Verdict {
+    fn shard_verdict(&self, worked: &CampaignOutcome) -> Verdict {
         let mut verdict = Verdict::Valid;
         for job in &self.order {
             if self.plan.cell(*job).is_some_and(|cell| cell.expected_violation().is_none()) {
@@ -171,21 +179,21 @@ pub struct MergedCampaign {
 pub fn merge(
     catalog: &Catalog,
     (shards, settings): (&Shards, &CampaignSettings),
-    divide: fn(&Plan) -> Division,
+    divide: fn(&Plan) -> ShardAllocation,
     results: &Path,
-    note: Note<'_>,
+    note: NoteCallback<'_>,
 ) -> Result<MergedCampaign, Error> {
     let plan = settings.plan().map_err(|why| as_failure(shards.wrong_settings(why.to_string())))?;
     let division = divide(&plan);
-    let mut merged: Merged<Totals, Row> =
-        shards.merge(|shard, row: &Row| division.has(shard, row.job)).map_err(as_failure)?;
+    let mut merged: MergedResults<Totals, JobSummary> =
+        shards.merge(|shard, row: &JobSummary| division.has(shard, row.job)).map_err(as_failure)?;
     note_attempts(&merged, note);
     import_runs(catalog, &plan, &mut merged, results, note);
     let record = record(&plan, shards, &merged.attempts)?;
     let machines =
         merged.attempts.iter().filter_map(|attempt| attempt.header.totals.machine.clone()).collect();
     let (summary, again) = summaries(&plan, &record, merged);
-    let text = shards.first().get(Definition::CAMPAIGN_FILE).unwrap_or_else(|error| {
+    let text = shards.first().get(ShardSetDefinition::CAMPAIGN_FILE).unwrap_or_else(|error| {
         note(&format!("the stored copy of the campaign file is missing: {error}"));
         Vec::new()
     });
@@ -207,30 +215,35 @@ fn record(plan: &Plan, shards: &Shards, attempts: &[Attempt<Totals>]) -> Result<
 }
 
 /// Returns the summaries of the first round and of the later rounds.
-fn summaries(plan: &Plan, record: &PlanRecord, merged: Merged<Totals, Row>) -> (Summary, Vec<Summary>) {
-    let Merged { attempts, tests, gaps, .. } = merged;
-    let mut rows: Vec<Row> = tests.into_iter().map(|(_, row)| row).collect();
+fn summaries(
+    plan: &Plan,
+    record: &PlanRecord,
+    merged: MergedResults<Totals, JobSummary>,
+) -> (Summary, Vec<Summary>) {
+    let MergedResults { attempts, tests, gaps, .. } = merged;
+    let mut rows: Vec<JobSummary> = tests.into_iter().map(|(_, row)| row).collect();
     let later = rows.split_off(rows.partition_point(|row| row.round == 0));
-    let of_round = |rows: &[Row]| {
+    let of_round = |rows: &[JobSummary]| {
         let rows = rows.to_vec();
-        let not_reached = NotReached::default();
+        let not_reached = UnreachedCoveragePoints::default();
         Summary::from_results(
             plan,
             record,
-            Results { rows, not_reached, ended: Ended::All, gaps: Vec::new() },
+            Results { rows, not_reached, ended: CampaignStopReason::All, gaps: Vec::new() },
         )
     };
     let again = later.chunk_by(|a, b| a.round == b.round).map(of_round).collect();
-    let mut not_reached = NotReached::default();
+    let mut not_reached = UnreachedCoveragePoints::default();
     for attempt in &attempts {
         not_reached.merge(&attempt.header.totals.not_reached);
     }
     // An interrupted shard is a gap. The merged campaign itself cannot be resumed.
     let mut ends = attempts.iter().map(|attempt| &attempt.header.totals.ended);
-    let early = ends.find(|ended| matches!(ended, Ended::Stopped(_) | Ended::OutOfTime));
+    let early =
+        ends.find(|ended| matches!(ended, CampaignStopReason::Stopped(_) | CampaignStopReason::OutOfTime));
     let ended = match early {
         Some(ended) if (rows.len() as u64) < plan.job_count() => ended.clone(),
-        _ => Ended::All,
+        _ => CampaignStopReason::All,
     };
     (Summary::from_results(plan, record, Results { rows, not_reached, ended, gaps }), again)
 }
@@ -239,9 +252,9 @@ fn summaries(plan: &Plan, record: &PlanRecord, merged: Merged<Totals, Row>) -> (
 fn import_runs(
     catalog: &Catalog,
     plan: &Plan,
-    merged: &mut Merged<Totals, Row>,
+    merged: &mut MergedResults<Totals, JobSummary>,
     results: &Path,
-    note: Note<'_>,
+    note: NoteCallback<'_>,
 ) {
     let mut kept: BTreeMap<usize, u32> = BTreeMap::new();
     for (attempt, row) in &mut merged.tests {

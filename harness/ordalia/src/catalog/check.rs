@@ -43,7 +43,7 @@ impl Catalog {
         if (target.topology.sizes)().is_empty() {
             return Err(format!("target {name:?} has no cluster size; expected at least one in Node::sizes"));
         }
-        let drawn = target.info.options.iter().try_for_each(OptionInfo::check_draw);
+        let drawn = target.info.options.iter().try_for_each(OptionInfo::check_distribution);
         drawn.map_err(|why| format!("target {name:?}: {why}"))?;
         let has = |bug: &str| target.info.bugs.iter().any(|known| known.name == bug);
         if let Some((bug, _)) = target.shown_by.iter().find(|(bug, _)| !has(bug)) {
@@ -84,8 +84,8 @@ mod tests {
 
     use std::sync::Arc;
 
-    use ordalia_node::Declaration;
-    use ordalia_runner::target::{Samples, System, Target, TargetError};
+    use ordalia_node::TargetDeclaration;
+    use ordalia_runner::target::{SampleRequests, System, Target, TargetError};
 
     use super::*;
 
@@ -96,14 +96,14 @@ mod tests {
     }
 
     #[derive(Debug)]
-    struct Kv(Declaration);
+    struct Kv(TargetDeclaration);
 
     impl System for Kv {
         fn is_resizable(&self) -> bool {
             true
         }
 
-        fn info(&self) -> &Declaration {
+        fn info(&self) -> &TargetDeclaration {
             &self.0
         }
         fn defaults(&self) -> &ordalia_store::plan::TestPlan {
@@ -118,14 +118,14 @@ mod tests {
         fn target(&self, _: &ordalia_store::plan::TestPlan) -> Result<Box<dyn Target>, TargetError> {
             Err(TargetError::Config(String::new()))
         }
-        fn samples(&self) -> Samples {
-            Samples::default()
+        fn samples(&self) -> SampleRequests {
+            SampleRequests::default()
         }
     }
 
     #[test]
     fn two_targets_with_the_same_name_are_an_error() {
-        let kv = Arc::new(Kv(Declaration { name: "kv".to_owned(), ..Declaration::default() }));
+        let kv = Arc::new(Kv(TargetDeclaration { name: "kv".to_owned(), ..TargetDeclaration::default() }));
         let failure = Catalog::default().system(kv.clone()).system(kv).check().unwrap_err();
         assert_eq!(failure.to_string(), "invalid catalog: two targets are named \"kv\"");
         assert!(matches!(failure, Error::Usage(_)));

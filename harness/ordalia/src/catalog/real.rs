@@ -7,12 +7,12 @@ use std::sync::Arc;
 use anyhow::Context;
 use ordalia_host::HostSettings;
 use ordalia_node::{BugInfo, Node, OptionInfo};
-use ordalia_runner::BuiltIn;
-use ordalia_runner::target::{Backing, OwnTransport, System, Target, TargetError};
+use ordalia_runner::BuiltInTarget;
+use ordalia_runner::target::{BackingStoreFactory, CustomTransport, System, Target, TargetError};
 use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::{Fingerprint, TargetSettings};
 
-use super::{Catalog, Startable, TargetEntry, unknown};
+use super::{Catalog, RunnableTarget, TargetEntry, unknown};
 use crate::Error;
 use crate::resume::plan_fingerprint;
 
@@ -20,14 +20,14 @@ use crate::resume::plan_fingerprint;
 pub const ENSEMBLE: &str = "ensemble";
 
 /// A function that runs one node in this process until it exits.
-pub type RunNode = fn(HostSettings) -> Result<(), ordalia_host::HostError>;
+pub type NodeMainFn = fn(HostSettings) -> Result<(), ordalia_host::HostError>;
 
 /// An external system. The simulator cannot run it.
 pub type SystemEntry = Arc<dyn System>;
 
 /// Hooks for reading and creating target files.
 #[derive(Clone, Copy, Debug)]
-pub struct Files {
+pub struct TargetFileSupport {
     /// Reads a target file. Errors include the line number.
     pub load: fn(&Path) -> Result<SystemEntry, TargetError>,
     /// The template that `target new` writes.
@@ -40,19 +40,19 @@ pub struct Files {
 
 /// An installed store that can back a target's external service.
 #[derive(Clone, Copy, Debug)]
-pub struct StoreEntry {
+pub struct BackingStoreEntry {
     /// The name and the value of the option that selects the store.
     pub option: (&'static str, &'static str),
     /// Starts the store for a run.
-    pub backing: Backing,
+    pub backing: BackingStoreFactory,
 }
 
 /// Creates a target that uses an external system as its ensemble. Errors report what is not installed.
-pub type MakeMixed = fn(Box<dyn Target>, TargetSettings) -> Result<Box<dyn Target>, TargetError>;
+pub type EnsembleTargetFactory = fn(Box<dyn Target>, TargetSettings) -> Result<Box<dyn Target>, TargetError>;
 
 /// A built-in target that can use an external system as its ensemble.
 #[derive(Clone, Copy, Debug)]
-pub struct MixedEntry {
+pub struct ExternalEnsembleEntry {
     /// The name of the built-in target.
     pub target: &'static str,
     /// The system; this is also the value of `--ensemble`, unless that names a Compose file with its servers.
@@ -61,7 +61,7 @@ pub struct MixedEntry {
     pub servers: u16,
     /// Makes the target with the system as its ensemble. The arguments are the target with the same number of built-in
     /// servers, and its settings for `run.json`.
-    pub installed: MakeMixed,
+    pub installed: EnsembleTargetFactory,
     /// The bugs of the built-in ensemble, which this target does not have.
     pub absent_bugs: &'static [BugInfo],
     /// The options of the built-in ensemble, which this target does not have.
@@ -77,7 +77,7 @@ impl TargetEntry {
     ///
     /// # Errors
     /// Fails if the target is simulation-only.
-    pub fn run_node(&self) -> Result<RunNode, Error> {
+    pub fn run_node(&self) -> Result<NodeMainFn, Error> {
         let name = self.info.name;
         self.host.ok_or_else(|| {
             Error::usage(format!(
@@ -87,7 +87,7 @@ impl TargetEntry {
     }
 
     /// The installed store, if a plan selects it.
-    pub(crate) fn chosen_store(&self, plan: &TestPlan) -> Option<StoreEntry> {
+    pub(crate) fn chosen_store(&self, plan: &TestPlan) -> Option<BackingStoreEntry> {
         self.store
             .filter(|store| plan.options.get(store.option.0).is_some_and(|value| value == store.option.1))
     }
@@ -97,7 +97,7 @@ impl TargetEntry {
     ///
     /// # Errors
     /// Fails if the executable does not exist.
-    pub(crate) fn built_in(&self, plan: &TestPlan) -> Result<BuiltIn, Error> {
+    pub(crate) fn built_in(&self, plan: &TestPlan) -> Result<BuiltInTarget, Error> {
         let running = std::env::current_exe().context("cannot find the running executable")?;
         let executable = match &plan.executable {
             None => running.clone(),
@@ -118,7 +118,7 @@ impl TargetEntry {
             return Err(Error::setting_from("target", why));
         }
         let settings = TargetSettings { name: self.info.name.to_owned(), options, bugs };
-        Ok(BuiltIn {
+        Ok(BuiltInTarget {
             executable,
             new_executable: plan.executable.is_some().then_some(running),
             hosts,
@@ -136,7 +136,11 @@ impl TargetEntry {
 impl Catalog {
     /// Adds a target whose real nodes and clients use a custom transport, such as gRPC.
     #[must_use]
-    pub fn target_with_transport<N: Node + 'static>(self, host: RunNode, transport: OwnTransport) -> Self {
+    pub fn target_with_transport<N: Node + 'static>(
+        self,
+        host: NodeMainFn,
+        transport: CustomTransport,
+    ) -> Self {
         self.with_entry(TargetEntry {
             host: Some(host),
             own_transport: Some(transport),
@@ -146,13 +150,13 @@ impl Catalog {
 
     /// Adds a target whose external service can have an installed store.
     #[must_use]
-    pub fn target_with_store<N: Node + 'static>(self, store: StoreEntry) -> Self {
+    pub fn target_with_store<N: Node + 'static>(self, store: BackingStoreEntry) -> Self {
         self.with_entry(TargetEntry { store: Some(store), ..TargetEntry::new::<N>() })
     }
 
     /// Enables target files, which are read with `files`.
     #[must_use]
-    pub fn with_files(self, files: Files) -> Self {
+    pub fn with_files(self, files: TargetFileSupport) -> Self {
         Self { files: Some(files), ..self }
     }
 
@@ -160,7 +164,7 @@ impl Catalog {
     ///
     /// # Errors
     /// Fails if this binary does not support target files.
-    pub fn files(&self) -> Result<Files, Error> {
+    pub fn files(&self) -> Result<TargetFileSupport, Error> {
         self.files.ok_or_else(|| Error::usage("this binary does not support target files"))
     }
 
@@ -173,7 +177,7 @@ impl Catalog {
 
     /// Adds an external system as the ensemble of a target.
     #[must_use]
-    pub fn mixed(mut self, entry: MixedEntry) -> Self {
+    pub fn mixed(mut self, entry: ExternalEnsembleEntry) -> Self {
         self.mixed.push(entry);
         self
     }
@@ -184,7 +188,7 @@ impl Catalog {
     }
 
     /// Returns the targets that can use an external system as their ensemble.
-    pub fn mixed_entries(&self) -> &[MixedEntry] {
+    pub fn mixed_entries(&self) -> &[ExternalEnsembleEntry] {
         &self.mixed
     }
 
@@ -192,10 +196,10 @@ impl Catalog {
     ///
     /// # Errors
     /// Fails if there is no such target. The message lists all targets.
-    pub fn startable(&self, name: &str) -> Result<Startable, Error> {
+    pub fn startable(&self, name: &str) -> Result<RunnableTarget, Error> {
         if TestPlan::is_file(name) {
             return (self.files()?.load)(Path::new(name))
-                .map(Startable::System)
+                .map(RunnableTarget::System)
                 .map_err(|why| Error::setting_from("target", why));
         }
         if name.contains(['/', '.']) && self.files.is_some() {
@@ -209,8 +213,8 @@ impl Catalog {
         let system = self.systems.iter().find(|system| system.info().name == name);
         let target = self.targets.iter().find(|target| target.info.name == name);
         match (system, target) {
-            (Some(system), _) => Ok(Startable::System(Arc::clone(system))),
-            (None, Some(target)) => target.run_node().map(|_| Startable::Own(*target)),
+            (Some(system), _) => Ok(RunnableTarget::System(Arc::clone(system))),
+            (None, Some(target)) => target.run_node().map(|_| RunnableTarget::Own(*target)),
             (None, None) if self.files.is_some() && Path::new(&format!("{name}.toml")).is_file() => {
                 Err(Error::setting(
                     "target",
@@ -224,17 +228,21 @@ impl Catalog {
     }
 
     /// Looks up a target to run as real processes, using an external ensemble if the options select one.
-    pub fn startable_with(&self, name: &str, options: &BTreeMap<String, String>) -> Result<Startable, Error> {
+    pub fn startable_with(
+        &self,
+        name: &str,
+        options: &BTreeMap<String, String>,
+    ) -> Result<RunnableTarget, Error> {
         let found = self.startable(name)?;
-        let Startable::Own(entry) = found else { return Ok(found) };
+        let RunnableTarget::Own(entry) = found else { return Ok(found) };
         let requested = options.get(ENSEMBLE);
-        let is_requested = |mixed: &&MixedEntry| {
+        let is_requested = |mixed: &&ExternalEnsembleEntry| {
             mixed.target == entry.info.name
                 && requested.is_some_and(|requested_name| {
                     requested_name == mixed.system || TestPlan::is_compose_file(requested_name)
                 })
         };
-        Ok(self.mixed.iter().find(is_requested).map_or(found, |mixed| Startable::Mixed(entry, *mixed)))
+        Ok(self.mixed.iter().find(is_requested).map_or(found, |mixed| RunnableTarget::Mixed(entry, *mixed)))
     }
 
     /// Returns the version of everything that the tests of these plans run. All stored state is tied to it.
@@ -246,9 +254,9 @@ impl Catalog {
                 continue;
             }
             match self.startable_with(&plan.target, &plan.options) {
-                Ok(Startable::Own(_)) => {}
-                Ok(Startable::System(system)) => system.add_to_fingerprint(plan, &mut fingerprint),
-                Ok(Startable::Mixed(_, mixed)) => fingerprint.mark_unverifiable(mixed.system),
+                Ok(RunnableTarget::Own(_)) => {}
+                Ok(RunnableTarget::System(system)) => system.add_to_fingerprint(plan, &mut fingerprint),
+                Ok(RunnableTarget::Mixed(_, mixed)) => fingerprint.mark_unverifiable(mixed.system),
                 Err(_) => fingerprint.mark_unverifiable(&plan.target),
             }
         }

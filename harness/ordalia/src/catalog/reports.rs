@@ -4,10 +4,10 @@ use std::path::PathBuf;
 
 use ordalia_report::{ReportError, Reporter};
 use ordalia_store::plan::{Command, Mode, TestPlan};
-use ordalia_store::record::{Experiment, RunDirectory, read_json};
+use ordalia_store::record::{RunDirectory, ShrinkExperiment, read_json};
 
 use super::Catalog;
-use crate::run::{info_of, repeat_command, repeated};
+use crate::run::{info_of, repeat_command, replay_plan};
 
 #[doc(hidden)]
 impl Catalog {
@@ -41,7 +41,7 @@ impl Catalog {
         if info.is_some_and(|info| info.simulated) {
             let repeat = repeat_command(self, run.root());
             commands.extend([("reproduce", repeat.clone()), ("shrink", repeat + " --shrink")]);
-        } else if let Ok(plan) = repeated(run.root()) {
+        } else if let Ok(plan) = replay_plan(run.root()) {
             let path = run.root().display().to_string();
             let verb = if interactive { "replay the faults under load" } else { "reproduce" };
             commands.push((verb, Command::new([self.program(), "run", "--replay", &path]).to_string()));
@@ -51,7 +51,8 @@ impl Catalog {
             }
 
             // Offer the smallest test if shrinking has found one, and offer to shrink if that has not been tried.
-            let experiment = read_json::<Experiment>(&run.file(Experiment::FILE), "an experiment").ok();
+            let experiment =
+                read_json::<ShrinkExperiment>(&run.file(ShrinkExperiment::FILE), "an experiment").ok();
             commands.extend(match experiment.map(|experiment| experiment.smallest) {
                 Some(Some(smallest)) => {
                     let smallest = run.root().join(smallest).display().to_string();

@@ -3,19 +3,19 @@
 use std::fmt::Debug;
 
 use ordalia_generator::Workload;
-use ordalia_nemesis::{FaultKind, Injector, Support, TimedFault};
+use ordalia_nemesis::{FaultCapabilities, FaultKind, Injector, TimedFault};
 use ordalia_node::{NodeInfo, Topology};
-use ordalia_sim::{SimRun, SimSettings, Simulate, Watch};
+use ordalia_sim::{RecordingOptions, SimRun, SimSettings, SimulateFn};
 
 use super::{Catalog, TargetEntry};
 
 /// What a simulator can do.
 #[derive(Clone, Debug)]
-pub struct Abilities {
+pub struct SimulatorCapabilities {
     /// The fault kinds that the simulator can inject.
     pub faults: Vec<FaultKind>,
     /// The supported fault variants, and the kinds that sweeps use.
-    pub support: Support,
+    pub support: FaultCapabilities,
     /// The triggers that it observes for every target.
     pub triggers: &'static [&'static str],
     /// Whether the clocks of the nodes can drift apart.
@@ -28,7 +28,7 @@ pub struct Abilities {
 /// Runs the tests of one target in virtual time.
 pub trait Simulator: Debug + Sync {
     /// Returns this simulator's capabilities.
-    fn abilities(&self) -> Abilities;
+    fn abilities(&self) -> SimulatorCapabilities;
 
     /// Simulates one test. An out-of-process simulator looks up the workload by `name`.
     ///
@@ -40,7 +40,7 @@ pub trait Simulator: Debug + Sync {
         settings: &SimSettings,
         name: &str,
         workload: &dyn Workload,
-        watch: Watch,
+        watch: RecordingOptions,
     ) -> anyhow::Result<SimRun>;
 
     /// If [`simulate`](Self::simulate) spawned this process for this target and one of the catalog's
@@ -53,13 +53,13 @@ pub trait Simulator: Debug + Sync {
 
 /// Our simulator, for one type of [`Node`](ordalia_node::Node).
 #[derive(Debug)]
-pub(super) struct NodeSimulator(pub Simulate);
+pub(super) struct NodeSimulator(pub SimulateFn);
 
 impl Simulator for NodeSimulator {
-    fn abilities(&self) -> Abilities {
-        Abilities {
+    fn abilities(&self) -> SimulatorCapabilities {
+        SimulatorCapabilities {
             faults: Injector::kinds(&[Injector::Simulator]),
-            support: Support::for_simulator(),
+            support: FaultCapabilities::for_simulator(),
             triggers: &TimedFault::SIMULATED_TRIGGERS,
             has_clock_drift: true,
             is_in_process: true,
@@ -71,7 +71,7 @@ impl Simulator for NodeSimulator {
         settings: &SimSettings,
         _: &str,
         workload: &dyn Workload,
-        watch: Watch,
+        watch: RecordingOptions,
     ) -> anyhow::Result<SimRun> {
         Ok((self.0)(settings, workload, watch))
     }

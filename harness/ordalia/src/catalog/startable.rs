@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_node::Declaration;
-use ordalia_runner::BuiltIn;
+use ordalia_node::TargetDeclaration;
+use ordalia_runner::BuiltInTarget;
 use ordalia_runner::target::{Target, TargetError};
 use ordalia_store::plan::TestPlan;
 
-use super::{Catalog, ENSEMBLE, MixedEntry, SystemEntry, TargetEntry, check_bugs, unknown};
+use super::{Catalog, ENSEMBLE, ExternalEnsembleEntry, SystemEntry, TargetEntry, check_bugs, unknown};
 use crate::Error;
 
 /// Returns true if a missing external system is an error. By default it is skipped.
@@ -17,16 +17,16 @@ pub fn is_required() -> bool {
 
 /// A target that can run as real processes.
 #[derive(Clone, Debug)]
-pub enum Startable {
+pub enum RunnableTarget {
     /// A target whose nodes are compiled into this binary.
     Own(TargetEntry),
     /// An external system.
     System(SystemEntry),
     /// A target that uses an external system as its ensemble.
-    Mixed(TargetEntry, MixedEntry),
+    Mixed(TargetEntry, ExternalEnsembleEntry),
 }
 
-impl Startable {
+impl RunnableTarget {
     /// Checks that the target has these options and bugs.
     ///
     /// # Errors
@@ -38,7 +38,9 @@ impl Startable {
         bugs: &[String],
     ) -> Result<(), Error> {
         check_bugs(&self.info(), bugs)?;
-        let Startable::Mixed(_, mixed) = self else { return catalog.check_options(&self.info(), options) };
+        let RunnableTarget::Mixed(_, mixed) = self else {
+            return catalog.check_options(&self.info(), options);
+        };
         mixed.check(options, bugs)?;
         let mut others = options.clone();
         others.remove(ENSEMBLE);
@@ -51,8 +53,8 @@ impl Startable {
     /// Fails if the target rejects the size. The message describes what is expected.
     pub fn check_size(&self, nodes: u16, options: &BTreeMap<String, String>) -> Result<(), Error> {
         match self {
-            Startable::Own(entry) | Startable::Mixed(entry, _) => entry.check_size(nodes, options),
-            Startable::System(system) => {
+            RunnableTarget::Own(entry) | RunnableTarget::Mixed(entry, _) => entry.check_size(nodes, options),
+            RunnableTarget::System(system) => {
                 system.check_size(nodes).map_err(|why| Error::usage(format!("{}: {why}", system.info().name)))
             }
         }
@@ -61,16 +63,16 @@ impl Startable {
     /// Returns a note to print before a run.
     pub fn note(&self) -> Option<&'static str> {
         match self {
-            Startable::Mixed(_, mixed) => Some(mixed.note),
+            RunnableTarget::Mixed(_, mixed) => Some(mixed.note),
             _ => None,
         }
     }
 
     /// Returns the target's name, requests, options and bugs.
-    pub fn info(&self) -> Declaration {
+    pub fn info(&self) -> TargetDeclaration {
         match self {
-            Startable::Own(entry) | Startable::Mixed(entry, _) => entry.info.into(),
-            Startable::System(entry) => entry.info().clone(),
+            RunnableTarget::Own(entry) | RunnableTarget::Mixed(entry, _) => entry.info.into(),
+            RunnableTarget::System(entry) => entry.info().clone(),
         }
     }
 
@@ -78,8 +80,8 @@ impl Startable {
     /// its requests.
     pub fn workload(&self) -> &str {
         match self {
-            Startable::Own(entry) | Startable::Mixed(entry, _) => entry.workload(),
-            Startable::System(entry) => entry.defaults().workload.as_deref().unwrap_or_default(),
+            RunnableTarget::Own(entry) | RunnableTarget::Mixed(entry, _) => entry.workload(),
+            RunnableTarget::System(entry) => entry.defaults().workload.as_deref().unwrap_or_default(),
         }
     }
 
@@ -87,15 +89,15 @@ impl Startable {
     /// count remain unset, because a schedule, host list or seed may still determine them. The claim also
     /// remains unset, because it depends on the workload and options.
     pub fn with_defaults(&self, plan: TestPlan) -> TestPlan {
-        let Startable::System(system) = self else { return plan };
+        let RunnableTarget::System(system) = self else { return plan };
         plan.or_defaults(&TestPlan { workload: None, nodes: None, claim: None, ..system.defaults().clone() })
     }
 
     /// Returns the default cluster size.
     pub fn nodes(&self) -> u16 {
         match self {
-            Startable::Own(entry) | Startable::Mixed(entry, _) => entry.nodes,
-            Startable::System(system) => system.defaults().nodes.unwrap_or(1),
+            RunnableTarget::Own(entry) | RunnableTarget::Mixed(entry, _) => entry.nodes,
+            RunnableTarget::System(system) => system.defaults().nodes.unwrap_or(1),
         }
     }
 
@@ -107,13 +109,13 @@ impl Startable {
         // The message includes its causes, so `msg` keeps them from being printed again.
         let not_installed = |why: TargetError| Error::from(anyhow::Error::msg(why));
         match self {
-            Startable::Own(entry) => Ok(Box::new(entry.built_in(plan)?)),
-            Startable::Mixed(entry, mixed) => mixed.make(entry.built_in(plan)?).map_err(not_installed),
-            Startable::System(entry) if plan.executable.is_some() => Err(Error::usage(format!(
+            RunnableTarget::Own(entry) => Ok(Box::new(entry.built_in(plan)?)),
+            RunnableTarget::Mixed(entry, mixed) => mixed.make(entry.built_in(plan)?).map_err(not_installed),
+            RunnableTarget::System(entry) if plan.executable.is_some() => Err(Error::usage(format!(
                 "--executable: {} is not built into this binary",
                 entry.info().name
             ))),
-            Startable::System(entry) => {
+            RunnableTarget::System(entry) => {
                 // Wrong usage comes first: installing the system would not help a program that lacks its client.
                 let target = entry.target(plan).map_err(|why| Error::setting_from("options", why))?;
                 // Hosts are asked for their programs when they are reached.
@@ -128,9 +130,9 @@ impl Startable {
     }
 }
 
-impl MixedEntry {
+impl ExternalEnsembleEntry {
     /// The target with the external system as its ensemble.
-    fn make(&self, mut own: BuiltIn) -> Result<Box<dyn Target>, TargetError> {
+    fn make(&self, mut own: BuiltInTarget) -> Result<Box<dyn Target>, TargetError> {
         let settings = own.settings.clone();
         if settings.options.get(ENSEMBLE).is_some_and(|ensemble| TestPlan::is_compose_file(ensemble)) {
             // The store is in a container too.

@@ -9,7 +9,7 @@ use std::collections::{HashMap, HashSet};
 use crate::Error;
 use ordalia_checker::linearizable::LinearizabilityChecker;
 use ordalia_checker::{Budget, History, Verdict};
-use ordalia_history::{Event, EventType, Numbering, Operation, Outcome, Process, Value, pair};
+use ordalia_history::{Event, EventNumbering, EventType, Operation, Outcome, Process, Value, pair};
 
 use super::model::LINEARIZABLE;
 use super::ties;
@@ -57,7 +57,7 @@ pub fn supports(model: &str, history: &History) -> bool {
 /// Fails if the writes cannot be paired, which would be a defect.
 pub fn assume(
     history: &mut History,
-    numbering: &mut Numbering,
+    numbering: &mut EventNumbering,
     checker: &dyn LinearizabilityChecker,
     budget: &Budget,
 ) -> Result<(), Error> {
@@ -65,7 +65,7 @@ pub fn assume(
     let number = (0..).find(|number| !used.contains(&Process::Client(*number))).unwrap_or_default();
     // Fewer ordering constraints can only help, and the verdict is based on the history with ties left
     // unordered.
-    let untied = ties::order(history.events.iter().map(ordalia_history::Head::from))
+    let untied = ties::order(history.events.iter().map(ordalia_history::EventHeader::from))
         .map(|order| order.applied_to(history));
     let mut writes = Vec::new();
     for (key, operations) in by_key(untied.as_ref().unwrap_or(history)) {
@@ -211,7 +211,7 @@ mod tests {
             };
             let expected = (0..4).all(|initial| is_invalid(initial.into(), &history));
             let checker = make("cas-register", None, "auto").unwrap();
-            assume(&mut history, &mut Numbering::default(), checker.as_ref(), &budget).unwrap();
+            assume(&mut history, &mut EventNumbering::default(), checker.as_ref(), &budget).unwrap();
             assert_eq!(is_invalid(Value::Null, &history), expected, "{:#?}", history.events);
             invalid += usize::from(expected);
         }

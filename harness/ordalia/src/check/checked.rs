@@ -1,26 +1,26 @@
 //! The result of a check.
 
 use ordalia_checker::TestVerdict;
-use ordalia_history::{Operations, Outcome, Recorded};
+use ordalia_history::{LoadedHistory, Operations, Outcome};
 use serde::Serialize;
 
 /// The result of [`Check::run`](super::Check::run).
 #[derive(Debug)]
 #[non_exhaustive]
-pub struct Checked {
+pub struct HistoryCheckResult {
     /// The judgements from all checkers, which identify events as the input file does.
     pub verdict: TestVerdict,
     /// What was checked.
-    pub subject: Subject,
+    pub subject: CheckedHistoryKind,
     /// How the file was read, with the notices about that. The events are not kept.
-    pub source: Recorded,
+    pub source: LoadedHistory,
 }
 
 /// The kind of history that was checked.
 #[derive(Clone, Copy, Debug)]
-pub enum Subject {
+pub enum CheckedHistoryKind {
     /// Operations on objects.
-    Objects(Outcomes),
+    Objects(ClientOutcomeCounts),
     /// Transactions.
     Transactions {
         /// True if real-time order can be checked.
@@ -35,7 +35,7 @@ pub enum Subject {
 /// Counts of client operations by outcome.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 #[non_exhaustive]
-pub struct Outcomes {
+pub struct ClientOutcomeCounts {
     /// The number of operations that succeeded.
     pub ok: u64,
     /// The number of operations that definitely had no effect.
@@ -44,7 +44,7 @@ pub struct Outcomes {
     pub info: u64,
 }
 
-impl Outcomes {
+impl ClientOutcomeCounts {
     pub(super) fn new(operations: Operations<'_>) -> Self {
         let mut outcomes = Self::default();
         for (.., outcome) in operations.briefs().filter(|(process, ..)| process.is_client()) {

@@ -1,7 +1,7 @@
 //! Chooses the model for a history: the given one, or the one that its operations fit.
 
 use crate::Error;
-use ordalia_checker::linearizable::{MODELS, ModelInfo, Words};
+use ordalia_checker::linearizable::{HistoryOperationNames, MODELS, ModelInfo};
 use ordalia_checker::transactions::Isolation;
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
 use ordalia_history::{Operation, Operations, Outcome};
@@ -34,7 +34,7 @@ pub fn as_transactions(check: &Check) -> Result<Option<bool>, Error> {
 /// An unknown verdict, if the names of the operations say too little to guess their model. For a test of another tool,
 /// which needs no flags, it is also unknown if no model has them.
 pub fn too_little(operations: Operations<'_>, is_test: bool) -> Option<TestVerdict> {
-    let words = Words::new(operations);
+    let words = HistoryOperationNames::new(operations);
     let mut judgement = Judgement::new(Verdict::Unknown);
     if let Some(only) = ["read", "add"].into_iter().find(|name| words.has(&[name], &[])) {
         let why = format!(
@@ -76,7 +76,7 @@ pub fn model(check: &Check, operations: Operations<'_>) -> Result<String, Error>
     if let Some(named) = &check.model {
         return Ok(named.clone());
     }
-    let words = Words::new(operations);
+    let words = HistoryOperationNames::new(operations);
     if words.names().is_empty() {
         return Ok(FOR_EMPTY.to_owned());
     }
@@ -101,7 +101,7 @@ pub fn model(check: &Check, operations: Operations<'_>) -> Result<String, Error>
 
 /// The message for operations that no model has. The right property must come before the right names: a system that was never
 /// meant to be linearizable fails that check under any names.
-fn no_model(words: &Words<'_>) -> String {
+fn no_model(words: &HistoryOperationNames<'_>) -> String {
     format!(
         "no model supports the operations {}; specify the system's guarantee with --checker (see `list \
          checkers`) or, if it is linearizable, with --model ({}), and map your operation names with \
@@ -112,7 +112,7 @@ fn no_model(words: &Words<'_>) -> String {
 }
 
 /// The models that fit the names of the operations. If names are not enough, the results decide.
-fn fitting_models(words: &Words<'_>) -> Vec<&'static str> {
+fn fitting_models(words: &HistoryOperationNames<'_>) -> Vec<&'static str> {
     MODELS.iter().filter(|model| (model.fits)(words)).map(|model| model.name).collect()
 }
 
@@ -139,7 +139,7 @@ mod tests {
     }
 
     fn fitting(lines: &[&str]) -> Vec<&'static str> {
-        fitting_models(&Words::new(&operations(lines)))
+        fitting_models(&HistoryOperationNames::new(&operations(lines)))
     }
 
     #[test]

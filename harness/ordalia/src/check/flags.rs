@@ -6,8 +6,8 @@
 use crate::Error;
 use crate::check::Source;
 use ordalia_checker::transactions::{Isolation, Transactions};
-use ordalia_checker::{Checker, Inputs};
-use ordalia_history::{Format, Setting, Value};
+use ordalia_checker::{Checker, CheckerInputs};
+use ordalia_history::{Format, ImportSetting, Value};
 
 use super::model::has_proofs;
 use super::properties::{BANK, with_linearizable};
@@ -131,7 +131,7 @@ pub fn for_objects(
     flags.claim_if(is_linearizable, &[Model, Initial, Algorithm, TimeLimit, Memory]);
     flags.claim_if(is_linearizable && has_proofs(model), &[Certificate, Minimal]);
     for checker in others {
-        let Inputs { initial: used, budget, sessions: _ } = checker.inputs();
+        let CheckerInputs { initial: used, budget, sessions: _ } = checker.inputs();
         flags.claim_if(used.as_ref() == initial, &[Initial]);
         flags.claim_if(budget, &[TimeLimit, Memory]);
         flags.claim_if(checker.name() == BANK, &[Total, NegativeBalances]);
@@ -185,26 +185,32 @@ pub fn for_reading(source: &mut Source) -> Result<(), Error> {
     for setting in std::mem::take(&mut source.reading.idle) {
         let why = why_idle(&setting);
         match setting {
-            Setting::Rename(..) | Setting::Nil(_) | Setting::Ignore(_) => source.notice(why),
-            Setting::Map(..) | Setting::PlainKeys | Setting::Coerce => return Err(Error::usage(why)),
+            ImportSetting::Rename(..) | ImportSetting::Nil(_) | ImportSetting::Ignore(_) => {
+                source.notice(why)
+            }
+            ImportSetting::Map(..) | ImportSetting::PlainKeys | ImportSetting::Coerce => {
+                return Err(Error::usage(why));
+            }
         }
     }
     Ok(())
 }
 
 /// Says that a flag has changed nothing, and why.
-fn why_idle(setting: &Setting) -> String {
+fn why_idle(setting: &ImportSetting) -> String {
     let (flag, why) = match setting {
-        Setting::Map(ours, theirs) => (format!("--map {ours}={theirs}"), "no record has a matching field"),
-        Setting::Ignore(name) => (format!("--ignore {name}"), "no record has such a field"),
-        Setting::Rename(old, new) => {
+        ImportSetting::Map(ours, theirs) => {
+            (format!("--map {ours}={theirs}"), "no record has a matching field")
+        }
+        ImportSetting::Ignore(name) => (format!("--ignore {name}"), "no record has such a field"),
+        ImportSetting::Rename(old, new) => {
             (format!("--rename {old}={new}"), "no operation, outcome or micro-operation has that name")
         }
-        Setting::PlainKeys => {
+        ImportSetting::PlainKeys => {
             ("--plain-keys".to_owned(), "no keyless operation has a value of the form [key value]")
         }
-        Setting::Nil(word) => (format!("--nil {word}"), "no operation has that value"),
-        Setting::Coerce => ("--coerce".to_owned(), "no integer is encoded as a string or a float"),
+        ImportSetting::Nil(word) => (format!("--nil {word}"), "no operation has that value"),
+        ImportSetting::Coerce => ("--coerce".to_owned(), "no integer is encoded as a string or a float"),
     };
     format!("{flag} has no effect: {why}")
 }

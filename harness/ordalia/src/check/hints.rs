@@ -6,7 +6,7 @@ use crate::Catalog;
 use ordalia_checker::properties::GlobalRevision;
 use ordalia_checker::{Budget, History, TestVerdict, Verdict};
 use ordalia_history::verdict::details::Hints;
-use ordalia_history::{Numbering, Operation, Outcome, Value, coerce, replace_by_nil};
+use ordalia_history::{EventNumbering, Operation, Outcome, Value, coerce, replace_by_nil};
 use ordalia_store::plan::Command;
 
 use super::Check;
@@ -157,7 +157,8 @@ impl Trial<'_> {
         }
         let mut history = self.history.clone();
         let checker = make(self.model, None, "auto").ok()?;
-        any_initial::assume(&mut history, &mut Numbering::default(), checker.as_ref(), &budget()).ok()?;
+        any_initial::assume(&mut history, &mut EventNumbering::default(), checker.as_ref(), &budget())
+            .ok()?;
         self.is_valid(&history, None)
             .then(|| "--initial any, if the keys had values before the history began".to_owned())
     }

@@ -9,7 +9,8 @@ use ordalia_checker::History;
 use ordalia_checker::transactions::{Assumptions, Builder, Transactions};
 use ordalia_history::verdict::text::{many, value};
 use ordalia_history::{
-    Dropped, Event, Outcome, PackedEvents, PairError, ReadError, Recorded, Streamed, Value, too_large,
+    Event, LoadedHistory, Outcome, PackedEvents, PairError, ReadError, RecordDropReason, StreamItem, Value,
+    too_large,
 };
 use ordalia_store::record::{ConfinedPath, RunInfo};
 
@@ -46,7 +47,7 @@ fn failure(error: ReadError) -> Error {
 }
 
 /// Notes what the reader has repaired or ignored.
-fn observed(check: &Check, recorded: Recorded) -> Source {
+fn observed(check: &Check, recorded: LoadedHistory) -> Source {
     for notice in &recorded.notices {
         check.note(notice);
     }
@@ -118,7 +119,7 @@ pub fn unpack(check: &Check, events: &PackedEvents, source: &mut Source) -> Resu
 }
 
 /// The error for events that cannot be paired.
-pub fn unpaired(file: &Path, source: &Recorded, error: PairError) -> Error {
+pub fn unpaired(file: &Path, source: &LoadedHistory, error: PairError) -> Error {
     anyhow!("{}: {}", source.lines.location(file, error.index()), error.renumbered(&source.numbering)).into()
 }
 
@@ -183,7 +184,7 @@ fn transactions(mut history: Transactions, mut source: Source) -> Input {
     history.numbering = source.numbering.clone();
     history.has_sessions = !source.reading.lacks_processes;
     let records = history.ignored / source.events_per_record();
-    source.reading.drop_records(Dropped::NoTransaction, records);
+    source.reading.drop_records(RecordDropReason::NoTransaction, records);
     Input::Transactions(Box::new(history), source)
 }
 
@@ -197,15 +198,15 @@ fn streamed(check: &Check, mut builder: Builder, mut is_certain: bool) -> Result
     let result = check.reader().stream(&check.file, &mut |streamed| {
         // Until the kind of the history is known, turn micro-operations into plain events, whose form can be inspected.
         let streamed = match streamed {
-            Streamed::MicroOps(event, steps) if !is_certain => {
-                Streamed::Event(Event { value: steps.to_value(), ..event })
+            StreamItem::MicroOps(event, steps) if !is_certain => {
+                StreamItem::Event(Event { value: steps.to_value(), ..event })
             }
             other => other,
         };
         if !is_certain {
             is_certain = match &streamed {
-                Streamed::Event(event) => is_elle_transaction(event),
-                Streamed::MicroOps(..) | Streamed::Txn(_) => true,
+                StreamItem::Event(event) => is_elle_transaction(event),
+                StreamItem::MicroOps(..) | StreamItem::Txn(_) => true,
             };
         }
 
@@ -218,9 +219,9 @@ fn streamed(check: &Check, mut builder: Builder, mut is_certain: bool) -> Result
             return Err(too_large(max_bytes).into());
         }
         match streamed {
-            Streamed::Event(event) => builder.push(event).map_err(Into::into),
-            Streamed::MicroOps(event, steps) => builder.push_micro_ops(event, steps).map_err(Into::into),
-            Streamed::Txn(txn) => builder.push_session(txn).map_err(Into::into),
+            StreamItem::Event(event) => builder.push(event).map_err(Into::into),
+            StreamItem::MicroOps(event, steps) => builder.push_micro_ops(event, steps).map_err(Into::into),
+            StreamItem::Txn(txn) => builder.push_session(txn).map_err(Into::into),
         }
     });
 
@@ -238,7 +239,11 @@ fn streamed(check: &Check, mut builder: Builder, mut is_certain: bool) -> Result
 }
 
 /// Takes the events out of `recorded`, and pairs them into operations.
-pub fn history(check: &Check, recorded: &mut Recorded, initial: Option<&Value>) -> Result<History, Error> {
+pub fn history(
+    check: &Check,
+    recorded: &mut LoadedHistory,
+    initial: Option<&Value>,
+) -> Result<History, Error> {
     let file = check.file.as_path();
     let initial = initial.unwrap_or(&Value::Null);
     let unknown_reads = recorded.forget_unknown_reads(initial);

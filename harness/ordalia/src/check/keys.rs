@@ -4,7 +4,7 @@ use crate::check::Source;
 use std::collections::BTreeSet;
 
 use crate::Error;
-use ordalia_history::{Dropped, Operation, Value};
+use ordalia_history::{Operation, RecordDropReason, Value};
 
 /// How many keys an error message names.
 const NAMED: usize = 8;
@@ -32,7 +32,7 @@ pub fn keep(operations: &mut Vec<Operation>, keys: &[String], source: &mut Sourc
         .map(|operation| 1 + u64::from(operation.complete_index.is_some()))
         .sum();
     let records = events / source.events_per_record();
-    source.reading.drop_records(Dropped::OtherKey, records);
+    source.reading.drop_records(RecordDropReason::OtherKey, records);
     Ok(())
 }
 

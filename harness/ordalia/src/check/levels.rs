@@ -3,7 +3,7 @@
 use crate::Error;
 use ordalia_checker::transactions::Level;
 
-use super::unsupported::Unsupported;
+use super::unsupported::UnsupportedLevel;
 
 /// The levels that are not supported, with a supported one that implies them, and one that they imply.
 const UNSUPPORTED: [(&[&str], &str, &str); 7] = [
@@ -31,12 +31,12 @@ fn folded(name: &str) -> String {
 /// The level with this name, in any letter case.
 ///
 /// # Errors
-/// Fails with [`Unsupported`] for a level of the literature that cannot be checked, and as wrong usage for any other name.
+/// Fails with [`UnsupportedLevel`] for a level of the literature that cannot be checked, and as wrong usage for any other name.
 pub fn named(name: &str) -> Result<Level, Error> {
     let folded = folded(name);
     let level = name.parse().or_else(|_| folded.parse());
     level.map_err(|expected| match UNSUPPORTED.iter().find(|(names, ..)| names.contains(&folded.as_str())) {
-        Some((_, stronger, weaker)) => Unsupported::level(format!(
+        Some((_, stronger, weaker)) => UnsupportedLevel::level(format!(
             "isolation level {name} is not supported; it holds if --level {stronger} is valid, and is \
              violated if --level {weaker} is invalid"
         )),
@@ -47,9 +47,10 @@ pub fn named(name: &str) -> Result<Level, Error> {
 /// The level that implies all of these. `origin` says where they were found.
 ///
 /// # Errors
-/// Fails with [`Unsupported`] if one of them cannot be checked, or if none implies all others.
+/// Fails with [`UnsupportedLevel`] if one of them cannot be checked, or if none implies all others.
 pub fn strongest(names: &[String], origin: &str) -> Result<Level, Error> {
-    let unsupported = |why| Unsupported::level(format!("{origin} specifies {}: {why}", names.join(", ")));
+    let unsupported =
+        |why| UnsupportedLevel::level(format!("{origin} specifies {}: {why}", names.join(", ")));
     let levels = names.iter().map(|name| named(name).map_err(|why| unsupported(why.to_string())));
     let levels: Vec<Level> = levels.collect::<Result<_, _>>()?;
     let strongest = levels.iter().find(|level| levels.iter().all(|other| level.implies(*other)));

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 
 use crate::Error;
 use ordalia_checker::History;
-use ordalia_history::{EventType, Head, Operations, PackedEvents, PackedHistory, Value};
+use ordalia_history::{EventHeader, EventType, Operations, PackedEvents, PackedHistory, Value};
 
 use super::{any_initial, input, keys, properties, ties};
 use crate::check::Check;
@@ -93,14 +93,14 @@ impl Loaded {
     }
 
     /// The order of the events in which equal times order no operations of different processes, if that is another one.
-    pub fn untied(&self) -> Option<ties::Order> {
+    pub fn untied(&self) -> Option<ties::TieBreakOrder> {
         match self {
-            Self::Listed(history) => ties::order(history.events.iter().map(Head::from)),
+            Self::Listed(history) => ties::order(history.events.iter().map(EventHeader::from)),
             Self::Packed(history) => ties::order(history.events().heads()),
         }
     }
 
-    pub fn reordered(&self, order: &ties::Order) -> Self {
+    pub fn reordered(&self, order: &ties::TieBreakOrder) -> Self {
         match self {
             Self::Listed(history) => Self::Listed(order.applied_to(history)),
             Self::Packed(history) => Self::Packed(history.reordered(&order.former)),

@@ -51,10 +51,10 @@ mod unsupported;
 mod verify;
 mod writes;
 
-pub use checked::{Checked, Outcomes, Subject};
+pub use checked::{CheckedHistoryKind, ClientOutcomeCounts, HistoryCheckResult};
 #[doc(hidden)]
 pub use model::{LINEARIZABLE, TRANSACTION_MODELS, has_proofs};
 use observer::Source;
 pub use observer::{Observer, Phase};
 pub use settings::Check;
-pub use verify::Verified;
+pub use verify::VerificationResult;

@@ -5,7 +5,7 @@ use ordalia_checker::linearizable::LinearizabilityChecker;
 use ordalia_history::Value;
 
 use crate::Error;
-use ordalia_external::programs::{self, OwnModel};
+use ordalia_external::programs::{self, CustomModelChecker};
 
 /// The name of the only checker with models and algorithms.
 pub const LINEARIZABLE: &str = "linearizable";
@@ -43,5 +43,5 @@ pub fn make(
     if algorithm != "auto" {
         return Err(Error::usage("--algorithm requires a built-in model"));
     }
-    Ok(Box::new(OwnModel::new(program)))
+    Ok(Box::new(CustomModelChecker::new(program)))
 }

@@ -7,20 +7,20 @@ use std::time::Instant;
 
 use crate::Catalog;
 use crate::Error;
-use ordalia_checker::linearizable::{Examination, LinearizabilityChecker, Progress};
+use ordalia_checker::linearizable::{LinearizabilityAnalysis, LinearizabilityChecker, Progress};
 use ordalia_checker::properties::GlobalRevision;
-use ordalia_checker::{Checker, History, Scope, TestVerdict, Verdict, wording};
-use ordalia_history::verdict::details::{CheckTime, Hints, OtherModels};
+use ordalia_checker::{Checker, CheckerScope, History, TestVerdict, Verdict, wording};
+use ordalia_history::verdict::details::{CheckTime, CompatibleModels, Hints};
 use ordalia_history::verdict::message;
-use ordalia_history::{Dropped, Numbering, PackedEvents, Value};
+use ordalia_history::{EventNumbering, PackedEvents, RecordDropReason, Value};
 
 use super::jepsen::Test;
 use super::loaded::Loaded;
 use super::proof::CheckedHistory;
-use super::ties::Order;
+use super::ties::TieBreakOrder;
 use super::{
-    Checked, Outcomes, Phase, Subject, alternatives, any_initial, choice, errors, flags, hints, input,
-    model::make, properties, report, results, scans, timeline, writes,
+    CheckedHistoryKind, ClientOutcomeCounts, HistoryCheckResult, Phase, alternatives, any_initial, choice,
+    errors, flags, hints, input, model::make, properties, report, results, scans, timeline, writes,
 };
 use crate::check::Check;
 
@@ -40,7 +40,7 @@ struct Checks<'a> {
 
 /// The results of all checkers for one order of the events.
 struct Found {
-    linearizable: Option<Examination>,
+    linearizable: Option<LinearizabilityAnalysis>,
     others: TestVerdict,
 }
 
@@ -66,7 +66,7 @@ pub fn judge(
     is_guessed: bool,
     packed: Option<PackedEvents>,
     mut source: Source,
-) -> Result<Checked, Error> {
+) -> Result<HistoryCheckResult, Error> {
     // Create the checkers other than linearizability, and check that the flags and the file suit them.
     let others = properties::named(catalog, check, initial)?;
     flags::for_objects(check, check.model.as_deref(), &others, initial)?;
@@ -82,12 +82,12 @@ pub fn judge(
 
     // Pair the events into operations. The events of nodes count as dropped if no checker looks at them.
     let mut history = Loaded::new(check, packed, &mut source, initial)?;
-    if others.iter().all(|checker| checker.scope() == Scope::Clients) {
-        source.reading.drop_records(Dropped::NoClient, history.events_of_nodes());
+    if others.iter().all(|checker| checker.scope() == CheckerScope::Clients) {
+        source.reading.drop_records(RecordDropReason::NoClient, history.events_of_nodes());
     }
     let lacks_model = check.model.is_none() && check.checkers.is_empty();
     let guessed_from = is_guessed.then_some(catalog);
-    let outcomes = Outcomes::new(history.operations());
+    let outcomes = ClientOutcomeCounts::new(history.operations());
     let has_report = test.is_some() || !properties::with_linearizable(check);
 
     // Without a named model or checker, the model must be guessed from the operations. If they do not allow a guess, the
@@ -126,7 +126,11 @@ pub fn judge(
     if has_report && let Loaded::Listed(history) = history {
         report::write(catalog, check, test, history, &source, &verdict)?;
     }
-    Ok(Checked { verdict, subject: Subject::Objects(outcomes), source: source.recorded })
+    Ok(HistoryCheckResult {
+        verdict,
+        subject: CheckedHistoryKind::Objects(outcomes),
+        source: source.recorded,
+    })
 }
 
 impl<'a> Checks<'a> {
@@ -305,7 +309,7 @@ impl<'a> Checks<'a> {
 
     /// Checks the history again, with no order among events that have equal times. `tied` holds the results for the order
     /// of the file.
-    fn examine_untied(&self, untied: &Loaded, order: &Order, tied: &Found) -> Found {
+    fn examine_untied(&self, untied: &Loaded, order: &TieBreakOrder, tied: &Found) -> Found {
         let mut found = self.examine(untied);
 
         // If the order within a process had to be given up too, the reordered history may be valid although the real history
@@ -335,8 +339,8 @@ impl<'a> Checks<'a> {
     fn explain(
         &self,
         history: &Loaded,
-        numbering: &Numbering,
-        examination: &mut Examination,
+        numbering: &EventNumbering,
+        examination: &mut LinearizabilityAnalysis,
     ) -> Result<(), Error> {
         let Some((model, checker)) = &self.linearizable else { return Ok(()) };
         let checker = checker.as_ref();
@@ -350,7 +354,7 @@ impl<'a> Checks<'a> {
             && checker.fits(history.operations()).is_err()
         {
             let names = choice::other_models(model, history.operations());
-            judgement.set(&OtherModels { other_models: names.into_iter().map(str::to_owned).collect() });
+            judgement.set(&CompatibleModels { other_models: names.into_iter().map(str::to_owned).collect() });
         }
 
         // An invalid history may only have been misread. Look for flags or weaker properties with which it is valid.
@@ -399,7 +403,7 @@ impl<'a> Checks<'a> {
                 judgement.unknown("no-sessions", why);
             }
         }
-        if let Some(reads) = source.reading.dropped.get(&Dropped::NilRead) {
+        if let Some(reads) = source.reading.dropped.get(&RecordDropReason::NilRead) {
             for judgement in verdict.checkers.values_mut() {
                 judgement.detail("unknown_reads", reads);
             }

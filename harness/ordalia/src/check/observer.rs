@@ -6,7 +6,7 @@ use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
 use ordalia_checker::linearizable::Progress;
-use ordalia_history::Recorded;
+use ordalia_history::LoadedHistory;
 
 /// A potentially slow phase of a check.
 #[derive(Clone, Copy)]
@@ -43,7 +43,7 @@ impl Observer for Silent {}
 
 /// What is known about a file that was read, with the observer of its check.
 pub(super) struct Source {
-    pub recorded: Recorded,
+    pub recorded: LoadedHistory,
     pub observer: Arc<dyn Observer>,
 }
 
@@ -57,15 +57,15 @@ impl Source {
 }
 
 impl Deref for Source {
-    type Target = Recorded;
+    type Target = LoadedHistory;
 
-    fn deref(&self) -> &Recorded {
+    fn deref(&self) -> &LoadedHistory {
         &self.recorded
     }
 }
 
 impl DerefMut for Source {
-    fn deref_mut(&mut self) -> &mut Recorded {
+    fn deref_mut(&mut self) -> &mut LoadedHistory {
         &mut self.recorded
     }
 }

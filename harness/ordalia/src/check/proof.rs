@@ -6,10 +6,10 @@ use std::io::{BufWriter, Write};
 use std::path::Path;
 
 use anyhow::Context;
-use ordalia_checker::certificate::Refusal;
-use ordalia_checker::linearizable::{Examination, LinearizabilityChecker, Shrunk};
+use ordalia_checker::certificate::VerificationError;
+use ordalia_checker::linearizable::{LinearizabilityAnalysis, LinearizabilityChecker, ShrunkHistory};
 use ordalia_checker::{Certificate, History, Verdict};
-use ordalia_history::edn::Keys;
+use ordalia_history::edn::KeyEncoding;
 use ordalia_history::verdict::text::many;
 use ordalia_history::{Event, EventType, Value, edn, jsonl};
 
@@ -31,7 +31,7 @@ pub struct CheckedHistory<'a> {
     /// The history that was checked.
     pub history: &'a History,
     /// The result of the check.
-    pub found: &'a Examination,
+    pub found: &'a LinearizabilityAnalysis,
     /// The settings of the check, which name the files.
     pub check: &'a Check,
 }
@@ -63,14 +63,14 @@ impl CheckedHistory<'_> {
     }
 
     /// The first failure in time, shrunk.
-    fn shrunk(&self) -> Option<Shrunk> {
+    fn shrunk(&self) -> Option<ShrunkHistory> {
         if self.found.judgement.valid != Verdict::Invalid {
             return None;
         }
         self.checker.shrink(self.history, self.found.first_failure(self.history)?, &self.check.budget())
     }
 
-    fn write_certificate(&self, path: &Path, shrunk: Option<&Shrunk>) -> anyhow::Result<()> {
+    fn write_certificate(&self, path: &Path, shrunk: Option<&ShrunkHistory>) -> anyhow::Result<()> {
         let core = shrunk.map(|shrunk| &shrunk.proof);
         let unwritten = |reason: &dyn std::fmt::Display| {
             self.check.note(&format!("{} was not written: {reason}", path.display()));
@@ -82,7 +82,7 @@ impl CheckedHistory<'_> {
         };
         match self.checker.verify(self.history, &certificate) {
             Ok(_) => {}
-            Err(large @ Refusal::TooLarge(..)) => {
+            Err(large @ VerificationError::TooLarge(..)) => {
                 self.check.note(&format!("{}: {large}; {SMALLER_PROOFS}", path.display()))
             }
             Err(reason) => return unwritten(&reason),
@@ -90,7 +90,7 @@ impl CheckedHistory<'_> {
         written(path, |out| certificate.write(out))
     }
 
-    fn write_minimal(&self, path: &Path, shrunk: &Shrunk) -> anyhow::Result<()> {
+    fn write_minimal(&self, path: &Path, shrunk: &ShrunkHistory) -> anyhow::Result<()> {
         let mut events = shrunk.shown().events(&self.history.operations);
         restore_process_order(&mut events);
         written(path, |out| events.iter().try_for_each(|event| write_event(path, out, event)))?;
@@ -122,7 +122,7 @@ fn restore_process_order(events: &mut [Event]) {
 /// Writes an event as EDN if the file has that extension, and as JSON Lines otherwise.
 pub fn write_event(path: &Path, out: &mut impl Write, event: &Event) -> std::io::Result<()> {
     match path.extension() {
-        Some(extension) if extension == "edn" => edn::write_event(out, event, Keys::Tagged),
+        Some(extension) if extension == "edn" => edn::write_event(out, event, KeyEncoding::Tagged),
         _ => jsonl::write_event(out, event),
     }
 }

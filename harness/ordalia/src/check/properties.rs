@@ -8,7 +8,7 @@ use crate::Error;
 use ordalia_checker::linearizable::Progress;
 use ordalia_checker::properties::{Bank, EtcdRequests, StaleElements};
 use ordalia_checker::{Budget, Checker, History, Judgement, TestVerdict, Verdict};
-use ordalia_external::programs::{self, OwnChecker};
+use ordalia_external::programs::{self, CustomChecker};
 use ordalia_history::verdict::text::many;
 use ordalia_history::{Operations, Value};
 use ordalia_store::plan::unknown;
@@ -98,7 +98,7 @@ pub fn named(
     let names = || std::iter::once(LINEARIZABLE).chain(catalog.checkers().map(|checker| checker.name));
     let make = |name: &String| -> Result<Box<dyn Checker>, Error> {
         if let Some(program) = programs::named(name) {
-            return Ok(Box::new(OwnChecker::new(name, program)));
+            return Ok(Box::new(CustomChecker::new(name, program)));
         }
         let info = catalog.checkers().find(|checker| checker.name == name);
         let info = info.ok_or_else(|| Error::usage(unknown("checker", name, names())))?;

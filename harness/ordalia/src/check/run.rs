@@ -1,14 +1,14 @@
 //! The steps of a check: validate the settings, read the file, and judge its transactions or its objects.
 
 use ordalia_checker::transactions::Level;
-use ordalia_history::{PackedEvents, Recorded, Setting, Value};
+use ordalia_history::{ImportSetting, LoadedHistory, PackedEvents, Value};
 
 use super::input::{self, Input};
 use super::jepsen::{self, Test};
 use super::model::make;
 use super::{
-    Check, Checked, Phase, Source, any_initial, choice, flags, levels, objects, properties, recognition,
-    transactions, unsupported,
+    Check, HistoryCheckResult, Phase, Source, any_initial, choice, flags, levels, objects, properties,
+    recognition, transactions, unsupported,
 };
 use crate::{Catalog, Error};
 use ordalia_external::programs;
@@ -19,7 +19,7 @@ impl Check {
     /// # Errors
     /// Fails with [`Error::Usage`] if a setting is unknown or has no effect, or if the model cannot be guessed. Fails
     /// otherwise if the file cannot be read as a history, or if a file cannot be written.
-    pub fn run(&self, catalog: &Catalog) -> Result<Checked, Error> {
+    pub fn run(&self, catalog: &Catalog) -> Result<HistoryCheckResult, Error> {
         // The check fills in the settings that follow from the file and its directory.
         let mut check = self.clone();
         read_and_judge(catalog, &mut check).or_else(unsupported::as_unknown)
@@ -30,19 +30,19 @@ impl Check {
     ///
     /// # Errors
     /// Fails if the file cannot be read as a history, or if a reader setting has no effect.
-    pub fn read(&self, keeps_plain_keys: bool) -> Result<Recorded, Error> {
+    pub fn read(&self, keeps_plain_keys: bool) -> Result<LoadedHistory, Error> {
         let mut check = self.clone();
         check.file = jepsen::history_file(self)?;
         let mut source = input::read_events(&check)?;
         if keeps_plain_keys {
-            source.reading.idle.retain(|setting| *setting != Setting::PlainKeys);
+            source.reading.idle.retain(|setting| *setting != ImportSetting::PlainKeys);
         }
         flags::for_reading(&mut source)?;
         Ok(source.recorded)
     }
 }
 
-fn read_and_judge(catalog: &Catalog, check: &mut Check) -> Result<Checked, Error> {
+fn read_and_judge(catalog: &Catalog, check: &mut Check) -> Result<HistoryCheckResult, Error> {
     // Errors in the settings are reported before a large file is read, as far as they do not depend on it.
     check.level = check.level_name.as_deref().map(levels::named).transpose()?;
     let has_any_initial = any_initial::is_asked(check);
@@ -92,7 +92,7 @@ fn judge_objects(
     initial: Option<&Value>,
     events: PackedEvents,
     mut source: Source,
-) -> Result<Checked, Error> {
+) -> Result<HistoryCheckResult, Error> {
     let is_guessed = check.model.is_none() && check.checkers.is_empty() && !any_initial::is_asked(check);
     let packed = if is_guessed && !recognition::is_of_registers(&events) {
         input::unpack(check, &events, &mut source)?;

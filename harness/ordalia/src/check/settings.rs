@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use ordalia_checker::Budget;
 use ordalia_checker::transactions::Level;
-use ordalia_history::{Import, Value};
+use ordalia_history::{ImportOptions, Value};
 
 use super::observer::{Observer, Silent};
 use crate::Error;
@@ -47,7 +47,7 @@ pub struct Check {
     /// Where to write a minimal history that still fails.
     pub minimal: Option<PathBuf>,
     /// How the file is read.
-    pub import: Import,
+    pub import: ImportOptions,
     /// Receives notes and progress. The default ignores them.
     pub observer: Arc<dyn Observer>,
     /// The level to check, as soon as it is known from its name or from the directory of the test.
@@ -72,7 +72,7 @@ impl Check {
             html: None,
             certificate: None,
             minimal: None,
-            import: Import { fold_case: true, ..Import::default() },
+            import: ImportOptions { fold_case: true, ..ImportOptions::default() },
             observer: Arc::new(Silent),
             level: None,
         }
@@ -103,8 +103,8 @@ impl Check {
     }
 
     /// The settings of the reader, with the limit of memory.
-    pub(super) fn reader(&self) -> Import {
-        Import { max_bytes: Some(self.max_history_bytes()), ..self.import.clone() }
+    pub(super) fn reader(&self) -> ImportOptions {
+        ImportOptions { max_bytes: Some(self.max_history_bytes()), ..self.import.clone() }
     }
 
     /// The given initial value, as the operations have it after `--nil`.

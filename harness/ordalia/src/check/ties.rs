@@ -7,10 +7,10 @@
 use std::collections::HashSet;
 
 use ordalia_checker::History;
-use ordalia_history::{Event, EventType, Head, Process};
+use ordalia_history::{Event, EventHeader, EventType, Process};
 
 /// An order of events in which no operations of different processes are ordered by equal times.
-pub struct Order {
+pub struct TieBreakOrder {
     /// The former index of each event.
     pub former: Vec<u64>,
     /// The index of an event at whose time the order within processes was given up too, if there is one. Then the history may be
@@ -19,7 +19,7 @@ pub struct Order {
 }
 
 /// Reorders events so that equal times order no operations of different processes. `None` if they order none already.
-pub fn order(events: impl Iterator<Item = Head>) -> Option<Order> {
+pub fn order(events: impl Iterator<Item = EventHeader>) -> Option<TieBreakOrder> {
     let mut events = events.peekable();
     let mut instant = Vec::new();
     let mut order = None;
@@ -30,7 +30,8 @@ pub fn order(events: impl Iterator<Item = Head>) -> Option<Order> {
         }
         if instant.len() > 1 && orders_processes(&instant) {
             let first = instant[0].index;
-            let order = order.get_or_insert_with(|| Order { former: (0..first).collect(), loosened: None });
+            let order =
+                order.get_or_insert_with(|| TieBreakOrder { former: (0..first).collect(), loosened: None });
             if !reorder(&mut instant) {
                 order.loosened.get_or_insert(first);
             }
@@ -43,7 +44,7 @@ pub fn order(events: impl Iterator<Item = Head>) -> Option<Order> {
     order
 }
 
-impl Order {
+impl TieBreakOrder {
     /// The history with its events in this order.
     pub fn applied_to(&self, history: &History) -> History {
         let mut new = vec![0; self.former.len()];
@@ -62,12 +63,12 @@ impl Order {
     }
 }
 
-fn is_completion(event: &Head) -> bool {
+fn is_completion(event: &EventHeader) -> bool {
     event.kind != EventType::Invoke && event.process != Process::Nemesis
 }
 
 /// Whether a completion stands before an invocation of another process.
-fn orders_processes(instant: &[Head]) -> bool {
+fn orders_processes(instant: &[EventHeader]) -> bool {
     let mut completed = None;
     let mut are_several = false;
     instant.iter().any(|event| {
@@ -80,7 +81,7 @@ fn orders_processes(instant: &[Head]) -> bool {
 }
 
 /// Puts invocations before completions. Returns whether each process could keep its own order.
-fn reorder(instant: &mut [Head]) -> bool {
+fn reorder(instant: &mut [EventHeader]) -> bool {
     let mut completed = HashSet::new();
     let mut going_on = HashSet::new();
     for event in instant.iter() {

@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use anyhow::Context;
-use ordalia_checker::linearizable::{Examination, LinearizabilityChecker};
+use ordalia_checker::linearizable::{LinearizabilityAnalysis, LinearizabilityChecker};
 use ordalia_checker::{Budget, History};
-use ordalia_history::{Numbering, fault_windows};
+use ordalia_history::{EventNumbering, fault_windows};
 use ordalia_report::LinearizationPage;
 
 /// Writes the page to `path`. `back` is the address of the report that it belongs to, if there is one.
@@ -17,8 +17,8 @@ pub fn write(
     history_file: &Path,
     checker: &dyn LinearizabilityChecker,
     history: &History,
-    numbering: &Numbering,
-    examination: &Examination,
+    numbering: &EventNumbering,
+    examination: &LinearizabilityAnalysis,
     hints: &[String],
 ) -> anyhow::Result<()> {
     let mut visualization = checker.visualize(history, examination);

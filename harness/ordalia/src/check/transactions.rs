@@ -6,7 +6,9 @@ use std::path::Path;
 use std::time::Instant;
 
 use crate::{Catalog, Error};
-use ordalia_checker::transactions::{Analysis, Isolation, IsolationDetails, Level, Order, Transactions};
+use ordalia_checker::transactions::{
+    Analysis, Isolation, IsolationDetails, Level, OrderConstraint, Transactions,
+};
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
 use ordalia_history::verdict::details::CheckTime;
 use ordalia_history::verdict::text::many;
@@ -14,7 +16,7 @@ use ordalia_history::{EventType, Format};
 
 use super::jepsen::Test;
 use super::proof::{write_event, written};
-use super::{Checked, Subject, errors, input, report};
+use super::{CheckedHistoryKind, HistoryCheckResult, errors, input, report};
 use crate::check::Check;
 
 /// The isolation level to check. In formats that have only sessions, a level includes the order of sessions.
@@ -37,7 +39,7 @@ pub fn judge(
     test: Option<&Test>,
     history: &Transactions,
     mut source: Source,
-) -> Result<Checked, Error> {
+) -> Result<HistoryCheckResult, Error> {
     if check.model.is_none() {
         check.note(&format!("using the {} model, inferred from the micro-operations", history.model()));
     }
@@ -46,8 +48,8 @@ pub fn judge(
     // levels with the order of sessions, the verdict depends on the sessions being right.
     let level = level_in(check, source.format);
     let started = Instant::now();
-    let lacks_real_time = level.1 == Order::RealTime && !history.has_invocations;
-    if level.1 == Order::Session || lacks_real_time {
+    let lacks_real_time = level.1 == OrderConstraint::RealTime && !history.has_invocations;
+    if level.1 == OrderConstraint::Session || lacks_real_time {
         input::require_plain_sessions(&source)?;
     }
 
@@ -91,11 +93,11 @@ pub fn judge(
         test.compare(check.level_name.is_none() && check.model.is_none(), &mut verdict, &mut source);
     }
 
-    let subject = Subject::Transactions {
+    let subject = CheckedHistoryKind::Transactions {
         has_invocations: history.has_invocations,
         has_sessions: history.has_sessions,
     };
-    Ok(Checked { verdict, subject, source: source.recorded })
+    Ok(HistoryCheckResult { verdict, subject, source: source.recorded })
 }
 
 /// Reports that only a level without real time was analysed. If the user requested a level explicitly, the judgement

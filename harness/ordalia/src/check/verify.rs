@@ -7,8 +7,10 @@ use std::fmt;
 
 use crate::Error;
 use anyhow::{Context, anyhow};
-use ordalia_checker::certificate::{Fingerprint, Proved, Refusal};
-use ordalia_checker::transactions::{Certificate as IsolationCertificate, Level, Order, Transactions};
+use ordalia_checker::certificate::{Fingerprint, VerificationError, VerifiedVerdict};
+use ordalia_checker::transactions::{
+    Certificate as IsolationCertificate, Level, OrderConstraint, Transactions,
+};
 use ordalia_checker::{Certificate, History, Verdict};
 use ordalia_history::Value;
 use ordalia_history::verdict::text::{many, shorten};
@@ -27,7 +29,7 @@ const SAME_FLAGS: &str = "if the original check used input flags such as --map, 
 
 /// What a certificate proves.
 #[derive(Debug)]
-pub struct Verified {
+pub struct VerificationResult {
     /// The proven verdict. It is unknown if the proof is too large to verify, or proves less than was asked for.
     pub verdict: Verdict,
     /// What was verified, as lines of text.
@@ -39,7 +41,7 @@ impl Check {
     ///
     /// # Errors
     /// Fails if the certificate is wrong or proves something else, or if a file cannot be read.
-    pub fn verify(&self, certificate: &Path) -> Result<Verified, Error> {
+    pub fn verify(&self, certificate: &Path) -> Result<VerificationResult, Error> {
         let mut check = self.clone();
         check.level = check.level_name.as_deref().map(levels::named).transpose()?;
         let initial = check.initial_value()?;
@@ -77,7 +79,7 @@ fn verify_objects(
     text: &str,
     initial: Option<Value>,
     mut source: Source,
-) -> Result<Verified, Error> {
+) -> Result<VerificationResult, Error> {
     let named = || path.display().to_string();
     let certificate = Certificate::read(text.as_bytes()).with_context(named)?;
 
@@ -103,11 +105,11 @@ fn verify_objects(
         );
     }
     let proved = match checker.verify(&history, &certificate) {
-        Err(reason @ Refusal::TooLarge(..)) => {
+        Err(reason @ VerificationError::TooLarge(..)) => {
             check.note(&format!("{}: {reason}; {SMALLER_PROOFS}", named()));
-            return Ok(Verified { verdict: Verdict::Unknown, statement: Vec::new() });
+            return Ok(VerificationResult { verdict: Verdict::Unknown, statement: Vec::new() });
         }
-        Err(reason @ Refusal::Refuted(_)) => {
+        Err(reason @ VerificationError::Refuted(_)) => {
             return Err(anyhow!("{}: {reason}; {SAME_FLAGS}", named()).into());
         }
         proved => proved.with_context(named)?,
@@ -128,8 +130,11 @@ fn unguessed(certificate: &Certificate) -> Error {
 /// Returns the history in the order that a certificate must refer to. A violation must not depend on the
 /// order of simultaneous events, and a legal order must respect process order.
 fn as_checked(history: History, certificate: &Certificate, has_ties: bool) -> History {
-    let order =
-        if has_ties { ties::order(history.events.iter().map(ordalia_history::Head::from)) } else { None };
+    let order = if has_ties {
+        ties::order(history.events.iter().map(ordalia_history::EventHeader::from))
+    } else {
+        None
+    };
     match order {
         Some(untied) if certificate.violation.is_some() => untied.applied_to(&history),
         Some(untied)
@@ -146,7 +151,7 @@ fn verify_transactions(
     text: &str,
     history: &Transactions,
     level: Level,
-) -> anyhow::Result<Verified> {
+) -> anyhow::Result<VerificationResult> {
     let certificate: IsolationCertificate =
         serde_json::from_str(text).context("expected a certificate for transactions")?;
     let mut verdict = certificate.verify(history, level).map_err(|why| anyhow!("{why}; {SAME_FLAGS}"))?;
@@ -155,15 +160,15 @@ fn verify_transactions(
 
     // A legal order proves nothing about an order that the file does not record.
     let missing = match level.1 {
-        Order::Session if !history.has_sessions => Some("sessions"),
-        Order::RealTime if !history.has_invocations && check.level.is_some() => Some("invocations"),
+        OrderConstraint::Session if !history.has_sessions => Some("sessions"),
+        OrderConstraint::RealTime if !history.has_invocations && check.level.is_some() => Some("invocations"),
         _ => None,
     };
     if let (Verdict::Valid, Some(missing)) = (verdict, missing) {
         check.note(&format!("there are no {missing}, so {level} is not proved"));
         verdict = Verdict::Unknown;
     }
-    Ok(Verified { verdict, statement })
+    Ok(VerificationResult { verdict, statement })
 }
 
 /// The object that a history is of, as far as the caller chooses it.
@@ -189,18 +194,22 @@ impl fmt::Display for Specification<'_> {
 }
 
 /// Says what the certificate proves.
-fn describe(proved: &Proved, certificate: &Certificate, specification: &Specification<'_>) -> Verified {
+fn describe(
+    proved: &VerifiedVerdict,
+    certificate: &Certificate,
+    specification: &Specification<'_>,
+) -> VerificationResult {
     match proved {
-        Proved::Valid { keys, operations } => {
+        VerifiedVerdict::Valid { keys, operations } => {
             let operations = many(*operations, "operation");
             let objects = many(*keys, "object");
             let statement = vec![
                 format!("verified: the history is linearizable as {specification}"),
                 format!("  the certificate contains a legal order for {operations} on {objects}"),
             ];
-            Verified { verdict: Verdict::Valid, statement }
+            VerificationResult { verdict: Verdict::Valid, statement }
         }
-        Proved::Invalid { operations } => {
+        VerifiedVerdict::Invalid { operations } => {
             let key = certificate.violation.as_ref().and_then(|violation| violation.key.as_ref());
             let key = key.map(|key| format!(" on key {key}")).unwrap_or_default();
             let operations = many(*operations, "operation");
@@ -208,7 +217,7 @@ fn describe(proved: &Proved, certificate: &Certificate, specification: &Specific
                 format!("verified: the history is not linearizable as {specification}"),
                 format!("  {operations}{key} have no legal order, regardless of the other operations"),
             ];
-            Verified { verdict: Verdict::Invalid, statement }
+            VerificationResult { verdict: Verdict::Invalid, statement }
         }
     }
 }

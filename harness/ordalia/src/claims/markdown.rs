@@ -3,10 +3,10 @@
 use ordalia_history::verdict::text::{one_line, shorten};
 
 use super::testing::{SEEDS_BEYOND, TIME_LIMIT};
-use super::{Example, Row};
+use super::{ClaimCounterexample, TargetClaim};
 
 /// Writes the claims as Markdown: a table for each target, and the tests that violate the claims.
-pub fn markdown(program: &str, rows: &[Row]) -> String {
+pub fn markdown(program: &str, rows: &[TargetClaim]) -> String {
     let mut text = format!(
         "# Findings\n\n`{program} list claims --markdown` generates this page from \
          `results/claims.json`. Do not edit it. `{program} bench claims`\nretests all claims in the \
@@ -27,7 +27,7 @@ pub fn markdown(program: &str, rows: &[Row]) -> String {
     text
 }
 
-fn line(row: &Row) -> String {
+fn line(row: &TargetClaim) -> String {
     let claim = row.claim;
     let with = if claim.options.is_empty() { String::new() } else { format!(", with `{}`", claim.options) };
     format!(
@@ -40,6 +40,6 @@ fn line(row: &Row) -> String {
     )
 }
 
-fn example(Example { command, reason, .. }: &Example) -> String {
+fn example(ClaimCounterexample { command, reason, .. }: &ClaimCounterexample) -> String {
     format!("\n```console\n$ {}\n{}\n```\n", one_line(command), shorten(&one_line(reason), 500))
 }

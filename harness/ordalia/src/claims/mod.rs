@@ -26,18 +26,18 @@ use crate::catalog::TargetEntry;
 
 /// A target's claim and its test results, if any.
 #[derive(Clone, Debug)]
-pub struct Row {
+pub struct TargetClaim {
     /// The target that makes the claim.
     pub target: TargetEntry,
     /// The guarantee, with the options under which it holds.
     pub claim: Claim,
     /// The results of testing the claim, or `None` if it was not tested.
-    pub tested: Option<Tested>,
+    pub tested: Option<ClaimTestResults>,
 }
 
 /// The results for one claim: an element of `claims.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Tested {
+pub struct ClaimTestResults {
     /// The target with the options of the claim.
     pub target: String,
     /// The claim in words.
@@ -56,12 +56,12 @@ pub struct Outcome {
     /// The number of inconclusive seeds.
     pub unknown: u64,
     /// The first test that violated the claim, if any did.
-    pub violation: Option<Example>,
+    pub violation: Option<ClaimCounterexample>,
 }
 
 /// A test that violates a claim.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Example {
+pub struct ClaimCounterexample {
     /// The seed of the test.
     pub seed: u64,
     /// The command that reproduces the test.
@@ -78,15 +78,15 @@ fn file(results: &Path) -> ConfinedPath {
 ///
 /// # Errors
 /// Fails if the results file is corrupt.
-pub fn read(catalog: &Catalog, results: &Path) -> Result<Vec<Row>, Error> {
+pub fn read(catalog: &Catalog, results: &Path) -> Result<Vec<TargetClaim>, Error> {
     let file = file(results);
-    let stored: Vec<Tested> =
+    let stored: Vec<ClaimTestResults> =
         if file.exists() { read_json(&file, "a list of tested claims")? } else { Vec::new() };
     let row = |target: &TargetEntry, claim: &Claim| {
-        let row = Row { target: *target, claim: *claim, tested: None };
+        let row = TargetClaim { target: *target, claim: *claim, tested: None };
         let tested =
             stored.iter().find(|tested| tested.target == row.name() && tested.claim == claim.about).cloned();
-        Row { tested, ..row }
+        TargetClaim { tested, ..row }
     };
     Ok(catalog
         .targets()
@@ -99,13 +99,13 @@ pub fn read(catalog: &Catalog, results: &Path) -> Result<Vec<Row>, Error> {
 ///
 /// # Errors
 /// Fails if the file cannot be written.
-pub fn write(rows: &[Row], results: &Path) -> Result<(), Error> {
+pub fn write(rows: &[TargetClaim], results: &Path) -> Result<(), Error> {
     std::fs::create_dir_all(results).with_context(|| results.display().to_string())?;
-    let tested: Vec<&Tested> = rows.iter().filter_map(|row| row.tested.as_ref()).collect();
+    let tested: Vec<&ClaimTestResults> = rows.iter().filter_map(|row| row.tested.as_ref()).collect();
     Ok(write_json(&file(results), &tested)?)
 }
 
-impl Row {
+impl TargetClaim {
     /// Returns the target name followed by the claim's options.
     pub fn name(&self) -> String {
         format!("{} {}", self.target.info.name, self.claim.options).trim_end().to_owned()
@@ -130,7 +130,7 @@ impl Row {
     /// Returns invalid if the claim was violated within its assumptions, and unknown if any seed was
     /// inconclusive or the claim never failed beyond them.
     pub fn verdict(&self) -> Verdict {
-        let Some(Tested { within, beyond, .. }) = &self.tested else { return Verdict::Unknown };
+        let Some(ClaimTestResults { within, beyond, .. }) = &self.tested else { return Verdict::Unknown };
         let has_power = beyond.as_ref().is_none_or(|beyond| beyond.violation.is_some());
         match within {
             Outcome { violation: Some(_), .. } => Verdict::Invalid,

@@ -10,7 +10,7 @@ use ordalia_campaign::{Cell, CellSummary, Expectation, Plan, Summary};
 use ordalia_checker::Verdict;
 use ordalia_store::plan::TestPlan;
 
-use super::{Example, Outcome, Row, Tested};
+use super::{ClaimCounterexample, ClaimTestResults, Outcome, TargetClaim};
 use crate::run::SimTests;
 use crate::{Catalog, Error};
 
@@ -25,7 +25,7 @@ pub(super) const SEEDS_BEYOND: u64 = 5_000;
 ///
 /// # Errors
 /// Fails if a claim names an option, a workload or a fault that does not exist, or if there are too many seeds.
-pub fn campaign(catalog: &Catalog, rows: &[&Row], seeds: &Range<u64>) -> Result<Plan, Error> {
+pub fn campaign(catalog: &Catalog, rows: &[&TargetClaim], seeds: &Range<u64>) -> Result<Plan, Error> {
     let mut cells: Vec<Cell> = Vec::new();
     for row in rows {
         let checker = row.claim.checker.to_owned();
@@ -60,7 +60,7 @@ pub fn campaign(catalog: &Catalog, rows: &[&Row], seeds: &Range<u64>) -> Result<
     Ok(Plan::new("claims", cells))
 }
 
-impl Row {
+impl TargetClaim {
     fn cell_within(&self) -> String {
         format!("sim {} · {}", self.name(), self.claim.workload.unwrap_or("all workloads"))
     }
@@ -90,7 +90,7 @@ impl Row {
     pub fn add_results(&mut self, summary: &Summary) {
         let find = |name: String| summary.cells.iter().find(|cell| cell.cell.name == name);
         let Some(within) = find(self.cell_within()) else { return };
-        self.tested = Some(Tested {
+        self.tested = Some(ClaimTestResults {
             target: self.name(),
             claim: self.claim.about.to_owned(),
             within: outcome(within, self.claim.checker),
@@ -105,7 +105,7 @@ fn outcome(cell: &CellSummary, checker: &str) -> Outcome {
         .findings
         .iter()
         .find(|finding| finding.checker == checker && finding.verdict == Verdict::Invalid);
-    let violation = finding.map(|finding| Example {
+    let violation = finding.map(|finding| ClaimCounterexample {
         seed: finding.first.seed,
         command: finding.first.repeat.clone(),
         reason: finding.first.why.clone(),

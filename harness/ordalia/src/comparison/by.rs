@@ -10,14 +10,14 @@ const MAX_VALUES: usize = 100;
 
 /// A setting with its values: `nodes=3,5,7`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct By {
+pub struct VariedSetting {
     /// A numeric test setting or target option.
     pub setting: String,
     /// The values in ascending order. Never empty.
     pub values: Vec<u64>,
 }
 
-impl FromStr for By {
+impl FromStr for VariedSetting {
     type Err = ValueError;
 
     fn from_str(text: &str) -> Result<Self, ValueError> {
@@ -35,7 +35,7 @@ impl FromStr for By {
     }
 }
 
-impl fmt::Display for By {
+impl fmt::Display for VariedSetting {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let values: Vec<String> = self.values.iter().map(u64::to_string).collect();
         write!(f, "{}={}", self.setting, values.join(","))

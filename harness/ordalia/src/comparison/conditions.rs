@@ -1,6 +1,8 @@
 //! The conditions that all sides share. They are fixed before the first run.
 
-use ordalia_nemesis::{Agenda, Profile, ProfileError, Schedule, Scope, ScopeError, Subject};
+use ordalia_nemesis::{
+    AllowedFaults, ClusterUnderTest, GuaranteedFaults, Profile, ProfileError, Schedule, UnsupportedFaultError,
+};
 use ordalia_node::Group;
 use ordalia_store::plan::{Failover, Mode, TestPlan, span};
 use ordalia_store::record::{UNOPTIMISED_NOTE, is_optimised};
@@ -8,7 +10,7 @@ use ordalia_store::record::{UNOPTIMISED_NOTE, is_optimised};
 use super::side::Side;
 use crate::Catalog;
 use crate::Error;
-use crate::catalog::Startable;
+use crate::catalog::RunnableTarget;
 use crate::run::fitting;
 use crate::run::{check_schedule, random_schedule, resolve, wrong_faults};
 
@@ -19,8 +21,8 @@ pub struct Conditions {
     /// Notes for the reader of the comparison.
     pub notes: Vec<String>,
     profile: Profile,
-    subject: Subject,
-    scope: Scope,
+    subject: ClusterUnderTest,
+    scope: AllowedFaults,
     given: Option<Schedule>,
 }
 
@@ -51,7 +53,7 @@ impl Conditions {
         if let Some(schedule) = &given {
             check_all_sides(schedule, sides)?;
         }
-        let is_external = sides.iter().any(|side| matches!(side.entry, Startable::System(_)));
+        let is_external = sides.iter().any(|side| matches!(side.entry, RunnableTarget::System(_)));
         let needs_failover =
             plan.failover_time != Some(Failover::Never) && fitting::is_replicated(&groups, is_external);
         let profile = Profile { needs_failover, ..profile(&plan, sides, &mut notes)? };
@@ -63,7 +65,7 @@ impl Conditions {
             .byzantine_nodes
             .or(sides.iter().map(|side| side.scope.byzantine_nodes(nodes)).min())
             .unwrap_or(1);
-        let others: Vec<Subject> =
+        let others: Vec<ClusterUnderTest> =
             sides[1..].iter().map(|side| side.subject(groups.clone(), plan.mode)).collect();
         subject.triggers.retain(|trigger| others.iter().all(|other| other.triggers.contains(trigger)));
         if plan.mode == Mode::Real && plan.failover_time.is_some() {
@@ -117,8 +119,8 @@ fn common_groups(sides: &[Side], nodes: u16, notes: &mut Vec<String>) -> Vec<Gro
 }
 
 /// The faults that all sides support.
-fn common_scope(sides: &[Side]) -> Scope {
-    Scope::common(&Vec::from_iter(sides.iter().map(|side| &side.scope)))
+fn common_scope(sides: &[Side]) -> AllowedFaults {
+    AllowedFaults::common(&Vec::from_iter(sides.iter().map(|side| &side.scope)))
 }
 
 /// Checks that every side supports the given schedule.
@@ -138,7 +140,12 @@ fn profile(plan: &TestPlan, sides: &[Side], notes: &mut Vec<String>) -> Result<P
         let refused = |side: &Side| Some((side.name.clone(), Profile::parse_for(name, &side.scope).err()?));
         match sides.iter().find_map(refused) {
             None => kept.push(name),
-            Some((side, ProfileError::Scope(ScopeError::Beyond { .. } | ScopeError::TooMany { .. }))) => {
+            Some((
+                side,
+                ProfileError::Scope(
+                    UnsupportedFaultError::Beyond { .. } | UnsupportedFaultError::TooMany { .. },
+                ),
+            )) => {
                 left.push(format!("{name} (violates the assumptions of {side}; see --beyond-assumptions)"));
             }
             Some((side, ProfileError::Scope(_))) => left.push(format!("{name} (not supported by {side})")),
@@ -168,7 +175,7 @@ fn profile(plan: &TestPlan, sides: &[Side], notes: &mut Vec<String>) -> Result<P
         return Ok(fitting::timed_profile(profile, plan));
     }
     Ok(Profile {
-        agenda: Agenda::Required,
+        agenda: GuaranteedFaults::Required,
         interval_ms,
         fixed_ms: plan.fault_duration.map(span::in_ms),
         ..profile

@@ -5,10 +5,10 @@ use std::ops::ControlFlow;
 
 use ordalia_campaign::pool;
 use ordalia_checker::Verdict;
-use ordalia_judge::{Coverage, Pool};
+use ordalia_judge::{Coverage, CoveragePool};
 use ordalia_runner::Observer;
-use ordalia_store::metrics::comparison::Entry;
-use ordalia_store::metrics::curves::{CurveRun, Curves, Predicted};
+use ordalia_store::metrics::comparison::ComparisonInput;
+use ordalia_store::metrics::curves::{CurveRun, MetricCurves, TheoreticalCurve};
 use ordalia_store::plan::{Mode, unknown};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -16,7 +16,7 @@ use tokio::sync::watch;
 use super::conditions::Conditions;
 use super::seeds::{FinishedSeed, Progress, Step};
 use super::side::{self, Side};
-use super::{By, Directory, Sides};
+use super::{ComparisonDirectory, ComparisonRequest, VariedSetting};
 use crate::Error;
 
 /// The settings of a test that a curve can vary.
@@ -30,32 +30,32 @@ pub(super) struct MeasuredRun {
 }
 
 impl MeasuredRun {
-    fn new(value: u64, entry: Entry) -> Self {
+    fn new(value: u64, entry: ComparisonInput) -> Self {
         let coverage = Coverage::from_verdict(&entry.verdict);
         let is_thin = coverage.as_ref().is_some_and(|coverage| coverage.is_thin);
         Self { run: CurveRun::new(value, entry, is_thin), coverage }
     }
 }
 
-impl Sides<'_> {
+impl ComparisonRequest<'_> {
     /// Compares the sides for each value of a setting. `trade_off` specifies two metrics to plot against each
     /// other. For simulations, only the first invalid and the first unknown run are stored per side.
     ///
     /// # Errors
-    /// Fails for the same reasons as [`Sides::compare`], or if a value is invalid.
+    /// Fails for the same reasons as [`ComparisonRequest::compare`], or if a value is invalid.
     pub fn curves(
         &self,
-        by: &By,
+        by: &VariedSetting,
         trade_off: Option<[String; 2]>,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<(Curves, Directory), Error> {
+    ) -> Result<(MetricCurves, ComparisonDirectory), Error> {
         let (sides, notes) = side::sides(self, 1)?;
         let step = |value: &u64| self.step(&sides, &by.setting, *value, notes.clone());
         let steps: Vec<Step> = by.values.iter().map(step).collect::<Result<_, _>>()?;
         let curves = self.without_runs(by, trade_off, &sides, &steps);
         let mut measured = Vec::new();
-        let directory = Directory::create(self.results)?;
+        let directory = ComparisonDirectory::create(self.results)?;
         observer.note(&format!("the report is updated after each value: {}", directory.page().display()));
         let mut progress = self.open_progress(&sides, &steps[0].conditions, Some(by), observer)?;
         let seeds = self.plan.seeds.range().unwrap_or_default();
@@ -103,7 +103,7 @@ impl Sides<'_> {
             if has_option(side) { format!("{words} --{setting} {value}") } else { words }
         };
         let texts: Vec<String> = sides.iter().map(text).collect();
-        let with_value = Sides { sides: &texts, plan, ..*self };
+        let with_value = ComparisonRequest { sides: &texts, plan, ..*self };
         let (sides, _) = side::sides(&with_value, texts.len())?;
         let conditions = Conditions::new(self.catalog, with_value.plan, &sides, notes)?;
         conditions.schedule(self.plan.seeds.get(0).unwrap_or_default())?;
@@ -112,18 +112,18 @@ impl Sides<'_> {
 
     fn without_runs(
         &self,
-        by: &By,
+        by: &VariedSetting,
         trade_off: Option<[String; 2]>,
         sides: &[Side],
         steps: &[Step],
-    ) -> Curves {
+    ) -> MetricCurves {
         let mut command = self.command();
         command.flag("--by", by);
         command.flag_if("--trade-off", trade_off.as_ref().map(|metrics| metrics.join(",")));
         let mut notes: Vec<String> = steps.iter().flat_map(|step| step.conditions.notes.clone()).collect();
         notes.sort();
         notes.dedup();
-        Curves {
+        MetricCurves {
             made: ordalia_store::record::time_text(),
             command: command.to_string(),
             workload: steps.iter().find_map(|step| step.conditions.plan.workload.clone()).unwrap_or_default(),
@@ -133,7 +133,7 @@ impl Sides<'_> {
             sides: sides.iter().map(|side| side.name.clone()).collect(),
             trade_off,
             notes,
-            ..Curves::default()
+            ..MetricCurves::default()
         }
     }
 
@@ -141,7 +141,7 @@ impl Sides<'_> {
     fn add_simulated(
         &self,
         step: &Step,
-        directory: &Directory,
+        directory: &ComparisonDirectory,
         progress: &mut Progress,
         interrupted: &watch::Receiver<bool>,
         runs: &mut Vec<MeasuredRun>,
@@ -164,8 +164,14 @@ impl Sides<'_> {
                 let (verdict, metrics, info) = test.measured(&budget)?;
                 let verdict = verdict.into_judgements();
                 let schedule = schedule.clone();
-                let entry =
-                    Entry { side: position, info, schedule, verdict, metrics, directory: String::new() };
+                let entry = ComparisonInput {
+                    side: position,
+                    info,
+                    schedule,
+                    verdict,
+                    metrics,
+                    directory: String::new(),
+                };
                 measured.push((MeasuredRun::new(step.value.unwrap_or_default(), entry), test));
             }
             Ok(measured)
@@ -193,8 +199,13 @@ impl Sides<'_> {
 }
 
 /// Adds the runs, their curves and the verdict. Each side with each value is a batch of its own.
-fn summarized(mut curves: Curves, measured: &[MeasuredRun], steps: &[Step], is_complete: bool) -> Curves {
-    let mut pools = BTreeMap::<_, Pool>::new();
+fn summarized(
+    mut curves: MetricCurves,
+    measured: &[MeasuredRun],
+    steps: &[Step],
+    is_complete: bool,
+) -> MetricCurves {
+    let mut pools = BTreeMap::<_, CoveragePool>::new();
     for MeasuredRun { run, coverage } in measured {
         pools.entry((run.side, run.value)).or_default().add(run.verdict, coverage.as_ref());
         curves.runs.push(run.clone());
@@ -221,20 +232,20 @@ fn summarized(mut curves: Curves, measured: &[MeasuredRun], steps: &[Step], is_c
 }
 
 /// What theory predicts for a metric of a side, if it does so for all values.
-fn predicted(steps: &[Step], side: usize, metric: &str) -> Option<Predicted> {
+fn predicted(steps: &[Step], side: usize, metric: &str) -> Option<TheoreticalCurve> {
     let at = |step: &Step| {
         let theories = step.sides.get(side)?.theory(step.conditions.plan.nodes?);
         theories.into_iter().find(|theory| theory.metric == metric && theory.value.is_finite())
     };
     let theories: Vec<_> = steps.iter().map(at).collect::<Option<_>>()?;
-    Some(Predicted {
+    Some(TheoreticalCurve {
         formula: theories.first()?.formula.to_owned(),
         values: theories.iter().map(|theory| theory.value).collect(),
     })
 }
 
 /// Checks that the metrics of a trade-off exist, which is known only after the runs.
-fn check_trade_off(curves: &Curves, directory: &Directory) -> Result<(), Error> {
+fn check_trade_off(curves: &MetricCurves, directory: &ComparisonDirectory) -> Result<(), Error> {
     let Some(name) = curves.trade_off.iter().flatten().find(|name| curves.curve(name).is_none()) else {
         return Ok(());
     };

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use ordalia_nemesis::Schedule;
 use ordalia_store::metrics::comparison::Comparison;
-use ordalia_store::metrics::curves::Curves;
+use ordalia_store::metrics::curves::MetricCurves;
 use ordalia_store::record::{
     ConfinedPath, DirectoryLock, RunDirectory, create_directory, link_latest, write_json,
 };
@@ -15,12 +15,12 @@ use ordalia_store::record::{
 use crate::Error;
 
 /// The directory of one comparison.
-pub struct Directory {
+pub struct ComparisonDirectory {
     root: PathBuf,
     _lock: DirectoryLock,
 }
 
-impl Directory {
+impl ComparisonDirectory {
     /// Creates the directory.
     pub(super) fn create(results: &Path) -> Result<Self, Error> {
         let parent = ConfinedPath::new(results).join("comparisons");
@@ -91,7 +91,7 @@ impl Directory {
     }
 
     /// Writes `compare.json` and the page of curves.
-    pub(super) fn write_curves(&self, curves: &Curves) -> Result<(), Error> {
+    pub(super) fn write_curves(&self, curves: &MetricCurves) -> Result<(), Error> {
         write_json(&self.json(), curves)?;
         Ok(ordalia_report::render_curves(curves, &self.page())?)
     }

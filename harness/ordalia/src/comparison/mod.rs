@@ -1,6 +1,6 @@
 //! Compares targets, or one target with different options, under the same faults and operations.
 //!
-//! [`Sides`] makes the runs and compares them, [`stored`] compares stored runs. Both write a [`Directory`] with
+//! [`ComparisonRequest`] makes the runs and compares them, [`stored`] compares stored runs. Both write a [`ComparisonDirectory`] with
 //! `compare.json`, a page and links to the runs.
 
 mod by;
@@ -19,18 +19,18 @@ mod stored;
 use ordalia_store::plan::TestPlan;
 use std::path::Path;
 
-pub use by::By;
+pub use by::VariedSetting;
 use conditions::Conditions;
-pub use directory::Directory;
+pub use directory::ComparisonDirectory;
 pub use environment::SimEnvironment;
 use ordalia_checker::Verdict;
-use ordalia_judge::{Coverage, Pool};
+use ordalia_judge::{Coverage, CoveragePool};
 use ordalia_runner::Observer;
-use ordalia_store::metrics::comparison::{Comparison, Entry, Unlike, compare};
+use ordalia_store::metrics::comparison::{Comparison, ComparisonInput, IncomparableRunsError, compare};
 use ordalia_store::metrics::metrics_of;
 use ordalia_store::plan::{Command, Mode, span};
 use ordalia_store::record::{RunDirectory, RunInfo, read_json};
-pub use request::Sides;
+pub use request::ComparisonRequest;
 use seeds::Step;
 pub use settings::ComparisonSettings;
 pub use shards::{MergedComparison, merge};
@@ -46,7 +46,7 @@ struct Runs {
     /// The names of the sides, in their order.
     names: Vec<String>,
     /// One for each side and seed.
-    entries: Vec<(Entry, RunDirectory)>,
+    entries: Vec<(ComparisonInput, RunDirectory)>,
     /// Notes for the reader of the comparison.
     notes: Vec<String>,
     /// Whether some runs are missing.
@@ -55,7 +55,7 @@ struct Runs {
     command: String,
 }
 
-impl Sides<'_> {
+impl ComparisonRequest<'_> {
     /// Lets the targets acquire what they need. Errors are reported by the comparison itself.
     pub fn prepare(&self) {
         drop(side::sides(self, 1));
@@ -114,13 +114,13 @@ impl Sides<'_> {
         &self,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<(Comparison, Directory), Error> {
+    ) -> Result<(Comparison, ComparisonDirectory), Error> {
         let (sides, notes) = side::sides(self, 2)?;
         let conditions = Conditions::new(self.catalog, self.plan.clone(), &sides, notes)?;
         for note in &conditions.notes {
             observer.note(note);
         }
-        let directory = Directory::create(self.results)?;
+        let directory = ComparisonDirectory::create(self.results)?;
         let mut progress = self.open_progress(&sides, &conditions, None, observer)?;
         if self.warm_up.is_some() {
             self.warm_up(&sides, &conditions, observer, interrupted)?;
@@ -161,8 +161,13 @@ impl Sides<'_> {
 }
 
 /// The entry of a stored run with a verdict. `directory` is its path in `compare.json`.
-fn entry(side: usize, info: RunInfo, run: &RunDirectory, directory: String) -> Result<Entry, Error> {
-    Ok(Entry {
+fn entry(
+    side: usize,
+    info: RunInfo,
+    run: &RunDirectory,
+    directory: String,
+) -> Result<ComparisonInput, Error> {
+    Ok(ComparisonInput {
         side,
         info,
         schedule: read_json(&run.schedule(), "a fault schedule")?,
@@ -176,7 +181,7 @@ impl Runs {
     /// Compares the sides, and writes `compare.json` and the page. The verdict is at least `min_verdict`.
     fn compare(
         self,
-        directory: &Directory,
+        directory: &ComparisonDirectory,
         results: &Path,
         min_verdict: Verdict,
     ) -> Result<Comparison, Error> {
@@ -185,11 +190,11 @@ impl Runs {
             let why = "nothing to compare: interrupted before every side had completed a run";
             return Err(anyhow::anyhow!(why).into());
         }
-        let (entries, runs): (Vec<Entry>, Vec<RunDirectory>) = entries.into_iter().unzip();
+        let (entries, runs): (Vec<ComparisonInput>, Vec<RunDirectory>) = entries.into_iter().unzip();
         let sides_and_seeds = entries.iter().map(|entry| (entry.side, entry.info.seed)).collect::<Vec<_>>();
         // Runs that cannot be compared are wrong usage.
-        let refused = |unlike: Unlike| Error::usage_from(unlike);
-        let mut pools = vec![Pool::default(); names.len()];
+        let refused = |unlike: IncomparableRunsError| Error::usage_from(unlike);
+        let mut pools = vec![CoveragePool::default(); names.len()];
         for entry in &entries {
             pools[entry.side].add(entry.verdict.valid, Coverage::from_verdict(&entry.verdict).as_ref());
         }

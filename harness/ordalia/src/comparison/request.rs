@@ -9,7 +9,7 @@ use super::SimEnvironment;
 use crate::Catalog;
 
 /// The settings of a comparison, with the targets to compare.
-pub struct Sides<'a> {
+pub struct ComparisonRequest<'a> {
     /// The catalog in which the names of targets and workloads are looked up.
     pub catalog: &'a Catalog,
     /// Targets with their options, as on the command line. The others are compared with the first.

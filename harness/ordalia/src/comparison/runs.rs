@@ -8,13 +8,13 @@ use ordalia_store::plan::TestPlan;
 use ordalia_store::record::RunDirectory;
 use tokio::sync::watch;
 
-use super::Sides;
+use super::ComparisonRequest;
 use super::conditions::Conditions;
 use super::side::Side;
 use crate::Error;
 use crate::run::{RealTest, SimTest, SimTests, keep};
 
-impl Sides<'_> {
+impl ComparisonRequest<'_> {
     /// A run with real processes and the fault schedule of a file.
     pub(super) fn real(
         &self,

@@ -8,7 +8,7 @@ use std::time::Instant;
 use ordalia_campaign::{Checkpoint, pool};
 use ordalia_history::verdict::text::many;
 use ordalia_runner::Observer;
-use ordalia_store::metrics::comparison::{Entry, Unit, compare};
+use ordalia_store::metrics::comparison::{ComparisonInput, Unit, compare};
 use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::RunDirectory;
 use serde::{Deserialize, Serialize};
@@ -17,9 +17,9 @@ use tokio::sync::watch;
 use super::conditions::Conditions;
 use super::curves::MeasuredRun;
 use super::side::Side;
-use super::{By, Directory, Runs, Sides, entry};
+use super::{ComparisonDirectory, ComparisonRequest, Runs, VariedSetting, entry};
 use crate::Error;
-use crate::resume::Resume;
+use crate::resume::ResumeOptions;
 use crate::run::info_of;
 
 /// A budget adds no seeds beyond this number, because each one stores a run of every side.
@@ -61,18 +61,18 @@ impl Progress {
     }
 }
 
-impl Sides<'_> {
+impl ComparisonRequest<'_> {
     /// Opens the journal of the comparison, or of its curves by a setting.
     pub(super) fn open_progress(
         &self,
         sides: &[Side],
         conditions: &Conditions,
-        by: Option<&By>,
+        by: Option<&VariedSetting>,
         observer: &dyn Observer,
     ) -> Result<Progress, Error> {
-        let settings = (self.command().to_string(), by.map(By::to_string));
+        let settings = (self.command().to_string(), by.map(VariedSetting::to_string));
         let plans: Vec<TestPlan> = sides.iter().map(|side| side.plan(&conditions.plan)).collect();
-        let resume = Resume { directory: self.results, fresh: self.fresh };
+        let resume = ResumeOptions { directory: self.results, fresh: self.fresh };
         let note = |text: &str| observer.note(text);
         let batch = resume.batch("compare", &(settings, &plans), self.catalog.fingerprint(&plans), &note)?;
         let (mut checkpoint, lines) = batch.open::<FinishedSeed>()?;
@@ -96,7 +96,7 @@ impl Sides<'_> {
         &self,
         step: &Step,
         seeds: Range<u64>,
-        directory: &Directory,
+        directory: &ComparisonDirectory,
         progress: &mut Progress,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
@@ -156,7 +156,7 @@ impl Sides<'_> {
         &self,
         runs: &mut Runs,
         step: &Step,
-        directory: &Directory,
+        directory: &ComparisonDirectory,
         progress: &mut Progress,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
@@ -177,7 +177,7 @@ impl Sides<'_> {
             runs.entries.extend(added);
         }
         let plan = TestPlan { seeds: seeds.into(), ..self.plan.clone() };
-        runs.command = Sides { plan, ..*self }.command().to_string();
+        runs.command = ComparisonRequest { plan, ..*self }.command().to_string();
         Ok(())
     }
 
@@ -186,7 +186,7 @@ impl Sides<'_> {
         &self,
         step: &Step,
         seed: u64,
-        directory: &Directory,
+        directory: &ComparisonDirectory,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<Option<Vec<RunDirectory>>, Error> {
@@ -225,7 +225,10 @@ impl Sides<'_> {
 }
 
 /// Reads the runs of one seed, which are in the order of the sides.
-fn entries(runs: Vec<RunDirectory>, directory: &Directory) -> Result<Vec<(Entry, RunDirectory)>, Error> {
+fn entries(
+    runs: Vec<RunDirectory>,
+    directory: &ComparisonDirectory,
+) -> Result<Vec<(ComparisonInput, RunDirectory)>, Error> {
     let mut entries = Vec::new();
     for (side, run) in runs.into_iter().enumerate() {
         entries.push((entry(side, info_of(&run)?, &run, directory.relative(&run))?, run));
@@ -234,7 +237,7 @@ fn entries(runs: Vec<RunDirectory>, directory: &Directory) -> Result<Vec<(Entry,
 }
 
 /// A line for a run that is done.
-fn describe(side: &str, seed: u64, entry: &Entry) -> String {
+fn describe(side: &str, seed: u64, entry: &ComparisonInput) -> String {
     let metrics = &entry.metrics;
     let p99 = metrics
         .latency

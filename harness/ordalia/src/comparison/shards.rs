@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use ordalia_campaign::shard::{Attempt, Gap, Merged, Shards, TestResult};
+use ordalia_campaign::shard::{Attempt, MergedResults, MissingResults, Shards, TestResult};
 use ordalia_checker::Verdict;
 use ordalia_runner::Observer;
-use ordalia_store::metrics::comparison::{Comparison, Entry};
+use ordalia_store::metrics::comparison::{Comparison, ComparisonInput};
 use ordalia_store::plan::{Seeds, TestPlan};
 use ordalia_store::record::RunDirectory;
 use serde::{Deserialize, Serialize};
@@ -15,11 +15,11 @@ use tokio::sync::watch;
 
 use super::conditions::Conditions;
 use super::seeds::Step;
-use super::{ComparisonSettings, Directory, Runs, Sides, entry, side};
+use super::{ComparisonDirectory, ComparisonRequest, ComparisonSettings, Runs, entry, side};
 use crate::run::info_of;
 use crate::shard::{
-    Assignment, Definition, Note, Outcome, Published, Tests, Worker, as_failure, import, note_attempts,
-    replace_command,
+    Assignment, NoteCallback, Outcome, PublishedShard, ShardSetDefinition, ShardedBatch, Worker, as_failure,
+    import, note_attempts, replace_command,
 };
 use crate::{Catalog, Error};
 
@@ -48,12 +48,12 @@ impl TestResult for Pair {
 /// What a shard records beside its pairs: the notes for the reader.
 type Notes = Vec<String>;
 
-impl Sides<'_> {
+impl ComparisonRequest<'_> {
     /// Defines `shards` shards of this comparison.
     ///
     /// # Errors
     /// Fails if the sides cannot be compared, or if this executable cannot be read.
-    pub fn definition(&self, shards: u32) -> Result<Definition, Error> {
+    pub fn definition(&self, shards: u32) -> Result<ShardSetDefinition, Error> {
         let (sides, notes) = side::sides(self, 2)?;
         let conditions = Conditions::new(self.catalog, self.plan.clone(), &sides, notes)?;
         let settings = ComparisonSettings {
@@ -63,8 +63,8 @@ impl Sides<'_> {
             command: self.command().to_string(),
         };
         let plans: Vec<TestPlan> = sides.iter().map(|side| side.plan(&settings.plan)).collect();
-        Definition::new(
-            Tests::Comparison(Box::new(settings)),
+        ShardSetDefinition::new(
+            ShardedBatch::Comparison(Box::new(settings)),
             shards,
             &plans,
             self.catalog.fingerprint(&plans),
@@ -74,13 +74,13 @@ impl Sides<'_> {
     /// Makes the runs of one shard, and publishes them. When `interrupted` becomes true, it publishes the complete pairs so far.
     ///
     /// # Errors
-    /// Fails for the same reasons as [`Sides::compare`], or if the results cannot be published.
+    /// Fails for the same reasons as [`ComparisonRequest::compare`], or if the results cannot be published.
     pub fn run_shard(
         &self,
         assignment: &Assignment,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<Published, Error> {
+    ) -> Result<PublishedShard, Error> {
         let (sides, notes) = side::sides(self, 2)?;
         let conditions = Conditions::new(self.catalog, self.plan.clone(), &sides, notes)?;
         for note in &conditions.notes {
@@ -89,14 +89,14 @@ impl Sides<'_> {
         let own = assignment.shard.part(&self.plan.seeds.range().unwrap_or_default());
         let worker = Worker::begin(assignment, self.definition(assignment.shard.count())?)?;
         let work = worker.directory();
-        let here = Sides { plan: self.plan.clone(), results: &work, ..*self };
+        let here = ComparisonRequest { plan: self.plan.clone(), results: &work, ..*self };
         // The journal is removed with the work directory.
         let mut progress = here.open_progress(&sides, &conditions, None, observer)?;
         if self.warm_up.is_some() {
             here.warm_up(&sides, &conditions, observer, interrupted)?;
         }
         let step = Step { value: None, sides, conditions };
-        let directory = Directory::create(&work)?;
+        let directory = ComparisonDirectory::create(&work)?;
         let runs = here.make_runs(&step, own.clone(), &directory, &mut progress, observer, interrupted)?;
         for (_, run) in &runs.entries {
             run.compress().map(drop)?;
@@ -113,7 +113,7 @@ impl Sides<'_> {
     }
 }
 
-fn pairs(mut entries: Vec<(Entry, RunDirectory)>, work: &Path) -> Vec<Pair> {
+fn pairs(mut entries: Vec<(ComparisonInput, RunDirectory)>, work: &Path) -> Vec<Pair> {
     entries.sort_by_key(|(entry, _)| entry.side);
     let mut pairs = BTreeMap::new();
     for (entry, run) in entries {
@@ -129,13 +129,13 @@ fn pairs(mut entries: Vec<(Entry, RunDirectory)>, work: &Path) -> Vec<Pair> {
 /// The result of merging the shards of a comparison.
 pub enum MergedComparison {
     /// The comparison of the available pairs. Its notes list what is missing.
-    Compared(Box<Comparison>, Directory),
+    Compared(Box<Comparison>, ComparisonDirectory),
     /// No pair can be compared.
     Nothing {
         /// Invalid if any shard is invalid, and unknown otherwise.
         verdict: Verdict,
         /// What is missing.
-        gaps: Vec<Gap>,
+        gaps: Vec<MissingResults>,
     },
 }
 
@@ -148,21 +148,21 @@ pub fn merge(
     shards: &Shards,
     settings: &ComparisonSettings,
     results: &Path,
-    note: Note<'_>,
+    note: NoteCallback<'_>,
 ) -> Result<MergedComparison, Error> {
     let ComparisonSettings { sides, seeds, command, .. } = settings.clone();
-    let merged: Merged<Notes, Pair> = shards
+    let merged: MergedResults<Notes, Pair> = shards
         .merge(|shard, pair: &Pair| shard.part(&seeds).contains(&pair.seed) && pair.runs.len() == sides.len())
         .map_err(as_failure)?;
     note_attempts(&merged, note);
-    let Merged { attempts, tests, mut gaps, .. } = merged;
+    let MergedResults { attempts, tests, mut gaps, .. } = merged;
     let mut runs = Vec::new();
     for (attempt, pair) in tests.iter().map(|(attempt, pair)| (&attempts[*attempt], pair)) {
         match import_pair(catalog, attempt, pair, results) {
             Ok(of_pair) => runs.extend(of_pair.into_iter().enumerate()),
             Err(failure) => {
                 let why = format!("the runs for seed {} ({}): {failure}", pair.seed, pair.verdict);
-                gaps.push(Gap::Damaged { address: attempt.set.address(), why });
+                gaps.push(MissingResults::Damaged { address: attempt.set.address(), why });
             }
         }
     }
@@ -173,7 +173,7 @@ pub fn merge(
     if runs.is_empty() {
         return Ok(MergedComparison::Nothing { verdict: verdict.max(Verdict::Unknown), gaps });
     }
-    let directory = Directory::create(results)?;
+    let directory = ComparisonDirectory::create(results)?;
     let with_entry = |(side, run): (usize, RunDirectory)| {
         Ok((entry(side, info_of(&run)?, &run, directory.relative(&run))?, run))
     };
@@ -196,7 +196,7 @@ fn import_pair(
 }
 
 /// The notes of all shards, each once, and then the gaps.
-fn notes(attempts: &[Attempt<Notes>], gaps: &[Gap]) -> Notes {
+fn notes(attempts: &[Attempt<Notes>], gaps: &[MissingResults]) -> Notes {
     let mut notes = Notes::new();
     for note in attempts.iter().flat_map(|attempt| &attempt.header.totals) {
         if !notes.contains(note) {

@@ -1,14 +1,14 @@
 //! The sides of a comparison.
 
-use ordalia_nemesis::{Scope, Subject};
-use ordalia_node::{FaultModel, Group, Theory};
+use ordalia_nemesis::{AllowedFaults, ClusterUnderTest};
+use ordalia_node::{FaultModel, Group, PredictedMetric};
 use ordalia_runner::target::Target;
 use ordalia_store::plan::{Mode, TestPlan};
 
-use super::Sides;
+use super::ComparisonRequest;
 use crate::Catalog;
 use crate::Error;
-use crate::catalog::{Startable, is_required};
+use crate::catalog::{RunnableTarget, is_required};
 use crate::run::{real_scope, resolve, simulated_scope};
 
 /// One side: a target with its options.
@@ -18,9 +18,9 @@ pub struct Side {
     /// The target, and the settings of all sides.
     own: TestPlan,
     /// The target in the catalog.
-    pub entry: Startable,
+    pub entry: RunnableTarget,
     /// The faults that the side's target supports.
-    pub scope: Scope,
+    pub scope: AllowedFaults,
     /// The target for real processes; absent in the simulator.
     real: Option<Box<dyn Target>>,
 }
@@ -44,7 +44,7 @@ impl Side {
         };
         let entry = resolve(catalog, &alone).map_err(about)?.0;
         let name = plan.target_words();
-        if let (Mode::Sim, Startable::Own(own)) = (plan.mode, &entry) {
+        if let (Mode::Sim, RunnableTarget::Own(own)) = (plan.mode, &entry) {
             let scope = simulated_scope(own, &plan);
             return Ok(Ok(Self { name, scope, real: None, own: plan, entry }));
         }
@@ -53,7 +53,7 @@ impl Side {
                 let scope = real_scope(real.as_ref(), entry.nodes(), &plan);
                 Ok(Ok(Self { name, scope, real: Some(real), own: plan, entry }))
             }
-            Err(Error::Harness(why)) if !matches!(entry, Startable::Own(_)) => Ok(Err(why.to_string())),
+            Err(Error::Harness(why)) if !matches!(entry, RunnableTarget::Own(_)) => Ok(Err(why.to_string())),
             Err(failure) => Err(about(failure)),
         }
     }
@@ -65,17 +65,17 @@ impl Side {
     }
 
     /// The input for generating a fault schedule. Some triggers are visible only in the simulator.
-    pub fn subject(&self, groups: Vec<Group>, mode: Mode) -> Subject {
+    pub fn subject(&self, groups: Vec<Group>, mode: Mode) -> ClusterUnderTest {
         let model = match (&self.real, &self.entry) {
             (Some(real), _) => real.info().fault_model,
-            (None, Startable::Own(entry)) => (entry.topology.fault_model)(&self.own.options),
+            (None, RunnableTarget::Own(entry)) => (entry.topology.fault_model)(&self.own.options),
             (None, _) => FaultModel::default(),
         };
         let triggers = match &self.real {
             Some(real) if mode == Mode::Real => real.info().triggers(),
             _ => model.triggers.iter().map(|trigger| trigger.name.to_owned()).collect(),
         };
-        Subject {
+        ClusterUnderTest {
             groups,
             within_first: true,
             triggers,
@@ -85,9 +85,9 @@ impl Side {
     }
 
     /// What theory predicts for a cluster of this size.
-    pub fn theory(&self, nodes: u16) -> Vec<Theory> {
+    pub fn theory(&self, nodes: u16) -> Vec<PredictedMetric> {
         match &self.entry {
-            Startable::Own(entry) => (entry.topology.theory)(nodes.into(), &self.own.options),
+            RunnableTarget::Own(entry) => (entry.topology.theory)(nodes.into(), &self.own.options),
             _ => Vec::new(),
         }
     }
@@ -96,14 +96,14 @@ impl Side {
     pub fn groups(&self, nodes: u16) -> Vec<Group> {
         match (&self.real, &self.entry) {
             (Some(real), _) => real.layout().groups(nodes),
-            (None, Startable::Own(entry)) => (entry.topology.groups)(nodes, &self.own.options),
+            (None, RunnableTarget::Own(entry)) => (entry.topology.groups)(nodes, &self.own.options),
             (None, _) => Group::all_electing(nodes),
         }
     }
 }
 
 /// The available sides, at least `min_sides`, and a note for each that is not available.
-pub fn sides(requested: &Sides<'_>, min_sides: usize) -> Result<(Vec<Side>, Vec<String>), Error> {
+pub fn sides(requested: &ComparisonRequest<'_>, min_sides: usize) -> Result<(Vec<Side>, Vec<String>), Error> {
     if requested.sides.len() < min_sides {
         let found = requested.sides.first().map_or("", String::as_str);
         return Err(Error::usage(format!("expected at least two sides, found only {found:?}")));

@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
 use ordalia_checker::Verdict;
-use ordalia_store::metrics::comparison::{Comparison, Entry};
+use ordalia_store::metrics::comparison::{Comparison, ComparisonInput};
 use ordalia_store::plan::Command;
 use ordalia_store::record::{RunDirectory, RunInfo, TargetSettings};
 
-use super::{Directory, Runs, SimEnvironment, entry};
+use super::{ComparisonDirectory, Runs, SimEnvironment, entry};
 use crate::Catalog;
 use crate::Error;
 use crate::run::{SimTest, info_of, target_of};
@@ -17,14 +17,18 @@ use crate::run::{SimTest, info_of, target_of};
 ///
 /// # Errors
 /// Fails if a run cannot be read, or if the runs cannot be compared.
-pub fn stored(catalog: &Catalog, runs: &[PathBuf], results: &Path) -> Result<(Comparison, Directory), Error> {
+pub fn stored(
+    catalog: &Catalog,
+    runs: &[PathBuf],
+    results: &Path,
+) -> Result<(Comparison, ComparisonDirectory), Error> {
     let mut command = Command::new([catalog.program(), "compare", "--runs"]);
     for run in runs {
         command.word(run.display());
     }
     let mut runs = read(runs, command.to_string())?;
     runs.notes.extend(environment_note(catalog, &runs));
-    let directory = Directory::create(results)?;
+    let directory = ComparisonDirectory::create(results)?;
     Ok((runs.compare(&directory, results, Verdict::Valid)?, directory))
 }
 
@@ -61,7 +65,12 @@ fn read(runs: &[PathBuf], command: String) -> Result<Runs, Error> {
 }
 
 /// The entry of a stored run, with its absolute path.
-fn stored_entry(side: usize, info: RunInfo, run: &RunDirectory, path: &Path) -> Result<Entry, Error> {
+fn stored_entry(
+    side: usize,
+    info: RunInfo,
+    run: &RunDirectory,
+    path: &Path,
+) -> Result<ComparisonInput, Error> {
     if !run.verdict().exists() {
         return Err(Error::usage(format!(
             "{} has no verdict yet; run this first: ordalia results report {0}",

@@ -29,7 +29,7 @@ mod timeline;
 pub use guest::serve_guest;
 pub use ordalia_deterministic::serve as serve_engine;
 pub(crate) use record::{prove, record};
-pub use repeat::{Original, StopAt, Stopped};
+pub use repeat::{OriginalRun, ReplayStopPoint, StoppedReplay};
 pub use session::probe;
 
 /// The hidden commands with which a program starts the engine, and the engine starts the program. They must call [`serve_engine`]

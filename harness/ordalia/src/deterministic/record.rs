@@ -1,17 +1,17 @@
 //! Runs a test in the engine and stores the run, and proves a finding by running it again.
 
 use anyhow::Context;
-use ordalia_deterministic::{self as engine, Ending, Records, Settings, copy_directory};
+use ordalia_deterministic::{self as engine, Records, Settings, TerminationReason, copy_directory};
 use ordalia_generator::Workload;
 use ordalia_runner::target::Target;
-use ordalia_runner::{Observer, Silent, TestSettings, create_run};
+use ordalia_runner::{NoopObserver, Observer, TestSettings, create_run};
 use ordalia_store::record::{
-    Determinism, RecordError, Repetition, RunDirectory, RunInfo, read_json, write_json,
+    DeterministicRunInfo, RecordError, ReplayOutcome, RunDirectory, RunInfo, read_json, write_json,
 };
 use tokio::sync::watch;
 
 use super::job::{Job, engine_directory};
-use super::repeat::Original;
+use super::repeat::OriginalRun;
 use super::session::Session;
 use super::{environment, timeline};
 use crate::Error;
@@ -33,7 +33,7 @@ pub(crate) fn record(
     target: &dyn Target,
     workload: &dyn Workload,
     test: &TestSettings,
-    original: Option<&Original>,
+    original: Option<&OriginalRun>,
     observer: &dyn Observer,
     interrupted: &watch::Receiver<bool>,
 ) -> Result<RunDirectory, Error> {
@@ -42,7 +42,7 @@ pub(crate) fn record(
     runtime()?.block_on(target.setup().build(run.root())).map_err(Error::usage_from)?;
 
     // Only the build shows that the sources of a program have changed.
-    let rebuilt = original.map(Original::changed_inputs).unwrap_or_default();
+    let rebuilt = original.map(OriginalRun::changed_inputs).unwrap_or_default();
     if !rebuilt.is_empty() {
         observer.note(&format!(
             "this is a new test rather than a replay, because after the build {}",
@@ -57,7 +57,7 @@ pub(crate) fn record(
     };
     let records = engine_directory(&run);
     records.create_dir_all().map_err(RecordError::at(&records))?;
-    let expected_trace = original.and_then(Original::expected_trace);
+    let expected_trace = original.and_then(OriginalRun::expected_trace);
     let mut settings = Settings { expected_trace, ..job.settings(records.path())? };
     let session = loop {
         job.breakpoints.clone_from(&settings.breakpoints);
@@ -77,7 +77,7 @@ pub(crate) fn record(
     let mut info = collect(&session, &run, planned)?;
     let load_start_ns = info.determinism.as_ref().and_then(|recorded| recorded.load_start_ns);
     let mut determinism =
-        Determinism { load_start_ns, ..describe(&session, settings.expected_trace.is_some()) };
+        DeterministicRunInfo { load_start_ns, ..describe(&session, settings.expected_trace.is_some()) };
     if let Some(original) = original {
         original.annotate(&mut determinism);
     }
@@ -136,22 +136,22 @@ fn collect(session: &Session, run: &RunDirectory, planned: RunInfo) -> Result<Ru
 }
 
 /// `was_compared` is true if the engine had the trace of another run.
-fn describe(session: &Session, was_compared: bool) -> Determinism {
+fn describe(session: &Session, was_compared: bool) -> DeterministicRunInfo {
     let summary = &session.summary;
     let (failure, repetition) = match &summary.ending {
-        Ending::Failed(engine::Failure::Diverged { .. } | engine::Failure::Aborted)
+        TerminationReason::Failed(engine::Failure::Diverged { .. } | engine::Failure::Aborted)
             if was_compared && session.was_interrupted =>
         {
-            (None, Some(Repetition::Interrupted))
+            (None, Some(ReplayOutcome::Interrupted))
         }
-        Ending::Failed(difference @ engine::Failure::Diverged { .. }) => {
-            (None, Some(Repetition::Differs(difference.to_string())))
+        TerminationReason::Failed(difference @ engine::Failure::Diverged { .. }) => {
+            (None, Some(ReplayOutcome::Differs(difference.to_string())))
         }
-        _ if session.was_interrupted => (session.engine_failure(), Some(Repetition::Interrupted)),
-        _ => (session.engine_failure(), was_compared.then_some(Repetition::Exact)),
+        _ if session.was_interrupted => (session.engine_failure(), Some(ReplayOutcome::Interrupted)),
+        _ => (session.engine_failure(), was_compared.then_some(ReplayOutcome::Exact)),
     };
     let digest = format!("{:016x}", summary.digest);
-    Determinism {
+    DeterministicRunInfo {
         calls: summary.calls,
         digest,
         stall_odds: summary.stall_odds,
@@ -186,9 +186,9 @@ pub(crate) fn prove(
     let expected_trace = Some(std::path::absolute(Records(records.path()).trace())?);
     let settings = Settings { expected_trace, ..job.settings(scratch.path())? };
 
-    let second = describe(&Session::run(&settings, None, &Silent, interrupted)?, true);
-    determinism.repetition = second.failure.map(Repetition::Differs).or(second.repetition);
-    let differs = matches!(determinism.repetition, Some(Repetition::Differs(_)));
+    let second = describe(&Session::run(&settings, None, &NoopObserver, interrupted)?, true);
+    determinism.repetition = second.failure.map(ReplayOutcome::Differs).or(second.repetition);
+    let differs = matches!(determinism.repetition, Some(ReplayOutcome::Differs(_)));
     run.write_info(&info)?;
     Ok(differs)
 }

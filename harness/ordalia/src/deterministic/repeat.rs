@@ -7,12 +7,12 @@ use std::{env, fs};
 
 use anyhow::Context;
 use ordalia_checker::TestVerdict;
-use ordalia_deterministic::{Ending, Inputs, Records, Settings, copy_directory};
-use ordalia_report::Story;
+use ordalia_deterministic::{Inputs, Records, Settings, TerminationReason, copy_directory};
+use ordalia_report::FindingSummary;
 use ordalia_runner::Observer;
 use ordalia_store::plan::{TestPlan, ValueError, span};
 use ordalia_store::record::{
-    CrossCheck, Determinism, RecordError, Repetition, RunDirectory, create_directory, read_json,
+    CrossCheck, DeterministicRunInfo, RecordError, ReplayOutcome, RunDirectory, create_directory, read_json,
 };
 use tokio::sync::watch;
 
@@ -24,7 +24,7 @@ use crate::run::info_of;
 
 /// A stored run of the deterministic engine.
 #[derive(Debug)]
-pub struct Original {
+pub struct OriginalRun {
     run: RunDirectory,
     pub(super) job: Job,
     cross_check: Option<CrossCheck>,
@@ -34,7 +34,7 @@ pub struct Original {
 
 /// The point at which a replay stops.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum StopAt {
+pub enum ReplayStopPoint {
     /// This time after the start of the load.
     Time(Duration),
     /// The end of the violation that the report shows, such as the completion of a stale read.
@@ -43,7 +43,7 @@ pub enum StopAt {
 
 /// The artefacts left by a stopped replay.
 #[derive(Debug)]
-pub struct Stopped {
+pub struct StoppedReplay {
     /// The time since the start of the load.
     pub at: Duration,
     /// The directory with the history so far, and with the files of each node in `nodes`.
@@ -52,7 +52,7 @@ pub struct Stopped {
     pub cores: Vec<(Option<PathBuf>, PathBuf)>,
 }
 
-impl FromStr for StopAt {
+impl FromStr for ReplayStopPoint {
     type Err = ValueError;
 
     fn from_str(text: &str) -> Result<Self, ValueError> {
@@ -65,9 +65,9 @@ impl FromStr for StopAt {
     }
 }
 
-impl Original {
+impl OriginalRun {
     /// Reads a run and compares its inputs with the local machine. `plan` is the plan that
-    /// [replays](crate::run::repeated) it. Returns `None` if the run did not use the engine, or if the plan
+    /// [replays](crate::run::replay_plan) it. Returns `None` if the run did not use the engine, or if the plan
     /// has a different seed.
     ///
     /// # Errors
@@ -121,7 +121,7 @@ impl Original {
             changes.push("the test settings have changed".to_owned());
         }
         if determinism.failure.is_some()
-            || determinism.repetition.is_some_and(|repetition| repetition != Repetition::Exact)
+            || determinism.repetition.is_some_and(|repetition| repetition != ReplayOutcome::Exact)
         {
             changes.push("the stored run was interrupted, or the engine failed during it".to_owned());
         }
@@ -139,10 +139,10 @@ impl Original {
     }
 
     /// Adds to the record of a replay what this run knows: its cross-check, or a possible cause of a difference.
-    pub(super) fn annotate(&self, replay: &mut Determinism) {
+    pub(super) fn annotate(&self, replay: &mut DeterministicRunInfo) {
         match &mut replay.repetition {
-            Some(Repetition::Exact) => replay.cross_check.clone_from(&self.cross_check),
-            Some(Repetition::Differs(why)) if !self.job.passed_variables.is_empty() => {
+            Some(ReplayOutcome::Exact) => replay.cross_check.clone_from(&self.cross_check),
+            Some(ReplayOutcome::Differs(why)) if !self.job.passed_variables.is_empty() => {
                 let names = Vec::from_iter(self.job.passed_variables.iter().cloned()).join(", ");
                 *why = format!(
                     "{why}; first check these environment variables, whose values are not stored: {names}"
@@ -163,13 +163,13 @@ impl Original {
     /// Fails if the replay diverges or ends before that time.
     pub fn stop(
         &self,
-        at: StopAt,
+        at: ReplayStopPoint,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<Stopped, Error> {
+    ) -> Result<StoppedReplay, Error> {
         let at = match at {
-            StopAt::Time(time) => time,
-            StopAt::Finding => self.time_of_finding()?,
+            ReplayStopPoint::Time(time) => time,
+            ReplayStopPoint::Finding => self.time_of_finding()?,
         };
         let load_start_ns = info_of(&self.run)?.determinism.and_then(|determinism| determinism.load_start_ns);
         let load_start_ns =
@@ -186,7 +186,8 @@ impl Original {
         if let Some(why) = session.engine_failure() {
             return Err(anyhow::anyhow!("the run cannot be stopped at {}: {why}", span::text(at)).into());
         }
-        let inside = if session.summary.ending == Ending::Stopped { session.run_directory() } else { None };
+        let inside =
+            if session.summary.ending == TerminationReason::Stopped { session.run_directory() } else { None };
         let inside = inside
             .ok_or_else(|| Error::usage(format!("--stop-at: the run ended before {}", span::text(at))))?;
 
@@ -205,13 +206,13 @@ impl Original {
             session.summary.inputs.files.keys().find(|path| path.ends_with(name)).cloned()
         };
         let cores = cores.into_iter().map(|core| (program_of(&core), core)).collect();
-        Ok(Stopped { at, directory: directory.path().to_owned(), cores })
+        Ok(StoppedReplay { at, directory: directory.path().to_owned(), cores })
     }
 
     fn time_of_finding(&self) -> Result<Duration, Error> {
         let verdict: TestVerdict = read_json(&self.run.verdict(), "a verdict")?;
         // The finding is the one with which the report begins.
-        let story = read_json::<Story>(&self.run.file(Story::FILE), "a finding").ok();
+        let story = read_json::<FindingSummary>(&self.run.file(FindingSummary::FILE), "a finding").ok();
         let finding = story.and_then(|story| verdict.checkers.get(&story.checker)?.main_finding());
         let end_ns = finding.and_then(|finding| finding.facts.interval).map(|interval| interval.end_ns);
         let why = "--stop-at finding: the run has no violation with a timestamp; specify a time such as 3.2s";

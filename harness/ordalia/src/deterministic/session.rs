@@ -6,7 +6,8 @@ use std::time::{Duration, Instant};
 use std::{env, fs};
 
 use ordalia_deterministic::{
-    self as engine, Ending, Engine, Event, GUEST_DIRECTORY, GUEST_OUTPUT, Settings, Summary, copy_new_lines,
+    self as engine, Engine, Event, GUEST_DIRECTORY, GUEST_OUTPUT, Settings, Summary, TerminationReason,
+    copy_new_lines,
 };
 use ordalia_history::verdict::text::{many, one_line};
 use ordalia_runner::Observer;
@@ -123,11 +124,11 @@ impl Session {
     /// Why the engine has not brought the first guest to its regular end.
     pub fn engine_failure(&self) -> Option<String> {
         match &self.summary.ending {
-            Ending::Exited(0) | Ending::Stopped => None,
-            Ending::Exited(status) => {
+            TerminationReason::Exited(0) | TerminationReason::Stopped => None,
+            TerminationReason::Exited(status) => {
                 Some(format!("the runner exited with status {status}: {}", one_line(&self.output())))
             }
-            Ending::Failed(failure) => Some(failure.to_string()),
+            TerminationReason::Failed(failure) => Some(failure.to_string()),
         }
     }
 
@@ -164,8 +165,8 @@ pub fn probe() -> Result<String, Error> {
     };
     let first = run()?;
     match first.ending {
-        Ending::Failed(failure) => Err(failure.into()),
-        Ending::Exited(0) if run()?.digest == first.digest => {
+        TerminationReason::Failed(failure) => Err(failure.into()),
+        TerminationReason::Exited(0) if run()?.digest == first.digest => {
             let caveat = if first.inputs.hides_random_instructions {
                 ""
             } else {

@@ -12,8 +12,8 @@ use ordalia_nemesis::Injection;
 use ordalia_node::NodeId;
 use ordalia_node::assertion::{AssertType, AssertionLine};
 use ordalia_store::record::{
-    ConfinedPath, Forwarded, Happened, RecordError, RunDirectory, RunInfo, StatusSample, TraceEvent,
-    each_json_line, read_fault_records, write_json_lines,
+    ConfinedPath, ForwardedData, RecordError, RunDirectory, RunInfo, StatusSample, TraceEvent,
+    TraceEventKind, each_json_line, read_fault_records, write_json_lines,
 };
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -40,7 +40,7 @@ pub(super) fn write(run: &RunDirectory, info: &RunInfo, secrets: &Secrets) -> Re
     let output = file_of(Records(directory.path()).output());
     let traffic = file_of(Records(directory.path()).traffic());
     let file_writes = file_of(Records(directory.path()).file_writes());
-    let forwarded = run.file(Forwarded::FILE);
+    let forwarded = run.file(ForwardedData::FILE);
 
     // Without a load there is nothing to relate the logs to.
     if let Some(load_start_ns) = info.determinism.as_ref().and_then(|determinism| determinism.load_start_ns) {
@@ -55,7 +55,7 @@ pub(super) fn write(run: &RunDirectory, info: &RunInfo, secrets: &Secrets) -> Re
         let first_ns = timeline.events.iter().map(|event| event.at).min().unwrap_or(load_start_ns);
         let starts = NodeId::all(info.nodes)
             .into_iter()
-            .map(|node| TraceEvent { at: first_ns, what: Happened::Up { node } });
+            .map(|node| TraceEvent { at: first_ns, what: TraceEventKind::Up { node } });
         timeline.events.splice(..0, starts);
         timeline.events.sort_by_key(|event| event.at);
         write_json_lines(&run.trace(), timeline.events)?;
@@ -90,7 +90,7 @@ fn reached_points(text: &str) -> Vec<String> {
 }
 
 impl Timeline {
-    fn add(&mut self, at: u64, what: Happened) {
+    fn add(&mut self, at: u64, what: TraceEventKind) {
         self.events.push(TraceEvent { at, what });
     }
 
@@ -101,7 +101,10 @@ impl Timeline {
             let text = secrets.hide(unfinished.remove(&host).unwrap_or_default() + &text);
             let (lines, rest) = text.rsplit_once('\n').unwrap_or(("", &text));
             for line in lines.lines().filter(|line| !line.trim().is_empty()) {
-                self.add(time_ns, Happened::Logged { node: node_of(host), line: shorten(line, MAX_TEXT) });
+                self.add(
+                    time_ns,
+                    TraceEventKind::Logged { node: node_of(host), line: shorten(line, MAX_TEXT) },
+                );
             }
             unfinished.insert(host, shorten(rest, MAX_TEXT));
         });
@@ -118,7 +121,7 @@ impl Timeline {
                 let event = shorten(&event, MAX_TEXT);
                 self.add(
                     time_ns,
-                    Happened::Traced { node: node_of(host), event, detail: String::new(), term: None },
+                    TraceEventKind::Traced { node: node_of(host), event, detail: String::new(), term: None },
                 );
             }
         });
@@ -144,7 +147,7 @@ impl Timeline {
 
     /// Adds the traffic through proxies.
     fn add_forwarded(&mut self, file: &ConfinedPath) {
-        each(file, |Forwarded { from, to, taken_ns, delivered_ns, text }| {
+        each(file, |ForwardedData { from, to, taken_ns, delivered_ns, text }| {
             self.add_message(from, to, taken_ns, Some(delivered_ns), text);
         });
     }
@@ -153,10 +156,10 @@ impl Timeline {
     fn add_message(&mut self, from: NodeId, to: NodeId, sent_ns: u64, arrived_ns: Option<u64>, text: String) {
         self.messages += 1;
         let message = self.messages;
-        self.add(sent_ns, Happened::Sent { node: from, to, message, text });
+        self.add(sent_ns, TraceEventKind::Sent { node: from, to, message, text });
         match arrived_ns {
-            Some(arrived_ns) => self.add(arrived_ns, Happened::Received { node: to, from, message }),
-            None => self.add(sent_ns, Happened::Lost { node: from, to, message }),
+            Some(arrived_ns) => self.add(arrived_ns, TraceEventKind::Received { node: to, from, message }),
+            None => self.add(sent_ns, TraceEventKind::Lost { node: from, to, message }),
         }
     }
 
@@ -172,12 +175,15 @@ impl Timeline {
                 let value = if event.value.is_null() { String::new() } else { format!(" {}", event.value) };
                 let text = shorten(&format!("{}{key}{value}", event.f), MAX_TEXT);
                 open.insert(process, event.index);
-                self.add(at, Happened::Asked { node, thread, call: event.index, text });
+                self.add(at, TraceEventKind::Asked { node, thread, call: event.index, text });
             } else if let Some(call) = open.remove(&process) {
                 let text =
                     event.error.map_or_else(|| event.value.to_string(), |error| error.kind.to_string());
                 let text = shorten(&text, MAX_TEXT);
-                self.add(at, Happened::Ended { thread, call, outcome: event.kind, text, replied: false });
+                self.add(
+                    at,
+                    TraceEventKind::Ended { thread, call, outcome: event.kind, text, replied: false },
+                );
             }
         });
     }
@@ -192,7 +198,7 @@ impl Timeline {
                 _ => continue,
             };
             let text = format!("{} {}", if begins { "start of" } else { "end of" }, record.label);
-            self.add(at, Happened::Fault { fault: record.fault, text });
+            self.add(at, TraceEventKind::Fault { fault: record.fault, text });
             if let Ok(injection) = Injection::deserialize(&record.resolved) {
                 injections.insert(record.fault, injection);
             }
@@ -201,13 +207,13 @@ impl Timeline {
             for &node in injection.nodes().into_iter().flatten() {
                 match (injection, begins) {
                     (Injection::Kill(_) | Injection::PowerLoss { .. }, true) => {
-                        self.add(at, Happened::Down { node, why: record.label.clone() });
+                        self.add(at, TraceEventKind::Down { node, why: record.label.clone() });
                     }
                     (Injection::Kill(_) | Injection::PowerLoss { .. }, false) => {
-                        self.add(at, Happened::Up { node })
+                        self.add(at, TraceEventKind::Up { node })
                     }
-                    (Injection::Pause(_), true) => self.add(at, Happened::Paused { node }),
-                    (Injection::Pause(_), false) => self.add(at, Happened::Resumed { node }),
+                    (Injection::Pause(_), true) => self.add(at, TraceEventKind::Paused { node }),
+                    (Injection::Pause(_), false) => self.add(at, TraceEventKind::Resumed { node }),
                     _ => {}
                 }
             }
@@ -221,7 +227,7 @@ impl Timeline {
             let role = status.map(|status| (status.role, status.term));
             let has_changed = roles.insert(node, role.clone()).as_ref() != Some(&role);
             if let Some((role, term)) = role.filter(|(role, _)| has_changed && !role.is_empty()) {
-                self.add(self.load_start_ns + time, Happened::role(node, &role, term));
+                self.add(self.load_start_ns + time, TraceEventKind::role(node, &role, term));
             }
         });
     }

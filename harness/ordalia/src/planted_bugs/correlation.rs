@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use ordalia_sim::Choices;
+use ordalia_sim::SampledSettings;
 use serde::Serialize;
 
 /// The highest probability that a setting is as frequent among the failing seeds by chance. It is low because many
@@ -16,7 +16,7 @@ const MAX_NAMED: usize = 3;
 
 /// A sampled setting that correlates with finding a bug.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct Correlation {
+pub struct SettingCorrelation {
     /// The setting: `faults=kill`, or a range such as `snapshot-every<=16`.
     pub setting: String,
     /// The number of failing seeds that have this setting.
@@ -29,7 +29,7 @@ pub struct Correlation {
     pub p_value: f64,
 }
 
-impl fmt::Display for Correlation {
+impl fmt::Display for SettingCorrelation {
     /// `snapshot-every=4 (12 of 13 failing seeds, 30 % of all)`
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { setting, failing_with, failing, share, .. } = self;
@@ -38,7 +38,7 @@ impl fmt::Display for Correlation {
 }
 
 /// The settings that matter, the most certain first. `seeds` has the choices of each seed, and whether it failed.
-pub(super) fn correlations(seeds: &[(Choices, bool)]) -> Vec<Correlation> {
+pub(super) fn correlations(seeds: &[(SampledSettings, bool)]) -> Vec<SettingCorrelation> {
     // With repetition, so that each quarter of the seeds is a quarter of the values.
     let mut values: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
     for (name, own) in seeds.iter().flat_map(|(choices, _)| choices) {
@@ -48,7 +48,7 @@ pub(super) fn correlations(seeds: &[(Choices, bool)]) -> Vec<Correlation> {
         let comparisons = conditions(&values).into_iter().map(|condition| compare(name, &condition, seeds));
         comparisons.min_by(|a, b| a.p_value.total_cmp(&b.p_value))
     };
-    let mut found: Vec<Correlation> = values.into_iter().filter_map(strongest).collect();
+    let mut found: Vec<SettingCorrelation> = values.into_iter().filter_map(strongest).collect();
     found.retain(|correlation| correlation.p_value < MAX_P_VALUE);
     found.sort_by(|a, b| a.p_value.total_cmp(&b.p_value));
     found.truncate(MAX_NAMED);
@@ -99,13 +99,13 @@ fn conditions<'a>(values: &[&'a str]) -> Vec<Condition<'a>> {
 }
 
 /// Compares how many of the failing seeds and of all seeds meet a condition.
-fn compare(name: &str, condition: &Condition<'_>, seeds: &[(Choices, bool)]) -> Correlation {
-    let is_met = |choices: &Choices| choices.get(name).is_some_and(|values| condition.is_met(values));
+fn compare(name: &str, condition: &Condition<'_>, seeds: &[(SampledSettings, bool)]) -> SettingCorrelation {
+    let is_met = |choices: &SampledSettings| choices.get(name).is_some_and(|values| condition.is_met(values));
     let with: Vec<bool> =
         seeds.iter().filter(|(choices, _)| is_met(choices)).map(|(_, fails)| *fails).collect();
     let failing = seeds.iter().filter(|(_, fails)| *fails).count();
     let failing_with = with.iter().filter(|fails| **fails).count();
-    Correlation {
+    SettingCorrelation {
         setting: format!("{name}{condition}"),
         failing_with,
         failing,
@@ -132,12 +132,12 @@ mod tests {
     use super::*;
 
     /// A hundred seeds. Each fourth has few entries between snapshots.
-    fn seeds(fails: impl Fn(u64) -> bool) -> Vec<(Choices, bool)> {
+    fn seeds(fails: impl Fn(u64) -> bool) -> Vec<(SampledSettings, bool)> {
         let seed = |seed: u64| {
             let every = if seed.is_multiple_of(4) { 4 + seed % 3 } else { 100 + seed };
             let choices = [("every", every), ("nodes", 3 + seed % 5)];
             let choices = choices.map(|(name, value)| (name.to_owned(), BTreeSet::from([value.to_string()])));
-            (Choices::from(choices), fails(seed))
+            (SampledSettings::from(choices), fails(seed))
         };
         (0..100).map(seed).collect()
     }

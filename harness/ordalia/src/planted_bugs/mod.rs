@@ -10,11 +10,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context;
-pub use correlation::Correlation;
+pub use correlation::SettingCorrelation;
 use ordalia_campaign::{Cell, CellSummary, Expectation, Plan, Summary, pool};
 use ordalia_checker::{Budget, Verdict};
 use ordalia_node::BugInfo;
-use ordalia_sim::Tried;
+use ordalia_sim::ShrinkAttempt;
 use ordalia_store::plan::{Seeds, TestPlan};
 use serde::Serialize;
 
@@ -83,7 +83,7 @@ impl PlantedBug {
 }
 
 /// The settings of a measurement.
-pub struct Measurement<'a> {
+pub struct DetectionBenchmark<'a> {
     /// The catalog in which the names of targets and workloads are looked up.
     pub catalog: &'a Catalog,
     /// The bugs to find.
@@ -106,7 +106,7 @@ pub struct Measurement<'a> {
 
 /// How a bug was found in one round.
 #[derive(Clone, Debug, Serialize)]
-pub struct Found {
+pub struct BugDetection {
     /// How many seeds were needed.
     pub seeds: u64,
     /// The total time of their tests, in seconds.
@@ -123,19 +123,19 @@ pub struct Found {
 
 /// The result for one bug.
 #[derive(Clone, Debug, Default, Serialize)]
-pub struct Row {
+pub struct DetectionSummary {
     /// The target's name.
     pub target: String,
     /// The bug's name.
     pub bug: String,
     /// One entry for each round; `None` if the round missed the bug.
-    pub rounds: Vec<Option<Found>>,
+    pub rounds: Vec<Option<BugDetection>>,
     /// The median number of seeds needed; absent if half of the rounds missed the bug.
     pub median_seeds: Option<u64>,
     /// The duration of the median round, in seconds.
     pub median_seconds: Option<f64>,
     /// The sampled settings that correlate with finding the bug.
-    pub correlations: Vec<Correlation>,
+    pub correlations: Vec<SettingCorrelation>,
     /// The faults in the shrunk test, as text.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub shrunk: Option<Vec<String>>,
@@ -144,7 +144,7 @@ pub struct Row {
     pub shrunk_operations: Option<u64>,
 }
 
-impl Measurement<'_> {
+impl DetectionBenchmark<'_> {
     /// The campaign that searches for the bugs. The rounds of a bug are consecutive cells.
     ///
     /// # Errors
@@ -184,19 +184,19 @@ impl Measurement<'_> {
     ///
     /// # Errors
     /// Fails if a test cannot be run, or if a shrunk test cannot be written.
-    pub fn rows(&self, summary: &Summary) -> Result<Vec<Row>, Error> {
+    pub fn rows(&self, summary: &Summary) -> Result<Vec<DetectionSummary>, Error> {
         let mut rows = Vec::new();
         for cells in summary.cells.chunks(self.rounds as usize) {
             let plan = &cells[0].cell.plan;
             let tests = SimTests::with_all_workloads(self.catalog, plan)?;
-            let rounds: Vec<Option<Found>> = cells.iter().map(|cell| found_in(cell, &tests)).collect();
+            let rounds: Vec<Option<BugDetection>> = cells.iter().map(|cell| found_in(cell, &tests)).collect();
             let median = median(&rounds);
-            let mut row = Row {
+            let mut row = DetectionSummary {
                 target: plan.target.clone(),
                 bug: plan.bugs.concat(),
                 median_seeds: median.map(|found| found.seeds),
                 median_seconds: median.map(|found| found.seconds),
-                ..Row::default()
+                ..DetectionSummary::default()
             };
             if let Some(first) = rounds.iter().flatten().next()
                 && !summary.interrupted
@@ -206,13 +206,13 @@ impl Measurement<'_> {
                     self.shrink(&tests.test(first.seed), first, time, &mut row)?;
                 }
             }
-            rows.push(Row { rounds, ..row });
+            rows.push(DetectionSummary { rounds, ..row });
         }
         Ok(rows)
     }
 
     /// Runs more seeds, and finds the randomized settings that the failing ones have in common.
-    fn correlations(&self, tests: &SimTests) -> Result<Vec<Correlation>, Error> {
+    fn correlations(&self, tests: &SimTests) -> Result<Vec<SettingCorrelation>, Error> {
         let first_seed = self.rounds * SEEDS_PER_ROUND;
         let seeds = first_seed..first_seed.saturating_add(self.sample);
         let mut sampled = Vec::new();
@@ -225,12 +225,18 @@ impl Measurement<'_> {
     }
 
     /// Shrinks a failing test, and adds its faults and the number of its operations to the row.
-    fn shrink(&self, test: &SimTest, found: &Found, time: Duration, row: &mut Row) -> Result<(), Error> {
+    fn shrink(
+        &self,
+        test: &SimTest,
+        found: &BugDetection,
+        time: Duration,
+        row: &mut DetectionSummary,
+    ) -> Result<(), Error> {
         let budget = Budget::default();
         let checkers: Vec<&str> = found.checkers.iter().map(String::as_str).collect();
         let passes_without_bug = |test: &SimTest| {
             let (verdict, effort) = test.without_bugs().check(&budget)?;
-            Ok(Tried { fails: verdict.valid != Verdict::Invalid, events: effort.events })
+            Ok(ShrinkAttempt { fails: verdict.valid != Verdict::Invalid, events: effort.events })
         };
         let shrunk = shrink_if(test, &checkers, &budget, time, &passes_without_bug)?;
         let smallest = test.with(&shrunk.settings);
@@ -246,11 +252,11 @@ impl Measurement<'_> {
 }
 
 /// How the cell of one round has found its bug.
-fn found_in(cell: &CellSummary, tests: &SimTests) -> Option<Found> {
+fn found_in(cell: &CellSummary, tests: &SimTests) -> Option<BugDetection> {
     let detection = cell.detection.as_ref()?;
     let test = tests.test(detection.seed);
     let kinds: BTreeSet<_> = test.settings.schedule.faults.iter().map(|timed| timed.fault.kind()).collect();
-    Some(Found {
+    Some(BugDetection {
         seeds: detection.runs,
         seconds: detection.wall_ms as f64 / 1e3,
         seed: detection.seed,
@@ -261,8 +267,8 @@ fn found_in(cell: &CellSummary, tests: &SimTests) -> Option<Found> {
 }
 
 /// The round with the median number of seeds. A round that missed the bug is worse than any other.
-fn median(rounds: &[Option<Found>]) -> Option<&Found> {
-    let mut found: Vec<&Found> = rounds.iter().flatten().collect();
+fn median(rounds: &[Option<BugDetection>]) -> Option<&BugDetection> {
+    let mut found: Vec<&BugDetection> = rounds.iter().flatten().collect();
     found.sort_by_key(|found| found.seeds);
     found.get(rounds.len().saturating_sub(1) / 2).copied()
 }
@@ -279,7 +285,7 @@ mod tests {
     use super::*;
 
     fn median_seeds(rounds: &[Option<u64>]) -> Option<u64> {
-        let found = |seeds| Found {
+        let found = |seeds| BugDetection {
             seeds,
             seconds: 0.0,
             seed: 0,
@@ -287,7 +293,7 @@ mod tests {
             checkers: Vec::new(),
             faults: Vec::new(),
         };
-        let rounds: Vec<Option<Found>> = rounds.iter().map(|seeds| seeds.map(found)).collect();
+        let rounds: Vec<Option<BugDetection>> = rounds.iter().map(|seeds| seeds.map(found)).collect();
         median(&rounds).map(|found| found.seeds)
     }
 

@@ -51,7 +51,7 @@ struct Difference {
 
 /// How two runs differ.
 #[derive(Debug, Serialize)]
-pub struct Differences {
+pub struct RunDiff {
     /// The names of the two runs.
     pub runs: [String; 2],
     settings: Vec<Difference>,
@@ -59,7 +59,7 @@ pub struct Differences {
     metrics: Vec<Difference>,
 }
 
-impl Differences {
+impl RunDiff {
     /// Compares two stored runs. With `with_metrics`, it loads both histories to compute their metrics.
     pub fn new(results: &Path, first: &Path, second: &Path, with_metrics: bool) -> Result<Self, Error> {
         let first = side(results, first, with_metrics)?;

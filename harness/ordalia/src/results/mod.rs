@@ -9,7 +9,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-pub use differences::Differences;
+pub use differences::RunDiff;
 use ordalia_checker::Verdict;
 use ordalia_store::record::{
     ConfinedPath, RecordError, RunInfo, TargetSettings, directories, each_line, read_json,
@@ -39,7 +39,7 @@ pub struct StoredRun {
 
 /// A stored run, as `ordalia results list` shows it.
 #[derive(Clone, Debug, Serialize)]
-pub struct Row {
+pub struct RunListEntry {
     /// The path of the run in the results directory: `TARGET.WORKLOAD/STAMP-SEED`.
     pub run: String,
     /// When the run started, in RFC 3339 format and UTC.
@@ -125,9 +125,9 @@ impl StoredRun {
     }
 
     /// Returns the run's listing entry, or `None` if the directory does not contain a run.
-    pub fn row(&self) -> Option<Row> {
+    pub fn row(&self) -> Option<RunListEntry> {
         let info = self.info()?;
-        Some(Row {
+        Some(RunListEntry {
             run: self.name.clone(),
             started: info.started.clone(),
             target: target_of(&info.target).target_words(),

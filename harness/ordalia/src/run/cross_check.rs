@@ -8,7 +8,7 @@ use std::sync::Mutex;
 
 use ordalia_history::verdict::text::one_line;
 use ordalia_history::verdict::{TestVerdict, Verdict};
-use ordalia_runner::{Observer, Silent, TestSettings, lock};
+use ordalia_runner::{NoopObserver, Observer, TestSettings, lock};
 use ordalia_store::record::{CrossCheck, RunDirectory, RunInfo};
 use tokio::sync::watch;
 
@@ -114,7 +114,7 @@ impl Trials<'_> {
     fn run(&self, settings: TestSettings) -> Result<Verdict, Error> {
         self.check_interruption()?;
         let settings = TestSettings { results: self.results.to_owned(), ..settings };
-        let directory = self.test.with_settings(settings)?.record(&Silent, self.interrupted)?;
+        let directory = self.test.with_settings(settings)?.record(&NoopObserver, self.interrupted)?;
         self.check_interruption()?;
         let verdict = self.test.judge(&directory)?;
         let judgements = self.checkers.iter().filter_map(|name| verdict.checkers.get(*name));

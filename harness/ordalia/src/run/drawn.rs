@@ -6,16 +6,16 @@
 use ordalia_nemesis::FaultKind;
 use std::time::Duration;
 
-use ordalia_nemesis::{Profile, Scope};
+use ordalia_nemesis::{AllowedFaults, Profile};
 use ordalia_runner::check_rotate_leaders;
 use ordalia_runner::target::Target;
 use ordalia_store::plan::{
-    Concurrency, Load, Mode, QUICK_TURNS, Rate, SLOW_TURNS, TestPlan, TestProfile, span,
+    Concurrency, LoadProfile, Mode, QUICK_TURNS, Rate, SLOW_TURNS, TestPlan, TestProfile, span,
 };
 
 use super::generator::Generator;
 use super::{SimTests, real_scope, with_default_rate};
-use crate::catalog::{Startable, TargetEntry};
+use crate::catalog::{RunnableTarget, TargetEntry};
 use crate::{Catalog, Error};
 
 /// The maximum randomized cluster size.
@@ -76,7 +76,7 @@ impl Draws {
 /// Fails if the target cannot be created.
 pub(super) fn sample_plan(
     catalog: &Catalog,
-    entry: &Startable,
+    entry: &RunnableTarget,
     given: &TestPlan,
     seed: u64,
 ) -> Result<(TestPlan, Chosen), Error> {
@@ -84,7 +84,7 @@ pub(super) fn sample_plan(
 
     // Choose the cluster first, because it determines which faults are possible.
     let mut plan = entry.with_defaults(given.clone());
-    if let Startable::Own(own) = entry {
+    if let RunnableTarget::Own(own) = entry {
         plan = with_cluster(catalog, own, plan, seed);
     }
     let target = entry.make(&plan)?;
@@ -131,7 +131,7 @@ pub(super) fn sample_plan(
     plan.targeted_reads |= profile.real.targeted_reads && !allowed.scope.tolerates_byzantine();
 
     // The first profile keeps the default size, because that test is calibrated.
-    let is_resizable = matches!(entry, Startable::System(system) if system.is_resizable());
+    let is_resizable = matches!(entry, RunnableTarget::System(system) if system.is_resizable());
     if is_resizable && !has_faults && plan.hosts.is_empty() && !seed.is_multiple_of(profiles.len() as u64) {
         plan.nodes = plan.nodes.or(draws.pick("nodes", profile.real.nodes));
     }
@@ -147,7 +147,7 @@ pub(super) fn sample_plan(
 }
 
 /// Samples the clients and their keys. Settings that are already in the plan take precedence.
-fn sample_load(plan: &mut TestPlan, load: &Load, allowed: &Allowed<'_>, draws: Draws) {
+fn sample_load(plan: &mut TestPlan, load: &LoadProfile, allowed: &Allowed<'_>, draws: Draws) {
     let info = allowed.target.info();
     let nodes = usize::from(plan.nodes.unwrap_or(allowed.nodes)).max(1);
     let max_clients =
@@ -198,14 +198,14 @@ fn with_cluster(catalog: &Catalog, own: &TargetEntry, plan: TestPlan, seed: u64)
 struct Allowed<'a> {
     target: &'a dyn Target,
     plan: &'a TestPlan,
-    scope: Scope,
+    scope: AllowedFaults,
     nodes: u16,
     /// The names of the kinds that `all` stands for.
     kinds: Vec<&'static str>,
 }
 
 impl<'a> Allowed<'a> {
-    fn new(target: &'a dyn Target, entry: &Startable, plan: &'a TestPlan) -> Self {
+    fn new(target: &'a dyn Target, entry: &RunnableTarget, plan: &'a TestPlan) -> Self {
         let mut scope = real_scope(target, entry.nodes(), plan);
         scope.claimed.retain(|kind| !(plan.direct && kind.is_of_links()));
         let all_kinds = Profile::parse_for("all", &scope).map(|profile| profile.kinds).unwrap_or_default();

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use ordalia_history::verdict::text::many;
-use ordalia_nemesis::{Agenda, Profile, Schedule, Subject, Suspect, needed_ms};
+use ordalia_nemesis::{ClusterUnderTest, GuaranteedFaults, PossibleLeader, Profile, Schedule, needed_ms};
 use ordalia_node::Group;
 use ordalia_store::plan::{Rate, TestPlan, ValueSize, span};
 
@@ -65,7 +65,8 @@ pub(crate) fn is_replicated(groups: &[Group], is_external: bool) -> bool {
 pub(crate) fn timed_profile(profile: Profile, plan: &TestPlan) -> Profile {
     let pace = plan.pace();
     // The tests of a search are short, and a quick built-in target has most of the full agenda by chance.
-    let agenda = if plan.randomize || pace.is_none() { Agenda::Brief } else { Agenda::Full };
+    let agenda =
+        if plan.randomize || pace.is_none() { GuaranteedFaults::Brief } else { GuaranteedFaults::Full };
     Profile {
         interval_ms: span::in_ms(plan.real_fault_interval()),
         fixed_ms: plan.fault_duration.map(span::in_ms),
@@ -76,7 +77,7 @@ pub(crate) fn timed_profile(profile: Profile, plan: &TestPlan) -> Profile {
 }
 
 /// The time limit of the plan, or else the time that its faults need.
-pub(crate) fn time_limit(plan: &TestPlan, subject: &Subject, profile: &Profile) -> Duration {
+pub(crate) fn time_limit(plan: &TestPlan, subject: &ClusterUnderTest, profile: &Profile) -> Duration {
     let is_fitted = profile.pace.is_some() || profile.fixed_ms.is_some();
     if plan.time_limit.is_some() || !is_fitted {
         return plan.time_limit();
@@ -89,7 +90,7 @@ pub(crate) fn time_limit(plan: &TestPlan, subject: &Subject, profile: &Profile) 
         let longest_ms = LONG_TEST_MS.max(needed.failover_ms.unwrap_or(u64::MAX).saturating_mul(4));
         needed_ms = needed_ms.min(longest_ms.max(needed.required_ms.saturating_mul(5) / 4));
     }
-    if profile.agenda == Agenda::Brief {
+    if profile.agenda == GuaranteedFaults::Brief {
         // A brief agenda may be empty, and it is followed by at least one random fault.
         needed_ms += profile.fixed_ms.unwrap_or(pace.long_fault_ms() / 2) + pace.planned_recovery_ms();
         needed_ms = needed_ms.saturating_mul(10) / 9;
@@ -115,7 +116,11 @@ pub(crate) fn time_limit(plan: &TestPlan, subject: &Subject, profile: &Profile) 
 ///
 /// # Errors
 /// Fails with the time that is needed.
-pub(crate) fn check_time_limit(plan: &TestPlan, subject: &Subject, profile: &Profile) -> Result<(), Error> {
+pub(crate) fn check_time_limit(
+    plan: &TestPlan,
+    subject: &ClusterUnderTest,
+    profile: &Profile,
+) -> Result<(), Error> {
     check_failover_time(plan, subject, profile)?;
     let (Some(limit), Some(first_write)) = (plan.time_limit, plan.first_write_time) else { return Ok(()) };
     if first_write < limit || profile.all_kinds().is_empty() {
@@ -131,7 +136,7 @@ pub(crate) fn check_time_limit(plan: &TestPlan, subject: &Subject, profile: &Pro
     Err(Error::setting("time-limit", why))
 }
 
-fn check_failover_time(plan: &TestPlan, subject: &Subject, profile: &Profile) -> Result<(), Error> {
+fn check_failover_time(plan: &TestPlan, subject: &ClusterUnderTest, profile: &Profile) -> Result<(), Error> {
     let (Some(limit), Some(failover)) =
         (plan.time_limit, plan.failover_time.and_then(|failover| failover.time()))
     else {
@@ -149,7 +154,7 @@ fn check_failover_time(plan: &TestPlan, subject: &Subject, profile: &Profile) ->
     let Some(failover_ms) = needed.failover_ms else { return Ok(()) };
 
     // Each further suspect takes at least one more failover time.
-    let suspects = Suspect::all(&subject.groups, None).len() as u64;
+    let suspects = PossibleLeader::all(&subject.groups, None).len() as u64;
     let minimum_ms =
         failover_ms.saturating_add(span::in_ms(failover).saturating_mul(suspects.saturating_sub(1)));
     if minimum_ms <= span::in_ms(limit) {
@@ -178,7 +183,7 @@ fn check_failover_time(plan: &TestPlan, subject: &Subject, profile: &Profile) ->
 /// Fails if a fault is not possible in the cluster, or does not fit into the load.
 pub(crate) fn check_complete(
     plan: &TestPlan,
-    subject: &Subject,
+    subject: &ClusterUnderTest,
     profile: &Profile,
     schedule: &Schedule,
 ) -> Result<(), Error> {
@@ -336,7 +341,7 @@ mod tests {
 
     fn check(plan: &TestPlan) -> Result<(), Error> {
         let profile = Profile { needs_failover: true, ..Profile::default() };
-        check_time_limit(plan, &Subject::new(3), &timed_profile(profile, plan))
+        check_time_limit(plan, &ClusterUnderTest::new(3), &timed_profile(profile, plan))
     }
 
     #[test]
@@ -354,7 +359,7 @@ mod tests {
     #[test]
     fn a_very_slow_system_gets_the_time_for_enough_answers() {
         let plan = slow_system(&[("failover-time", "1s"), ("recovery-time", "1s"), ("sustained-rate", "3")]);
-        let limit = time_limit(&plan, &Subject::new(3), &timed_profile(Profile::default(), &plan));
+        let limit = time_limit(&plan, &ClusterUnderTest::new(3), &timed_profile(Profile::default(), &plan));
         assert_eq!(limit, Duration::from_secs(100));
     }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia_nemesis::{FaultKind, Profile, ProfileError, Schedule, Scope, Subject};
+use ordalia_nemesis::{AllowedFaults, ClusterUnderTest, FaultKind, Profile, ProfileError, Schedule};
 use ordalia_node::{Group, NodeId};
 use ordalia_runner::target::Target;
 use ordalia_store::plan::{Failover, TestPlan};
@@ -16,7 +16,7 @@ const ASSUMED_ELECTION_TIMEOUT: Duration = Duration::from_millis(300);
 /// Generates schedules for one cluster.
 pub(super) struct Generator<'a> {
     pub target: &'a dyn Target,
-    pub scope: &'a Scope,
+    pub scope: &'a AllowedFaults,
     pub nodes: u16,
     /// True if the seed has chosen the fault kinds in the plan.
     pub is_sampled: bool,
@@ -54,7 +54,7 @@ impl Generator<'_> {
     }
 
     /// The faults of a test without `--faults`. Each is required, so those that are not possible in this cluster are left out.
-    fn default_faults(&self, plan: &TestPlan, subject: &Subject) -> String {
+    fn default_faults(&self, plan: &TestPlan, subject: &ClusterUnderTest) -> String {
         let mut scope = self.scope.clone();
         scope.claimed.retain(|kind| {
             let alone = Profile::parse_for(kind.name(), self.scope);
@@ -65,7 +65,7 @@ impl Generator<'_> {
     }
 
     /// Parses the faults of the plan, and checks that the target supports them.
-    fn profile(&self, plan: &TestPlan, subject: &Subject) -> Result<Profile, Error> {
+    fn profile(&self, plan: &TestPlan, subject: &ClusterUnderTest) -> Result<Profile, Error> {
         let usage = |error: ProfileError| match error {
             ProfileError::Scope(_) => {
                 let names: Vec<_> = self.scope.claimed.iter().map(|kind| kind.name()).collect();
@@ -93,13 +93,13 @@ impl Generator<'_> {
     }
 
     /// The cluster of a plan, as the generator of faults sees it.
-    fn subject(&self, plan: &TestPlan) -> Subject {
+    fn subject(&self, plan: &TestPlan) -> ClusterUnderTest {
         let groups = self.target.layout().groups(self.nodes);
         let model = self.target.info().fault_model;
         // Presets are checked before the calibration has measured the real timeout.
         let is_uncalibrated = self.target.probes().is_some() && plan.failover_time.is_none();
         let assumed_timeout = is_uncalibrated.then_some(ASSUMED_ELECTION_TIMEOUT);
-        Subject {
+        ClusterUnderTest {
             within_first: self.has_inner_links(&groups),
             groups,
             triggers: self.target.info().triggers(),

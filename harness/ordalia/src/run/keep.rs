@@ -4,7 +4,7 @@ use std::path::Path;
 
 use ordalia_checker::Budget;
 use ordalia_judge::{RunVerdict, judge_directory};
-use ordalia_sim::Watch;
+use ordalia_sim::RecordingOptions;
 use ordalia_store::plan::Command;
 use ordalia_store::record::RunDirectory;
 
@@ -13,7 +13,7 @@ use crate::Catalog;
 use crate::Error;
 
 /// A simulated run that was stored.
-pub struct Kept {
+pub struct StoredSimRun {
     /// The directory with the files of the run.
     pub directory: RunDirectory,
     /// The judgements of all checkers.
@@ -32,8 +32,8 @@ pub fn keep(
     results: &Path,
     budget: &Budget,
     on_directory: &dyn Fn(&Path),
-) -> Result<Kept, Error> {
-    let mut run = test.run(Watch { status: true, trace: true })?;
+) -> Result<StoredSimRun, Error> {
+    let mut run = test.run(RecordingOptions { status: true, trace: true })?;
     let name = format!("{}.{}.sim", test.settings.plan.target, test.workload_name());
     let directory =
         RunDirectory::create(results, &name, &ordalia_store::record::time_stamp(), test.settings.seed)?;
@@ -54,7 +54,7 @@ pub fn keep(
     // Judge the stored files, as for a run with real processes.
     let criteria = test.workload().criteria(test.settings.plan.claim.as_deref(), &test.settings.plan.options);
     let verdict = judge_directory(&directory, &criteria, budget)?;
-    Ok(Kept { directory, verdict, operations: run.effort.operations })
+    Ok(StoredSimRun { directory, verdict, operations: run.effort.operations })
 }
 
 /// Returns the command that replays a stored simulated run exactly.

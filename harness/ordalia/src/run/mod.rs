@@ -24,11 +24,11 @@ mod shrinking;
 mod simulated;
 mod stored;
 
-pub use keep::{Kept, keep, repeat_command};
+pub use keep::{StoredSimRun, keep, repeat_command};
 use ordalia_history::verdict::text::{bytes, many};
-use ordalia_nemesis::{Profile, ProfileError};
 #[cfg(feature = "real")]
-use ordalia_nemesis::{Schedule, Subject, generate_for};
+use ordalia_nemesis::{ClusterUnderTest, Schedule, generate_for};
+use ordalia_nemesis::{Profile, ProfileError};
 use ordalia_store::plan::{TestPlan, span, unknown};
 pub use rate::with_default_rate;
 #[cfg(feature = "real")]
@@ -44,7 +44,7 @@ pub(crate) use scope::{check_schedule, simulated as simulated_scope};
 pub use shrinking::{fault_lines, shrink, shrink_if};
 pub use simulated::{SimTest, SimTests};
 pub(crate) use stored::target_of;
-pub use stored::{INTERACTIVE, command_for_file, info_of, plan_of, read_info, repeated};
+pub use stored::{INTERACTIVE, command_for_file, info_of, plan_of, read_info, replay_plan};
 
 use crate::Error;
 
@@ -102,7 +102,7 @@ pub(crate) fn check_length(plan: &TestPlan, nodes: usize, profile: &Profile) -> 
 pub(crate) fn random_schedule(
     plan: &TestPlan,
     seed: u64,
-    subject: &Subject,
+    subject: &ClusterUnderTest,
     profile: &Profile,
 ) -> Result<Schedule, Error> {
     let plan = &TestPlan { time_limit: Some(fitting::time_limit(plan, subject, profile)), ..plan.clone() };

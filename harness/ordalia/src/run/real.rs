@@ -6,10 +6,10 @@ use std::sync::Arc;
 use ordalia_checker::{Budget, Criteria, Verdict};
 use ordalia_external::programs::judged_by;
 use ordalia_generator::Workload;
-use ordalia_judge::{Entry, RunVerdict, judge_directory};
+use ordalia_judge::{CoverageEntry, RunVerdict, judge_directory};
 use ordalia_nemesis::Schedule;
 use ordalia_runner::target::Target;
-use ordalia_runner::{BuiltIn, Observer, TestSettings, check_test, run_test};
+use ordalia_runner::{BuiltInTarget, Observer, TestSettings, check_test, run_test};
 use ordalia_store::plan::{Command, Concurrency, Failover, TestPlan};
 use ordalia_store::record::{JudgeError, RunDirectory};
 use tokio::sync::watch;
@@ -21,8 +21,8 @@ use super::runner::{as_usage, block_on};
 use super::{Resolved, check_schedule, claim, real_scope, resolve, with_default_rate};
 use crate::Catalog;
 use crate::Error;
-use crate::catalog::{Startable, WorkloadEntry};
-use crate::deterministic::{self, Original};
+use crate::catalog::{RunnableTarget, WorkloadEntry};
+use crate::deterministic::{self, OriginalRun};
 use crate::script::Script;
 
 /// One test with real processes. All its settings are known and checked.
@@ -30,7 +30,7 @@ pub struct RealTest {
     target: Box<dyn Target>,
     workload: Box<dyn Workload>,
     /// The entries from which those two were made. Each of them serves only one run.
-    entries: (Startable, Arc<WorkloadEntry>),
+    entries: (RunnableTarget, Arc<WorkloadEntry>),
     settings: TestSettings,
     note: Option<String>,
     profile: Option<Chosen>,
@@ -42,7 +42,7 @@ pub struct RealTest {
     /// by name.
     is_in_catalog: bool,
     /// The run that this test replays exactly.
-    original: Option<Original>,
+    original: Option<OriginalRun>,
 }
 
 impl RealTest {
@@ -175,14 +175,14 @@ impl RealTest {
     /// Forces native execution, even if the target file requests the deterministic engine. Use this for
     /// commands that communicate with the nodes directly.
     #[must_use]
-    pub fn with_ordinary_processes(mut self) -> Self {
+    pub fn with_native_execution(mut self) -> Self {
         self.settings.plan.deterministic = false;
         self
     }
 
     /// Makes a deterministic test replay a stored run exactly, and compare the result with the original.
     #[must_use]
-    pub fn repeating(self, original: Original) -> Self {
+    pub fn replaying(self, original: OriginalRun) -> Self {
         Self { original: Some(original), ..self }
     }
 
@@ -201,8 +201,9 @@ impl RealTest {
         command: String,
     ) -> Result<Self, Error> {
         let plan = &self.settings.plan;
-        if let Startable::Own(own) = catalog.startable(&plan.target)? {
-            self.target = Box::new(BuiltIn { test_function: Some(name.to_owned()), ..own.built_in(plan)? });
+        if let RunnableTarget::Own(own) = catalog.startable(&plan.target)? {
+            self.target =
+                Box::new(BuiltInTarget { test_function: Some(name.to_owned()), ..own.built_in(plan)? });
         }
         self.settings.command = command;
         self.is_in_catalog = false;
@@ -221,7 +222,7 @@ impl RealTest {
     }
 
     /// Returns what the test must demonstrate in order to pass.
-    pub fn requirements(&self) -> Vec<Entry> {
+    pub fn requirements(&self) -> Vec<CoverageEntry> {
         ordalia_runner::requirements(self.target.as_ref(), self.workload.as_ref(), &self.settings)
     }
 
@@ -393,14 +394,14 @@ fn plan_to_repeat(given: &TestPlan, plan: &TestPlan, schedule: &Schedule) -> Tes
 }
 
 /// Whether the target declares that it has no failover, or its cluster cannot have one.
-fn lacks_failover(entry: &Startable, given: &TestPlan, target: &dyn Target, nodes: u16) -> bool {
+fn lacks_failover(entry: &RunnableTarget, given: &TestPlan, target: &dyn Target, nodes: u16) -> bool {
     let declared = entry.with_defaults(TestPlan { failover_time: None, ..given.clone() });
     let is_replicated = fitting::is_replicated(&target.layout().groups(nodes), target.probes().is_some());
     declared.failover_time == Some(Failover::Never) || (nodes > 1 && !is_replicated)
 }
 
 /// The size of a cluster for which none is given: one node for each host if the target allows that, and otherwise its default.
-fn default_nodes(entry: &Startable, plan: &TestPlan) -> u16 {
+fn default_nodes(entry: &RunnableTarget, plan: &TestPlan) -> u16 {
     if let Ok(hosts) = u16::try_from(plan.hosts.len())
         && (1..=TestPlan::MAX_PROCESSES).contains(&hosts)
         && entry.check_size(hosts, &plan.options).is_ok()

@@ -1,7 +1,7 @@
 //! Looks up the names of a plan in the catalog. All commands check plans here.
 
 use crate::script::Script;
-use ordalia_nemesis::{CustomKind, Subject};
+use ordalia_nemesis::{ClusterUnderTest, CustomKind};
 use ordalia_node::Group;
 use std::io::ErrorKind;
 use std::path::Path;
@@ -9,12 +9,12 @@ use std::sync::Arc;
 
 use ordalia_generator::unsupported;
 use ordalia_nemesis::Schedule;
-use ordalia_node::Declaration;
+use ordalia_node::TargetDeclaration;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{RecordError, TargetSettings, read_text};
 
 #[cfg(feature = "real")]
-use crate::catalog::Startable;
+use crate::catalog::RunnableTarget;
 use crate::catalog::{TargetEntry, WorkloadEntry, check_bugs};
 use crate::{Catalog, Error};
 
@@ -66,9 +66,9 @@ pub(crate) fn resolve_simulated(
 /// # Errors
 /// Fails if a name is unknown, or a value is not possible. The message says what is possible.
 #[cfg(feature = "real")]
-pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<(Startable, Resolved), Error> {
+pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<(RunnableTarget, Resolved), Error> {
     if plan.mode == ordalia_store::plan::Mode::Sim {
-        return resolve_simulated(catalog, plan).map(|(own, resolved)| (Startable::Own(own), resolved));
+        return resolve_simulated(catalog, plan).map(|(own, resolved)| (RunnableTarget::Own(own), resolved));
     }
     let target = catalog.startable_with(&plan.target, &plan.options)?;
     target.check(catalog, &plan.options, &plan.bugs)?;
@@ -82,7 +82,7 @@ pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<(Startable, 
     };
     let resolved = settings(catalog, &completed, &target.info(), target.workload(), &check_size, &cluster)?;
     match &target {
-        Startable::Own(own) => check_own(own, plan, resolved.nodes)?,
+        RunnableTarget::Own(own) => check_own(own, plan, resolved.nodes)?,
         other if plan.byzantine_nodes.is_some() => {
             return Err(Error::usage(format!(
                 "--byzantine-nodes: {} does not support Byzantine faults",
@@ -101,7 +101,7 @@ type Cluster<'a> = &'a dyn Fn(Option<u16>) -> Result<(Vec<Group>, Vec<CustomKind
 fn settings(
     catalog: &Catalog,
     plan: &TestPlan,
-    info: &Declaration,
+    info: &TargetDeclaration,
     default_workload: &str,
     check_size: &dyn Fn(u16) -> Result<(), Error>,
     cluster: Cluster<'_>,
@@ -140,7 +140,7 @@ fn settings(
 }
 
 /// Says that no usual workload fits the requests of a target, and which others do.
-fn without_default_workload(catalog: &Catalog, info: &Declaration) -> String {
+fn without_default_workload(catalog: &Catalog, info: &TargetDeclaration) -> String {
     let target = &info.name;
     let offered = info.supports.join(", ");
     let possible = catalog.workloads_for(info);
@@ -195,7 +195,7 @@ fn read_schedule(path: &Path, plan: &TestPlan, cluster: Cluster<'_>) -> Result<S
 
     let script = Script::parse(&text, &name).map_err(|why| Error::setting_from("schedule", why))?;
     let (groups, custom) = cluster(plan.nodes.or(script.nodes))?;
-    let subject = Subject { groups, ..Subject::new(1) };
+    let subject = ClusterUnderTest { groups, ..ClusterUnderTest::new(1) };
     let pace = plan.pace().unwrap_or_default();
     let seed = plan.seeds.get(0).unwrap_or_default();
     let schedule = Schedule::from_steps(&script.steps, &subject, &custom, &pace, seed);

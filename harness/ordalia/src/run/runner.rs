@@ -28,7 +28,7 @@ pub fn block_on<T: Send>(target: &dyn Target, work: impl AsyncFnOnce() -> T + Se
 /// Converts a runner error. Conflicting settings and panics during node startup are usage errors; everything
 /// else is a harness failure.
 pub fn as_usage(error: ordalia_runner::RunError) -> Error {
-    use ordalia_runner::NotReady::Exited;
+    use ordalia_runner::NotReadyReason::Exited;
     use ordalia_runner::RunError::{NotReady, Panicked, Placement, Settings, Target};
     use ordalia_runner::placement::PlacementError::{Supervisor, Unusable};
     match error {

@@ -1,17 +1,17 @@
 //! Which faults a test can have: they must be possible, in the simulator or with real processes, and the target must
 //! claim to tolerate them.
 
-use ordalia_nemesis::{FaultKind, Schedule, Scope};
-use ordalia_node::{NodeConfig, NodeId, Reconfigure};
+use ordalia_nemesis::{AllowedFaults, FaultKind, Schedule};
+use ordalia_node::{NodeConfig, NodeId, ReconfigureRequest};
 #[cfg(feature = "real")]
 use ordalia_runner::target::Target;
 use ordalia_store::plan::TestPlan;
 
 use crate::Error;
-use crate::catalog::{Abilities, TargetEntry};
+use crate::catalog::{SimulatorCapabilities, TargetEntry};
 
 /// The faults that a target can have in the simulator.
-pub(crate) fn simulated(entry: &TargetEntry, plan: &TestPlan) -> Scope {
+pub(crate) fn simulated(entry: &TargetEntry, plan: &TestPlan) -> AllowedFaults {
     let topology = &entry.topology;
     let max_nodes = (topology.sizes)().iter().copied().max().unwrap_or(2);
     let nodes = NodeId::all(max_nodes);
@@ -25,16 +25,16 @@ pub(crate) fn simulated(entry: &TargetEntry, plan: &TestPlan) -> Scope {
     let groups = (topology.groups)(max_nodes, &plan.options);
 
     // Start with the faults that the simulator can inject, and remove those that do not apply to this target.
-    let Abilities { faults: mut kinds, mut support, .. } = entry.simulator.abilities();
+    let SimulatorCapabilities { faults: mut kinds, mut support, .. } = entry.simulator.abilities();
     kinds.retain(|kind| topology.has_records || !kind.is_of_disks());
-    // Membership faults need a target that lists `Reconfigure` explicitly. Accepting any request is not enough.
-    let changes_members = entry.info.supports.contains(&Reconfigure::TYPE);
+    // Membership faults need a target that lists `ReconfigureRequest` explicitly. Accepting any request is not enough.
+    let changes_members = entry.info.supports.contains(&ReconfigureRequest::TYPE);
     kinds.retain(|kind| changes_members || *kind != FaultKind::Membership);
     if changes_members {
         support.declared.push(FaultKind::Membership);
     }
 
-    Scope::new(&kinds, assumes, nodes.iter().any(has_neighbours))
+    AllowedFaults::new(&kinds, assumes, nodes.iter().any(has_neighbours))
         .supporting(support)
         .with_groups(groups)
         .beyond(plan.beyond_assumptions)
@@ -42,12 +42,12 @@ pub(crate) fn simulated(entry: &TargetEntry, plan: &TestPlan) -> Scope {
 
 /// The faults that a target can have with real processes. `default_nodes` is its default number of nodes.
 #[cfg(feature = "real")]
-pub(crate) fn real(target: &dyn Target, default_nodes: u16, plan: &TestPlan) -> Scope {
+pub(crate) fn real(target: &dyn Target, default_nodes: u16, plan: &TestPlan) -> AllowedFaults {
     let nodes = NodeId::all(plan.nodes.unwrap_or_default().max(default_nodes));
     let has_links = nodes.iter().any(|node| !target.layout().neighbours(*node, &nodes).is_empty());
     let groups = target.layout().groups(u16::try_from(nodes.len()).unwrap_or(u16::MAX));
     let info = target.info();
-    Scope::new(&info.faults, info.fault_model.assumes, has_links)
+    AllowedFaults::new(&info.faults, info.fault_model.assumes, has_links)
         .supporting(info.support)
         .with_groups(groups)
         .beyond(plan.beyond_assumptions)
@@ -57,7 +57,7 @@ pub(crate) fn real(target: &dyn Target, default_nodes: u16, plan: &TestPlan) -> 
 ///
 /// # Errors
 /// Fails if a fault is not supported. The message names the first one.
-pub(crate) fn check_schedule(scope: &Scope, schedule: &Schedule) -> Result<(), Error> {
+pub(crate) fn check_schedule(scope: &AllowedFaults, schedule: &Schedule) -> Result<(), Error> {
     scope.check_schedule(schedule).map_err(|(timed, why)| {
         Error::setting("schedule", format!("{} is a {}: {why}", timed.name(), timed.fault.kind()))
     })

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_nemesis::TimedFault;
-use ordalia_sim::{ShrinkBudget, Shrunk, SimRun, SimSettings, Tried, Watch};
+use ordalia_sim::{RecordingOptions, ShrinkAttempt, ShrinkBudget, SimRun, SimSettings, SimShrinkResult};
 
 use super::SimTest;
 use crate::Error;
@@ -14,8 +14,13 @@ use crate::Error;
 ///
 /// # Errors
 /// Fails if the test cannot be run.
-pub fn shrink(test: &SimTest, checkers: &[&str], budget: &Budget, time: Duration) -> Result<Shrunk, Error> {
-    shrink_if(test, checkers, budget, time, &|_| Ok(Tried { fails: true, events: 0 }))
+pub fn shrink(
+    test: &SimTest,
+    checkers: &[&str],
+    budget: &Budget,
+    time: Duration,
+) -> Result<SimShrinkResult, Error> {
+    shrink_if(test, checkers, budget, time, &|_| Ok(ShrinkAttempt { fails: true, events: 0 }))
 }
 
 /// Shrinks a test like [`shrink`], but each smaller failing test must also meet a condition.
@@ -27,23 +32,24 @@ pub fn shrink_if(
     checkers: &[&str],
     budget: &Budget,
     time: Duration,
-    condition: &dyn Fn(&SimTest) -> Result<Tried, Error>,
-) -> Result<Shrunk, Error> {
+    condition: &dyn Fn(&SimTest) -> Result<ShrinkAttempt, Error>,
+) -> Result<SimShrinkResult, Error> {
     // Run the original test first, because each smaller test must fail in the same way.
-    let (original_verdict, original_run, _) = test.judged(Watch::default(), budget)?;
+    let (original_verdict, original_run, _) = test.judged(RecordingOptions::default(), budget)?;
     let was_beyond_assumptions = !original_run.info.beyond_assumptions.is_empty();
 
-    let try_settings = |settings: &SimSettings| -> Result<Tried, Error> {
+    let try_settings = |settings: &SimSettings| -> Result<ShrinkAttempt, Error> {
         let smaller = test.with(settings);
         smaller.check_size()?;
-        let (verdict, SimRun { effort, info, .. }, _) = smaller.judged(Watch::default(), budget)?;
+        let (verdict, SimRun { effort, info, .. }, _) =
+            smaller.judged(RecordingOptions::default(), budget)?;
         // With fewer nodes or closer faults, even a correct target may fail.
         let leaves_assumptions = !was_beyond_assumptions && !info.beyond_assumptions.is_empty();
         if leaves_assumptions || !fails_like(&verdict, &original_verdict, checkers) {
-            return Ok(Tried { fails: false, events: effort.events });
+            return Ok(ShrinkAttempt { fails: false, events: effort.events });
         }
         let tried = condition(&smaller)?;
-        Ok(Tried { events: effort.events.saturating_add(tried.events), ..tried })
+        Ok(ShrinkAttempt { events: effort.events.saturating_add(tried.events), ..tried })
     };
 
     // A test that cannot be run does not count as failing.

@@ -9,7 +9,7 @@ use ordalia_checker::{Budget, History};
 use ordalia_generator::Workload;
 use ordalia_judge::RunVerdict;
 use ordalia_nemesis::{FaultKind, Profile, Schedule, TimedFault};
-use ordalia_sim::{Effort, SimRun, SimSettings, Swarm, Watch, first_difference};
+use ordalia_sim::{RecordingOptions, SimRun, SimSettings, SimStats, Swarm, first_difference};
 use ordalia_store::metrics::{Metrics, RunRecord, metrics};
 use ordalia_store::plan::{Mode, Rate, TestPlan, unknown};
 use ordalia_store::record::{ConfinedPath, RunInfo, read_json, write_json};
@@ -151,7 +151,7 @@ impl SimTest {
     ///
     /// # Errors
     /// Fails if the [simulator](crate::catalog::Simulator) of the target fails. Ours never does.
-    pub fn run(&self, watch: Watch) -> Result<SimRun, Error> {
+    pub fn run(&self, watch: RecordingOptions) -> Result<SimRun, Error> {
         let simulated = self.target.simulator.simulate(
             &self.settings,
             &self.workload.name,
@@ -170,7 +170,8 @@ impl SimTest {
     pub fn difference(&self) -> Result<Option<String>, Error> {
         // The output is not compared, because it may contain addresses and process ids.
         let run = |trace| {
-            self.run(Watch { status: true, trace }).map(|run| SimRun { output: String::new(), ..run })
+            self.run(RecordingOptions { status: true, trace })
+                .map(|run| SimRun { output: String::new(), ..run })
         };
         let compare = |trace| Ok::<_, Error>(first_difference(&run(trace)?, &run(trace)?));
         if self.target.simulator.abilities().is_in_process {
@@ -187,8 +188,8 @@ impl SimTest {
     ///
     /// # Errors
     /// Fails if the simulator recorded no history.
-    pub fn check(&self, budget: &Budget) -> Result<(RunVerdict, Effort), Error> {
-        let (verdict, run, _) = self.judged(Watch::default(), budget)?;
+    pub fn check(&self, budget: &Budget) -> Result<(RunVerdict, SimStats), Error> {
+        let (verdict, run, _) = self.judged(RecordingOptions::default(), budget)?;
         Ok((verdict, run.effort))
     }
 
@@ -198,7 +199,7 @@ impl SimTest {
     /// Fails if the simulator recorded no history.
     pub(crate) fn judged(
         &self,
-        watch: Watch,
+        watch: RecordingOptions,
         budget: &Budget,
     ) -> Result<(RunVerdict, SimRun, History), Error> {
         let mut run = self.run(watch)?;
@@ -213,7 +214,8 @@ impl SimTest {
     /// # Errors
     /// Fails if the simulator recorded no history.
     pub fn measured(&self, budget: &Budget) -> Result<(RunVerdict, Metrics, RunInfo), Error> {
-        let (verdict, run, history) = self.judged(Watch { status: true, ..Watch::default() }, budget)?;
+        let (verdict, run, history) =
+            self.judged(RecordingOptions { status: true, ..RecordingOptions::default() }, budget)?;
         let metrics = metrics(&RunRecord {
             info: &run.info,
             history: &history,

@@ -72,7 +72,7 @@ pub fn command_for_file(directory: &Path) -> Result<String, Error> {
         target: "FILE.toml".to_owned(),
         bugs: Vec::new(),
         options: Default::default(),
-        ..repeated(directory)?
+        ..replay_plan(directory)?
     };
     Ok(plan.command("ordalia").to_string())
 }
@@ -81,7 +81,7 @@ pub fn command_for_file(directory: &Path) -> Result<String, Error> {
 ///
 /// # Errors
 /// Fails if the directory does not contain a run.
-pub fn repeated(directory: &Path) -> Result<TestPlan, Error> {
+pub fn replay_plan(directory: &Path) -> Result<TestPlan, Error> {
     let directory = RunDirectory::open(directory)?;
     let info = info_of(&directory)?;
 

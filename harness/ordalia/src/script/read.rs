@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_nemesis::{Begin, ScriptStep, Until};
+use ordalia_nemesis::{HealTrigger, ScriptStep, StepStart};
 use ordalia_node::NodeId;
 use ordalia_store::plan::span;
 use serde::Deserialize;
@@ -104,12 +104,12 @@ impl Keys<'_> {
 
         let overlaps = self.take("overlap")?.unwrap_or(false);
         let begin = match self.take::<String>("wait")?.as_deref() {
-            None if overlaps => Begin::WithPrevious,
-            None => Begin::AfterEarlier,
+            None if overlaps => StepStart::WithPrevious,
+            None => StepStart::AfterEarlier,
             Some(_) if overlaps => {
                 return Err(refuse("a step cannot both wait and overlap the previous one"));
             }
-            Some("recovery") => Begin::AfterRecovery,
+            Some("recovery") => StepStart::AfterRecovery,
             Some(other) => return Err(refuse(&format!("wait: expected \"recovery\", found {other:?}"))),
         };
         let on = match (self.take("on")?, self.take_ms("on-delay")?) {
@@ -122,7 +122,9 @@ impl Keys<'_> {
             return Err(refuse("on-node requires a trigger in `on`"));
         }
         let until = match (self.take("until")?, self.take("until-node")?, self.take_ms("until-delay")?) {
-            (Some(trigger), node, delay_ms) => Some(Until { trigger, node, delay_ms: delay_ms.unwrap_or(0) }),
+            (Some(trigger), node, delay_ms) => {
+                Some(HealTrigger { trigger, node, delay_ms: delay_ms.unwrap_or(0) })
+            }
             (None, None, None) => None,
             _ => return Err(refuse("until-node and until-delay require a trigger in `until`")),
         };

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use ordalia_nemesis::{Begin, Schedule, ScriptStep};
+use ordalia_nemesis::{Schedule, ScriptStep, StepStart};
 use ordalia_node::Group;
 use ordalia_store::plan::span;
 use serde_json::{Value, json};
@@ -46,9 +46,9 @@ fn keys(step: &ScriptStep) -> Vec<(&str, Value)> {
     let time = |ms: u64| if ms == 0 { Value::Null } else { span::text(Duration::from_millis(ms)).into() };
     let mut keys = Vec::new();
     match step.begin {
-        Begin::AfterEarlier => {}
-        Begin::AfterRecovery => keys.push(("wait", "recovery".into())),
-        Begin::WithPrevious => keys.push(("overlap", true.into())),
+        StepStart::AfterEarlier => {}
+        StepStart::AfterRecovery => keys.push(("wait", "recovery".into())),
+        StepStart::WithPrevious => keys.push(("overlap", true.into())),
     }
     keys.push(("after", time(step.after_ms)));
     if let Some((trigger, delay_ms)) = &step.on {

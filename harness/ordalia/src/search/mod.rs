@@ -21,11 +21,11 @@ pub use settings::SearchSettings;
 pub use shards::merge;
 use source::TestSource;
 use summary::Expected;
-pub use summary::Searched;
-pub use tested::Tested;
+pub use summary::SearchSummary;
+pub use tested::SearchTestResult;
 use tokio::sync::watch;
 
-use crate::resume::{Note, Resume};
+use crate::resume::{NoteCallback, ResumeOptions};
 use crate::run::RealTest;
 use crate::{Catalog, Error, InvalidCalibration};
 
@@ -56,9 +56,9 @@ pub struct SearchWatcher<'a> {
     /// Stops the running tests when it becomes true.
     pub interrupted: &'a watch::Receiver<bool>,
     /// Called after each test, with all results so far.
-    pub on_test: &'a dyn Fn(&[Tested]),
+    pub on_test: &'a dyn Fn(&[SearchTestResult]),
     /// Receives messages about the journal and the shard.
-    pub note: Note<'a>,
+    pub note: NoteCallback<'a>,
 }
 
 impl<'a> Search<'a> {
@@ -125,9 +125,9 @@ impl<'a> Search<'a> {
     fn run_tests(
         &self,
         first_seed: u64,
-        resume: Resume<'_>,
+        resume: ResumeOptions<'_>,
         watcher: SearchWatcher<'_>,
-    ) -> Result<(Vec<Tested>, Expected), Error> {
+    ) -> Result<(Vec<SearchTestResult>, Expected), Error> {
         let Some(invalid) = &self.invalid_calibration else {
             return TestSource::new(self, first_seed, resume, watcher)?.run();
         };
@@ -143,12 +143,12 @@ impl<'a> Search<'a> {
             )?
             .run;
         }
-        let tested = Tested {
+        let tested = SearchTestResult {
             verdict: invalid.verdict.valid,
             why: invalid.reasons().into_iter().next(),
             run: Some(run),
             coverage: Some(invalid.verdict.coverage().clone()),
-            ..Tested::new(first_seed, "calibration", 0)
+            ..SearchTestResult::new(first_seed, "calibration", 0)
         };
         Ok((vec![tested], Expected::default()))
     }
@@ -165,17 +165,17 @@ impl<'a> Search<'a> {
     /// # Errors
     /// Fails if no test could be completed, if another process is running the same search, or if a file
     /// cannot be written.
-    pub fn run(&self, fresh: bool, watcher: SearchWatcher<'_>) -> Result<Searched, Error> {
-        let resume = Resume { directory: self.results, fresh };
+    pub fn run(&self, fresh: bool, watcher: SearchWatcher<'_>) -> Result<SearchSummary, Error> {
+        let resume = ResumeOptions { directory: self.results, fresh };
         let (tests, expected) = self.run_tests(self.first.settings().seed(), resume, watcher)?;
-        let searched = Searched::new(&tests, &expected, *watcher.interrupted.borrow(), &[]);
+        let searched = SearchSummary::new(&tests, &expected, *watcher.interrupted.borrow(), &[]);
         link_worst_run(&searched, self.results)?;
         Ok(searched)
     }
 }
 
 /// Makes the run of the finding, or else the first unknown run, the latest in a directory of results.
-fn link_worst_run(searched: &Searched, results: &Path) -> Result<(), Error> {
+fn link_worst_run(searched: &SearchSummary, results: &Path) -> Result<(), Error> {
     let worst = searched.finding.iter().chain(&searched.unknown).find_map(|tested| tested.run.as_ref());
     if let Some(name) = worst.and_then(|run| run.strip_prefix(results).ok()) {
         link_latest(results, name)?;

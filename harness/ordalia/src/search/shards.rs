@@ -2,15 +2,16 @@
 
 use std::path::Path;
 
-use ordalia_campaign::shard::{Merged, Shard, Shards};
+use ordalia_campaign::shard::{MergedResults, Shard, Shards};
 use ordalia_checker::Verdict;
 
 use super::summary::Expected;
-use super::{Search, SearchSettings, SearchWatcher, Searched, Tested, link_worst_run};
+use super::{Search, SearchSettings, SearchSummary, SearchTestResult, SearchWatcher, link_worst_run};
 use crate::Error;
-use crate::resume::{Note, Resume};
+use crate::resume::{NoteCallback, ResumeOptions};
 use crate::shard::{
-    Assignment, Definition, Outcome, Published, Tests, Worker, as_failure, import, note_attempts,
+    Assignment, Outcome, PublishedShard, ShardSetDefinition, ShardedBatch, Worker, as_failure, import,
+    note_attempts,
 };
 
 /// The distance between the seeds of two shards. It is larger than every random first seed.
@@ -28,10 +29,10 @@ impl Search<'_> {
     ///
     /// # Errors
     /// Fails if this executable cannot be read.
-    pub fn definition(&self, shards: u32) -> Result<Definition, Error> {
+    pub fn definition(&self, shards: u32) -> Result<ShardSetDefinition, Error> {
         let settings = SearchSettings { plan: self.plan.clone(), time: self.time };
-        Definition::new(
-            Tests::Search(Box::new(settings)),
+        ShardSetDefinition::new(
+            ShardedBatch::Search(Box::new(settings)),
             shards,
             [&self.plan],
             self.catalog.fingerprint([&self.plan]),
@@ -42,12 +43,16 @@ impl Search<'_> {
     ///
     /// # Errors
     /// Fails like [`Search::run`], or if the results cannot be published.
-    pub fn run_shard(&self, assignment: &Assignment, watcher: SearchWatcher<'_>) -> Result<Published, Error> {
+    pub fn run_shard(
+        &self,
+        assignment: &Assignment,
+        watcher: SearchWatcher<'_>,
+    ) -> Result<PublishedShard, Error> {
         let worker = Worker::begin(assignment, self.definition(assignment.shard.count())?)?;
         let directory = worker.directory();
         let offset = u64::from(assignment.shard.number() - 1) * SEEDS_PER_SHARD;
         let first_seed = self.first.settings().seed().wrapping_add(offset);
-        let resume = Resume { directory: &directory, fresh: false };
+        let resume = ResumeOptions { directory: &directory, fresh: false };
         let (mut tests, expected) = self.run_tests(first_seed, resume, watcher)?;
 
         // The merge copies each run to another place.
@@ -74,10 +79,10 @@ pub fn merge(
     shards: &Shards,
     settings: &SearchSettings,
     results: &Path,
-    note: Note<'_>,
-) -> Result<Searched, Error> {
-    let belongs = |shard, tested: &Tested| settings.belongs_to(shard, tested.seed);
-    let merged: Merged<Expected, Tested> = shards.merge(belongs).map_err(as_failure)?;
+    note: NoteCallback<'_>,
+) -> Result<SearchSummary, Error> {
+    let belongs = |shard, tested: &SearchTestResult| settings.belongs_to(shard, tested.seed);
+    let merged: MergedResults<Expected, SearchTestResult> = shards.merge(belongs).map_err(as_failure)?;
     note_attempts(&merged, note);
 
     let mut tests = Vec::new();
@@ -98,7 +103,7 @@ pub fn merge(
         expected.triggers = attempt.header.totals.triggers;
         expected.left_out = attempt.header.totals.left_out;
     }
-    let searched = Searched::new(&tests, &expected, false, &merged.gaps);
+    let searched = SearchSummary::new(&tests, &expected, false, &merged.gaps);
     link_worst_run(&searched, results)?;
     Ok(searched)
 }

@@ -11,16 +11,16 @@ use ordalia_campaign::Checkpoint;
 use ordalia_campaign::pool::{self, JobSource};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
-use ordalia_judge::{Pool, RunVerdict};
+use ordalia_judge::{CoveragePool, RunVerdict};
 use ordalia_nemesis::FaultKind;
 use ordalia_runner::Observer;
 use ordalia_store::plan::span;
 use tokio::sync::watch;
 
 use super::summary::Expected;
-use super::{Search, SearchWatcher, Tested};
+use super::{Search, SearchTestResult, SearchWatcher};
 use crate::Error;
-use crate::resume::{Resume, StoredBatch};
+use crate::resume::{ResumeOptions, StoredBatch};
 use crate::run::RealTest;
 
 /// The kind of the checkpoint of a search.
@@ -40,14 +40,14 @@ pub(super) struct TestSource<'a> {
     /// Where the runs are stored: the directory of results, or the work directory of a shard.
     directory: &'a Path,
     watcher: SearchWatcher<'a>,
-    checkpoint: Checkpoint<Tested>,
+    checkpoint: Checkpoint<SearchTestResult>,
     /// Opens the journals of this search.
     batch: StoredBatch<'a>,
     /// `None` if the user has given the number of jobs.
     admission: Option<Admission>,
     running: usize,
     /// The finished tests, including any from earlier processes.
-    tests: Vec<Tested>,
+    tests: Vec<SearchTestResult>,
     /// Why the first test could not be completed, as long as no test has a verdict.
     first_failure: Option<Error>,
     next_seed: u64,
@@ -77,13 +77,13 @@ impl<'a> TestSource<'a> {
     pub fn new(
         search: &'a Search<'a>,
         first_seed: u64,
-        resume: Resume<'a>,
+        resume: ResumeOptions<'a>,
         watcher: SearchWatcher<'a>,
     ) -> Result<Self, Error> {
         let system = search.catalog.fingerprint([&search.plan]);
         let batch = resume.batch(CHECKPOINT_KIND, &search.plan, system, watcher.note)?;
         let batch = batch.with_time_limit(Some(search.time))?;
-        let (mut checkpoint, tests) = batch.open::<Tested>()?;
+        let (mut checkpoint, tests) = batch.open::<SearchTestResult>()?;
         checkpoint.lock()?;
 
         let time_before = Duration::from_millis(tests.last().map_or(0, |last| last.after_ms));
@@ -118,7 +118,7 @@ impl<'a> TestSource<'a> {
     }
 
     /// Runs tests until the search ends, and returns all of them with what the search was expected to try.
-    pub fn run(mut self) -> Result<(Vec<Tested>, Expected), Error> {
+    pub fn run(mut self) -> Result<(Vec<SearchTestResult>, Expected), Error> {
         let cancelled = self.cancel.subscribe();
         let stopped = self.stop.subscribe();
         let threads = self.search.jobs;
@@ -185,7 +185,7 @@ impl<'a> TestSource<'a> {
         if self.running > 0 || !has_all_profiles || !self.search.first.settings().has_drawn_kinds {
             return None;
         }
-        let mut pool = Pool::default();
+        let mut pool = CoveragePool::default();
         for tested in &self.tests {
             pool.add(tested.verdict, tested.coverage.as_ref());
         }
@@ -269,7 +269,7 @@ impl JobSource for TestSource<'_> {
 
         let settings = test.settings();
         let profile = test.profile().unwrap_or_default();
-        let mut tested = Tested::new(settings.seed(), profile, span::in_ms(self.elapsed()));
+        let mut tested = SearchTestResult::new(settings.seed(), profile, span::in_ms(self.elapsed()));
         match ended.verdict {
             Ok(verdict) => {
                 tested.add_verdict(&verdict, settings);

@@ -3,24 +3,24 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_campaign::junit::TestCase;
-use ordalia_campaign::shard::Gap;
+use ordalia_campaign::shard::MissingResults;
 use ordalia_checker::Verdict;
-use ordalia_judge::{BatchVerdict, Pool, Requirement};
+use ordalia_judge::{BatchVerdict, CoveragePool, Requirement};
 use serde::{Deserialize, Serialize};
 
-use super::Tested;
+use super::SearchTestResult;
 
 /// The result of a search.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Searched {
+pub struct SearchSummary {
     /// The verdict of [`coverage`](Self::coverage).
     pub verdict: Verdict,
     /// The number of tests.
     pub tests: usize,
     /// The first invalid test.
-    pub finding: Option<Tested>,
+    pub finding: Option<SearchTestResult>,
     /// The tests with an unknown verdict, excluding those that merely lack evidence on their own.
-    pub unknown: Vec<Tested>,
+    pub unknown: Vec<SearchTestResult>,
     /// The pooled evidence of all tests.
     pub coverage: BatchVerdict,
     /// The faults that no test could sample, grouped by reason.
@@ -48,7 +48,7 @@ pub(super) struct Expected {
     pub triggers: Vec<String>,
 }
 
-impl Searched {
+impl SearchSummary {
     /// Summarizes the whole search as a single named test case.
     pub fn test_case(&self, name: &str) -> TestCase {
         let mut case = TestCase::new(name, self.wall_ms as f64 / 1e3);
@@ -69,9 +69,14 @@ impl Searched {
     }
 
     /// Summarizes the tests of a search. `gaps` are the shards whose results are missing.
-    pub(super) fn new(tests: &[Tested], expected: &Expected, is_interrupted: bool, gaps: &[Gap]) -> Self {
+    pub(super) fn new(
+        tests: &[SearchTestResult],
+        expected: &Expected,
+        is_interrupted: bool,
+        gaps: &[MissingResults],
+    ) -> Self {
         // Count the tests of each profile, and note which triggers have ever fired.
-        let mut pool = Pool::default();
+        let mut pool = CoveragePool::default();
         let mut profiles = BTreeMap::new();
         let mut triggers = BTreeMap::new();
         for tested in tests {
@@ -94,7 +99,7 @@ impl Searched {
         pool.require_completion(is_interrupted, gaps);
 
         let coverage = pool.conclude_with_counts();
-        let is_unknown = |tested: &&Tested| tested.verdict == Verdict::Unknown && !tested.is_thin();
+        let is_unknown = |tested: &&SearchTestResult| tested.verdict == Verdict::Unknown && !tested.is_thin();
         Self {
             verdict: coverage.verdict(),
             tests: tests.len(),
@@ -121,7 +126,7 @@ impl Searched {
 }
 
 /// Whether none of a test's faults had an effect. Its profile then needs another test.
-fn has_missed(tested: &Tested) -> bool {
+fn has_missed(tested: &SearchTestResult) -> bool {
     let Some(coverage) = &tested.coverage else { return false };
     let is_fault =
         |requirement: &Requirement| matches!(requirement, Requirement::AnyFault | Requirement::Fault(_));
@@ -130,41 +135,47 @@ fn has_missed(tested: &Tested) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_judge::{Coverage, Entry, Need};
+    use ordalia_judge::{Coverage, CoverageEntry, RequirementScope};
     use ordalia_nemesis::{FaultKind, RequestedFault};
 
     use super::*;
 
     /// A test that has sampled one kind of fault, of which this many took effect. Without any, it is thin.
-    fn sampled(kind: FaultKind, faults: u64) -> Tested {
+    fn sampled(kind: FaultKind, faults: u64) -> SearchTestResult {
         let fault = Requirement::Fault(RequestedFault::new(kind));
-        let entries = [Entry::new(Requirement::AnyFault, Need::Run), Entry::new(fault, Need::Optional)];
-        let requirements = entries.map(|entry| Entry { observed: faults, ..entry }).to_vec();
+        let entries = [
+            CoverageEntry::new(Requirement::AnyFault, RequirementScope::Run),
+            CoverageEntry::new(fault, RequirementScope::Optional),
+        ];
+        let requirements = entries.map(|entry| CoverageEntry { observed: faults, ..entry }).to_vec();
         let coverage = Some(Coverage { requirements, faults, is_thin: faults == 0, ..Coverage::default() });
         let verdict = if faults == 0 { Verdict::Unknown } else { Verdict::Valid };
-        Tested { verdict, coverage, ..Tested::new(0, "mixed", 0) }
+        SearchTestResult { verdict, coverage, ..SearchTestResult::new(0, "mixed", 0) }
     }
 
-    fn valid(kills: u64, has_fired: bool) -> Tested {
-        Tested { triggers: [("elected".to_owned(), has_fired)].into(), ..sampled(FaultKind::Kill, kills) }
+    fn valid(kills: u64, has_fired: bool) -> SearchTestResult {
+        SearchTestResult {
+            triggers: [("elected".to_owned(), has_fired)].into(),
+            ..sampled(FaultKind::Kill, kills)
+        }
     }
 
-    fn searched(tests: &[Tested], is_interrupted: bool) -> Searched {
+    fn searched(tests: &[SearchTestResult], is_interrupted: bool) -> SearchSummary {
         let expected = Expected {
             left_out: Vec::new(),
             profiles: ["mixed".to_owned()].into(),
             triggers: vec!["elected".into(), "other".into()],
         };
-        Searched::new(tests, &expected, is_interrupted, &[])
+        SearchSummary::new(tests, &expected, is_interrupted, &[])
     }
 
     #[test]
     fn a_search_is_valid_only_with_evidence() {
-        let unknown = Tested { verdict: Verdict::Unknown, ..valid(1, true) };
+        let unknown = SearchTestResult { verdict: Verdict::Unknown, ..valid(1, true) };
         for (tests, is_interrupted) in [
             (&[][..], false),
-            (&[Tested { coverage: None, ..valid(1, true) }], false),
-            (&[Tested { profile: "lag".to_owned(), ..valid(1, true) }], false),
+            (&[SearchTestResult { coverage: None, ..valid(1, true) }], false),
+            (&[SearchTestResult { profile: "lag".to_owned(), ..valid(1, true) }], false),
             (&[valid(0, true)], false),
             (&[valid(1, true)], true),
             (&[valid(1, true), unknown], false),
@@ -175,7 +186,7 @@ mod tests {
 
     #[test]
     fn a_violation_counts_although_the_search_was_interrupted() {
-        let found = Tested { verdict: Verdict::Invalid, ..valid(0, false) };
+        let found = SearchTestResult { verdict: Verdict::Invalid, ..valid(0, false) };
         assert_eq!(searched(&[found], true).verdict, Verdict::Invalid);
     }
 
@@ -187,7 +198,7 @@ mod tests {
 
     #[test]
     fn a_test_whose_faults_have_missed_is_no_evidence_for_its_profile_or_its_kind() {
-        let other_profile = Tested { profile: "lag".to_owned(), ..valid(1, true) };
+        let other_profile = SearchTestResult { profile: "lag".to_owned(), ..valid(1, true) };
         for tests in
             [[other_profile, sampled(FaultKind::Kill, 0)], [valid(1, true), sampled(FaultKind::Delay, 0)]]
         {

@@ -6,13 +6,13 @@ use std::path::PathBuf;
 use ordalia_campaign::not_valid;
 use ordalia_campaign::shard::TestResult;
 use ordalia_checker::Verdict;
-use ordalia_judge::{Coverage, FaultLimits, RunVerdict};
+use ordalia_judge::{Coverage, FaultLimitations, RunVerdict};
 use ordalia_runner::TestSettings;
 use serde::{Deserialize, Serialize};
 
 /// The result of one test in a search.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Tested {
+pub struct SearchTestResult {
     /// The seed from which the test's settings were sampled.
     pub seed: u64,
     /// The name of the test's profile.
@@ -31,7 +31,7 @@ pub struct Tested {
     pub triggers: BTreeMap<String, bool>,
 }
 
-impl Tested {
+impl SearchTestResult {
     /// A test without a verdict so far.
     pub(super) fn new(seed: u64, profile: &str, after_ms: u64) -> Self {
         Self {
@@ -57,7 +57,7 @@ impl Tested {
         self.why = not_valid(verdict).first().map(|worst| format!("{}: {}", worst.checker, worst.why));
         self.coverage = Some(verdict.coverage().clone());
 
-        let never_fired = FaultLimits::from_verdict(verdict).never_fired;
+        let never_fired = FaultLimitations::from_verdict(verdict).never_fired;
         for fault in &settings.schedule.faults {
             for trigger in fault.triggers() {
                 self.triggers.insert(trigger.to_owned(), !never_fired.contains(trigger));
@@ -66,7 +66,7 @@ impl Tested {
     }
 }
 
-impl TestResult for Tested {
+impl TestResult for SearchTestResult {
     type Id = u64;
 
     fn id(&self) -> Self::Id {

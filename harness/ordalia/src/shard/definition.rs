@@ -18,7 +18,7 @@ use crate::search::SearchSettings;
 /// The batch of tests that is split across shards, with one variant per command.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Tests {
+pub enum ShardedBatch {
     /// The matrix of a campaign.
     Campaign(CampaignSettings),
     /// A campaign that is compared with a baseline.
@@ -41,7 +41,7 @@ pub enum Tests {
 
 /// The settings of a set of shards as this program sees them, ready to be stored and compared.
 #[derive(Clone, Debug)]
-pub struct Definition {
+pub struct ShardSetDefinition {
     name: String,
     content: Vec<u8>,
     pub(super) checksum: String,
@@ -53,22 +53,22 @@ pub struct Definition {
     campaign_file: Option<String>,
 }
 
-impl Definition {
+impl ShardSetDefinition {
     /// The name of the copy of a campaign's file.
     pub(crate) const CAMPAIGN_FILE: &str = "campaign.toml";
 
     /// Defines `shards` shards of the tests. The portable inputs of the `system` become a part of the settings.
     pub(crate) fn new<'a>(
-        tests: Tests,
+        tests: ShardedBatch,
         shards: u32,
         plans: impl IntoIterator<Item = &'a TestPlan>,
         system: Fingerprint,
     ) -> Result<Self, Error> {
         let name = match &tests {
-            Tests::Campaign(campaign) | Tests::Gate { campaign, .. } => campaign.name(),
-            Tests::Sweep(_) => "sim",
-            Tests::Comparison(_) => "compare",
-            Tests::Search(_) => "search",
+            ShardedBatch::Campaign(campaign) | ShardedBatch::Gate { campaign, .. } => campaign.name(),
+            ShardedBatch::Sweep(_) => "sim",
+            ShardedBatch::Comparison(_) => "compare",
+            ShardedBatch::Search(_) => "search",
         };
         let name = name.to_owned();
         let build = binary_checksum();

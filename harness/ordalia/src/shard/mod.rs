@@ -1,6 +1,6 @@
 //! Runs a part of a campaign, a gate, a sweep, a comparison or a search, and merges the parts.
 //!
-//! [`ordalia_campaign::shard`] describes the files. Here a [`Definition`] says what all shards must agree on, a [`Worker`] publishes
+//! [`ordalia_campaign::shard`] describes the files. Here a [`ShardSetDefinition`] says what all shards must agree on, a [`Worker`] publishes
 //! the results of one shard, and `import` copies its stored runs to where they are merged.
 
 mod definition;
@@ -12,17 +12,17 @@ mod worker;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-pub use definition::{Definition, Submission, Tests};
+pub use definition::{ShardSetDefinition, ShardedBatch, Submission};
 pub(crate) use import::{import, replace_command};
-use ordalia_campaign::shard::{Merged, Shard, ShardError, Storage};
+use ordalia_campaign::shard::{MergedResults, Shard, ShardError, Storage};
 use ordalia_history::verdict::text::many;
 pub use sweep::{merge_sweep, sweep_shard};
 pub use sweep_settings::SweepSettings;
 pub(crate) use worker::Outcome;
-pub use worker::{Published, Worker};
+pub use worker::{PublishedShard, Worker};
 
 use crate::Error;
-pub use crate::resume::Note;
+pub use crate::resume::NoteCallback;
 
 /// Where shards write their results.
 #[derive(Clone)]
@@ -55,7 +55,7 @@ pub fn as_failure(error: ShardError) -> Error {
 }
 
 /// Says which results were dropped, and from when the others are if the system under test may have changed since.
-pub(crate) fn note_attempts<X, T>(merged: &Merged<X, T>, note: Note<'_>) {
+pub(crate) fn note_attempts<X, T>(merged: &MergedResults<X, T>, note: NoteCallback<'_>) {
     if merged.outdated > 0 {
         let results = many(merged.outdated, "result");
         note(&format!(

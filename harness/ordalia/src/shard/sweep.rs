@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use ordalia_campaign::shard::{Merged, Shards, TestResult};
+use ordalia_campaign::shard::{MergedResults, Shards, TestResult};
 use ordalia_checker::Verdict;
 use ordalia_node::Assertions;
 use serde::de::IgnoredAny;
@@ -11,11 +11,12 @@ use serde::{Deserialize, Serialize};
 
 use super::worker::Outcome;
 use super::{
-    Assignment, Definition, Note, Published, SweepSettings, Tests, Worker, as_failure, note_attempts,
+    Assignment, NoteCallback, PublishedShard, ShardSetDefinition, ShardedBatch, SweepSettings, Worker,
+    as_failure, note_attempts,
 };
-use crate::resume::{Resume, plan_fingerprint};
+use crate::resume::{ResumeOptions, plan_fingerprint};
 use crate::run::SimTests;
-use crate::sweep::{SeedResult, Sweep, SweepWatcher, Swept};
+use crate::sweep::{SeedResult, Sweep, SweepSummary, SweepWatcher};
 use crate::{Catalog, Error};
 
 #[derive(Serialize, Deserialize)]
@@ -45,9 +46,9 @@ impl SweepSettings {
     ///
     /// # Errors
     /// Fails if this executable cannot be read.
-    pub fn definition(&self, shards: u32) -> Result<Definition, Error> {
-        Definition::new(
-            Tests::Sweep(Box::new(self.clone())),
+    pub fn definition(&self, shards: u32) -> Result<ShardSetDefinition, Error> {
+        ShardSetDefinition::new(
+            ShardedBatch::Sweep(Box::new(self.clone())),
             shards,
             [&self.plan],
             plan_fingerprint([&self.plan]),
@@ -70,12 +71,12 @@ pub fn sweep_shard(
     assignment: &Assignment,
     jobs: usize,
     watcher: SweepWatcher<'_>,
-) -> Result<Published, Error> {
+) -> Result<PublishedShard, Error> {
     let worker = Worker::begin(assignment, settings.definition(assignment.shard.count())?)?;
     let directory = worker.directory();
     let seeds = assignment.shard.part(&settings.seeds);
     let planned = seeds.end - seeds.start;
-    let resume = Some(Resume { directory: &directory, fresh: false });
+    let resume = Some(ResumeOptions { directory: &directory, fresh: false });
     let sweep = Sweep { resume, ..settings.sweep(tests, seeds, jobs) };
 
     let mut results = Vec::new();
@@ -95,8 +96,8 @@ pub fn merge_sweep(
     catalog: &Catalog,
     shards: &Shards,
     settings: &SweepSettings,
-    note: Note<'_>,
-) -> Result<(SimTests, Swept), Error> {
+    note: NoteCallback<'_>,
+) -> Result<(SimTests, SweepSummary), Error> {
     let stored = shards.settings::<IgnoredAny>().map_err(as_failure)?;
     let wrong = |why: String| as_failure(shards.wrong_settings(why));
     settings.plan.check().map_err(|error| wrong(error.to_string()))?;
@@ -109,7 +110,7 @@ pub fn merge_sweep(
             stored.build, own.build
         )));
     }
-    let merged: Merged<Totals, SeedResult> = shards
+    let merged: MergedResults<Totals, SeedResult> = shards
         .merge(|shard, result: &SeedResult| shard.part(&settings.seeds).contains(&result.seed))
         .map_err(as_failure)?;
     note_attempts(&merged, note);

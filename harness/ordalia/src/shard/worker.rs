@@ -14,7 +14,7 @@ use ordalia_store::record::{
 };
 use serde::Serialize;
 
-use super::{Assignment, Definition, Note};
+use super::{Assignment, NoteCallback, ShardSetDefinition};
 use crate::Error;
 
 /// The files of a run that mean something only on the machine that made it.
@@ -25,7 +25,7 @@ const RESUMABLE: &str = "resumable";
 
 /// An attempt at a shard. Its tests run in a work directory, which is removed once their results are published.
 pub struct Worker {
-    definition: Definition,
+    definition: ShardSetDefinition,
     set: ShardSet,
     /// The same directory on this machine. It differs from `set` only if that is in a bucket.
     local_set: ShardSet,
@@ -40,7 +40,7 @@ pub struct Worker {
 
 /// The result of a shard that was published.
 #[derive(Clone, Debug)]
-pub struct Published {
+pub struct PublishedShard {
     /// The path or URL of the result.
     pub address: String,
     /// The verdict on each test that was run.
@@ -77,7 +77,7 @@ impl Worker {
     ///
     /// # Errors
     /// Fails if the worker does not match its submitter, or if the storage or work directory is not writable.
-    pub fn begin(assignment: &Assignment, definition: Definition) -> Result<Self, Error> {
+    pub fn begin(assignment: &Assignment, definition: ShardSetDefinition) -> Result<Self, Error> {
         let Assignment { shard, destination, submission, fresh } = assignment;
         if let Some(submission) = &submission {
             definition.check(submission)?;
@@ -129,8 +129,8 @@ impl Worker {
     pub(crate) fn publish<X: Serialize, T: TestResult>(
         self,
         outcome: &Outcome<'_, X, T>,
-        note: Note<'_>,
-    ) -> Result<Published, Error> {
+        note: NoteCallback<'_>,
+    ) -> Result<PublishedShard, Error> {
         let verdicts: Vec<Verdict> = outcome.tests.iter().map(T::verdict).collect();
         let mut left_out = Vec::new();
         let address = self.upload(&self.set, outcome, &mut left_out);
@@ -156,7 +156,7 @@ impl Worker {
         if interrupted || (verdicts.len() as u64) < outcome.planned {
             verdict = verdict.max(Verdict::Unknown);
         }
-        Ok(Published { address, verdicts, planned: outcome.planned, interrupted, verdict })
+        Ok(PublishedShard { address, verdicts, planned: outcome.planned, interrupted, verdict })
     }
 
     fn upload<X: Serialize, T: TestResult>(
@@ -235,7 +235,7 @@ impl Worker {
     }
 
     /// Makes sure that no later attempt takes the published tests for its own, because the system may have changed by then.
-    fn finish_work(self, removes: bool, note: Note<'_>) {
+    fn finish_work(self, removes: bool, note: NoteCallback<'_>) {
         let Self { local, work, lock, .. } = self;
         let mut finished =
             ConfinedPath::new(&local).join(&work).join(RESUMABLE).remove().map_err(Error::from);

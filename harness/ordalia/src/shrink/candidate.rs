@@ -1,7 +1,7 @@
 //! Smaller tests that may have the finding of a failing run.
 
 use ordalia_history::verdict::Interval;
-use ordalia_nemesis::{Fault, ReachedPoint, Schedule, TimedFault};
+use ordalia_nemesis::{CrashPointHit, Fault, Schedule, TimedFault};
 use ordalia_node::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -48,7 +48,7 @@ pub(super) struct Failing {
     pub begun: Vec<(usize, Option<NodeId>)>,
     /// For each crash of an unmodified program, its position in the test and the point that it reached.
     #[serde(default)]
-    pub points: Vec<(usize, ReachedPoint)>,
+    pub points: Vec<(usize, CrashPointHit)>,
     /// When the finding begins and when it is evident, if it has a time.
     pub finding: Option<Interval>,
 }

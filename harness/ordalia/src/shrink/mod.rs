@@ -20,11 +20,11 @@ use candidate::{Candidate, Failing, Traced};
 use ordalia_checker::{TestVerdict, Verdict};
 use ordalia_history::verdict::Judgement;
 use ordalia_history::verdict::text::many;
-use ordalia_report::Story;
+use ordalia_report::FindingSummary;
 use ordalia_store::plan::{TestPlan, span};
 use ordalia_store::record::{
-    Control, DirectoryLock, Experiment, RecordError, Repeats, RunDirectory, Stale, inside, read_json,
-    write_json,
+    DirectoryLock, FaultAblation, RecordError, ReproductionCounts, RunDirectory, ShrinkExperiment,
+    StaleReason, inside, read_json, write_json,
 };
 use serde::Serialize;
 use strategy::{Stop, Strategy};
@@ -45,7 +45,7 @@ const MINIMIZING: f64 = 0.7;
 
 /// The size of a test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub struct Size {
+pub struct TestSize {
     /// The number of faults.
     pub faults: usize,
     /// The duration of the load phase, in milliseconds.
@@ -60,13 +60,13 @@ pub enum Progress<'a> {
     /// This many trials were reused from an earlier call.
     Resumed(usize),
     /// The trials of earlier calls are discarded, for this reason.
-    Discarded(&'a Stale),
+    Discarded(&'a StaleReason),
     /// A trial has ended.
     Tried {
         /// The number of trials so far.
         count: usize,
         /// The size of the trial's test.
-        size: Size,
+        size: TestSize,
         /// The ids of the trial's faults in the original run.
         faults: &'a [u64],
         /// The total duration of the trial's faults.
@@ -81,7 +81,7 @@ pub enum Progress<'a> {
     /// Shrinking has moved on to rerunning the smallest test.
     Blaming {
         /// The size of that test.
-        size: Size,
+        size: TestSize,
         /// The expected duration of the repetitions, unless their first results are inconclusive.
         estimate: Duration,
     },
@@ -92,7 +92,7 @@ pub enum Progress<'a> {
 /// Why shrinking stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum End {
+pub enum ShrinkStopReason {
     /// No smaller test failed, and all reruns completed.
     Complete,
     /// The time limit was reached.
@@ -103,25 +103,25 @@ pub enum End {
 
 /// The result of shrinking.
 #[derive(Clone, Debug, Serialize)]
-pub struct Shrunk {
+pub struct ShrinkSummary {
     /// The size of the run that was shrunk.
-    pub before: Size,
+    pub before: TestSize,
     /// The size of the smallest test that has failed.
-    pub after: Size,
+    pub after: TestSize,
     /// The number of tests run, including earlier calls.
     pub trials: usize,
     /// Why shrinking stopped.
-    pub end: End,
+    pub end: ShrinkStopReason,
     /// A failing run of the smallest test. It is the run itself if no smaller test has failed.
     pub run: PathBuf,
     /// The results of the reruns, using the original run's fault ids.
-    pub experiment: Experiment,
+    pub experiment: ShrinkExperiment,
     /// The original run's fault labels, keyed by id. A smaller test may use different nodes or fewer links.
     pub origins: BTreeMap<u64, String>,
 }
 
 /// Shrinks a failing real run.
-pub struct Shrink<'a> {
+pub struct RunShrinker<'a> {
     catalog: &'a Catalog,
     run: &'a RunDirectory,
     plan: TestPlan,
@@ -135,8 +135,8 @@ pub struct Shrink<'a> {
     jobs: usize,
 }
 
-impl<'a> Shrink<'a> {
-    /// Reads a run's finding. `plan` [replays](crate::run::repeated) the run, and `jobs` is interpreted as in
+impl<'a> RunShrinker<'a> {
+    /// Reads a run's finding. `plan` [replays](crate::run::replay_plan) the run, and `jobs` is interpreted as in
     /// [`RealTest::jobs`].
     ///
     /// # Errors
@@ -158,7 +158,7 @@ impl<'a> Shrink<'a> {
         }
         // The finding is the one with which the report begins.
         catalog.render(run)?;
-        let Story { checker, .. } = read_json(&run.file(Story::FILE), "a finding")?;
+        let FindingSummary { checker, .. } = read_json(&run.file(FindingSummary::FILE), "a finding")?;
         // Each trial has its final phase, in which a checker may find what the run has found earlier.
         let plan = TestPlan { fail_fast: false, ..plan };
         let first = RealTest::new(catalog, &plan, Path::new(RESULTS))?;
@@ -205,7 +205,7 @@ impl<'a> Shrink<'a> {
         if self.run.file(DIRECTORY).exists() {
             crate::results::remove(self.run.root(), DIRECTORY, None, None, "shrinking was restarted")?;
         }
-        let file = self.run.file(Experiment::FILE);
+        let file = self.run.file(ShrinkExperiment::FILE);
         Ok(file.remove().map_err(RecordError::at(&file))?)
     }
 
@@ -219,7 +219,7 @@ impl<'a> Shrink<'a> {
         time: Duration,
         interrupted: watch::Receiver<bool>,
         on_progress: &dyn Fn(Progress<'_>),
-    ) -> Result<Shrunk, Error> {
+    ) -> Result<ShrinkSummary, Error> {
         let directory = self.run.file(DIRECTORY);
         let begun = Instant::now();
         directory.create_dir_all().map_err(RecordError::at(&directory))?;
@@ -248,9 +248,9 @@ impl<'a> Shrink<'a> {
             trials.clean_up(&strategy.smallest)?;
         }
         let end = match stop {
-            None => End::Complete,
-            Some(Stop::OutOfTime) => End::OutOfTime,
-            Some(Stop::Interrupted) => End::Interrupted,
+            None => ShrinkStopReason::Complete,
+            Some(Stop::OutOfTime) => ShrinkStopReason::OutOfTime,
+            Some(Stop::Interrupted) => ShrinkStopReason::Interrupted,
             Some(Stop::Broken(failure)) => return Err(failure),
         };
         let (run, experiment) = self.store(&strategy, ordinary, directory.path())?;
@@ -258,18 +258,18 @@ impl<'a> Shrink<'a> {
         let after = (&strategy.test).into();
         let faults = self.original.test.faults.iter();
         let origins = faults.map(|fault| (fault.origin, fault.timed.label(None))).collect();
-        Ok(Shrunk { before, after, trials: trials.count(), end, run, experiment, origins })
+        Ok(ShrinkSummary { before, after, trials: trials.count(), end, run, experiment, origins })
     }
 
     /// Writes the experiment to the run and to the smallest one, and returns the latter's directory with the former's experiment.
     fn store(
         &self,
         strategy: &Strategy,
-        ordinary: Option<Repeats>,
+        ordinary: Option<ReproductionCounts>,
         directory: &Path,
-    ) -> Result<(PathBuf, Experiment), Error> {
+    ) -> Result<(PathBuf, ShrinkExperiment), Error> {
         let Strategy { smallest, test, repeats, controls, .. } = strategy;
-        let control = |(at, Traced { timed, .. }): (usize, &Traced)| Control {
+        let control = |(at, Traced { timed, .. }): (usize, &Traced)| FaultAblation {
             fault: at as u64,
             kind: timed.fault.name().to_owned(),
             label: timed.label(None),
@@ -277,7 +277,7 @@ impl<'a> Shrink<'a> {
             for_ms: timed.for_ms,
             without: controls.get(at).copied().unwrap_or_default(),
         };
-        let mut experiment = Experiment {
+        let mut experiment = ShrinkExperiment {
             checker: self.checker.clone(),
             time_limit_ms: test.time_limit_ms,
             concurrency: test.concurrency,
@@ -305,21 +305,21 @@ impl<'a> Shrink<'a> {
         Ok((root, experiment))
     }
 
-    fn write(&self, run: &RunDirectory, experiment: &Experiment) -> Result<(), Error> {
+    fn write(&self, run: &RunDirectory, experiment: &ShrinkExperiment) -> Result<(), Error> {
         let run = run.locked()?;
-        write_json(&run.file(Experiment::FILE), experiment)?;
+        write_json(&run.file(ShrinkExperiment::FILE), experiment)?;
         Ok(self.catalog.render(&run).map(drop)?)
     }
 }
 
-impl From<&Candidate> for Size {
+impl From<&Candidate> for TestSize {
     fn from(test: &Candidate) -> Self {
         Self { faults: test.faults.len(), time_limit_ms: test.time_limit_ms, concurrency: test.concurrency }
     }
 }
 
 /// `2 faults in 6.5s with 9 clients`
-impl fmt::Display for Size {
+impl fmt::Display for TestSize {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let time = span::text(Duration::from_millis(self.time_limit_ms));
         write!(f, "{} in {time} with {}", many(self.faults, "fault"), many(self.concurrency, "client"))

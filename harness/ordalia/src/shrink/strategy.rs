@@ -11,7 +11,7 @@
 //! so resuming is running it again, and its tests need no processes. A rate is measured on new runs, because the run by which
 //! a test was chosen has failed for certain.
 
-use ordalia_store::record::Repeats;
+use ordalia_store::record::ReproductionCounts;
 use serde::{Deserialize, Serialize};
 
 use super::candidate::{Candidate, Failing, Timing};
@@ -70,9 +70,9 @@ pub(super) struct Strategy {
     pub smallest: Failing,
     /// The test as it was tried, before its faults were fitted to the leader.
     pub test: Candidate,
-    pub repeats: Repeats,
+    pub repeats: ReproductionCounts,
     /// The repetitions without each of its faults, as far as they were run.
-    pub controls: Vec<Repeats>,
+    pub controls: Vec<ReproductionCounts>,
     /// No test becomes longer than the run that is shrunk, or than [`LONGEST_MS`] if that is more.
     longest_ms: u64,
     /// Larger tests that may fail more often: the first guesses, and those that were the smallest before.
@@ -92,7 +92,7 @@ impl Strategy {
             rarer: Vec::new(),
             smallest: original,
             test,
-            repeats: Repeats::default(),
+            repeats: ReproductionCounts::default(),
             controls: Vec::new(),
             longest_ms,
         }
@@ -163,8 +163,8 @@ impl Strategy {
 
     /// Returns true if `larger` is reliable, and fails more often than the present test. Both are repeated until that is clear.
     fn is_rarer_than(&self, trials: &mut dyn Trials, larger: &Candidate) -> Result<bool, Stop> {
-        let mut with_faults = Repeats::default();
-        let mut without_faults = Repeats::default();
+        let mut with_faults = ReproductionCounts::default();
+        let mut without_faults = ReproductionCounts::default();
         for count in (REPEATS..=MAX_REPEATS).step_by(REPEATS.into()) {
             measure(trials, larger, count, &mut with_faults)?;
             if with_faults.failed < count / REPEATS * RELIABLE {
@@ -243,19 +243,19 @@ impl Strategy {
             self.larger.push(previous);
         }
         self.smallest = smallest;
-        self.repeats = Repeats::default();
+        self.repeats = ReproductionCounts::default();
         self.controls.clear();
     }
 
     /// The minimum number of rounds of `jobs` parallel trials that [`Self::blame`] still needs.
     pub(super) fn rounds_to_blame(&self, jobs: usize) -> u32 {
-        let tests = self.test.faults.len() + usize::from(self.repeats == Repeats::default());
+        let tests = self.test.faults.len() + usize::from(self.repeats == ReproductionCounts::default());
         (tests * usize::from(REPEATS).div_ceil(jobs)) as u32
     }
 
     /// Reruns the smallest test with all its faults, and with each one removed in turn.
     pub(super) fn blame(&mut self, trials: &mut dyn Trials) -> Result<(), Stop> {
-        self.controls = vec![Repeats::default(); self.test.faults.len()];
+        self.controls = vec![ReproductionCounts::default(); self.test.faults.len()];
         for count in (REPEATS..=MAX_REPEATS).step_by(REPEATS.into()) {
             measure(trials, &self.test, count, &mut self.repeats)?;
             if self.repeats.failed == 0 {
@@ -280,8 +280,13 @@ impl Outcome {
 
 /// Tallies the outcomes of `count` runs of a test. If the trials stop early, `repeats` covers the runs so
 /// far.
-fn measure(trials: &mut dyn Trials, test: &Candidate, count: u8, repeats: &mut Repeats) -> Result<(), Stop> {
-    *repeats = Repeats::default();
+fn measure(
+    trials: &mut dyn Trials,
+    test: &Candidate,
+    count: u8,
+    repeats: &mut ReproductionCounts,
+) -> Result<(), Stop> {
+    *repeats = ReproductionCounts::default();
     for batch in
         Vec::from_iter((0..count).map(|number| (test, FIRST_MEASURED + number))).chunks(trials.jobs())
     {

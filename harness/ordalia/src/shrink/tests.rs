@@ -1,9 +1,9 @@
 //! The strategy, on systems whose findings follow from a rule.
 
 use ordalia_history::verdict::Interval;
-use ordalia_nemesis::{Crash, CrashPoint, Kill, ReachedPoint, Targets, TimedFault};
+use ordalia_nemesis::{Crash, CrashPoint, CrashPointHit, Kill, Targets, TimedFault};
 use ordalia_node::NodeId;
-use ordalia_store::record::Repeats;
+use ordalia_store::record::ReproductionCounts;
 
 use super::candidate::{Candidate, Failing, Traced};
 use super::strategy::{Outcome, Stop, Strategy, Trial, Trials};
@@ -81,8 +81,8 @@ fn origins(test: &Candidate) -> Vec<u64> {
     test.faults.iter().map(|fault| fault.origin).collect()
 }
 
-fn rate(failed: u8, passed: u8) -> Repeats {
-    Repeats { failed, passed, undecided: 0 }
+fn rate(failed: u8, passed: u8) -> ReproductionCounts {
+    ReproductionCounts { failed, passed, undecided: 0 }
 }
 
 #[test]
@@ -198,8 +198,10 @@ fn a_crash_is_tried_alone_at_the_operation_that_it_has_hit() {
     let crash = |point, after| Crash { point: Some(point), ..Crash::new(Targets::Nodes(vec![node]), after) };
     let mut run = original(Some(15_500));
     run.test.faults[3].timed.fault = crash(CrashPoint::Rare, 5).into();
-    run.points
-        .push((3, ReachedPoint { node, point: Some("after truncate(meta), before write(meta)".to_owned()) }));
+    run.points.push((
+        3,
+        CrashPointHit { node, point: Some("after truncate(meta), before write(meta)".to_owned()) },
+    ));
 
     let faults = Vec::from_iter(run.guesses().remove(0).faults.into_iter().map(|fault| fault.timed.fault));
     assert_eq!(faults, [crash(CrashPoint::Truncate, 1).into()]);

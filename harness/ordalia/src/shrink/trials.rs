@@ -11,19 +11,19 @@ use ordalia_checker::{TestVerdict, Verdict};
 use ordalia_history::FaultPhase;
 use ordalia_history::verdict::{Finding, Interval};
 use ordalia_judge::{Coverage, Requirement};
-use ordalia_nemesis::{ClusterView, ReachedPoint, Schedule};
-use ordalia_runner::Silent;
+use ordalia_nemesis::{ClusterView, CrashPointHit, Schedule};
+use ordalia_runner::NoopObserver;
 use ordalia_store::plan::{Concurrency, TestPlan};
 use ordalia_store::record::{
-    ConfinedPath, Journal, RecordError, Repeats, RunDirectory, StatusSample, each_json_line, inside,
-    read_fault_records, read_json,
+    ConfinedPath, Journal, RecordError, ReproductionCounts, RunDirectory, StatusSample, each_json_line,
+    inside, read_fault_records, read_json,
 };
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use super::candidate::{Candidate, Failing, Traced};
 use super::strategy::{Outcome, Stop, Trial, Trials};
-use super::{Progress, RESULTS, Shrink};
+use super::{Progress, RESULTS, RunShrinker};
 use crate::Error;
 use crate::run::RealTest;
 
@@ -45,7 +45,7 @@ struct Line {
 
 /// The trials of one run. Their directory is a directory of results of its own.
 pub(super) struct RealTrials<'a> {
-    shrink: &'a Shrink<'a>,
+    shrink: &'a RunShrinker<'a>,
     directory: PathBuf,
     journal: Journal<Line>,
     known: BTreeMap<(String, u8), Outcome>,
@@ -62,7 +62,7 @@ pub(super) struct RealTrials<'a> {
 impl<'a> RealTrials<'a> {
     /// Opens the journal, and reads the trials of earlier calls.
     pub(super) fn open(
-        shrink: &'a Shrink<'a>,
+        shrink: &'a RunShrinker<'a>,
         directory: PathBuf,
         interrupted: watch::Receiver<bool>,
         on_progress: &'a dyn Fn(Progress<'_>),
@@ -108,14 +108,14 @@ impl<'a> RealTrials<'a> {
     }
 
     /// Runs a deterministic test natively until it fails.
-    pub(super) fn confirm(&mut self, test: &Candidate) -> Result<Repeats, Stop> {
+    pub(super) fn confirm(&mut self, test: &Candidate) -> Result<ReproductionCounts, Stop> {
         self.is_ordinary = true;
         // The confirmation is the most important part, so it is made even if the time is over.
         self.deadline = None;
-        let mut repeats = Repeats::default();
+        let mut repeats = ReproductionCounts::default();
         for number in 0..ORDINARY_TRIES {
             match self.run(&[(test, number)])?.pop() {
-                Some(Outcome::Failed(_)) => return Ok(Repeats { failed: 1, ..repeats }),
+                Some(Outcome::Failed(_)) => return Ok(ReproductionCounts { failed: 1, ..repeats }),
                 Some(Outcome::Passed) => repeats.passed += 1,
                 _ => repeats.undecided += 1,
             }
@@ -276,7 +276,7 @@ impl Trials for RealTrials<'_> {
 
 /// `None` if the test was interrupted. Its run is removed then.
 fn run_one(
-    shrink: &Shrink<'_>,
+    shrink: &RunShrinker<'_>,
     plan: &TestPlan,
     directory: &Path,
     interrupted: &watch::Receiver<bool>,
@@ -285,7 +285,7 @@ fn run_one(
     if shrink.first.settings().allows_hazards {
         test.allow_hazards();
     }
-    let ran = test.run_without_cross_check(&Silent, interrupted);
+    let ran = test.run_without_cross_check(&NoopObserver, interrupted);
     if !*interrupted.borrow() {
         return ran.map(|(run, verdict)| Some((run, verdict.into_judgements())));
     }
@@ -348,7 +348,7 @@ pub(super) fn failing(
     let leader_at =
         |ns| leaders.iter().rfind(|(time, _)| *time <= ns).or(leaders.first()).map(|(_, leader)| *leader);
     let records = read_fault_records(&run.faults())?;
-    let missed = records.iter().filter(|record| ReachedPoint::has_missed(&record.evidence));
+    let missed = records.iter().filter(|record| CrashPointHit::has_missed(&record.evidence));
     let missed = Vec::from_iter(missed.map(|record| record.fault));
     let starts =
         records.iter().filter(|record| record.phase == FaultPhase::Start && !missed.contains(&record.fault));
@@ -358,7 +358,7 @@ pub(super) fn failing(
     begun.sort();
     let mut points = Vec::new();
     for record in &records {
-        points.extend(ReachedPoint::all(&record.evidence).map(|reached| (record.fault as usize, reached)));
+        points.extend(CrashPointHit::all(&record.evidence).map(|reached| (record.fault as usize, reached)));
     }
     Ok(Failing {
         run: None,

@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use ordalia::workloads::register;
-use ordalia::{Error, MakeWorkload, Verdict, WorkloadEntry};
+use ordalia::{Error, Verdict, WorkloadEntry, WorkloadFactory};
 use ordalia_tiers::second_tier;
 use store::Store;
 
@@ -111,7 +111,7 @@ fn a_workload_can_be_made_at_run_time() {
     let made = Arc::new(AtomicBool::new(false));
     let test = |request: &str| {
         let made = Arc::clone(&made);
-        let make: MakeWorkload = Box::new(move |settings| {
+        let make: WorkloadFactory = Box::new(move |settings| {
             made.store(true, Ordering::Relaxed);
             (register().make)(settings)
         });

@@ -1,7 +1,7 @@
 //! Performance of each cell: the median over its runs, with its 95 % confidence interval.
 
 use maud::{Markup, html};
-use ordalia_campaign::{CellSummary, Spread, Summary};
+use ordalia_campaign::{CellSummary, MedianEstimate, Summary};
 
 use crate::markup::scrolling;
 
@@ -76,7 +76,7 @@ fn row(cell: &CellSummary, columns: &[&Column]) -> Markup {
     }
 }
 
-fn metric(spread: &Spread, format: fn(f64) -> String) -> Markup {
+fn metric(spread: &MedianEstimate, format: fn(f64) -> String) -> Markup {
     html! {
         b { (format(spread.median)) }
         @if spread.low < spread.high {

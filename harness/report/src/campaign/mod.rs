@@ -6,7 +6,7 @@ mod metrics;
 mod runs;
 
 use maud::{Markup, PreEscaped, html};
-use ordalia_campaign::{Summary, Totals};
+use ordalia_campaign::{RunCounts, Summary};
 use ordalia_history::verdict::Verdict;
 use ordalia_store::record::ConfinedPath;
 
@@ -66,7 +66,7 @@ fn header(summary: &Summary) -> Markup {
 /// The verdict in large letters, with its reason and the totals.
 fn banner(summary: &Summary) -> Markup {
     let (class, sign) = appearance(summary.verdict);
-    let Totals { jobs, done, valid, unknown, invalid, .. } = summary.totals;
+    let RunCounts { jobs, done, valid, unknown, invalid, .. } = summary.totals;
     html! {
         section.verdict.(class) {
             div.word { span.sign aria-hidden="true" { (sign) } span { (summary.verdict) } }
@@ -96,7 +96,7 @@ fn because(summary: &Summary) -> String {
         let passed = summary.cells.iter().filter(|cell| cell.verdict == Verdict::Valid).count();
         return format!("{passed} of {} had the expected result.", format::many(summary.cells.len(), "cell"));
     }
-    let Totals { jobs, done, unknown, invalid, .. } = summary.totals;
+    let RunCounts { jobs, done, unknown, invalid, .. } = summary.totals;
     let worst =
         summary.cells.iter().flat_map(|cell| cell.findings.iter().map(move |finding| (cell, finding)));
     let worst = worst.filter(|(_, finding)| finding.verdict == summary.verdict);

@@ -1,9 +1,9 @@
 //! The page of a comparison over the values of a setting: a plot and a table for each metric.
 
 use maud::{Markup, PreEscaped, html};
-use ordalia_history::verdict::Better;
-use ordalia_store::metrics::comparison::Middle;
-use ordalia_store::metrics::curves::{Curve, CurveRun, Curves, Line};
+use ordalia_history::verdict::MetricDirection;
+use ordalia_store::metrics::comparison::MetricSummary;
+use ordalia_store::metrics::curves::{Curve, CurveRun, MetricCurves, MetricSeries};
 use ordalia_store::record::ConfinedPath;
 
 use super::page::{command, document};
@@ -17,7 +17,7 @@ use crate::{ReportError, format};
 ///
 /// # Errors
 /// Fails if the page cannot be written or a plot cannot be rendered.
-pub fn render_curves(curves: &Curves, path: &ConfinedPath) -> Result<(), ReportError> {
+pub fn render_curves(curves: &MetricCurves, path: &ConfinedPath) -> Result<(), ReportError> {
     let title = format!("{}, by {}", format::shorten(&curves.sides.join(" vs "), 160), curves.setting);
     let body = html! {
         header {
@@ -38,7 +38,7 @@ pub fn render_curves(curves: &Curves, path: &ConfinedPath) -> Result<(), ReportE
 }
 
 /// The verdict, and the first run of each side that is not valid.
-fn verdicts(curves: &Curves) -> Markup {
+fn verdicts(curves: &MetricCurves) -> Markup {
     let of_side = |side: usize| -> Vec<&CurveRun> {
         curves.runs.iter().filter(|run| run.side == side && run.is_problem()).collect()
     };
@@ -64,15 +64,15 @@ fn verdicts(curves: &Curves) -> Markup {
     }
 }
 
-fn section(curves: &Curves, curve: &Curve) -> Result<Markup, ReportError> {
+fn section(curves: &MetricCurves, curve: &Curve) -> Result<Markup, ReportError> {
     let values: Vec<f64> = curves.values.iter().map(|value| *value as f64).collect();
     let lines = curve.lines.iter().enumerate();
     let series: Vec<Series> = lines.flat_map(|(side, line)| series(side, line, &values)).collect();
     let svg = curve::render(&series, &Scale::at(&values), curve.unit)?;
     let better = match curve.better {
-        Better::Higher => " Higher is better.",
-        Better::Lower => " Lower is better.",
-        Better::Neither => "",
+        MetricDirection::Higher => " Higher is better.",
+        MetricDirection::Lower => " Lower is better.",
+        MetricDirection::Neither => "",
     };
     let caption = format!(
         "Horizontal axis: {}.{better} Metric name for --trade-off: “{}”.",
@@ -87,7 +87,7 @@ fn section(curves: &Curves, curve: &Curve) -> Result<Markup, ReportError> {
 }
 
 /// The measured line of a side, and the predicted one.
-fn series(side: usize, line: &Line, values: &[f64]) -> [Series; 2] {
+fn series(side: usize, line: &MetricSeries, values: &[f64]) -> [Series; 2] {
     let measured = values.iter().zip(&line.measured).filter_map(|(x, middle)| {
         Some(Point { x: *x, y: middle.median?, range: middle.least.zip(middle.greatest), label: None })
     });
@@ -100,15 +100,15 @@ fn series(side: usize, line: &Line, values: &[f64]) -> [Series; 2] {
 }
 
 /// One metric against another, with a point for each value of the setting.
-fn trade_off(curves: &Curves) -> Result<Markup, ReportError> {
+fn trade_off(curves: &MetricCurves) -> Result<Markup, ReportError> {
     let Some((x, y)) = curves.trade_off.as_ref().and_then(|[x, y]| curves.curve(x).zip(curves.curve(y)))
     else {
         return Ok(html! {});
     };
-    let point = |(value, (x, y)): (&u64, (&Middle, &Middle))| {
+    let point = |(value, (x, y)): (&u64, (&MetricSummary, &MetricSummary))| {
         Some(Point { x: x.median?, y: y.median?, range: None, label: Some(value.to_string()) })
     };
-    let of_side = |(side, (x, y)): (usize, (&Line, &Line))| {
+    let of_side = |(side, (x, y)): (usize, (&MetricSeries, &MetricSeries))| {
         let mut points: Vec<Point> =
             curves.values.iter().zip(x.measured.iter().zip(&y.measured)).filter_map(point).collect();
         points.dedup_by_key(|point| (point.x, point.y));
@@ -126,7 +126,7 @@ fn trade_off(curves: &Curves) -> Result<Markup, ReportError> {
     )
 }
 
-fn figure(curves: &Curves, title: &str, svg: &str, caption: &str) -> Markup {
+fn figure(curves: &MetricCurves, title: &str, svg: &str, caption: &str) -> Markup {
     html! {
         h2.curve { (title) }
         figure {

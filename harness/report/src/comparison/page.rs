@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use maud::{Markup, PreEscaped, html};
 use ordalia_history::verdict::Verdict;
-use ordalia_store::metrics::comparison::{ComparedRun, Comparison, Side, Unit};
+use ordalia_store::metrics::comparison::{ComparedRun, ComparedSystem, Comparison, Unit};
 
 use super::recoveries;
 use super::table::{swatch, table};
@@ -87,7 +87,7 @@ fn seeds_text(seeds: &[u64]) -> String {
 }
 
 /// A side with its verdict in words.
-fn article(at: usize, side: &Side) -> Markup {
+fn article(at: usize, side: &ComparedSystem) -> Markup {
     let runs = side.valid + side.unknown + side.invalid;
     let total = format::many(runs, "run");
     let result = match side.verdict {

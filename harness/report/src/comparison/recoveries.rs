@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use maud::{Markup, PreEscaped, html};
 use ordalia_store::metrics::comparison::Comparison;
 use ordalia_store::metrics::statistics::median;
-use ordalia_store::metrics::{AfterFault, Mark};
+use ordalia_store::metrics::{FaultImpact, FaultTransition};
 
 use crate::plots::comparison::ink;
 use crate::{format, palette};
@@ -90,27 +90,27 @@ impl Scale {
 fn groups(comparison: &Comparison) -> Vec<Group> {
     let recoveries =
         || comparison.runs.iter().flat_map(|run| run.metrics.after.iter().map(move |after| (run, after)));
-    let kinds: BTreeSet<(&str, Mark)> =
+    let kinds: BTreeSet<(&str, FaultTransition)> =
         recoveries().map(|(_, after)| (after.kind.as_str(), after.phase)).collect();
-    let group = |(kind, mark): (&str, Mark)| {
+    let group = |(kind, mark): (&str, FaultTransition)| {
         let strip = |side: usize| {
             let own = recoveries()
                 .filter(|(run, after)| run.side == side && after.kind == kind && after.phase == mark);
-            let own: Vec<(u64, &AfterFault)> = own.map(|(run, after)| (run.seed, after)).collect();
-            let dot = |(seed, after): &(u64, &AfterFault)| Some((after.recovery_ms?, hint(*seed, after)));
+            let own: Vec<(u64, &FaultImpact)> = own.map(|(run, after)| (run.seed, after)).collect();
+            let dot = |(seed, after): &(u64, &FaultImpact)| Some((after.recovery_ms?, hint(*seed, after)));
             let dots: Vec<(f64, String)> = own.iter().filter_map(dot).collect();
             Strip { side, without: own.len() - dots.len(), dots }
         };
         let title = match mark {
-            Mark::Start => format!("after {kind} started"),
-            Mark::Heal => format!("after {kind} was healed"),
+            FaultTransition::Start => format!("after {kind} started"),
+            FaultTransition::Heal => format!("after {kind} was healed"),
         };
         Group { title, strips: (0..comparison.sides.len()).map(strip).collect() }
     };
     kinds.into_iter().map(group).collect()
 }
 
-fn hint(seed: u64, after: &AfterFault) -> String {
+fn hint(seed: u64, after: &FaultImpact) -> String {
     let taken = ordalia_store::metrics::comparison::Unit::Milliseconds.text(after.recovery_ms.unwrap_or(0.0));
     format!("seed {seed}, {} at {:.1} s: {taken}", format::shorten(&after.label, 80), after.at_ms / 1e3)
 }

@@ -1,14 +1,16 @@
 //! The tables: a row for each metric, a column for each side.
 
 use maud::{Markup, html};
-use ordalia_store::metrics::comparison::{Better, Comparison, Decision, Middle, Row};
+use ordalia_store::metrics::comparison::{
+    Comparison, MetricDirection, MetricRow, MetricSummary, SignificanceResult,
+};
 
 use crate::format;
 use crate::plots::comparison::ink;
 
 /// A table of these rows, without those for which no side has a value.
-pub(super) fn table<'a>(comparison: &Comparison, rows: impl IntoIterator<Item = &'a Row>) -> Markup {
-    let known = |row: &&Row| row.sides.iter().any(|side| side.median.is_some());
+pub(super) fn table<'a>(comparison: &Comparison, rows: impl IntoIterator<Item = &'a MetricRow>) -> Markup {
+    let known = |row: &&MetricRow| row.sides.iter().any(|side| side.median.is_some());
     html! {
         div.scroll role="region" tabindex="0" {
             table.compared {
@@ -38,7 +40,7 @@ pub(super) fn swatch(side: usize) -> Markup {
     html! { span.swatch style=(format!("background:{}", ink(side).variable())) aria-hidden="true" {} }
 }
 
-fn middle(row: &Row, side: &Middle) -> Markup {
+fn middle(row: &MetricRow, side: &MetricSummary) -> Markup {
     let Some(median) = side.median else { return html! { span.quiet { "–" } } };
     let span = side.least.zip(side.greatest).filter(|(least, greatest)| least < greatest);
     html! {
@@ -50,7 +52,7 @@ fn middle(row: &Row, side: &Middle) -> Markup {
 }
 
 /// The difference of a side from the first one.
-fn against_first(row: &Row, side: usize) -> Markup {
+fn against_first(row: &MetricRow, side: usize) -> Markup {
     let difference = side.checked_sub(1).and_then(|at| row.differences.get(at));
     let Some(difference) = difference else { return html! {} };
     let Some(summary) = difference.summary(row.unit) else { return html! {} };
@@ -65,11 +67,12 @@ fn against_first(row: &Row, side: usize) -> Markup {
 }
 
 /// The CSS class of a difference: better, worse, or neither.
-fn tone(better: Better, decision: Decision) -> &'static str {
+fn tone(better: MetricDirection, decision: SignificanceResult) -> &'static str {
     match (decision, better) {
-        (Decision::Equivalent | Decision::Undecided, _) => "quiet",
-        (_, Better::Neither) => "",
-        (Decision::Higher, Better::Higher) | (Decision::Lower, Better::Lower) => "yes",
+        (SignificanceResult::Equivalent | SignificanceResult::Undecided, _) => "quiet",
+        (_, MetricDirection::Neither) => "",
+        (SignificanceResult::Higher, MetricDirection::Higher)
+        | (SignificanceResult::Lower, MetricDirection::Lower) => "yes",
         _ => "no",
     }
 }

@@ -1,10 +1,10 @@
 //! The faults at the time of a finding. Only shrinking proves that one is needed, so without an
-//! [`Experiment`] the words state only a suspicion.
+//! [`ShrinkExperiment`] the words state only a suspicion.
 
 use ordalia_history::{FaultEffect, FaultWindow, Operation};
-use ordalia_judge::Suspects;
-use ordalia_nemesis::{Injection, ReachedPoint, Surroundings};
-use ordalia_store::record::Experiment;
+use ordalia_judge::SuspectFaults;
+use ordalia_nemesis::{ClusterContext, CrashPointHit, Injection};
+use ordalia_store::record::ShrinkExperiment;
 use serde::Deserialize;
 
 use super::{Explanation, end};
@@ -24,24 +24,24 @@ impl<'a> Explanation<'a> {
     }
 
     /// Where each node of a crash was killed. Empty for other faults, and for built-in nodes.
-    fn crash_points(&self, fault: &FaultWindow) -> Vec<ReachedPoint> {
+    fn crash_points(&self, fault: &FaultWindow) -> Vec<CrashPointHit> {
         if !fault.has(FaultEffect::InterruptsStep) {
             return Vec::new();
         }
         let records = self.loaded.faults.iter().filter(|record| record.fault == fault.fault);
-        records.flat_map(|record| ReachedPoint::all(&record.evidence)).collect()
+        records.flat_map(|record| CrashPointHit::all(&record.evidence)).collect()
     }
 
-    fn suspects(&self) -> Suspects<'a> {
+    fn suspects(&self) -> SuspectFaults<'a> {
         let nodes = self.loaded.nodes().len() as u16;
-        Suspects { windows: &self.loaded.windows, records: &self.loaded.faults, nodes }
+        SuspectFaults { windows: &self.loaded.windows, records: &self.loaded.faults, nodes }
     }
 
     /// `n2 was killed after rename(log.tmp, log), before fsync(.)`. `None` unless a node reached a crash point.
     fn crash_clause(&self, fault: &FaultWindow) -> Option<String> {
         let what = if fault.has(FaultEffect::LosesUnsyncedData) { "lost power" } else { "was killed" };
         let mut clauses = Vec::new();
-        for ReachedPoint { node, point } in self.crash_points(fault) {
+        for CrashPointHit { node, point } in self.crash_points(fault) {
             clauses.extend(point.map(|point| format!("{node} {what} {}", format::shorten(&point, 200))));
         }
         (!clauses.is_empty()).then(|| clauses.join("; "))
@@ -53,7 +53,7 @@ impl<'a> Explanation<'a> {
     }
 
     /// What repetitions have shown, if they are about this finding.
-    fn experiment(&self) -> Option<&'a Experiment> {
+    fn experiment(&self) -> Option<&'a ShrinkExperiment> {
         self.loaded.experiment.as_ref().filter(|experiment| experiment.checker == self.checker)
     }
 
@@ -122,7 +122,7 @@ impl<'a> Explanation<'a> {
         let leader = self.leader_at(fault.start_ns).map(|(node, _)| node);
         let injection = records.find_map(|record| Injection::deserialize(&record.resolved).ok());
         let groups = self.loaded.info.as_ref().map(|info| info.groups.as_slice()).unwrap_or_default();
-        let around = Surroundings { nodes: &nodes, groups, leader };
+        let around = ClusterContext { nodes: &nodes, groups, leader };
         let clause = injection.map(|injection| injection.clause(&around));
         format::shorten(&clause.unwrap_or_else(|| format!("the fault “{}” was active", fault.label)), 110)
     }
@@ -183,7 +183,7 @@ impl<'a> Explanation<'a> {
         let is_after_restart = |operation: &Operation| {
             let is_at_victim =
                 fault.nodes.iter().any(|node| operation.node.as_deref() == Some(node.as_str()));
-            only_kills(fault) && is_at_victim && operation.is_answered() && operation.invoked_ns > start
+            only_kills(fault) && is_at_victim && operation.received_response() && operation.invoked_ns > start
         };
         let is_during = |operation: &&&Operation| {
             end(operation) > start && operation.invoked_ns < healed && !is_after_restart(operation)

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use maud::{Markup, html};
 use ordalia_nemesis::{ClusterView, Leader};
 use ordalia_node::{NodeId, Status};
-use ordalia_store::record::Happened;
+use ordalia_store::record::TraceEventKind;
 
 use super::Explanation;
 use crate::format;
@@ -85,10 +85,10 @@ impl Explanation<'_> {
     /// What a simulated node traced until then.
     fn traced_log(&self, node: NodeId, at: u64) -> Vec<String> {
         self.traced(at, LINES, |what| match what {
-            Happened::Traced { node: by, event, detail, .. } if *by == node => {
+            TraceEventKind::Traced { node: by, event, detail, .. } if *by == node => {
                 Some(format!("{event}: {detail}"))
             }
-            Happened::Down { node: by, why } if *by == node => Some(format!("down: {why}")),
+            TraceEventKind::Down { node: by, why } if *by == node => Some(format!("down: {why}")),
             _ => None,
         })
     }
@@ -99,12 +99,17 @@ impl Explanation<'_> {
             self.loaded
                 .trace
                 .iter()
-                .any(|event| matches!(&event.what, Happened::Lost { message, .. } if message == number))
+                .any(|event| matches!(&event.what, TraceEventKind::Lost { message, .. } if message == number))
         };
         self.traced(self.end_ns, MESSAGES, |what| match what {
-            Happened::Sent { node, to, message, text } if nodes.contains(node) || nodes.contains(to) => Some(
-                format!("{node} → {to}{}  {text}", if is_lost(message) { " (lost or held)" } else { "" }),
-            ),
+            TraceEventKind::Sent { node, to, message, text }
+                if nodes.contains(node) || nodes.contains(to) =>
+            {
+                Some(format!(
+                    "{node} → {to}{}  {text}",
+                    if is_lost(message) { " (lost or held)" } else { "" }
+                ))
+            }
             _ => None,
         })
     }
@@ -114,7 +119,7 @@ impl Explanation<'_> {
         &self,
         until_ns: u64,
         max_lines: usize,
-        text: impl Fn(&Happened) -> Option<String>,
+        text: impl Fn(&TraceEventKind) -> Option<String>,
     ) -> Vec<String> {
         let zero = self.loaded.load_start();
         let earlier =

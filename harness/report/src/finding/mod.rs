@@ -16,10 +16,10 @@ use std::collections::BTreeSet;
 
 use ordalia_checker::transactions::{Isolation, IsolationDetails};
 use ordalia_history::verdict::details::CheckedModel;
-use ordalia_history::verdict::{Failure, Finding, Interval, Judgement, Part, Verdict};
+use ordalia_history::verdict::{Failure, Finding, Interval, Judgement, MessagePart, Verdict};
 use ordalia_history::{Operation, Outcome};
 use ordalia_node::NodeId;
-pub use story::Story;
+pub use story::FindingSummary;
 
 use crate::load::Loaded;
 use crate::{Reporter, claim, format, violation};
@@ -153,7 +153,7 @@ impl<'a> Explanation<'a> {
     pub fn happened(&self) -> String {
         let mut finding = self.finding.clone();
         for part in &mut finding.message {
-            if let Part::Node(node) | Part::Actor { node: Some(node), .. } = part {
+            if let MessagePart::Node(node) | MessagePart::Actor { node: Some(node), .. } = part {
                 *node = self.node_name(node);
             }
         }

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_node::NodeId;
-use ordalia_store::record::{LogMark, NodeDeath};
+use ordalia_store::record::{LogSizeSample, NodeDeath};
 use serde_json::Value;
 
 use super::Explanation;
@@ -75,7 +75,7 @@ impl Explanation<'_> {
     fn unusual_lines(&self, logs: &Logs<'_>, node: NodeId) -> Vec<String> {
         let (start_ns, end_ns) = match self.faults().first() {
             Some(fault) => (fault.start_ns, fault.end_ns.unwrap_or(u64::MAX).saturating_add(AFTERMATH_NS)),
-            None => (self.start_ns, self.end_ns.saturating_add(LogMark::PERIOD_NS)),
+            None => (self.start_ns, self.end_ns.saturating_add(LogSizeSample::PERIOD_NS)),
         };
         let calm_end_ns = self.loaded.windows.first().map_or(start_ns, |first| first.start_ns.min(start_ns));
         unusual(&logs.between(node, None, calm_end_ns), &logs.between(node, Some(start_ns), end_ns))

@@ -10,7 +10,7 @@ use crate::{Reporter, format};
 
 /// The summary of a finding that opens an invalid run's report.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Story {
+pub struct FindingSummary {
     /// The name of the checker that reported the finding.
     pub checker: String,
     /// The kind of anomaly, such as `lost-write`.
@@ -30,7 +30,7 @@ pub struct Story {
     pub weaker: Option<String>,
 }
 
-impl Story {
+impl FindingSummary {
     /// The path to this summary's JSON file within a run directory. Reading the file does not require loading
     /// the history.
     pub const FILE: &str = "report/finding.json";
@@ -48,7 +48,7 @@ impl Story {
     }
 }
 
-impl Render for Story {
+impl Render for FindingSummary {
     fn render(&self) -> Markup {
         html! {
             dl.story {
@@ -62,7 +62,7 @@ impl Render for Story {
     }
 }
 
-impl fmt::Display for Story {
+impl fmt::Display for FindingSummary {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [promised, happened, fault] =
             [&self.promised, &self.happened, &self.fault].map(|text| format::one_line(text));

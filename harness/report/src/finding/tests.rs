@@ -5,7 +5,7 @@ use ordalia_checker::properties::{SetFull, TotalQueue, UniqueIds};
 use ordalia_checker::transactions::Level;
 use ordalia_checker::{Budget, Checker, History, Linearizable};
 use ordalia_history::{Event, EventType, FaultPhase, Process, fault_event_value};
-use ordalia_judge::{Recorded, judge};
+use ordalia_judge::{RecordedRun, judge};
 use ordalia_nemesis::Schedule;
 use ordalia_store::record::{ConfinedPath, RunInfo, StoredHistory, write_history};
 use proptest::prelude::*;
@@ -54,7 +54,7 @@ impl Script {
         info.plan.set("concurrency", "5").unwrap();
         let schedule = Schedule::empty(3);
         let run =
-            Recorded { info: &info, schedule: &schedule, faults: &[], history: &history, is_torn: false };
+            RecordedRun { info: &info, schedule: &schedule, faults: &[], history: &history, is_torn: false };
         let verdict = Some(judge(&run, &[], &vec![checker].into(), &Budget::default()).into_judgements());
         Loaded { verdict, info: Some(info), ..Loaded::default() }.with_history(history.into())
     }
@@ -94,7 +94,7 @@ fn shown(loaded: &Loaded) -> String {
         found.start_ns,
         found.end_ns,
     );
-    json!([found.finding, Story::new(&found, &Reporter::default()), picture]).to_string()
+    json!([found.finding, FindingSummary::new(&found, &Reporter::default()), picture]).to_string()
 }
 
 /// Texts that look like parts of a finding. They are short enough that no checker cuts them.

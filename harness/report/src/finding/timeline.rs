@@ -9,7 +9,7 @@ use ordalia_history::{Operation, Outcome};
 
 use super::{Explanation, end};
 use crate::bands::text_width;
-use crate::palette::{self, Ink};
+use crate::palette::{self, ThemeColour};
 use crate::plots::frame::{RIGHT, px, svg};
 use crate::{Plot, format};
 
@@ -23,7 +23,7 @@ const HALF: f64 = 42.0;
 struct Row {
     name: String,
     label: String,
-    ink: Ink,
+    ink: ThemeColour,
     start: u64,
     /// The end of the row's bar; `None` if it lasts beyond the picture.
     end: Option<u64>,

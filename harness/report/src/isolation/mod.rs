@@ -1,8 +1,8 @@
 //! The anomalies of transactions: boxes, and the edges between them with their reasons.
 
 use maud::{Markup, PreEscaped, html};
-use ordalia_checker::transactions::{Arrow, Example, IsolationDetails, Shown};
-use ordalia_history::verdict::details::Levels;
+use ordalia_checker::transactions::{AnomalyExample, AnomalyTransaction, CycleEdge, IsolationDetails};
+use ordalia_history::verdict::details::LevelVerdicts;
 use ordalia_history::verdict::{Judgement, Verdict};
 
 use crate::names::Names;
@@ -29,7 +29,7 @@ pub fn isolation_page(title: &str, judgement: &Judgement) -> String {
 /// The first example of each anomaly, those that the level forbids first, and then the levels.
 pub(crate) fn section(judgement: &Judgement, names: Names) -> Markup {
     let Some(details) = judgement.get::<IsolationDetails>() else { return html! {} };
-    let Some(Levels { holds, violated, undecided, .. }) = judgement.get() else { return html! {} };
+    let Some(LevelVerdicts { holds, violated, undecided, .. }) = judgement.get() else { return html! {} };
     let mut anomalies: Vec<_> =
         details.anomalies.iter().filter_map(|(name, examples)| Some((name, examples.first()?))).collect();
     let kinds = judgement.kinds();
@@ -53,8 +53,8 @@ pub(crate) fn section(judgement: &Judgement, names: Names) -> Markup {
     }
 }
 
-fn picture(example: &Example, names: Names) -> Markup {
-    let Example { sentence, transactions, cycle, faults, .. } = example;
+fn picture(example: &AnomalyExample, names: Names) -> Markup {
+    let AnomalyExample { sentence, transactions, cycle, faults, .. } = example;
     let times = || transactions.iter().filter_map(|txn| txn.times).flatten();
     let span = [times().min().unwrap_or(0), times().max().unwrap_or(0)];
     html! {
@@ -71,7 +71,7 @@ fn picture(example: &Example, names: Names) -> Markup {
     }
 }
 
-fn transaction(txn: &Shown, [first, last]: [u64; 2], names: Names) -> Markup {
+fn transaction(txn: &AnomalyTransaction, [first, last]: [u64; 2], names: Names) -> Markup {
     let percent = |from: u64, to: u64| 100.0 * to.saturating_sub(from) as f64 / (last - first).max(1) as f64;
     html! {
         div.txn {
@@ -93,7 +93,7 @@ fn transaction(txn: &Shown, [first, last]: [u64; 2], names: Names) -> Markup {
     }
 }
 
-fn arrow(edge: &Arrow, from: &Shown, to: &Shown) -> Markup {
+fn arrow(edge: &CycleEdge, from: &AnomalyTransaction, to: &AnomalyTransaction) -> Markup {
     let text =
         html! { b { (from.name) " before " (to.name) } span.pill { (edge.kind) } " " (edge.because) "." };
     html! {

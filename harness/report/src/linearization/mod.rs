@@ -13,7 +13,7 @@ mod selection;
 
 pub(crate) use data::Fault;
 use ordalia_history::verdict::{Finding, Visualization, text};
-use ordalia_history::{FaultWindow, Numbering, Operation};
+use ordalia_history::{EventNumbering, FaultWindow, Operation};
 
 use crate::format;
 use crate::names::Names;
@@ -35,7 +35,7 @@ pub struct LinearizationPage<'a> {
     /// The number of clients, if it is known. Process `p` is then the client `p % clients`.
     pub clients: Option<usize>,
     /// How the checked file names its events and processes. `None` for the history of a run.
-    pub numbering: Option<&'a Numbering>,
+    pub numbering: Option<&'a EventNumbering>,
     /// The address of the report that this page belongs to.
     pub back: Option<&'a str>,
     /// Hints about flags that would make the history valid.

@@ -2,7 +2,7 @@
 
 use maud::{Markup, PreEscaped, html};
 use ordalia_history::verdict::{KeyVisualization, Verdict};
-use ordalia_history::{NumberedBy, Operation};
+use ordalia_history::{NumberingScheme, Operation};
 
 use super::LinearizationPage;
 use super::data::Data;
@@ -62,9 +62,9 @@ fn origin(page: &LinearizationPage<'_>) -> String {
         return "Times are relative to the start of the load phase.".to_owned();
     };
     let by = match numbering.by {
-        NumberedBy::Index => "their index in the file",
-        NumberedBy::Line => "their line number in the file",
-        NumberedBy::Position => "their zero-based position in the file",
+        NumberingScheme::Index => "their index in the file",
+        NumberingScheme::Line => "their line number in the file",
+        NumberingScheme::Position => "their zero-based position in the file",
     };
     let times = numbering.describe_times().map(|times| format!(", and {times}"));
     format!("Events are numbered by {by}{}.", times.unwrap_or_default())

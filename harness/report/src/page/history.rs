@@ -10,7 +10,7 @@ use crate::finding::Explanation;
 use crate::load::Loaded;
 use crate::markup::{STYLE, document};
 use crate::names::Names;
-use crate::{Plot, ReportError, Reporter, Story, format, isolation, palette, plots};
+use crate::{FindingSummary, Plot, ReportError, Reporter, format, isolation, palette, plots};
 
 /// The report for a history recorded outside an Ordalia run.
 #[derive(Debug)]
@@ -52,7 +52,7 @@ impl HistoryReport<'_> {
                 a href="#operations" { "Operations" }
                 a href="#input" { "Input" }
             }
-            (verdict::banner(&loaded, finding.as_ref().map(|finding| Story::new(finding, reporter))))
+            (verdict::banner(&loaded, finding.as_ref().map(|finding| FindingSummary::new(finding, reporter))))
             (sections(&loaded, finding.as_ref(), &plots))
             section #input {
                 h2 { "Input" }

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use maud::{Markup, html};
-use ordalia_store::record::Happened;
+use ordalia_store::record::TraceEventKind;
 
 use crate::finding::Explanation;
 use crate::format::{self, one_line};
@@ -37,19 +37,19 @@ pub(crate) fn lines(loaded: &Loaded) -> Vec<Line> {
     let mut lines = Vec::new();
     for event in &loaded.trace {
         let (source, text) = match &event.what {
-            Happened::Logged { node, line } => (node.to_string(), line.clone()),
-            Happened::Fault { text, .. } => ("fault".to_owned(), text.clone()),
-            Happened::Asked { node, thread, call, text } => {
+            TraceEventKind::Logged { node, line } => (node.to_string(), line.clone()),
+            TraceEventKind::Fault { text, .. } => ("fault".to_owned(), text.clone()),
+            TraceEventKind::Asked { node, thread, call, text } => {
                 requests.insert(*call, text);
                 (format!("c{thread}"), format!("request to {node}: {text}"))
             }
-            Happened::Ended { thread, call, outcome, text, .. } => {
+            TraceEventKind::Ended { thread, call, outcome, text, .. } => {
                 let request = requests.remove(call).map_or("", String::as_str);
                 (format!("c{thread}"), format!("{outcome}: {request} → {text}"))
             }
             _ => continue,
         };
-        let is_operation = matches!(event.what, Happened::Asked { .. } | Happened::Ended { .. });
+        let is_operation = matches!(event.what, TraceEventKind::Asked { .. } | TraceEventKind::Ended { .. });
         lines.push(Line {
             time_ns: event.at.wrapping_sub(start_ns) as i64,
             source,

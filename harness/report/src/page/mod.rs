@@ -51,7 +51,7 @@ pub(crate) fn render(
     let main = html! {
         (header(loaded, &title))
         (contents(loaded, finding.is_some(), sections))
-        (verdict::banner(loaded, finding.as_ref().map(|finding| crate::Story::new(finding, reporter))))
+        (verdict::banner(loaded, finding.as_ref().map(|finding| crate::FindingSummary::new(finding, reporter))))
         @if let Some(plot) = violation_plot { (plot.figure()) }
         @if let Some(judgement) = isolation { (crate::isolation::section(judgement, loaded.names())) }
         // A workload's own plots are more informative than client latency.

@@ -28,7 +28,7 @@ fn pill(verdict: Verdict) -> Markup {
 }
 
 /// The verdict in large letters, with the finding, or else with its first reason and the most important numbers.
-pub(super) fn banner(loaded: &Loaded, finding: Option<crate::Story>) -> Markup {
+pub(super) fn banner(loaded: &Loaded, finding: Option<crate::FindingSummary>) -> Markup {
     let (class, sign) =
         loaded.verdict.as_ref().map_or(("unjudged", "–"), |verdict| appearance(verdict.valid));
     html! {
@@ -50,7 +50,7 @@ pub(super) fn banner(loaded: &Loaded, finding: Option<crate::Story>) -> Markup {
             @if let Some(determinism) = loaded.info.as_ref().and_then(|info| info.determinism.as_ref()) {
                 p.because #engine {
                     strong { "Deterministic engine, " (determinism) "." }
-                    " It does not model " (ordalia_store::record::Determinism::LIMITS) "."
+                    " It does not model " (ordalia_store::record::DeterministicRunInfo::LIMITS) "."
                 }
             }
         }

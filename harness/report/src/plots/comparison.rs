@@ -3,10 +3,10 @@
 use ordalia_history::FaultWindow;
 use plotters::prelude::*;
 
-use super::frame::{Axis, Chart, Drawn, Frame, Mark, legend};
+use super::frame::{Axis, Chart, Drawn, Frame, LegendSymbol, legend};
 use super::latency_over_time::broken_line;
 use super::raw_latency::{LogSpan, logarithm, span};
-use crate::palette::{self, Ink};
+use crate::palette::{self, ThemeColour};
 use crate::quantiles::{Basis, Quantiles, extremes, window_ns};
 use crate::statistics::Statistics;
 use crate::throughput::Rates;
@@ -21,14 +21,14 @@ pub(crate) struct SideRun {
     /// The name of the side.
     pub name: String,
     /// The colour of the side.
-    pub ink: Ink,
+    pub ink: ThemeColour,
     latencies: Vec<Option<Quantiles>>,
     rates: Vec<Rates>,
 }
 
 impl SideRun {
     /// The statistics of all sides must have the same end, so that they have the same windows.
-    pub(crate) fn new(name: String, ink: Ink, statistics: &Statistics) -> Self {
+    pub(crate) fn new(name: String, ink: ThemeColour, statistics: &Statistics) -> Self {
         let latencies = statistics.windows[Basis::Invocation as usize].quantiles();
         Self { name, ink, latencies, rates: statistics.completions.rates() }
     }
@@ -43,8 +43,8 @@ pub(crate) struct Picture {
 }
 
 /// The colours of the sides, in their order.
-pub(crate) fn ink(side: usize) -> Ink {
-    const INKS: [Ink; 6] =
+pub(crate) fn ink(side: usize) -> ThemeColour {
+    const INKS: [ThemeColour; 6] =
         [palette::BLUE, palette::ORANGE, palette::TEAL, palette::VIOLET, palette::PINK, palette::DELAY];
     INKS[side % INKS.len()]
 }
@@ -76,7 +76,7 @@ fn latency(
     (title, metric): Metric,
 ) -> Result<Picture, ReportError> {
     let frame = Frame::new(0, end_ns, LATENCY_HEIGHT, faults);
-    let lines: Vec<(Ink, Broken)> = side_runs
+    let lines: Vec<(ThemeColour, Broken)> = side_runs
         .iter()
         .map(|side_run| {
             let point = |(at, window): (usize, &Option<Quantiles>)| {
@@ -99,7 +99,7 @@ fn rates(side_runs: &[SideRun], faults: &[FaultWindow], end_ns: u64) -> Result<P
     let of = |side_run: &SideRun| -> Vec<(f64, f64)> {
         side_run.rates.iter().map(|rates| (rates.at_ns, rates.ok)).collect()
     };
-    let lines: Vec<(Ink, Vec<(f64, f64)>)> =
+    let lines: Vec<(ThemeColour, Vec<(f64, f64)>)> =
         side_runs.iter().map(|side_run| (side_run.ink, of(side_run))).collect();
     let top = lines.iter().flat_map(|(_, points)| points).map(|point| point.1).fold(1.0, f64::max) * 1.05;
     let frame = Frame::new(0, end_ns, THROUGHPUT_HEIGHT, faults);
@@ -114,6 +114,9 @@ fn rates(side_runs: &[SideRun], faults: &[FaultWindow], end_ns: u64) -> Result<P
     Ok(Picture { title: "throughput of successful operations", svg: palette::with_variables(&svg) })
 }
 
-fn entries(side_runs: &[SideRun]) -> Vec<(String, Ink, Mark)> {
-    side_runs.iter().map(|side_run| (format::shorten(&side_run.name, 40), side_run.ink, Mark::Line)).collect()
+fn entries(side_runs: &[SideRun]) -> Vec<(String, ThemeColour, LegendSymbol)> {
+    side_runs
+        .iter()
+        .map(|side_run| (format::shorten(&side_run.name, 40), side_run.ink, LegendSymbol::Line))
+        .collect()
 }

@@ -5,7 +5,7 @@ use plotters::prelude::*;
 
 use super::frame::{Axis, Chart, Drawn, Frame, SMALL};
 use crate::ReportError;
-use crate::palette::{self, Ink};
+use crate::palette::{self, ThemeColour};
 
 const HEIGHT: f64 = 260.0;
 /// An axis is logarithmic if its greatest value is this many times its least.
@@ -13,7 +13,7 @@ const WIDE: f64 = 30.0;
 
 /// A line with its points.
 pub(crate) struct Series {
-    pub ink: Ink,
+    pub ink: ThemeColour,
     /// Whether the line is predicted, not measured. A predicted line is dashed and has no dots.
     pub is_theory: bool,
     pub points: Vec<Point>,

@@ -13,7 +13,7 @@ use plotters::prelude::*;
 
 use super::plot::Plot;
 use crate::bands::{Rows, Span, stagger, text_width};
-use crate::palette::{self, Ink};
+use crate::palette::{self, ThemeColour};
 use crate::quantiles::round_step;
 use crate::{ReportError, format};
 
@@ -94,7 +94,7 @@ impl ValueFormatter<f64> for Axis {
 
 /// The symbol of a legend entry.
 #[derive(Clone, Copy)]
-pub enum Mark {
+pub enum LegendSymbol {
     /// A filled square.
     Block,
     /// A line.
@@ -130,7 +130,7 @@ pub struct Frame {
 struct Band {
     left: f64,
     right: f64,
-    ink: Ink,
+    ink: ThemeColour,
     hint: String,
 }
 
@@ -295,7 +295,7 @@ impl Frame {
 }
 
 /// Renders the legend in one or two rows at the top.
-pub fn legend(entries: &[(String, Ink, Mark)]) -> Markup {
+pub fn legend(entries: &[(String, ThemeColour, LegendSymbol)]) -> Markup {
     let mut x = LEFT;
     let mut y = 10.0;
     let mut placed = Vec::new();
@@ -316,19 +316,19 @@ pub fn legend(entries: &[(String, Ink, Mark)]) -> Markup {
 }
 
 /// The symbol of a legend entry, centred at a point.
-fn sign(mark: Mark, x: f64, y: f64, ink: Ink) -> Markup {
+fn sign(mark: LegendSymbol, x: f64, y: f64, ink: ThemeColour) -> Markup {
     let ink = ink.hex();
     let stroke = |path: String| html! { path d=(path) stroke=(ink) stroke-width="1.6" fill="none" {} };
     match mark {
-        Mark::Block => {
+        LegendSymbol::Block => {
             html! { rect x=(px(x - 5.0)) y=(px(y - 5.0)) width="10" height="10" rx="2" fill=(ink) {} }
         }
-        Mark::Line => {
+        LegendSymbol::Line => {
             html! { path d=(format!("M{} {}h12", px(x - 6.0), px(y))) stroke=(ink) stroke-width="2.5" {} }
         }
-        Mark::Dot => html! { circle cx=(px(x)) cy=(px(y)) r="3.2" fill=(ink) {} },
-        Mark::Cross => stroke(cross(x, y, 3.5)),
-        Mark::Triangle => stroke(triangle(x, y, 4.5)),
+        LegendSymbol::Dot => html! { circle cx=(px(x)) cy=(px(y)) r="3.2" fill=(ink) {} },
+        LegendSymbol::Cross => stroke(cross(x, y, 3.5)),
+        LegendSymbol::Triangle => stroke(triangle(x, y, 4.5)),
     }
 }
 
@@ -362,7 +362,7 @@ pub(crate) fn svg(height: f64, content: &Markup) -> String {
 }
 
 /// Adds a legend to a drawing, listing only the entries whose colours appear in it.
-pub fn with_legend(entries: &[(String, Ink, Mark)], drawing: &Markup) -> Markup {
+pub fn with_legend(entries: &[(String, ThemeColour, LegendSymbol)], drawing: &Markup) -> Markup {
     let used: Vec<_> = entries.iter().filter(|(_, ink, _)| drawing.0.contains(&ink.hex())).cloned().collect();
     html! { (legend(&used)) (drawing) }
 }

@@ -2,11 +2,11 @@
 
 use plotters::prelude::*;
 
-use super::frame::{Chart, Drawn, Frame, Mark, legend};
+use super::frame::{Chart, Drawn, Frame, LegendSymbol, legend};
 use super::plot::Plot;
 use super::raw_latency::{logarithm, span};
 use crate::load::Loaded;
-use crate::palette::{self, Ink};
+use crate::palette::{self, ThemeColour};
 use crate::quantiles::{Basis, Quantiles, extremes, window_ns};
 use crate::{ReportError, format};
 
@@ -14,7 +14,7 @@ use crate::{ReportError, format};
 const HEIGHT: f64 = 280.0;
 
 /// A line of the plot: its name, its colour and its metric.
-type Line = (&'static str, Ink, fn(&Quantiles) -> u64);
+type Line = (&'static str, ThemeColour, fn(&Quantiles) -> u64);
 
 const LINES: [Line; 4] = [
     ("max", palette::FAIL, |window| window.max),
@@ -37,7 +37,7 @@ pub(super) fn render(loaded: &Loaded, basis: Basis) -> Result<Option<Plot>, Repo
             "the intended start",
         ),
     };
-    let entries = LINES.map(|(name, ink, _)| (name.to_owned(), ink, Mark::Line));
+    let entries = LINES.map(|(name, ink, _)| (name.to_owned(), ink, LegendSymbol::Line));
     let svg = frame.compose(file, y.axis(), |chart| lines(chart, &windows, width), &legend(&entries))?;
     let why = match basis {
         Basis::Invocation => "",
@@ -64,7 +64,7 @@ fn lines(chart: &mut Chart<'_>, windows: &[Option<Quantiles>], width: u64) -> Dr
 }
 
 /// Draws a line with a gap for each missing point.
-pub(super) fn broken_line(chart: &mut Chart<'_>, ink: Ink, points: &[Option<(f64, f64)>]) -> Drawn {
+pub(super) fn broken_line(chart: &mut Chart<'_>, ink: ThemeColour, points: &[Option<(f64, f64)>]) -> Drawn {
     for run in points.split(Option::is_none).filter(|run| !run.is_empty()) {
         let run: Vec<(f64, f64)> = run.iter().copied().flatten().collect();
         if let [alone] = run[..] {

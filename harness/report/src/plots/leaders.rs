@@ -2,11 +2,11 @@
 
 use maud::{Markup, html};
 
-use super::frame::{Axis, Frame, LEFT, Mark, SMALL, px, with_legend};
+use super::frame::{Axis, Frame, LEFT, LegendSymbol, SMALL, px, with_legend};
 use super::plot::Plot;
 use crate::bands::text_width;
 use crate::load::Loaded;
-use crate::palette::{self, Ink};
+use crate::palette::{self, ThemeColour};
 use crate::terms::{Segment, State, outages, segments};
 use crate::{ReportError, format};
 
@@ -26,13 +26,13 @@ pub(super) fn render(loaded: &Loaded) -> Result<Option<Plot>, ReportError> {
     let height = nodes.len() as f64 * ROW;
     let frame = Frame::new(0, loaded.end_ns, height, &loaded.windows);
     let entries = [
-        ("leader".to_owned(), palette::LEADER, Mark::Block),
-        ("follower".to_owned(), palette::FOLLOWER, Mark::Block),
-        ("candidate".to_owned(), palette::CANDIDATE, Mark::Block),
-        ("other role".to_owned(), palette::TEAL, Mark::Block),
-        ("paused".to_owned(), palette::PAUSE, Mark::Block),
-        ("killed".to_owned(), palette::KILL, Mark::Block),
-        ("no response".to_owned(), palette::SILENT, Mark::Block),
+        ("leader".to_owned(), palette::LEADER, LegendSymbol::Block),
+        ("follower".to_owned(), palette::FOLLOWER, LegendSymbol::Block),
+        ("candidate".to_owned(), palette::CANDIDATE, LegendSymbol::Block),
+        ("other role".to_owned(), palette::TEAL, LegendSymbol::Block),
+        ("paused".to_owned(), palette::PAUSE, LegendSymbol::Block),
+        ("killed".to_owned(), palette::KILL, LegendSymbol::Block),
+        ("no response".to_owned(), palette::SILENT, LegendSymbol::Block),
     ];
     let above = html! {
         @for (position, node) in nodes.iter().enumerate() {
@@ -80,7 +80,7 @@ fn bar(frame: &Frame, segment: &Segment, y: f64) -> Markup {
 }
 
 /// The colour of a state, the colour of text on it, and its name.
-fn appearance(state: &State) -> (Ink, Ink, String) {
+fn appearance(state: &State) -> (ThemeColour, ThemeColour, String) {
     match state {
         State::Killed => (palette::KILL, palette::ON_DARK, "killed".to_owned()),
         State::Paused => (palette::PAUSE, palette::ON_DARK, "paused".to_owned()),

@@ -3,11 +3,11 @@
 use maud::{Markup, html};
 use ordalia_history::Outcome;
 
-use super::frame::{Axis, Frame, Mark, RIGHT, cross, legend, px, triangle};
+use super::frame::{Axis, Frame, LegendSymbol, RIGHT, cross, legend, px, triangle};
 use super::plot::Plot;
 use crate::finding::Explanation;
 use crate::load::Loaded;
-use crate::palette::{self, Ink};
+use crate::palette::{self, ThemeColour};
 use crate::quantiles::{Basis, Sample, sample};
 use crate::scatter::{Dot, OUTCOMES, thin};
 use crate::{ReportError, format};
@@ -91,13 +91,17 @@ fn mark(finding: &Explanation<'_>, frame: &Frame, y: &LogSpan) -> Markup {
 
 /// The legend, and a path for each series. Rare outcomes are drawn last, on top.
 fn above(names: &[String], dots: &[Dot]) -> Markup {
-    let mut entries: Vec<(String, Ink, Mark)> = Vec::new();
+    let mut entries: Vec<(String, ThemeColour, LegendSymbol)> = Vec::new();
     for (position, name) in names.iter().enumerate() {
-        entries.push((format::shorten(name, 20), palette::operation(name, position), Mark::Block));
+        entries.push((format::shorten(name, 20), palette::operation(name, position), LegendSymbol::Block));
     }
-    let shapes = [("ok", Mark::Dot), ("fail", Mark::Cross), ("info (unknown)", Mark::Triangle)]
-        .into_iter()
-        .enumerate();
+    let shapes = [
+        ("ok", LegendSymbol::Dot),
+        ("fail", LegendSymbol::Cross),
+        ("info (unknown)", LegendSymbol::Triangle),
+    ]
+    .into_iter()
+    .enumerate();
     for (_, (text, mark)) in
         shapes.filter(|(outcome, _)| dots.iter().any(|dot| dot.series % OUTCOMES.len() == *outcome))
     {
@@ -114,7 +118,7 @@ fn above(names: &[String], dots: &[Dot]) -> Markup {
 }
 
 /// All points of a series in one path, which takes a tenth of the bytes of separate elements.
-fn series(dots: &[Dot], series: usize, ink: Ink) -> Markup {
+fn series(dots: &[Dot], series: usize, ink: ThemeColour) -> Markup {
     let own = dots.iter().filter(|dot| dot.series == series);
     match OUTCOMES[series % OUTCOMES.len()] {
         Outcome::Ok => {
@@ -130,7 +134,7 @@ fn series(dots: &[Dot], series: usize, ink: Ink) -> Markup {
 }
 
 /// A path of crosses or triangles.
-fn marks(path: &str, ink: Ink) -> Markup {
+fn marks(path: &str, ink: ThemeColour) -> Markup {
     html! { @if !path.is_empty() {
         path d=(path) stroke=(ink.hex()) stroke-width="1.2" fill="none" {}
     } }

@@ -5,10 +5,10 @@ use ordalia_history::verdict::Availability;
 use ordalia_history::verdict::Unavailability;
 use plotters::prelude::*;
 
-use super::frame::{Axis, Chart, Drawn, Frame, Mark, legend, px};
+use super::frame::{Axis, Chart, Drawn, Frame, LegendSymbol, legend, px};
 use super::plot::Plot;
 use crate::load::Loaded;
-use crate::palette::{self, Ink};
+use crate::palette::{self, ThemeColour};
 use crate::quantiles::window_ns;
 use crate::throughput::Rates;
 use crate::{ReportError, format};
@@ -17,7 +17,7 @@ use crate::{ReportError, format};
 const HEIGHT: f64 = 240.0;
 
 /// A line of the plot: its colour and its rate.
-type Line = (Ink, fn(&Rates) -> f64);
+type Line = (ThemeColour, fn(&Rates) -> f64);
 
 const LINES: [Line; 3] = [
     (palette::OK, |rates| rates.ok),
@@ -37,12 +37,12 @@ pub(super) fn render(loaded: &Loaded) -> Result<Option<Plot>, ReportError> {
     let y = Axis::round(0.0, top, 5.0, |rate| format!("{}/s", format::count(rate.round().max(0.0) as u64)));
     let gaps = gaps(loaded);
     let mut entries = vec![
-        ("ok".to_owned(), palette::OK, Mark::Line),
-        ("fail".to_owned(), palette::FAIL, Mark::Line),
-        ("info (unknown)".to_owned(), palette::INFO, Mark::Line),
+        ("ok".to_owned(), palette::OK, LegendSymbol::Line),
+        ("fail".to_owned(), palette::FAIL, LegendSymbol::Line),
+        ("info (unknown)".to_owned(), palette::INFO, LegendSymbol::Line),
     ];
     if !gaps.is_empty() {
-        entries.push(("no ok operation".to_owned(), palette::BAD, Mark::Block));
+        entries.push(("no ok operation".to_owned(), palette::BAD, LegendSymbol::Block));
     }
     let above = html! {
         (legend(&entries))

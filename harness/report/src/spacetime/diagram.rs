@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use ordalia_history::EventType;
 use ordalia_node::NodeId;
-use ordalia_store::record::{Happened, TraceEvent};
+use ordalia_store::record::{TraceEvent, TraceEventKind};
 
 use super::causality::{Signal, Step};
 
@@ -22,14 +22,14 @@ impl Lanes {
         let mut threads = BTreeSet::new();
         for event in trace {
             match &event.what {
-                Happened::Sent { node, to, .. } | Happened::Received { node, from: to, .. } => {
+                TraceEventKind::Sent { node, to, .. } | TraceEventKind::Received { node, from: to, .. } => {
                     found.extend([*node, *to]);
                 }
-                Happened::Asked { node, thread, .. } => {
+                TraceEventKind::Asked { node, thread, .. } => {
                     found.insert(*node);
                     threads.insert(*thread);
                 }
-                Happened::Ended { thread, .. } => {
+                TraceEventKind::Ended { thread, .. } => {
                     threads.insert(*thread);
                 }
                 what => found.extend(node_of(what)),
@@ -65,20 +65,20 @@ impl Lanes {
 }
 
 /// The node of an event that concerns a single node.
-fn node_of(what: &Happened) -> Option<NodeId> {
+fn node_of(what: &TraceEventKind) -> Option<NodeId> {
     match what {
-        Happened::Up { node }
-        | Happened::Down { node, .. }
-        | Happened::Paused { node }
-        | Happened::Resumed { node }
-        | Happened::Timer { node, .. }
-        | Happened::Synced { node }
-        | Happened::Traced { node, .. }
-        | Happened::Logged { node, .. }
-        | Happened::NodeEvent { node, .. }
-        | Happened::HttpCall { node, .. }
-        | Happened::Heard { node, .. }
-        | Happened::Replied { node, .. } => Some(*node),
+        TraceEventKind::Up { node }
+        | TraceEventKind::Down { node, .. }
+        | TraceEventKind::Paused { node }
+        | TraceEventKind::Resumed { node }
+        | TraceEventKind::Timer { node, .. }
+        | TraceEventKind::Synced { node }
+        | TraceEventKind::Traced { node, .. }
+        | TraceEventKind::Logged { node, .. }
+        | TraceEventKind::NodeEvent { node, .. }
+        | TraceEventKind::HttpCall { node, .. }
+        | TraceEventKind::Heard { node, .. }
+        | TraceEventKind::Replied { node, .. } => Some(*node),
         _ => None,
     }
 }
@@ -224,48 +224,52 @@ struct Builder {
 }
 
 impl Builder {
-    fn add(&mut self, at: i64, what: &Happened) {
+    fn add(&mut self, at: i64, what: &TraceEventKind) {
         self.diagram.end = self.diagram.end.max(at);
         match what {
-            Happened::Sent { node, to, message, text } => self.sent(at, [*node, *to], *message, text),
-            Happened::Received { node, from, message } => self.received(at, [*from, *node], *message),
-            Happened::Lost { node, to, message } => self.message([*node, *to], *message, at).lost = Some(at),
-            Happened::Asked { node, thread, call, text } => self.invoked(at, *node, *thread, *call, text),
-            Happened::Heard { node, call } => {
+            TraceEventKind::Sent { node, to, message, text } => self.sent(at, [*node, *to], *message, text),
+            TraceEventKind::Received { node, from, message } => self.received(at, [*from, *node], *message),
+            TraceEventKind::Lost { node, to, message } => {
+                self.message([*node, *to], *message, at).lost = Some(at)
+            }
+            TraceEventKind::Asked { node, thread, call, text } => {
+                self.invoked(at, *node, *thread, *call, text)
+            }
+            TraceEventKind::Heard { node, call } => {
                 let arrived = self.event(*node, at, Mark::Arrived, "", None, Some(Signal::Request(*call)));
                 if let Some(call) = self.call(*call) {
                     call.arrived.get_or_insert(arrived);
                 }
             }
-            Happened::Replied { node, call, text } => {
+            TraceEventKind::Replied { node, call, text } => {
                 let replied = self.event(*node, at, Mark::Replied, text, Some(Signal::Reply(*call)), None);
                 if let Some(call) = self.call(*call) {
                     call.replied.get_or_insert(replied);
                 }
             }
-            Happened::Ended { thread, call, outcome, text, replied } => {
+            TraceEventKind::Ended { thread, call, outcome, text, replied } => {
                 self.completed(at, *thread, *call, *outcome, text, *replied)
             }
-            Happened::Up { node } => self.alone(*node, at, Mark::Up, ""),
-            Happened::Down { node, why } => self.alone(*node, at, Mark::Down, why),
-            Happened::Paused { node } => self.alone(*node, at, Mark::Paused, ""),
-            Happened::Resumed { node } => self.alone(*node, at, Mark::Resumed, ""),
-            Happened::Timer { node, timer } => self.alone(*node, at, Mark::Timer, timer),
-            Happened::Synced { node } => self.alone(*node, at, Mark::Synced, ""),
-            Happened::Traced { node, event, detail, term } => {
+            TraceEventKind::Up { node } => self.alone(*node, at, Mark::Up, ""),
+            TraceEventKind::Down { node, why } => self.alone(*node, at, Mark::Down, why),
+            TraceEventKind::Paused { node } => self.alone(*node, at, Mark::Paused, ""),
+            TraceEventKind::Resumed { node } => self.alone(*node, at, Mark::Resumed, ""),
+            TraceEventKind::Timer { node, timer } => self.alone(*node, at, Mark::Timer, timer),
+            TraceEventKind::Synced { node } => self.alone(*node, at, Mark::Synced, ""),
+            TraceEventKind::Traced { node, event, detail, term } => {
                 self.alone(*node, at, Mark::Traced, format!("{event} {detail}").trim_end());
                 if let Some(last) = self.diagram.events.last_mut() {
                     last.became = event.strip_prefix("become-").map(|role| (role.to_owned(), *term));
                 }
             }
-            Happened::NodeEvent { node, text, .. } | Happened::Logged { node, line: text } => {
+            TraceEventKind::NodeEvent { node, text, .. } | TraceEventKind::Logged { node, line: text } => {
                 self.alone(*node, at, Mark::Traced, text)
             }
-            Happened::HttpCall { node, url, .. } => {
+            TraceEventKind::HttpCall { node, url, .. } => {
                 self.alone(*node, at, Mark::Traced, &format!("HTTP call to {url}"))
             }
             // The page takes the faults from the history.
-            Happened::Fault { .. } => {}
+            TraceEventKind::Fault { .. } => {}
         }
     }
 

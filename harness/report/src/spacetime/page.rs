@@ -9,7 +9,7 @@ use super::data::extent;
 use super::diagram::Diagram;
 use super::shiviz;
 use super::window::Focus;
-use crate::finding::{Explanation, Story};
+use crate::finding::{Explanation, FindingSummary};
 use crate::format::{self, many};
 use crate::load::Loaded;
 use crate::markup::{appearance, document};
@@ -79,7 +79,7 @@ fn header(loaded: &Loaded, reporter: &crate::Reporter<'_>, diagram: &Diagram, ti
                 }
             }
             @if let Some(finding) = Explanation::new(loaded) {
-                div.because { (Story::new(&finding, reporter)) }
+                div.because { (FindingSummary::new(&finding, reporter)) }
             } @else if let Some((name, reason)) = reason { p.because { (name) ": " (format::abridge(&reason.to_string(), 600)) } }
         }
     }

@@ -2,13 +2,15 @@
 //! bug in the system.
 //!
 //! A client program that violates its protocol aborts the run immediately. Other errors are suspect only
-//! until some response shows that the clients work ([`MatchedAnswers`]). After that, they count towards the
+//! until some response shows that the clients work ([`ParsedResponses`]). After that, they count towards the
 //! verdict.
 
 use ordalia_generator::Completion;
 use ordalia_history::verdict::text::shorten;
 use ordalia_history::{EventType, OpError, Value};
-use ordalia_store::record::{ACCESS_DENIED, CLIENT_ENDED, Doubt, MALFORMED_ANSWER, MatchedAnswers};
+use ordalia_store::record::{
+    ACCESS_DENIED, CLIENT_ENDED, MALFORMED_ANSWER, ParsedResponses, SuspectedConfigError,
+};
 
 use crate::load::clients::Job;
 use crate::target::ClientKind;
@@ -25,7 +27,7 @@ pub(crate) struct Audit<'a> {
     world: &'a World<'a>,
     is_external: bool,
     is_load_over: bool,
-    fits: MatchedAnswers,
+    fits: ParsedResponses,
     suspects: Vec<Suspect>,
 }
 
@@ -42,7 +44,7 @@ impl<'a> Audit<'a> {
             world,
             is_external,
             is_load_over: false,
-            fits: MatchedAnswers::default(),
+            fits: ParsedResponses::default(),
             suspects: Vec::new(),
         }
     }
@@ -58,7 +60,7 @@ impl<'a> Audit<'a> {
         match &mut completion.error {
             None if completion.kind == EventType::Ok => self.fits.note(f, key, &completion.value, now_ns),
             Some(error) if OpError::is_refusal(&error.kind) => self.fits.note(f, key, &Value::Null, now_ns),
-            Some(error) if error.kind == Completion::UNEXPECTED_ANSWER => {
+            Some(error) if error.kind == Completion::UNEXPECTED_RESPONSE => {
                 let answer = shorten(error.text.as_deref().unwrap_or_default(), SHOWN);
                 let text = format!(
                     "the response {answer} does not contain this request's result in the expected format"
@@ -84,8 +86,10 @@ impl<'a> Audit<'a> {
 
     /// Ends the run if a kind of request has never worked. Lesser doubts are left to the verdict.
     pub(crate) fn end_final_phase(&self) {
-        let never_worked =
-            self.suspects.iter().find(|suspect| self.doubt(suspect) == Some(Doubt::NeverFitted));
+        let never_worked = self
+            .suspects
+            .iter()
+            .find(|suspect| self.doubt(suspect) == Some(SuspectedConfigError::NeverFitted));
         if let Some(suspect) = never_worked {
             self.abort(suspect);
         }
@@ -113,10 +117,10 @@ impl<'a> Audit<'a> {
         self.suspects = suspects;
     }
 
-    fn doubt(&self, Suspect { job, error }: &Suspect) -> Option<Doubt> {
+    fn doubt(&self, Suspect { job, error }: &Suspect) -> Option<SuspectedConfigError> {
         match error.kind.as_str() {
             MALFORMED_ANSWER => self.fits.doubt(job.op.f, job.op.key.as_ref(), job.invoked_ns),
-            _ => (!self.fits.was_answered(job.op.f)).then_some(Doubt::NeverFitted),
+            _ => (!self.fits.was_answered(job.op.f)).then_some(SuspectedConfigError::NeverFitted),
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::placement::{Order, Report};
+use crate::placement::{MachineRequest, MachineResponse};
 use crate::world::World;
 
 impl World<'_> {
@@ -14,7 +14,9 @@ impl World<'_> {
         }
         for &node in &self.nodes {
             // A machine that cannot be reached ends the run without a verdict anyway.
-            if let Ok(Report::Interference(why)) = self.placement.order(node, Order::AskInterference).await {
+            if let Ok(MachineResponse::Interference(why)) =
+                self.placement.order(node, MachineRequest::AskInterference).await
+            {
                 reasons.insert(node.to_string(), why);
             }
         }

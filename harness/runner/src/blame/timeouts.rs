@@ -136,7 +136,7 @@ async fn repeat(
     patience: Duration,
 ) -> Retry {
     let begun = Instant::now();
-    let answered = client.call(&request, patience).await.is_answered();
+    let answered = client.call(&request, patience).await.is_handled();
     Retry {
         node: node.to_string(),
         f: f.to_owned(),

@@ -3,16 +3,16 @@
 use std::path::PathBuf;
 
 use ordalia_node::NodeId;
-use ordalia_node::byzantine::{ORDER_FILE, ORDER_VARIABLE, Order};
+use ordalia_node::byzantine::{ByzantineDirective, ORDER_FILE, ORDER_VARIABLE};
 use serde_json::json;
 
 use super::supervised::{confirmed, order_all};
-use crate::placement::{self, Amendment};
+use crate::placement::{self, LaunchHook};
 use crate::world::World;
 use ordalia_nemesis::Outcome;
 
 /// Tells each node the file in which it finds its orders.
-pub(super) fn amendment(world: &World<'_>) -> Amendment {
+pub(super) fn amendment(world: &World<'_>) -> LaunchHook {
     let directories = world.directories.clone();
     Box::new(move |node, launch| {
         launch
@@ -25,13 +25,13 @@ fn file(world: &World<'_>, node: NodeId) -> PathBuf {
     world.directories[&node].join(ORDER_FILE)
 }
 
-pub(super) async fn begin(world: &World<'_>, nodes: &[NodeId], order: Order) -> Outcome {
-    let write = |node| placement::Order::Write(file(world, node), json!(order).to_string());
+pub(super) async fn begin(world: &World<'_>, nodes: &[NodeId], order: ByzantineDirective) -> Outcome {
+    let write = |node| placement::MachineRequest::Write(file(world, node), json!(order).to_string());
     order_all(world, nodes, write).await.err().unwrap_or_default()
 }
 
-pub(super) async fn end(world: &World<'_>, nodes: &[NodeId], order: Order) -> Outcome {
-    let withdraw = |node| placement::Order::Withdraw(file(world, node), json!(order).to_string());
+pub(super) async fn end(world: &World<'_>, nodes: &[NodeId], order: ByzantineDirective) -> Outcome {
+    let withdraw = |node| placement::MachineRequest::Withdraw(file(world, node), json!(order).to_string());
     if let Err(failure) = order_all(world, nodes, withdraw).await {
         return failure;
     }

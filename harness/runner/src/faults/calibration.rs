@@ -7,11 +7,11 @@ use std::cell::Cell;
 use std::time::Duration;
 
 use ordalia_history::nanos;
-use ordalia_nemesis::{FaultRecord, Schedule, Until};
+use ordalia_nemesis::{FaultRecord, HealTrigger, Schedule};
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use super::Driver;
+use super::FaultInjector;
 use crate::world::POLL_INTERVAL;
 
 /// The progress of a calibration.
@@ -37,7 +37,7 @@ impl Calibration {
 
     pub(super) fn note(&self, record: &FaultRecord) {
         self.begun.set(record.fault + 1);
-        if record.evidence[Until::FIRED] == false {
+        if record.evidence[HealTrigger::FIRED] == false {
             self.has_missed_failover.set(true);
         }
     }
@@ -55,7 +55,7 @@ impl Calibration {
     }
 }
 
-impl Driver<'_> {
+impl FaultInjector<'_> {
     /// Whether a calibration has waited too long for the recovery that began at `since_ns`. No later fault is injected then.
     pub(super) fn gives_up_recovery(&self, since_ns: u64) -> bool {
         let Some(calibration) = &self.calibration else { return false };

@@ -9,14 +9,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use ordalia_nemesis::{CrashPoint, Outcome, ReachedPoint, Unsynced};
+use ordalia_nemesis::{CrashPoint, CrashPointHit, Outcome, UnsyncedDataLoss};
 use ordalia_node::NodeId;
-use ordalia_supervisor::{Countdown, Disturbance, Operation, Points};
+use ordalia_supervisor::{CrashCountdown, CrashPointFilter, Operation, SyscallFault};
 use tokio::time::{sleep, timeout};
 
 use super::processes::{Processes, without_proof};
 use super::supervised;
-use crate::placement::{Order, Report};
+use crate::placement::{MachineRequest, MachineResponse};
 use crate::world::World;
 
 /// The time between two checks of whether a node has stopped.
@@ -31,7 +31,7 @@ struct Armed {
     waiting: Vec<NodeId>,
     /// Whether any point will do at the end of the fault.
     takes_any_point: bool,
-    loses: Option<Unsynced>,
+    loses: Option<UnsyncedDataLoss>,
     outcomes: Vec<Outcome>,
 }
 
@@ -54,20 +54,20 @@ impl<'a> CrashPoints<'a> {
         nodes: &[NodeId],
         point: Option<CrashPoint>,
         skip: u64,
-        loses: Option<Unsynced>,
+        loses: Option<UnsyncedDataLoss>,
     ) -> Outcome {
         let armed =
             Armed { waiting: nodes.to_vec(), takes_any_point: point.is_none(), loses, outcomes: Vec::new() };
         self.armed.borrow_mut().insert(fault, armed);
         let points = match point {
-            None | Some(CrashPoint::Rare) => Points::Rare,
-            Some(CrashPoint::Send) => Points::AfterSend,
-            Some(CrashPoint::Truncate) => Points::From(Operation::Truncate),
-            Some(CrashPoint::Rename) => Points::From(Operation::Rename),
-            Some(CrashPoint::Unlink) => Points::From(Operation::Unlink),
-            Some(CrashPoint::Fsync) => Points::From(Operation::Fsync),
+            None | Some(CrashPoint::Rare) => CrashPointFilter::Rare,
+            Some(CrashPoint::Send) => CrashPointFilter::AfterSend,
+            Some(CrashPoint::Truncate) => CrashPointFilter::From(Operation::Truncate),
+            Some(CrashPoint::Rename) => CrashPointFilter::From(Operation::Rename),
+            Some(CrashPoint::Unlink) => CrashPointFilter::From(Operation::Unlink),
+            Some(CrashPoint::Fsync) => CrashPointFilter::From(Operation::Fsync),
         };
-        supervised::begin(self.world, fault, nodes, Disturbance::Stop(Countdown { points, skip })).await
+        supervised::begin(self.world, fault, nodes, SyscallFault::Stop(CrashCountdown { points, skip })).await
     }
 
     fn waiting(&self, fault: u64) -> Vec<NodeId> {
@@ -75,19 +75,20 @@ impl<'a> CrashPoints<'a> {
     }
 
     /// A node of this fault that has stopped at its point, if there is one.
-    async fn stopped(&self, fault: u64) -> Option<ReachedPoint> {
+    async fn stopped(&self, fault: u64) -> Option<CrashPointHit> {
         for node in self.waiting(fault) {
-            if let Ok(Report::Effect(effect)) = self.world.placement.order(node, Order::Observe(fault)).await
+            if let Ok(MachineResponse::Effect(effect)) =
+                self.world.placement.order(node, MachineRequest::Observe(fault)).await
                 && effect.point.is_some()
             {
-                return Some(ReachedPoint { node, point: effect.point });
+                return Some(CrashPointHit { node, point: effect.point });
             }
         }
         None
     }
 
     /// Waits until a node of this fault stops. Returns `None` at once if the fault waits for no node. This is cancel safe.
-    pub(super) async fn next_stopped(&self, fault: u64) -> Option<ReachedPoint> {
+    pub(super) async fn next_stopped(&self, fault: u64) -> Option<CrashPointHit> {
         while !self.waiting(fault).is_empty() {
             if let Some(reached) = self.stopped(fault).await {
                 return Some(reached);
@@ -99,7 +100,7 @@ impl<'a> CrashPoints<'a> {
 
     /// Kills a stopped node and starts it again. It does not wait until the node is ready, because that may take a peer that has
     /// stopped in the meantime.
-    pub(super) async fn crash(&self, fault: u64, reached: &ReachedPoint) {
+    pub(super) async fn crash(&self, fault: u64, reached: &CrashPointHit) {
         let node = reached.node;
         let processes = Processes::new(self.world);
         let loses = self.armed.borrow().get(&fault).and_then(|armed| armed.loses);
@@ -116,7 +117,7 @@ impl<'a> CrashPoints<'a> {
                     .unwrap_or_else(|failure| failure),
             );
         }
-        outcomes.extend(supervised::order(self.world, node, Order::End(fault)).await.err());
+        outcomes.extend(supervised::order(self.world, node, MachineRequest::End(fault)).await.err());
         outcomes.push(processes.start(fault, node).await);
 
         if let Some(armed) = self.armed.borrow_mut().get_mut(&fault) {
@@ -133,7 +134,8 @@ impl<'a> CrashPoints<'a> {
         let mut outcomes = Vec::new();
         if self.armed.borrow().get(&fault).is_some_and(|armed| armed.takes_any_point) {
             // Successive faults take turns with the steps of a typical append: write, sync and send.
-            let anywhere = Disturbance::Stop(Countdown { points: Points::All, skip: fault % 3 });
+            let anywhere =
+                SyscallFault::Stop(CrashCountdown { points: CrashPointFilter::All, skip: fault % 3 });
             outcomes.push(supervised::begin(self.world, fault, &self.waiting(fault), anywhere).await);
             while let Ok(Some(reached)) = timeout(LAST_CHANCE, self.next_stopped(fault)).await {
                 self.crash(fault, &reached).await;
@@ -143,8 +145,8 @@ impl<'a> CrashPoints<'a> {
         let armed = self.armed.borrow_mut().remove(&fault).unwrap_or_default();
         outcomes.extend(armed.outcomes);
         for &node in &armed.waiting {
-            outcomes.extend(supervised::order(self.world, node, Order::End(fault)).await.err());
-            outcomes.push(supervised::shown(node, false, &ReachedPoint { node, point: None }));
+            outcomes.extend(supervised::order(self.world, node, MachineRequest::End(fault)).await.err());
+            outcomes.push(supervised::shown(node, false, &CrashPointHit { node, point: None }));
         }
         let crashed = nodes.iter().filter(|node| !armed.waiting.contains(node));
         for ready in join_all(crashed.map(|node| self.world.wait_ready(*node))).await {

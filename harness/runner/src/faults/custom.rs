@@ -21,8 +21,8 @@ use super::patience::Patience;
 use super::processes::{Processes, superseded};
 use super::supervised::shown;
 use crate::lock;
-use crate::placement::Order;
-use crate::target::{CustomFaults, Proof, Shape, TargetError};
+use crate::placement::MachineRequest;
+use crate::target::{CustomFaultEffect, CustomFaults, FaultProbeResult, TargetError};
 use crate::world::World;
 
 /// How long a fault may take to show its effect.
@@ -66,7 +66,7 @@ impl Started {
             // Another fault may be in its way. If none of this name has an effect, the run is unknown.
             let missed = |why| Outcome { error: Some(format!("{node}: {why}")), ..Outcome::default() };
             let instance = Instance { world, faults, name, node };
-            if faults.shape(name) == Shape::Exit {
+            if faults.shape(name) == CustomFaultEffect::Exit {
                 world.note_death(node).await;
                 world.holds.excuse(fault, &[node]);
                 // The command may fail because of its own effect.
@@ -98,9 +98,9 @@ impl Started {
             let patience = Patience::new(world.info.timing.start, is_disturbed);
             let instance = Instance { world, faults, name, node };
             let stopped = match faults.shape(name) {
-                Shape::Event => Ok(Outcome::default()),
-                Shape::State => instance.stop(patience).await,
-                Shape::Exit => Ok(instance.restart(fault).await),
+                CustomFaultEffect::Event => Ok(Outcome::default()),
+                CustomFaultEffect::State => instance.stop(patience).await,
+                CustomFaultEffect::Exit => Ok(instance.restart(fault).await),
             };
             lock(&self.0).remove(&key);
             stopped.unwrap_or_else(|why| {
@@ -130,7 +130,7 @@ impl Instance<'_> {
     /// The supervisor does not see the syncs of a command, so a power loss would take back the files that it has created.
     async fn declare_durable(&self) -> Result<(), TargetError> {
         if self.world.is_supervised {
-            let declared = self.world.placement.order(self.node, Order::DeclareDurable).await;
+            let declared = self.world.placement.order(self.node, MachineRequest::DeclareDurable).await;
             declared.map_err(|error| {
                 TargetError::caused(format!("cannot reach its supervisor: {error}"), error)
             })?;
@@ -138,7 +138,7 @@ impl Instance<'_> {
         Ok(())
     }
 
-    async fn prove(&self) -> Result<Proof, TargetError> {
+    async fn prove(&self) -> Result<FaultProbeResult, TargetError> {
         self.faults
             .prove(self.name, self.node)
             .await
@@ -146,14 +146,14 @@ impl Instance<'_> {
     }
 
     /// The proof before the start. Fails if no later one could show anything.
-    async fn before(&self) -> Result<Proof, TargetError> {
+    async fn before(&self) -> Result<FaultProbeResult, TargetError> {
         // A node that is still starting passes no proof, whatever it will say later.
         self.world
             .is_ready(self.node)
             .await
             .map_err(|why| TargetError::caused(format!("it is not ready: {why}"), why))?;
         let before = self.prove().await?;
-        if before.passes && self.faults.shape(self.name) == Shape::State {
+        if before.passes && self.faults.shape(self.name) == CustomFaultEffect::State {
             return Err(TargetError::Command(
                 "the proof passes before the fault starts; it must pass only while the fault is active"
                     .to_owned(),
@@ -170,7 +170,7 @@ impl Instance<'_> {
         Ok(before)
     }
 
-    async fn start(&self, before: Proof) -> Result<Outcome, TargetError> {
+    async fn start(&self, before: FaultProbeResult) -> Result<Outcome, TargetError> {
         let limit = if before.passes { STEADY - PERIOD } else { EFFECT_LIMIT };
         let started = self.run_start().await;
         let begun = Instant::now();

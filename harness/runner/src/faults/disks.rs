@@ -11,12 +11,12 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use ordalia_nemesis::{DiskFault, Outcome};
 use ordalia_node::NodeId;
-use ordalia_supervisor::{Damage, Disturbance, Loss};
+use ordalia_supervisor::{Damage, DataLossMode, SyscallFault};
 use serde_json::json;
 
 use super::processes::{Processes, without_proof};
 use super::supervised::{self, order, order_all, shown};
-use crate::placement::{Order, Report};
+use crate::placement::{MachineRequest, MachineResponse};
 use crate::world::World;
 
 pub(super) async fn begin(
@@ -30,7 +30,7 @@ pub(super) async fn begin(
         world.holds.excuse(fault, nodes);
     }
     let disturb = |disturbance| supervised::begin(world, fault, nodes, disturbance);
-    let slow = |delay_ms| disturb(Disturbance::SlowSyncs(Duration::from_millis(delay_ms)));
+    let slow = |delay_ms| disturb(SyscallFault::SlowSyncs(Duration::from_millis(delay_ms)));
     match what {
         DiskFault::Slow { delay_ms } => slow(delay_ms).await,
         DiskFault::Restart { delay_ms } => Outcome::gather(vec![
@@ -38,9 +38,9 @@ pub(super) async fn begin(
             without_proof(processes.kill(fault, nodes).await),
             processes.restart(fault, nodes).await,
         ]),
-        DiskFault::Full => disturb(Disturbance::FullDisk).await,
-        DiskFault::WriteError => disturb(Disturbance::FailingWrites).await,
-        DiskFault::SyncError => disturb(Disturbance::FailingSyncs).await,
+        DiskFault::Full => disturb(SyscallFault::FullDisk).await,
+        DiskFault::WriteError => disturb(SyscallFault::FailingWrites).await,
+        DiskFault::SyncError => disturb(SyscallFault::FailingSyncs).await,
         DiskFault::Flip | DiskFault::Truncate | DiskFault::Wipe => {
             damage(processes, fault, nodes, what).await
         }
@@ -74,9 +74,10 @@ async fn end_errors(processes: &Processes<'_>, fault: u64, nodes: &[NodeId]) -> 
     let killed = supervised::hit(world, fault, nodes).await;
     let mut outcomes = vec![Outcome { error: None, ..without_proof(processes.kill(fault, &killed).await) }];
     for node in killed.into_iter().filter(|node| world.placement.pid(*node).is_none()) {
-        let lose = Order::LosePower { loss: Loss::OfFailedSyncs, directories: false, seed: 0 };
+        let lose =
+            MachineRequest::LosePower { loss: DataLossMode::OfFailedSyncs, directories: false, seed: 0 };
         outcomes.push(match order(world, node, lose).await {
-            Ok(Report::Lost(lost)) => shown(node, false, &json!({ "lost": lost })),
+            Ok(MachineResponse::Lost(lost)) => shown(node, false, &json!({ "lost": lost })),
             other => other.err().unwrap_or_default(),
         });
     }
@@ -95,7 +96,8 @@ fn copy(world: &World<'_>, node: NodeId, fault: u64, purpose: &str) -> PathBuf {
 async fn keep_copies(processes: &Processes<'_>, fault: u64, nodes: &[NodeId]) -> Outcome {
     let world = processes.world;
     let killed = processes.kill(fault, nodes).await;
-    let copied = order_all(world, nodes, |node| Order::Copy(copy(world, node, fault, "older"))).await;
+    let copied =
+        order_all(world, nodes, |node| MachineRequest::Copy(copy(world, node, fault, "older"))).await;
     let failures = copied.err().into_iter();
     Outcome::gather(failures.chain([without_proof(killed), processes.restart(fault, nodes).await]).collect())
 }
@@ -128,7 +130,8 @@ async fn damage_one(
     };
     let backup = copy(world, node, fault, "before");
     let seed = world.seed_of(fault, node);
-    let Report::Damaged { file, offset } = order(world, node, Order::Damage { damage, backup, seed }).await?
+    let MachineResponse::Damaged { file, offset } =
+        order(world, node, MachineRequest::Damage { damage, backup, seed }).await?
     else {
         let why = match what {
             DiskFault::Rollback => {

@@ -11,13 +11,14 @@ use std::time::{Duration, Instant};
 
 use ordalia_nemesis::{CrashPoint, Fault, Schedule, TimedFault};
 use ordalia_node::NodeId;
-use ordalia_supervisor::{Countdown, Disturbance, Points, Watched};
+use ordalia_supervisor::{CrashCountdown, CrashPointFilter, InterceptOptions, SyscallFault};
 use thiserror::Error;
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
 use crate::placement::{
-    Exit, LaunchSpec, Local, Order, Placement, PlacementError, Report, installed_program,
+    Exit, LaunchSpec, LocalPlacement, MachineRequest, MachineResponse, Placement, PlacementError,
+    installed_program,
 };
 use crate::world::{POLL_INTERVAL, World};
 
@@ -117,7 +118,7 @@ impl FirstStart {
             return Err(NotTested::Shell);
         }
         world.join_network(node, &mut launch);
-        launch.watched = Some(Watched { steps: true, ..Watched::default() });
+        launch.watched = Some(InterceptOptions { steps: true, ..InterceptOptions::default() });
         launch.log_file = directory.join("first-start").join("node.log");
         launch.assertion_directory = None;
         let retries = if world.info.has_watchdog { WATCHDOG_RETRIES } else { 0 };
@@ -199,9 +200,9 @@ impl FirstStart {
     }
 
     /// Kills the node, and watches its next start.
-    async fn restart(&self, placement: Local, grace: Duration) -> Result<Seen, NotTested> {
+    async fn restart(&self, placement: LocalPlacement, grace: Duration) -> Result<Seen, NotTested> {
         placement.kill(self.node).await?;
-        placement.order(self.node, Order::End(FAULT)).await?;
+        placement.order(self.node, MachineRequest::End(FAULT)).await?;
         let mut seen = Seen::Silent;
         for _ in 0..=self.retries {
             placement.start(self.node, &self.launch).await?;
@@ -214,19 +215,19 @@ impl FirstStart {
     }
 
     /// Starts the node without data. It stops after `skip` points, and is killed when the placement is dropped.
-    async fn start_empty(&self, skip: u64) -> Result<Local, NotTested> {
+    async fn start_empty(&self, skip: u64) -> Result<LocalPlacement, NotTested> {
         remove(&self.launch.data_directory)?;
         fs::create_dir_all(&self.launch.data_directory)?;
-        let placement = Local::new()?;
+        let placement = LocalPlacement::new()?;
         placement.entrance(self.node, &self.launch).map_err(io::Error::other)?;
         // Every new file operation is rare to a new supervisor. Sends are not, and a launcher may make many of them.
-        let stop = Disturbance::Stop(Countdown { points: Points::Rare, skip });
-        placement.order(self.node, Order::Disturb(FAULT, stop)).await?;
+        let stop = SyscallFault::Stop(CrashCountdown { points: CrashPointFilter::Rare, skip });
+        placement.order(self.node, MachineRequest::Disturb(FAULT, stop)).await?;
         placement.start(self.node, &self.launch).await?;
         Ok(placement)
     }
 
-    async fn watch(&self, placement: &Local, grace: Duration) -> io::Result<Seen> {
+    async fn watch(&self, placement: &LocalPlacement, grace: Duration) -> io::Result<Seen> {
         let mut deadline = Instant::now() + START_LIMIT;
         let mut is_listening = false;
         while Instant::now() < deadline {
@@ -234,7 +235,8 @@ impl FirstStart {
             if let Some(exit) = placement.try_exit(self.node) {
                 return Ok(Seen::Exited(exit));
             }
-            if let Report::Effect(effect) = placement.order(self.node, Order::Observe(FAULT)).await?
+            if let MachineResponse::Effect(effect) =
+                placement.order(self.node, MachineRequest::Observe(FAULT)).await?
                 && let Some(point) = effect.point
             {
                 return Ok(Seen::Stopped(point));

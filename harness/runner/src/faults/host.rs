@@ -11,13 +11,13 @@ use serde_json::json;
 
 use super::supervised::{confirmed, order_all};
 use crate::lock;
-use crate::placement::{Amendment, Order};
+use crate::placement::{LaunchHook, MachineRequest};
 use crate::world::World;
 
 const FILE: &str = "faults.json";
 
 /// Tells each node the file in which it finds its faults.
-pub(super) fn amendment(world: &World<'_>) -> Amendment {
+pub(super) fn amendment(world: &World<'_>) -> LaunchHook {
     let files = BTreeMap::from_iter(world.nodes.iter().map(|node| (*node, file(world, *node))));
     Box::new(move |node, launch| {
         launch.env.insert(HostFault::VARIABLE.to_owned(), files[&node].display().to_string());
@@ -64,7 +64,7 @@ impl HostFaults {
             let mut faults_by_node = lock(&self.0);
             let faults = faults_by_node.entry(node).or_default();
             change(faults);
-            Order::Write(file(world, node), json!(faults).to_string())
+            MachineRequest::Write(file(world, node), json!(faults).to_string())
         };
         order_all(world, nodes, write).await
     }

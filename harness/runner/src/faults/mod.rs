@@ -34,19 +34,19 @@ use membership::Membership;
 use ordalia_history::nanos;
 use ordalia_host::HostFault;
 use ordalia_nemesis::{
-    Alarm, ClusterView, Fault, Handle, Injection, Input, Nemesis, Next, Outcome, Polling, Role, Schedule,
-    Step, TimedFault, Turn, Upgrade,
+    ClusterView, Fault, FaultHandle, FaultStartTime, Injection, Input, Nemesis, NemesisAction, Outcome,
+    PollingConfig, Role, Schedule, Step, TimedFault, Upgrade, WakeReason,
 };
 use ordalia_node::NodeId;
-use ordalia_node::byzantine::Order;
-use ordalia_supervisor::{Disturbance, Skew};
+use ordalia_node::byzantine::ByzantineDirective;
+use ordalia_supervisor::{Skew, SyscallFault};
 use processes::Processes;
 pub(crate) use supervised::keeps_names;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 pub(crate) use watchdog::watchdog;
 
-use crate::placement::{self, Report, allow_many_files};
+use crate::placement::{self, MachineResponse, allow_many_files};
 use crate::recording::journal::Journal;
 use crate::world::{POLL_INTERVAL, World};
 use crate::{RunError, lock};
@@ -104,12 +104,13 @@ fn has(schedule: &Schedule, is_meant: impl Fn(&Fault) -> bool) -> bool {
 async fn check_data(world: &World<'_>) -> Result<(), RunError> {
     let check = async |node: NodeId, foreign| {
         let data = world.launches[&node].data_directory.clone();
-        let checked = world.placement.order(node, placement::Order::CheckData { data, foreign }).await;
+        let checked =
+            world.placement.order(node, placement::MachineRequest::CheckData { data, foreign }).await;
         checked.map_err(|why| RunError::Settings(format!("cannot inject these faults into {node}: {why}")))
     };
     let mut here = Vec::new();
     for &node in &world.nodes {
-        if let Report::Path(data) = check(node, Vec::new()).await?
+        if let MachineResponse::Path(data) = check(node, Vec::new()).await?
             && world.place(node).host_directory.is_none()
         {
             here.push((node, data));
@@ -147,7 +148,7 @@ async fn sleep_unless_zero(wait: Duration) {
 }
 
 /// Carries out what the nemesis of a real run decides.
-pub(crate) struct Driver<'a> {
+pub(crate) struct FaultInjector<'a> {
     pub world: &'a World<'a>,
     /// The state machine that schedules faults. It is never borrowed across an `await`.
     pub nemesis: RefCell<Nemesis>,
@@ -174,12 +175,12 @@ pub(crate) struct Driver<'a> {
 /// Where a fault stands when the driver has nothing more to do for it.
 pub(crate) struct Rest {
     /// The time until its next step, with the alarm for that step. `None` if it is over.
-    wait: Option<(Duration, Alarm)>,
+    wait: Option<(Duration, WakeReason)>,
     /// What went wrong in the steps that led here.
     pub problem: Option<String>,
 }
 
-impl<'a> Driver<'a> {
+impl<'a> FaultInjector<'a> {
     /// The times of the schedule count from `start`.
     pub(crate) fn new(
         world: &'a World<'a>,
@@ -189,7 +190,7 @@ impl<'a> Driver<'a> {
         service: Option<&'a RefCell<Service>>,
     ) -> Self {
         let triggers = world.info.fault_model.triggers.to_vec();
-        let polling = Polling { interval_ns: nanos(POLL_INTERVAL), triggers };
+        let polling = PollingConfig { interval_ns: nanos(POLL_INTERVAL), triggers };
         Self {
             world,
             nemesis: RefCell::new(Nemesis::new(schedule, polling)),
@@ -252,9 +253,9 @@ impl<'a> Driver<'a> {
         for fault in planned {
             let turn = self.nemesis.borrow().turn(fault);
             match turn {
-                Turn::WithPrevious => {}
-                Turn::AfterEarlier => finish_all(&mut running, &mut outcome).await,
-                Turn::AtMs(at_ms) => {
+                FaultStartTime::WithPrevious => {}
+                FaultStartTime::AfterEarlier => finish_all(&mut running, &mut outcome).await,
+                FaultStartTime::AtMs(at_ms) => {
                     let wait = Duration::from_millis(at_ms).saturating_sub(self.start.elapsed() + LEAD_TIME);
                     let run_earlier = async {
                         finish_all(&mut running, &mut outcome).await;
@@ -290,7 +291,7 @@ impl<'a> Driver<'a> {
         outcome
     }
 
-    async fn run_fault(&self, fault: Handle, mut stop: watch::Receiver<bool>) -> io::Result<()> {
+    async fn run_fault(&self, fault: FaultHandle, mut stop: watch::Receiver<bool>) -> io::Result<()> {
         let Some(id) = self.nemesis.borrow().id(fault) else { return Ok(()) };
         let mut input = Input::Start;
         loop {
@@ -301,7 +302,8 @@ impl<'a> Driver<'a> {
             // ends.
             let until_end = Duration::from_millis(self.nemesis.borrow().end_ms(fault))
                 .saturating_sub(self.start.elapsed());
-            let Some((wait, alarm)) = listener.as_ref().map(|_| (until_end, Alarm::GiveUp)).or(wait) else {
+            let Some((wait, alarm)) = listener.as_ref().map(|_| (until_end, WakeReason::GiveUp)).or(wait)
+            else {
                 return Ok(());
             };
             let mut timer = pin!(sleep(wait));
@@ -379,7 +381,7 @@ impl<'a> Driver<'a> {
     }
 
     /// Returns whether the cluster has recovered. If so, aims the stage that begins with this fault at the current leader.
-    async fn prepare_stage(&self, fault: Handle, since_ns: u64) -> bool {
+    async fn prepare_stage(&self, fault: FaultHandle, since_ns: u64) -> bool {
         if !self.has_recovered(since_ns).await {
             return false;
         }
@@ -401,7 +403,7 @@ impl<'a> Driver<'a> {
     }
 
     /// Passes an input to the nemesis, and does what it says until the fault must wait or is over.
-    pub(crate) async fn advance(&self, fault: Handle, mut input: Input) -> io::Result<Rest> {
+    pub(crate) async fn advance(&self, fault: FaultHandle, mut input: Input) -> io::Result<Rest> {
         let mut problem = None;
         loop {
             let Step { record, next } =
@@ -414,25 +416,25 @@ impl<'a> Driver<'a> {
                 self.journal.write(record)?;
             }
             input = match next {
-                Next::Observe => {
+                NemesisAction::Observe => {
                     let group = self.nemesis.borrow().group(fault).map(str::to_owned);
                     Input::View(self.observe(group.as_deref()).await)
                 }
-                Next::CheckRecovery { since_ns } if self.gives_up_recovery(since_ns) => Input::Stop,
-                Next::CheckRecovery { since_ns } => {
+                NemesisAction::CheckRecovery { since_ns } if self.gives_up_recovery(since_ns) => Input::Stop,
+                NemesisAction::CheckRecovery { since_ns } => {
                     Input::Recovered(Box::pin(self.prepare_stage(fault, since_ns)).await)
                 }
-                Next::Begin(number, injection) => Input::Done(self.begin(number, &injection).await),
-                Next::End(number, injection) => {
+                NemesisAction::Begin(number, injection) => Input::Done(self.begin(number, &injection).await),
+                NemesisAction::End(number, injection) => {
                     let outcome = self.end(number, &injection).await;
                     self.world.holds.end_excuse(number, injection.nodes().unwrap_or_default());
                     Input::Done(outcome)
                 }
-                Next::Wait(until_ns, alarm) => {
+                NemesisAction::Wait(until_ns, alarm) => {
                     let wait = Duration::from_nanos(until_ns).saturating_sub(self.start.elapsed());
                     return Ok(Rest { wait: Some((wait, alarm)), problem });
                 }
-                Next::Idle => return Ok(Rest { wait: None, problem }),
+                NemesisAction::Idle => return Ok(Rest { wait: None, problem }),
             };
         }
     }
@@ -464,7 +466,7 @@ impl<'a> Driver<'a> {
             Injection::Kill(nodes) => self.processes.kill(fault, nodes).await,
             Injection::Pause(nodes) => self.processes.pause(fault, nodes).await,
             Injection::Byzantine { nodes, strategy } => {
-                byzantine::begin(self.world, nodes, Order { fault, strategy: *strategy }).await
+                byzantine::begin(self.world, nodes, ByzantineDirective { fault, strategy: *strategy }).await
             }
             Injection::Links { links, change } => {
                 self.world.network.change_links(fault, links, *change).await
@@ -478,7 +480,7 @@ impl<'a> Driver<'a> {
             }
             &Injection::Clock { ref nodes, jump_ms, drift_ppm, strobe_ms } if self.world.is_external() => {
                 let skew = Skew { offset_ms: jump_ms, drift_ppm, strobe_ms };
-                supervised::begin(self.world, fault, nodes, Disturbance::Clock(skew)).await
+                supervised::begin(self.world, fault, nodes, SyscallFault::Clock(skew)).await
             }
             &Injection::Clock { ref nodes, jump_ms, drift_ppm, .. } => {
                 self.hosts.begin(self.world, fault, nodes, HostFault::Clock { jump_ms, drift_ppm }).await
@@ -515,7 +517,7 @@ impl<'a> Driver<'a> {
             }
             Injection::Pause(nodes) => self.processes.resume(fault, nodes).await,
             Injection::Byzantine { nodes, strategy } => {
-                byzantine::end(self.world, nodes, Order { fault, strategy: *strategy }).await
+                byzantine::end(self.world, nodes, ByzantineDirective { fault, strategy: *strategy }).await
             }
             Injection::Disk { nodes, fault: what } => disks::end(&self.processes, fault, nodes, *what).await,
             Injection::Clock { nodes, .. } if self.world.is_external() => {

@@ -11,7 +11,7 @@ use serde_json::json;
 use tokio::time::timeout;
 
 use crate::placement::{PlacementError, StopEvidence};
-use crate::target::Async;
+use crate::target::BoxedFuture;
 use crate::world::World;
 use crate::world::holds::Hold;
 use ordalia_nemesis::Outcome;
@@ -44,7 +44,7 @@ impl<'a> Processes<'a> {
         &self,
         fault: u64,
         node: NodeId,
-        signal: Async<'_, Result<StopEvidence, PlacementError>>,
+        signal: BoxedFuture<'_, Result<StopEvidence, PlacementError>>,
     ) -> Outcome {
         if !self.hold(node, |holds| first(&mut holds.killed_by, fault)) {
             return superseded(node, "already killed by another fault");

@@ -5,16 +5,16 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use ordalia_history::FaultEffect;
-use ordalia_nemesis::{Fault, Outcome, Schedule, Unsynced};
+use ordalia_nemesis::{Fault, Outcome, Schedule, UnsyncedDataLoss};
 use ordalia_node::NodeId;
-use ordalia_supervisor::{Disturbance, Loss, Lost, Watched};
+use ordalia_supervisor::{DataLossMode, InterceptOptions, PowerLossReport, SyscallFault};
 use serde::Serialize;
 use serde_json::json;
 use tokio::time::sleep;
 
 use super::processes::Processes;
-use crate::placement::{Order, Report};
-use crate::target::DataInfo;
+use crate::placement::{MachineRequest, MachineResponse};
+use crate::target::DataFaultPolicy;
 use crate::world::{POLL_INTERVAL, World};
 
 /// Syncs stall before a power loss, as they can on a real disk. Power is cut this long after the first sync
@@ -30,10 +30,10 @@ const FOR_GOOD: Duration = Duration::from_secs(3600);
 
 /// What the faults of a schedule need to be watched; `None` if the nodes need no supervisor. A built-in node changes its
 /// clock itself.
-pub(super) fn watched(schedule: &Schedule, world: &World<'_>) -> Option<Watched> {
+pub(super) fn watched(schedule: &Schedule, world: &World<'_>) -> Option<InterceptOptions> {
     let faults = || schedule.faults.iter().map(|timed| &timed.fault);
     let has = |effect| faults().any(|fault| fault.effects().contains(&effect));
-    let watched = Watched {
+    let watched = InterceptOptions {
         files: has(FaultEffect::LosesUnsyncedData) || has(FaultEffect::DisturbsDisk),
         directories: faults().any(|fault| match fault {
             Fault::PowerLoss(loss) => loses_names(loss.directories, &world.info.data),
@@ -43,23 +43,27 @@ pub(super) fn watched(schedule: &Schedule, world: &World<'_>) -> Option<Watched>
         steps: world.is_external() && has(FaultEffect::InterruptsStep),
         clock: world.is_external() && has(FaultEffect::MovesClock),
     };
-    (watched != Watched::default()).then_some(watched)
+    (watched != InterceptOptions::default()).then_some(watched)
 }
 
 /// Whether a power loss also takes the unsynced names in directories. `directories` is what the fault itself says.
-pub(super) fn loses_names(directories: Option<bool>, data: &DataInfo) -> bool {
+pub(super) fn loses_names(directories: Option<bool>, data: &DataFaultPolicy) -> bool {
     directories.unwrap_or(!data.keeps_names)
 }
 
 /// Whether a power loss of a schedule keeps these names only because the target asks for that.
-pub(crate) fn keeps_names(schedule: &Schedule, data: &DataInfo) -> bool {
+pub(crate) fn keeps_names(schedule: &Schedule, data: &DataFaultPolicy) -> bool {
     let leaves_it_open =
         |fault: &Fault| matches!(fault, Fault::PowerLoss(loss) if loss.directories.is_none());
     data.keeps_names && schedule.faults.iter().any(|timed| leaves_it_open(&timed.fault))
 }
 
 /// Has something done on the machine of a node. The error is the outcome of the fault that needs it.
-pub(super) async fn order(world: &World<'_>, node: NodeId, order: Order) -> Result<Report, Outcome> {
+pub(super) async fn order(
+    world: &World<'_>,
+    node: NodeId,
+    order: MachineRequest,
+) -> Result<MachineResponse, Outcome> {
     world.placement.order(node, order).await.map_err(|error| Outcome::failed(&format!("{node}: {error}")))
 }
 
@@ -67,7 +71,7 @@ pub(super) async fn order(world: &World<'_>, node: NodeId, order: Order) -> Resu
 pub(super) async fn order_all(
     world: &World<'_>,
     nodes: &[NodeId],
-    of: impl Fn(NodeId) -> Order,
+    of: impl Fn(NodeId) -> MachineRequest,
 ) -> Result<(), Outcome> {
     let reports = join_all(nodes.iter().map(|node| order(world, *node, of(*node)))).await;
     reports.into_iter().try_for_each(|report| report.map(drop))
@@ -79,8 +83,10 @@ pub(super) async fn confirmed(
     nodes: &[NodeId],
     file: impl Fn(NodeId) -> PathBuf,
 ) -> Vec<NodeId> {
-    let reports = join_all(nodes.iter().map(|node| order(world, *node, Order::Exists(file(*node))))).await;
-    let has = nodes.iter().zip(reports).filter(|(_, report)| matches!(report, Ok(Report::Holds(true))));
+    let reports =
+        join_all(nodes.iter().map(|node| order(world, *node, MachineRequest::Exists(file(*node))))).await;
+    let has =
+        nodes.iter().zip(reports).filter(|(_, report)| matches!(report, Ok(MachineResponse::Holds(true))));
     has.map(|(node, _)| *node).collect()
 }
 
@@ -96,23 +102,23 @@ pub(super) async fn begin(
     world: &World<'_>,
     fault: u64,
     nodes: &[NodeId],
-    disturbance: Disturbance,
+    disturbance: SyscallFault,
 ) -> Outcome {
-    order_all(world, nodes, |_| Order::Disturb(fault, disturbance)).await.err().unwrap_or_default()
+    order_all(world, nodes, |_| MachineRequest::Disturb(fault, disturbance)).await.err().unwrap_or_default()
 }
 
 /// The nodes of which a disturbance has changed a call so far.
 pub(super) async fn hit(world: &World<'_>, fault: u64, nodes: &[NodeId]) -> Vec<NodeId> {
-    let reports = join_all(nodes.iter().map(|node| order(world, *node, Order::Observe(fault)))).await;
-    let is_hit =
-        |report: &Result<Report, Outcome>| matches!(report, Ok(Report::Effect(effect)) if effect.calls > 0);
+    let reports =
+        join_all(nodes.iter().map(|node| order(world, *node, MachineRequest::Observe(fault)))).await;
+    let is_hit = |report: &Result<MachineResponse, Outcome>| matches!(report, Ok(MachineResponse::Effect(effect)) if effect.calls > 0);
     nodes.iter().zip(reports).filter(|(_, report)| is_hit(report)).map(|(node, _)| *node).collect()
 }
 
 /// Ends a disturbance. It was effective for a node if it has changed one of its calls.
 pub(super) async fn end(world: &World<'_>, fault: u64, nodes: &[NodeId]) -> Vec<Outcome> {
-    let end = async |node: NodeId| match order(world, node, Order::End(fault)).await {
-        Ok(Report::Effect(effect)) => shown(node, effect.calls > 0, &effect),
+    let end = async |node: NodeId| match order(world, node, MachineRequest::End(fault)).await {
+        Ok(MachineResponse::Effect(effect)) => shown(node, effect.calls > 0, &effect),
         other => other.err().unwrap_or_default(),
     };
     join_all(nodes.iter().map(|node| end(*node))).await
@@ -123,10 +129,10 @@ pub(super) async fn cut_power(
     processes: &Processes<'_>,
     fault: u64,
     nodes: &[NodeId],
-    (loses, directories): (Unsynced, bool),
+    (loses, directories): (UnsyncedDataLoss, bool),
 ) -> Outcome {
     let world = processes.world;
-    let begun = begin(world, fault, nodes, Disturbance::SlowSyncs(FOR_GOOD)).await;
+    let begun = begin(world, fault, nodes, SyscallFault::SlowSyncs(FOR_GOOD)).await;
     // The host of a built-in node sends nothing during a sync, and its events end with the start of the fault.
     if world.is_external() {
         wait_for_last_syncs(world, fault, nodes).await;
@@ -170,19 +176,21 @@ pub(super) async fn lose(
     world: &World<'_>,
     fault: u64,
     node: NodeId,
-    (loses, directories): (Unsynced, bool),
+    (loses, directories): (UnsyncedDataLoss, bool),
 ) -> Result<Outcome, Outcome> {
     if world.placement.pid(node).is_some() {
         return Ok(shown(node, false, &json!({"left_alone": "its kill did not complete"})));
     }
     let loss = match loses {
-        Unsynced::Everything => Loss::Everything,
-        Unsynced::Suffix => Loss::Suffix,
-        Unsynced::Torn => Loss::Torn,
-        Unsynced::Blocks => Loss::Blocks,
+        UnsyncedDataLoss::Everything => DataLossMode::Everything,
+        UnsyncedDataLoss::Suffix => DataLossMode::Suffix,
+        UnsyncedDataLoss::Torn => DataLossMode::Torn,
+        UnsyncedDataLoss::Blocks => DataLossMode::Blocks,
     };
     let seed = world.seed_of(fault, node);
-    let Report::Lost(lost) = order(world, node, Order::LosePower { loss, directories, seed }).await? else {
+    let MachineResponse::Lost(lost) =
+        order(world, node, MachineRequest::LosePower { loss, directories, seed }).await?
+    else {
         return Ok(Outcome::default());
     };
     let outcome = shown(node, lost.writes_seen > 0, &json!({ "lost": lost }));
@@ -193,7 +201,7 @@ pub(super) async fn lose(
 }
 
 /// Why a power loss may have kept unsynced data of a node. Then it does not show that the node syncs what it must.
-fn shortcoming(node: NodeId, lost: &Lost) -> Option<String> {
+fn shortcoming(node: NodeId, lost: &PowerLossReport) -> Option<String> {
     if let Some(why) = &lost.unseen {
         return Some(format!(
             "a system call by {node} could not be inspected and was treated as a sync: {why}; only \

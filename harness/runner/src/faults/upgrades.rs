@@ -11,8 +11,8 @@ use tokio::time::{sleep, timeout};
 use super::processes::{Processes, superseded, without_proof};
 use super::supervised::shown;
 use crate::RunError;
-use crate::placement::{LaunchSpec, Order, Report};
-use crate::target::{NodePlace, TargetError};
+use crate::placement::{LaunchSpec, MachineRequest, MachineResponse};
+use crate::target::{NodeEnvironment, TargetError};
 use crate::world::{POLL_INTERVAL, World};
 
 /// How long a node may take to shut down. Many systems can change their version only after a clean shutdown.
@@ -37,7 +37,7 @@ pub(super) async fn check(world: &World<'_>) -> Result<(), RunError> {
                 .await
                 .map_err(RunError::system("cannot read one of the program versions"))
         };
-        if ask(Order::Find(new.program.clone())).await? == Report::Done {
+        if ask(MachineRequest::Find(new.program.clone())).await? == MachineResponse::Done {
             return Err(RunError::Target(TargetError::Config(format!(
                 "the new version {} does not exist; for a program that is not in PATH, specify a path \
                  such as ./server",
@@ -48,14 +48,15 @@ pub(super) async fn check(world: &World<'_>) -> Result<(), RunError> {
         has_two_versions = has_two_versions
             || old.args != new.args
             || old.env != new.env
-            || ask(Order::Digest(old.program)).await? != ask(Order::Digest(new.program)).await?;
+            || ask(MachineRequest::Digest(old.program)).await?
+                != ask(MachineRequest::Digest(new.program)).await?;
     }
     let why = "the upgrade fault requires two versions, but the old and new versions are the same program";
     if has_two_versions { Ok(()) } else { Err(RunError::Target(TargetError::Config(why.to_owned()))) }
 }
 
 fn launch(world: &World<'_>, node: NodeId, version: Version) -> LaunchSpec {
-    world.target.launch_spec(&NodePlace { version, ..world.place(node) })
+    world.target.launch_spec(&NodeEnvironment { version, ..world.place(node) })
 }
 
 /// Restarts one node at a time, also if a slow restart makes two faults overlap.
@@ -97,7 +98,7 @@ async fn change_version(processes: &Processes<'_>, fault: u64, node: NodeId, ver
     let world = processes.world;
     let before = ask_version(processes.world, node).await;
     let stopped = without_proof(processes.stop(fault, node, GRACE).await);
-    world.set_place(NodePlace { version, ..world.place(node) });
+    world.set_place(NodeEnvironment { version, ..world.place(node) });
     let started = processes.restart(fault, &[node]).await;
     let shown = match !world.holds.is_down(node) && world.is_ready(node).await.is_ok() {
         true => prove(world, node, version, before).await,

@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 
 use ordalia_generator::{Completion, Op, Workload};
 use ordalia_history::{Event, EventType, Process};
-use ordalia_node::{Inspection, NodeId};
+use ordalia_node::{NodeId, ReplicaDump};
 
-use super::OrderError::{self, Failed, Impossible};
+use super::InteractiveError::{self, Failed, Impossible};
 use crate::Recorder;
 use crate::world::World;
 
@@ -23,7 +23,7 @@ pub(crate) struct Calls<'a> {
 
 impl Calls<'_> {
     /// Asks a node for its state machine and the length of its log. This is not an operation, so it is not recorded.
-    pub async fn inspect(&self, node: NodeId) -> Result<Option<Inspection>, OrderError> {
+    pub async fn inspect(&self, node: NodeId) -> Result<Option<ReplicaDump>, InteractiveError> {
         let address = self
             .world
             .addresses
@@ -33,7 +33,7 @@ impl Calls<'_> {
         inspection.await.map_err(|why| Failed(why.to_string()))
     }
     /// Runs an operation on a node, records it in the history, and returns its completion.
-    pub async fn call(&self, node: NodeId, op: &Op) -> Result<Event, OrderError> {
+    pub async fn call(&self, node: NodeId, op: &Op) -> Result<Event, InteractiveError> {
         let World { target, info, addresses, for_clients, .. } = self.world;
         let request = self.workload.request(op, 0);
         // Other objects have a request `read` too.
@@ -78,7 +78,7 @@ impl Calls<'_> {
         let mut client = target.client(node, *address, &format!("c{process}"));
         let sent = Instant::now();
         let reply = client.call(&request, self.timeout).await;
-        if reply.is_answered() {
+        if reply.is_handled() {
             self.world.stopped.note_answer(node, &request, sent);
         }
         let completion = self.workload.complete(op, &request, reply);

@@ -1,23 +1,23 @@
 //! Faults that are injected and healed interactively.
 
-use ordalia_nemesis::{Fault, FaultKind, Handle, Injection, Input, Roles, Schedule, TimedFault};
+use ordalia_nemesis::{Fault, FaultHandle, FaultKind, Injection, Input, Roles, Schedule, TimedFault};
 use ordalia_node::NodeId;
 
-use super::OrderError::{self, Failed, Impossible};
-use crate::faults::Driver;
+use super::InteractiveError::{self, Failed, Impossible};
+use crate::faults::FaultInjector;
 
 pub(crate) struct Faults<'a> {
-    pub driver: &'a Driver<'a>,
+    pub driver: &'a FaultInjector<'a>,
     /// The end of the load in milliseconds. A fault lasts until then unless it is healed.
     pub limit_ms: u64,
     /// Saves the schedule after each change, so that it matches the records even if the controller is killed.
     pub changed: &'a dyn Fn(&Schedule) -> std::io::Result<()>,
-    pub active: Vec<(Handle, Fault, Injection)>,
+    pub active: Vec<(FaultHandle, Fault, Injection)>,
 }
 
 impl Faults<'_> {
     /// Injects a fault and returns its label.
-    pub async fn inject(&mut self, fault: Fault) -> Result<String, OrderError> {
+    pub async fn inject(&mut self, fault: Fault) -> Result<String, InteractiveError> {
         let world = self.driver.world;
         let kind = fault.kind();
         if !world.info.faults.contains(&kind) {
@@ -47,14 +47,14 @@ impl Faults<'_> {
     }
 
     /// Stores the changed schedule, and then begins or ends a fault. Returns what went wrong with the fault.
-    async fn advance(&self, handle: Handle, input: Input) -> Result<Option<String>, OrderError> {
+    async fn advance(&self, handle: FaultHandle, input: Input) -> Result<Option<String>, InteractiveError> {
         (self.changed)(&self.driver.nemesis.borrow().schedule())?;
         Ok(self.driver.advance(handle, input).await?.problem)
     }
 
     /// Heals all interactively injected faults, or only one kind on one node. Returns what was healed.
-    pub async fn heal(&mut self, which: Option<(FaultKind, NodeId)>) -> Result<String, OrderError> {
-        let is_meant = |(_, fault, injection): &mut (Handle, Fault, Injection)| {
+    pub async fn heal(&mut self, which: Option<(FaultKind, NodeId)>) -> Result<String, InteractiveError> {
+        let is_meant = |(_, fault, injection): &mut (FaultHandle, Fault, Injection)| {
             which.is_none_or(|(kind, node)| {
                 fault.kind() == kind && injection.nodes().is_some_and(|nodes| nodes.contains(&node))
             })

@@ -2,7 +2,7 @@
 //! test.
 //!
 //! # An interactive cluster is a test
-//! Key presses, `ctl` and HTTP all send [`Order`]s to the runner, so an interactive session is recorded,
+//! Key presses, `ctl` and HTTP all send [`InteractiveCommand`]s to the runner, so an interactive session is recorded,
 //! checked and reported like any other run.
 
 mod calls;
@@ -14,7 +14,7 @@ use futures_util::{StreamExt, stream};
 use ordalia_generator::Op;
 use ordalia_history::Event;
 use ordalia_nemesis::{Fault, FaultKind};
-use ordalia_node::{Inspection, NodeId};
+use ordalia_node::{NodeId, ReplicaDump};
 use tokio::sync::{Mutex, mpsc, oneshot, watch};
 
 use crate::NodeState;
@@ -22,7 +22,7 @@ use crate::world::monitor::STATUS_TIMEOUT;
 
 /// A command sent to a running test.
 #[derive(Clone, Debug)]
-pub enum Order {
+pub enum InteractiveCommand {
     /// Injects a fault, which lasts until it is healed and is recorded in the schedule.
     Inject(Fault),
     /// Heals interactively injected faults: either all of them, or only one fault kind on one node.
@@ -37,22 +37,22 @@ pub enum Order {
     End,
 }
 
-/// The result of an [`Order`].
+/// The result of an [`InteractiveCommand`].
 #[derive(Debug)]
-pub enum Done {
+pub enum InteractiveResponse {
     /// A human-readable description of what was done.
     Text(String),
     /// The completion of an operation.
     Completed(Event),
     /// One node's data, or `None` if the node does not expose any.
-    Inspected(Option<Inspection>),
+    Inspected(Option<ReplicaDump>),
     /// The nodes, and the labels of the current faults.
     Status(Vec<NodeState>, Vec<String>),
 }
 
-/// The reason an [`Order`] was not executed.
+/// The reason an [`InteractiveCommand`] was not executed.
 #[derive(Debug, thiserror::Error)]
-pub enum OrderError {
+pub enum InteractiveError {
     /// The command is invalid for this cluster or its active faults, so nothing was done.
     #[error("{0}")]
     Impossible(String),
@@ -68,25 +68,28 @@ pub enum OrderError {
 }
 
 /// An order, and where its result or the reason for its refusal goes.
-type Posted = (Order, oneshot::Sender<Result<Done, OrderError>>);
+type Posted = (InteractiveCommand, oneshot::Sender<Result<InteractiveResponse, InteractiveError>>);
 
 /// A handle for sending commands to a running test.
 #[derive(Clone, Debug)]
-pub struct Remote(mpsc::UnboundedSender<Posted>);
+pub struct CommandSender(mpsc::UnboundedSender<Posted>);
 
-/// The receiving half of a [`Remote`]. See [`Observer::orders`](crate::Observer::orders).
+/// The receiving half of a [`CommandSender`]. See [`Observer::orders`](crate::Observer::orders).
 #[derive(Debug)]
-pub struct Orders(mpsc::UnboundedReceiver<Posted>);
+pub struct CommandReceiver(mpsc::UnboundedReceiver<Posted>);
 
-impl Remote {
+impl CommandSender {
     /// Creates a connected sender and receiver. Commands are queued until the load phase starts.
-    pub fn new() -> (Self, Orders) {
+    pub fn new() -> (Self, CommandReceiver) {
         let (sender, receiver) = mpsc::unbounded_channel();
-        (Self(sender), Orders(receiver))
+        (Self(sender), CommandReceiver(receiver))
     }
 
     /// Sends a command without waiting for its result. If the load phase has ended, no result arrives.
-    pub fn post(&self, order: Order) -> oneshot::Receiver<Result<Done, OrderError>> {
+    pub fn post(
+        &self,
+        order: InteractiveCommand,
+    ) -> oneshot::Receiver<Result<InteractiveResponse, InteractiveError>> {
         let (sender, result) = oneshot::channel();
         let _ = self.0.send((order, sender));
         result
@@ -96,12 +99,12 @@ impl Remote {
     ///
     /// # Errors
     /// Fails if the command is invalid, does not succeed, or arrives after the load phase.
-    pub async fn ask(&self, order: Order) -> Result<Done, OrderError> {
-        self.post(order).await.map_err(|_| OrderError::Ended)?
+    pub async fn ask(&self, order: InteractiveCommand) -> Result<InteractiveResponse, InteractiveError> {
+        self.post(order).await.map_err(|_| InteractiveError::Ended)?
     }
 }
 
-impl Orders {
+impl CommandReceiver {
     /// Carries out orders until one ends the load, or `stopped` is true. Then heals their faults.
     pub(crate) async fn obey(
         mut self,
@@ -109,24 +112,32 @@ impl Orders {
         calls: Calls<'_>,
         mut stopped: watch::Receiver<bool>,
         end: impl Fn(),
-    ) -> Result<(), OrderError> {
+    ) -> Result<(), InteractiveError> {
         let driver = faults.driver;
         let faults = Mutex::new(faults);
         let carry_out = async |order| match order {
-            Order::Inject(fault) => faults.lock().await.inject(fault).await.map(Done::Text),
-            Order::Heal(which) => faults.lock().await.heal(which).await.map(Done::Text),
-            Order::Call(node, op) => calls.call(node, &op).await.map(Done::Completed),
-            Order::Inspect(node) => calls.inspect(node).await.map(Done::Inspected),
-            Order::Status => {
+            InteractiveCommand::Inject(fault) => {
+                faults.lock().await.inject(fault).await.map(InteractiveResponse::Text)
+            }
+            InteractiveCommand::Heal(which) => {
+                faults.lock().await.heal(which).await.map(InteractiveResponse::Text)
+            }
+            InteractiveCommand::Call(node, op) => {
+                calls.call(node, &op).await.map(InteractiveResponse::Completed)
+            }
+            InteractiveCommand::Inspect(node) => {
+                calls.inspect(node).await.map(InteractiveResponse::Inspected)
+            }
+            InteractiveCommand::Status => {
                 let reports = driver.world.reports(&driver.world.addresses, STATUS_TIMEOUT).await;
                 let statuses =
                     reports.into_iter().map(|(node, report)| (node, report.map(|report| report.status)));
                 let (labels, injections) = driver.in_force();
-                Ok(Done::Status(NodeState::all(statuses, &injections), labels))
+                Ok(InteractiveResponse::Status(NodeState::all(statuses, &injections), labels))
             }
-            Order::End => {
+            InteractiveCommand::End => {
                 end();
-                Ok(Done::Text("ending".to_owned()))
+                Ok(InteractiveResponse::Text("ending".to_owned()))
             }
         };
         let over = async { drop(stopped.wait_for(|stop| *stop).await) };

@@ -11,8 +11,8 @@ use std::time::{Duration, Instant};
 use std::{io, thread};
 
 use follower::Follower;
-use ordalia_history::verdict::{Budget, Checker, Finding, Scope};
-use ordalia_history::{Paired, Pairing};
+use ordalia_history::verdict::{Budget, Checker, CheckerScope, Finding};
+use ordalia_history::{EventPairer, PairingUpdate};
 use tail::Tail;
 use tokio::sync::watch;
 
@@ -51,7 +51,7 @@ pub(crate) enum Effort {
 
 /// Whether a checker can judge a test that is still running. The events of nodes join the history only at its end.
 fn is_live(checker: &dyn Checker) -> bool {
-    checker.judges_prefixes() && checker.scope() == Scope::Clients
+    checker.judges_prefixes() && checker.scope() == CheckerScope::Clients
 }
 
 /// Starts to follow a history. The thread ends at the first violation, or when all receivers are dropped.
@@ -97,7 +97,7 @@ fn follow(
     sender: &watch::Sender<LiveCheck>,
 ) -> io::Result<()> {
     let mut tail = Tail::open(history)?;
-    let mut pairing = Pairing::default();
+    let mut pairing = EventPairer::default();
     let mut check = LiveCheck::default();
     while check.violation.is_none() && !sender.is_closed() {
         let has_caught_up = feed(followers, &mut tail, &mut pairing)?;
@@ -117,16 +117,16 @@ fn follow(
 }
 
 /// Passes a batch of new events to the followers. Returns whether there are no more.
-fn feed(followers: &mut [Follower<'_>], tail: &mut Tail, pairing: &mut Pairing) -> io::Result<bool> {
+fn feed(followers: &mut [Follower<'_>], tail: &mut Tail, pairing: &mut EventPairer) -> io::Result<bool> {
     for _ in 0..BATCH {
         let Some((event, _)) = tail.next_event()? else { return Ok(true) };
         match pairing.push(&event).map_err(io::Error::other)? {
-            Paired::Invoked(_, operation) if operation.is_client() => {
+            PairingUpdate::Invoked(_, operation) if operation.is_client() => {
                 for follower in followers.iter_mut() {
                     follower.invoked(operation);
                 }
             }
-            Paired::Completed(_, operation) if operation.is_client() => {
+            PairingUpdate::Completed(_, operation) if operation.is_client() => {
                 for follower in followers.iter_mut() {
                     follower.completed(&operation);
                 }

@@ -1,7 +1,9 @@
 use std::fs::File;
 use std::io::Write;
 
-use ordalia_history::verdict::{EvidenceFile, Judgement, OnlineChecker, OnlineStatus, Reread, Verdict, View};
+use ordalia_history::verdict::{
+    EvidenceFile, HistoryReloader, HistoryView, Judgement, OnlineChecker, OnlineStatus, Verdict,
+};
 use ordalia_history::{Event, EventType, Operation, Process, Value, jsonl};
 
 use super::*;
@@ -18,7 +20,7 @@ impl Checker for Objects {
         "objects"
     }
 
-    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut judgement = Judgement::new(Verdict::Valid);
         for one in seen.operations.iter().filter(|one| one.output == "wrong") {
             judgement.broken("wrong", format!("event {}", one.invoke_index));
@@ -44,7 +46,7 @@ impl OnlineChecker for Defers {
         OnlineStatus { deferred: vec![Some(1.into())], ..OnlineStatus::default() }
     }
 
-    fn finish(self: Box<Self>, _: &Reread<'_>) -> (Judgement, Vec<EvidenceFile>) {
+    fn finish(self: Box<Self>, _: &HistoryReloader<'_>) -> (Judgement, Vec<EvidenceFile>) {
         (Judgement::new(Verdict::Unknown), Vec::new())
     }
 }

@@ -200,7 +200,7 @@ impl Worker {
             return Some(Reply::Lost(OpError::with_text("timeout", "the client is cut off")));
         };
 
-        if reply.is_answered() {
+        if reply.is_handled() {
             // A redirect also counts as a response from the first node.
             self.stopped.note_answer(job.node, &job.request, sent.into_std());
             if let Some(node) = client.redirected_to() {

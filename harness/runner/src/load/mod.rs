@@ -12,7 +12,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ordalia_generator::{Interpreter, Invocation, Op, Poll, Reply, Routing, Thread, Workload};
+use ordalia_generator::{Interpreter, InterpreterAction, Invocation, Op, Reply, Routing, Thread, Workload};
 use ordalia_history::verdict::only_reads;
 use ordalia_history::{Event, EventType};
 use ordalia_node::NodeId;
@@ -98,12 +98,12 @@ impl Load<'_> {
     fn invoke_all(&mut self) -> io::Result<Next> {
         loop {
             match self.interpreter.poll(self.recorder.now_ns()) {
-                Poll::Invoke(invocation) => self.invoke(*invocation)?,
-                Poll::Wait { until } => {
+                InterpreterAction::Invoke(invocation) => self.invoke(*invocation)?,
+                InterpreterAction::Wait { until } => {
                     self.recorder.flush()?;
                     return Ok(Next::Wait { until: until.map(|ns| self.instant(ns)) });
                 }
-                Poll::Finished => {
+                InterpreterAction::Finished => {
                     self.recorder.flush()?;
                     return Ok(Next::Finished);
                 }
@@ -178,7 +178,7 @@ impl Load<'_> {
         if matches!(reply, Reply::Lost(_)) {
             self.clients.note_lost(thread, job.node);
         }
-        let is_answered = reply.is_answered();
+        let is_answered = reply.is_handled();
         let now = self.recorder.now_ns();
         if !is_answered {
             self.routing.failed(thread, now);

@@ -9,14 +9,14 @@ use ordalia_node::NodeId;
 use serde_json::json;
 
 use crate::lock;
-use crate::target::Async;
+use crate::target::BoxedFuture;
 
 /// Each active cut's nodes, and the number of requests and responses that it has dropped.
 #[derive(Debug, Default)]
 pub(crate) struct ClientCuts(Mutex<BTreeMap<u64, (Vec<NodeId>, u64)>>);
 
 impl ClientCuts {
-    pub(crate) fn begin(&self, fault: u64, nodes: &[NodeId]) -> Async<'static, Outcome> {
+    pub(crate) fn begin(&self, fault: u64, nodes: &[NodeId]) -> BoxedFuture<'static, Outcome> {
         lock(&self.0).insert(fault, (nodes.to_vec(), 0));
         Box::pin(async { Outcome::default() })
     }

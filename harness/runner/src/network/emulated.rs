@@ -13,11 +13,11 @@ use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, Outcome};
 use ordalia_node::NodeId;
 use ordalia_store::record::LinkTotals;
 
-use super::namespaces::{End, Packets, Path, Shaped, address, router_address};
+use super::namespaces::{PacketCounters, Path, PathEndpoint, ShaperStats, address, router_address};
 use super::packets::{PacketFaults, PacketRules, outcome, path, paths_of_clients};
 use super::{ClientCuts, Network};
 use crate::lock;
-use crate::target::{Async, Transport};
+use crate::target::{BoxedFuture, Transport};
 
 /// The [`Network`] of nodes that are hosts of the deterministic engine. The clients are on its first host.
 #[derive(Debug)]
@@ -41,7 +41,7 @@ impl EmulatedNetwork {
         let mut control = Control::open()?;
         let mut links = Vec::new();
         for &from in nodes {
-            control.add_address(host(End::Node(from)), address(from))?;
+            control.add_address(host(PathEndpoint::Node(from)), address(from))?;
             control.add_address(Host::FIRST, router_address(from))?;
             links.extend(nodes.iter().filter(|to| **to != from).map(|&to| Link { from, to }));
         }
@@ -58,8 +58,8 @@ impl EmulatedNetwork {
         for (&from, neighbours) in peers {
             for (&to, address) in neighbours {
                 *address = control.add_relay(Relay {
-                    from: host(End::Node(from)),
-                    to: host(End::Node(to)),
+                    from: host(PathEndpoint::Node(from)),
+                    to: host(PathEndpoint::Node(to)),
                     upstream: *address,
                     has_lines: transport == Transport::Lines,
                 })?;
@@ -88,7 +88,7 @@ impl EmulatedNetwork {
             return Ok(());
         }
         for &node in nodes {
-            step(&mut lock(&self.control), host(End::Node(node)))?;
+            step(&mut lock(&self.control), host(PathEndpoint::Node(node)))?;
         }
         Ok(())
     }
@@ -98,15 +98,15 @@ impl EmulatedNetwork {
     }
 }
 
-fn host(end: End) -> Host {
+fn host(end: PathEndpoint) -> Host {
     match end {
-        End::Node(node) => Host(node.number()),
-        End::Clients => Host::FIRST,
+        PathEndpoint::Node(node) => Host(node.number()),
+        PathEndpoint::Clients => Host::FIRST,
     }
 }
 
 impl PacketRules for EmulatedNetwork {
-    fn set<'a>(&'a self, states: &'a [(Path, LinkState)]) -> Async<'a, io::Result<()>> {
+    fn set<'a>(&'a self, states: &'a [(Path, LinkState)]) -> BoxedFuture<'a, io::Result<()>> {
         Box::pin(async move {
             for (Path(from, to), state) in states {
                 lock(&self.control).set_link(host(*from), host(*to), *state)?;
@@ -115,28 +115,33 @@ impl PacketRules for EmulatedNetwork {
         })
     }
 
-    fn packets<'a>(&'a self, paths: &'a [Path]) -> Async<'a, io::Result<Vec<Packets>>> {
+    fn packets<'a>(&'a self, paths: &'a [Path]) -> BoxedFuture<'a, io::Result<Vec<PacketCounters>>> {
         let of = |path: &Path| {
-            self.count(*path).map(|counts| Packets { passed: counts.passed, dropped: counts.dropped })
+            self.count(*path).map(|counts| PacketCounters { passed: counts.passed, dropped: counts.dropped })
         };
         Box::pin(std::future::ready(paths.iter().map(of).collect()))
     }
 
-    fn shaped<'a>(&'a self, links: &'a [Link]) -> Async<'a, io::Result<Vec<Shaped>>> {
+    fn shaped<'a>(&'a self, links: &'a [Link]) -> BoxedFuture<'a, io::Result<Vec<ShaperStats>>> {
         let of = |link: &Link| self.count(path(link)).map(|counts| counts.shaped);
         Box::pin(std::future::ready(links.iter().map(of).collect()))
     }
 }
 
 impl Network for EmulatedNetwork {
-    fn change_links<'a>(&'a self, fault: u64, links: &'a [Link], change: LinkChange) -> Async<'a, Outcome> {
+    fn change_links<'a>(
+        &'a self,
+        fault: u64,
+        links: &'a [Link],
+        change: LinkChange,
+    ) -> BoxedFuture<'a, Outcome> {
         if let LinkChange::Cut(_) = change {
             lock(&self.cuts).insert(fault, links.to_vec());
         }
         outcome(self.faults.begin(self, fault, links.iter().map(path).collect(), change))
     }
 
-    fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> Async<'a, Outcome> {
+    fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, Outcome> {
         if self.transport != Transport::Packets {
             return self.client_cuts.begin(fault, nodes);
         }
@@ -147,15 +152,15 @@ impl Network for EmulatedNetwork {
         self.client_cuts.drops(node)
     }
 
-    fn mute<'a>(&'a self, _: u64, nodes: &'a [NodeId]) -> Async<'a, io::Result<()>> {
+    fn mute<'a>(&'a self, _: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, io::Result<()>> {
         Box::pin(async { self.lose_power(nodes, Control::mute) })
     }
 
-    fn forget_connections<'a>(&'a self, _: u64, nodes: &'a [NodeId]) -> Async<'a, io::Result<()>> {
+    fn forget_connections<'a>(&'a self, _: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, io::Result<()>> {
         Box::pin(async { self.lose_power(nodes, Control::destroy_orphans) })
     }
 
-    fn end(&self, fault: u64) -> Async<'_, Outcome> {
+    fn end(&self, fault: u64) -> BoxedFuture<'_, Outcome> {
         outcome(async move {
             if let Some(ended) = self.client_cuts.end(fault) {
                 return Ok(ended);
@@ -189,7 +194,7 @@ impl Network for EmulatedNetwork {
         self.links.iter().map(total).collect()
     }
 
-    fn heal(&self) -> Async<'_, ()> {
+    fn heal(&self) -> BoxedFuture<'_, ()> {
         let mut unhealed = Vec::new();
         for &link in &self.links {
             let Path(from, to) = path(&link);
@@ -202,7 +207,7 @@ impl Network for EmulatedNetwork {
     }
 
     /// An emulated link has no state but its faults, so it works if the engine has removed them.
-    fn broken_links(&self) -> Async<'_, Vec<Link>> {
+    fn broken_links(&self) -> BoxedFuture<'_, Vec<Link>> {
         Box::pin(std::future::ready(lock(&self.unhealed).clone()))
     }
 }

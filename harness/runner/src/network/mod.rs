@@ -23,11 +23,11 @@ pub(crate) use emulated::EmulatedNetwork;
 pub use namespaces::faults::NamespaceNetwork;
 use ordalia_nemesis::{FaultKind, Link, LinkChange, Outcome};
 use ordalia_node::NodeId;
-use ordalia_store::record::{Forwarded, LinkTotals};
+use ordalia_store::record::{ForwardedData, LinkTotals};
 pub use proxy::faults::ProxyNetwork;
 
 use crate::placement::LaunchSpec;
-use crate::target::Async;
+use crate::target::BoxedFuture;
 
 /// The network for one test. Faults are identified by number, and the effects of overlapping faults on a link
 /// are combined.
@@ -37,21 +37,26 @@ pub trait Network: Send + Sync {
 
     /// Prepares to inject the given fault kinds once all nodes have started. The error explains why they are
     /// unsupported.
-    fn prepare<'a>(&'a self, _kinds: &'a [FaultKind]) -> Async<'a, io::Result<()>> {
+    fn prepare<'a>(&'a self, _kinds: &'a [FaultKind]) -> BoxedFuture<'a, io::Result<()>> {
         Box::pin(async { Ok(()) })
     }
 
     /// Reapplies the active link faults to a node that has just started, if the restart cleared them.
-    fn follow_start(&self, _node: NodeId) -> Async<'_, io::Result<()>> {
+    fn follow_start(&self, _node: NodeId) -> BoxedFuture<'_, io::Result<()>> {
         Box::pin(async { Ok(()) })
     }
 
     /// Cuts, delays or otherwise degrades links between nodes. The change is in effect when this method
     /// returns.
-    fn change_links<'a>(&'a self, fault: u64, links: &'a [Link], change: LinkChange) -> Async<'a, Outcome>;
+    fn change_links<'a>(
+        &'a self,
+        fault: u64,
+        links: &'a [Link],
+        change: LinkChange,
+    ) -> BoxedFuture<'a, Outcome>;
 
     /// Cuts nodes off from all clients. The cut is in effect when this method returns.
-    fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> Async<'a, Outcome>;
+    fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, Outcome>;
 
     /// Returns whether the client itself must drop a request to, or a response from, this node because the
     /// network cannot. Each `true` result is counted as evidence of the cut.
@@ -60,24 +65,28 @@ pub trait Network: Send + Sync {
     }
 
     /// Silences nodes that are about to lose power, so that their peers do not see the connections close.
-    fn mute<'a>(&'a self, _fault: u64, _nodes: &'a [NodeId]) -> Async<'a, io::Result<()>> {
+    fn mute<'a>(&'a self, _fault: u64, _nodes: &'a [NodeId]) -> BoxedFuture<'a, io::Result<()>> {
         Box::pin(async { Ok(()) })
     }
 
     /// Leaves the nodes' connections half-open after a power loss. As after a real reboot, a peer receives a
     /// reset only when it sends something.
-    fn forget_connections<'a>(&'a self, _fault: u64, _nodes: &'a [NodeId]) -> Async<'a, io::Result<()>> {
+    fn forget_connections<'a>(
+        &'a self,
+        _fault: u64,
+        _nodes: &'a [NodeId],
+    ) -> BoxedFuture<'a, io::Result<()>> {
         Box::pin(async { Ok(()) })
     }
 
     /// Ends a fault, and returns the evidence of its effect.
-    fn end(&self, fault: u64) -> Async<'_, Outcome>;
+    fn end(&self, fault: u64) -> BoxedFuture<'_, Outcome>;
 
     /// Restores all traffic between nodes, even on links where ending a fault failed.
-    fn heal(&self) -> Async<'_, ()>;
+    fn heal(&self) -> BoxedFuture<'_, ()>;
 
     /// Returns the links that have not been observed to work since [`heal`](Self::heal).
-    fn broken_links(&self) -> Async<'_, Vec<Link>>;
+    fn broken_links(&self) -> BoxedFuture<'_, Vec<Link>>;
 
     /// Returns each link's traffic totals, or an empty list if the network does not count messages.
     fn totals(&self) -> Vec<LinkTotals> {
@@ -86,7 +95,7 @@ pub trait Network: Send + Sync {
 
     /// Drains the log of forwarded traffic, which is empty unless [recording](proxy::Proxies::record_traffic)
     /// is enabled.
-    fn take_forwarded(&self) -> Vec<Forwarded> {
+    fn take_forwarded(&self) -> Vec<ForwardedData> {
         Vec::new()
     }
 }

@@ -9,19 +9,19 @@ use serde_json::{Value, json};
 use tokio::sync::Mutex;
 
 use crate::network::affected;
-use crate::network::namespaces::{End, Packets, Path, Shaped};
-use crate::target::Async;
+use crate::network::namespaces::{PacketCounters, Path, PathEndpoint, ShaperStats};
+use crate::target::BoxedFuture;
 
 /// Something that applies rules to the packets of paths, and counts them.
 pub(super) trait PacketRules: Sync {
     /// Replaces the states of some paths.
-    fn set<'a>(&'a self, states: &'a [(Path, LinkState)]) -> Async<'a, io::Result<()>>;
+    fn set<'a>(&'a self, states: &'a [(Path, LinkState)]) -> BoxedFuture<'a, io::Result<()>>;
 
     /// The packets of each of these paths so far.
-    fn packets<'a>(&'a self, paths: &'a [Path]) -> Async<'a, io::Result<Vec<Packets>>>;
+    fn packets<'a>(&'a self, paths: &'a [Path]) -> BoxedFuture<'a, io::Result<Vec<PacketCounters>>>;
 
     /// The packets of each of these links that a queue has affected so far.
-    fn shaped<'a>(&'a self, links: &'a [Link]) -> Async<'a, io::Result<Vec<Shaped>>>;
+    fn shaped<'a>(&'a self, links: &'a [Link]) -> BoxedFuture<'a, io::Result<Vec<ShaperStats>>>;
 }
 
 /// What a fault does to packets.
@@ -30,7 +30,7 @@ struct Change {
     paths: Vec<Path>,
     change: LinkChange,
     /// The counters of the paths when it began.
-    before: Vec<Packets>,
+    before: Vec<PacketCounters>,
     /// The packets that the queue had affected in this way by then.
     shaped_before: u64,
 }
@@ -107,10 +107,10 @@ impl Change {
     async fn shaped(&self, rules: &dyn PacketRules) -> io::Result<u64> {
         let count = match self.change {
             LinkChange::Cut(_) | LinkChange::Loss(_) => return Ok(0),
-            LinkChange::Duplicate(_) => |shaped: Shaped| shaped.duplicated,
-            LinkChange::Reorder(_) => |shaped: Shaped| shaped.overtaken,
-            LinkChange::Replay(_) => |shaped: Shaped| shaped.replayed,
-            _ => |shaped: Shaped| shaped.delayed,
+            LinkChange::Duplicate(_) => |shaped: ShaperStats| shaped.duplicated,
+            LinkChange::Reorder(_) => |shaped: ShaperStats| shaped.overtaken,
+            LinkChange::Replay(_) => |shaped: ShaperStats| shaped.replayed,
+            _ => |shaped: ShaperStats| shaped.delayed,
         };
         let links = Vec::from_iter(self.paths.iter().filter_map(link));
         Ok(rules.shaped(&links).await?.into_iter().map(count).sum())
@@ -118,7 +118,7 @@ impl Change {
 
     /// A cut was effective if packets came and none passed, and a loss if something was dropped. `shaped` is the number of
     /// packets that the queue has affected in the way of this change so far.
-    fn evaluate(&self, after: &[Packets], shaped: u64) -> Outcome {
+    fn evaluate(&self, after: &[PacketCounters], shaped: u64) -> Outcome {
         let mut all_passed = 0;
         let mut all_dropped = 0;
         let mut links = Vec::<Value>::new();
@@ -145,24 +145,26 @@ impl Change {
 }
 
 pub(super) fn path(link: &Link) -> Path {
-    Path(End::Node(link.from), End::Node(link.to))
+    Path(PathEndpoint::Node(link.from), PathEndpoint::Node(link.to))
 }
 
 /// The paths between the clients and these nodes, in both directions.
 pub(super) fn paths_of_clients(nodes: &[NodeId]) -> Vec<Path> {
-    let both_ways = |node| [Path(End::Clients, node), Path(node, End::Clients)];
-    nodes.iter().copied().map(End::Node).flat_map(both_ways).collect()
+    let both_ways = |node| [Path(PathEndpoint::Clients, node), Path(node, PathEndpoint::Clients)];
+    nodes.iter().copied().map(PathEndpoint::Node).flat_map(both_ways).collect()
 }
 
 pub(super) fn link(path: &Path) -> Option<Link> {
     match *path {
-        Path(End::Node(from), End::Node(to)) => Some(Link { from, to }),
+        Path(PathEndpoint::Node(from), PathEndpoint::Node(to)) => Some(Link { from, to }),
         _ => None,
     }
 }
 
 /// The outcome of a step that may fail.
-pub(super) fn outcome<'a>(step: impl Future<Output = io::Result<Outcome>> + Send + 'a) -> Async<'a, Outcome> {
+pub(super) fn outcome<'a>(
+    step: impl Future<Output = io::Result<Outcome>> + Send + 'a,
+) -> BoxedFuture<'a, Outcome> {
     Box::pin(async { step.await.unwrap_or_else(|error| Outcome::failed(&error)) })
 }
 
@@ -174,10 +176,10 @@ mod tests {
 
     #[test]
     fn a_cut_counts_only_if_packets_came_and_none_passed() {
-        let before = vec![Packets { passed: 5, dropped: 1 }];
-        let paths = vec![Path(End::Clients, End::Clients)];
+        let before = vec![PacketCounters { passed: 5, dropped: 1 }];
+        let paths = vec![Path(PathEndpoint::Clients, PathEndpoint::Clients)];
         let cut = Change { paths, change: LinkChange::Cut(CutMode::Drop), before, shaped_before: 0 };
-        let effective = |passed, dropped| cut.evaluate(&[Packets { passed, dropped }], 0).effective;
+        let effective = |passed, dropped| cut.evaluate(&[PacketCounters { passed, dropped }], 0).effective;
         assert_eq!([effective(5, 1), effective(5, 2), effective(6, 2)], [None, Some(true), Some(false)]);
     }
 }

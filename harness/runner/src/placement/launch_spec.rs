@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use ordalia_node::NodeId;
-use ordalia_supervisor::Watched;
+use ordalia_supervisor::InterceptOptions;
 use serde::{Deserialize, Serialize};
 use tokio::net::unix::pipe::{Receiver, Sender};
 
@@ -13,7 +13,7 @@ pub type Pipes = (Sender, Receiver);
 
 /// A hook that modifies a node's launch spec before every start, so that faults can be injected into the
 /// process later.
-pub type Amendment = Box<dyn Fn(NodeId, &mut LaunchSpec) + Send + Sync>;
+pub type LaunchHook = Box<dyn Fn(NodeId, &mut LaunchSpec) + Send + Sync>;
 
 /// Describes how to start a node, both initially and after every kill. It is plain data, so it can be sent to
 /// another machine.
@@ -48,7 +48,7 @@ pub struct LaunchSpec {
     pub not_as_root: bool,
     /// What the supervisor, if any, intercepts. The value from a node's first launch applies to all its
     /// incarnations.
-    pub watched: Option<Watched>,
+    pub watched: Option<InterceptOptions>,
 }
 
 impl LaunchSpec {

@@ -14,7 +14,7 @@ use nix::sys::prctl;
 use nix::unistd::geteuid;
 use ordalia_node::NodeId;
 use ordalia_node::assertion::LOCAL_OUTPUT;
-use ordalia_supervisor::{Entrance, Supervisor, SupervisorError};
+use ordalia_supervisor::{AttachHandle, Supervisor, SupervisorError};
 use tokio::io::AsyncReadExt;
 use tokio::net::unix::pipe::pipe;
 use tokio::sync::RwLock;
@@ -26,10 +26,11 @@ use crate::placement::order::Supervised;
 use crate::placement::process::NodeProcess;
 use crate::placement::spawner::Spawner;
 use crate::placement::{
-    Exit, LaunchSpec, Order, PauseEvidence, Pipes, Placement, PlacementError, PortBlock, PortReservation,
-    Report, StartEvidence, StopEvidence, guard, installed_program, log, own_address, reserve_port,
+    Exit, LaunchSpec, MachineRequest, MachineResponse, PauseEvidence, Pipes, Placement, PlacementError,
+    PortBlock, PortReservation, StartEvidence, StopEvidence, guard, installed_program, log, own_address,
+    reserve_port,
 };
-use crate::target::{Async, Ports};
+use crate::target::{BoxedFuture, Ports};
 
 /// A file that is created and removed to check that a data directory is writable.
 const TEST_FILE: &str = ".ordalia-writable";
@@ -45,7 +46,7 @@ const MAX_OUTPUT: u64 = 1 << 20;
 /// A [`Placement`] that runs nodes as child processes of the controller. Dropping it kills all processes and
 /// blocks until they exit, which takes a few milliseconds.
 #[derive(Debug)]
-pub struct Local {
+pub struct LocalPlacement {
     // Dropped before the spawner, whose thread must outlive the processes.
     nodes: Mutex<BTreeMap<NodeId, Incarnation>>,
     /// A start holds it for writing and a signal for reading, so that no signal misses a process that is being started.
@@ -65,7 +66,7 @@ struct Incarnation {
     _assertions: AssertionFiles,
 }
 
-impl Local {
+impl LocalPlacement {
     /// Creates a placement without nodes. From now on the calling process adopts its orphaned descendants
     /// (`PR_SET_CHILD_SUBREAPER`).
     ///
@@ -89,7 +90,7 @@ impl Local {
         &self,
         node: NodeId,
         spec: &LaunchSpec,
-    ) -> Result<Option<Entrance>, SupervisorError> {
+    ) -> Result<Option<AttachHandle>, SupervisorError> {
         let mut supervisors = lock(&self.supervisors);
         if let Some(watched) = spec.watched
             && !supervisors.contains_key(&node)
@@ -118,7 +119,7 @@ impl Local {
     }
 }
 
-impl Placement for Local {
+impl Placement for LocalPlacement {
     fn reserve_address(&mut self, _: NodeId, ports: Ports, nodes: usize) -> io::Result<SocketAddr> {
         if ports == Ports::Block {
             let block = PortBlock::reserve()?;
@@ -146,7 +147,7 @@ impl Placement for Local {
         &'a self,
         node: NodeId,
         spec: &'a LaunchSpec,
-    ) -> Async<'a, Result<(StartEvidence, Option<Pipes>), PlacementError>> {
+    ) -> BoxedFuture<'a, Result<(StartEvidence, Option<Pipes>), PlacementError>> {
         Box::pin(async move {
             let _no_signal = self.starting.write().await;
             if let Some(pid) = self.pid(node) {
@@ -158,7 +159,7 @@ impl Placement for Local {
                 spec.piped.then(|| connect(&mut command)).transpose().map_err(PlacementError::Controller)?;
             let entrance =
                 self.entrance(node, spec).map_err(|source| PlacementError::Supervisor { node, source })?;
-            let not_started = |source| match spec.watched.and(Entrance::refusal(&source)) {
+            let not_started = |source| match spec.watched.and(AttachHandle::refusal(&source)) {
                 Some(source) => PlacementError::Supervisor { node, source },
                 None => PlacementError::Spawn { node, program: spec.program.clone(), source },
             };
@@ -171,7 +172,11 @@ impl Placement for Local {
         })
     }
 
-    fn exec(&self, node: NodeId, command: LaunchSpec) -> Async<'_, Result<(Exit, String), PlacementError>> {
+    fn exec(
+        &self,
+        node: NodeId,
+        command: LaunchSpec,
+    ) -> BoxedFuture<'_, Result<(Exit, String), PlacementError>> {
         Box::pin(async move {
             // A placement of its own ends the command with this future, and starts it in the network of this thread.
             let own = Self::new()?;
@@ -186,7 +191,7 @@ impl Placement for Local {
         })
     }
 
-    fn kill(&self, node: NodeId) -> Async<'_, Result<StopEvidence, PlacementError>> {
+    fn kill(&self, node: NodeId) -> BoxedFuture<'_, Result<StopEvidence, PlacementError>> {
         Box::pin(async move {
             let _no_start = self.starting.read().await;
             self.announce(node, Supervisor::note_stop);
@@ -194,7 +199,7 @@ impl Placement for Local {
         })
     }
 
-    fn stop(&self, node: NodeId, grace: Duration) -> Async<'_, Result<StopEvidence, PlacementError>> {
+    fn stop(&self, node: NodeId, grace: Duration) -> BoxedFuture<'_, Result<StopEvidence, PlacementError>> {
         Box::pin(async move {
             // Other nodes may start during the grace period.
             drop(self.starting.read().await);
@@ -203,7 +208,7 @@ impl Placement for Local {
         })
     }
 
-    fn pause(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>> {
+    fn pause(&self, node: NodeId) -> BoxedFuture<'_, Result<PauseEvidence, PlacementError>> {
         Box::pin(async move {
             let _no_start = self.starting.read().await;
             self.announce(node, Supervisor::note_stop);
@@ -211,7 +216,7 @@ impl Placement for Local {
         })
     }
 
-    fn resume(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>> {
+    fn resume(&self, node: NodeId) -> BoxedFuture<'_, Result<PauseEvidence, PlacementError>> {
         Box::pin(async move {
             let _no_start = self.starting.read().await;
             self.announce(node, Supervisor::note_resume);
@@ -219,7 +224,7 @@ impl Placement for Local {
         })
     }
 
-    fn stop_all(&self, grace: Duration) -> Async<'_, Result<Vec<StopEvidence>, PlacementError>> {
+    fn stop_all(&self, grace: Duration) -> BoxedFuture<'_, Result<Vec<StopEvidence>, PlacementError>> {
         Box::pin(async move {
             let _no_start = self.starting.read().await;
             let processes = self.processes();
@@ -237,24 +242,24 @@ impl Placement for Local {
         self.process(node).ok()?.running.exit()
     }
 
-    fn has_running_listener(&self, node: NodeId, address: SocketAddr) -> Async<'_, bool> {
+    fn has_running_listener(&self, node: NodeId, address: SocketAddr) -> BoxedFuture<'_, bool> {
         let process = self.pid(node);
         Box::pin(async move { process.is_some_and(|process| has_running_listener(process, address)) })
     }
 
-    fn order(&self, node: NodeId, order: Order) -> Async<'_, io::Result<Report>> {
+    fn order(&self, node: NodeId, order: MachineRequest) -> BoxedFuture<'_, io::Result<MachineResponse>> {
         let supervised = lock(&self.supervisors).get(&node).cloned();
         let is_slow = order.is_slow();
         let obey = move || order.obey(supervised.as_deref());
         Box::pin(async move { if is_slow { tokio::task::spawn_blocking(obey).await? } else { obey() } })
     }
 
-    fn fetch<'a>(&'a self, _: NodeId, file: &'a Path) -> Async<'a, io::Result<PathBuf>> {
+    fn fetch<'a>(&'a self, _: NodeId, file: &'a Path) -> BoxedFuture<'a, io::Result<PathBuf>> {
         Box::pin(async { Ok(file.to_owned()) })
     }
 }
 
-impl Drop for Local {
+impl Drop for LocalPlacement {
     fn drop(&mut self) {
         // Signal all of them first, so that they end at the same time. Dropping a process waits for its end.
         for process in &self.processes() {

@@ -36,9 +36,9 @@ pub fn installed_program(name: &str) -> Option<PathBuf> {
 /// Finds the process that is listening on an address. Results are cached, because each lookup scans all
 /// processes.
 #[derive(Debug, Default)]
-pub struct Listeners(Mutex<BTreeMap<SocketAddrV4, u32>>);
+pub struct ListenerLookup(Mutex<BTreeMap<SocketAddrV4, u32>>);
 
-impl Listeners {
+impl ListenerLookup {
     /// Returns the process that is listening on an address, or `None` if there is no such process or it
     /// belongs to another user.
     pub fn process(&self, address: SocketAddrV4) -> Option<u32> {

@@ -1,12 +1,12 @@
 //! Where nodes run. A [`Placement`] starts, kills and pauses node processes, and returns evidence for each
 //! action.
 //!
-//! [`Local`] runs nodes as children of the controller. A [`Site`] selects one of the alternatives: `hosts/`
+//! [`LocalPlacement`] runs nodes as children of the controller. A [`Site`] selects one of the alternatives: `hosts/`
 //! for remote hosts over ssh, `containers/` for a Compose file, or `running/` for a system that was started
 //! externally. This module knows nothing about the programs themselves.
 //!
 //! # No local process outlives the controller
-//! - Dropping [`Local`], even during a panic, kills all processes and waits for them to exit.
+//! - Dropping [`LocalPlacement`], even during a panic, kills all processes and waits for them to exit.
 //! - A guard process sits between the controller and each node. It adopts the node's orphans, regardless of
 //!   their session or process group, and kills them when the node exits or the controller is killed. If the
 //!   controller dies before the guard is ready, the node's program is never executed.
@@ -73,24 +73,24 @@ pub use error::PlacementError;
 pub use evidence::{Exit, PauseEvidence, StartEvidence, StopEvidence};
 pub(crate) use hosts::split as split_host;
 pub use hosts::{HostDirectory, HostsPlan, LEASE, Upload, serve_agent};
-pub use launch_spec::{Amendment, LaunchSpec, Pipes};
-pub use local::Local;
+pub use launch_spec::{LaunchHook, LaunchSpec, Pipes};
+pub use local::LocalPlacement;
 pub use log::RESTART_MARK;
 pub(crate) use log::{SHOWN_LINES, tail as log_tail};
 pub use log_cap::{LogGaps, copy_log, is_capped};
-pub use loopback::{Listeners, installed_program, own_address};
+pub use loopback::{ListenerLookup, installed_program, own_address};
 
 use ordalia_node::NodeId;
-pub use order::{Order, Report};
+pub use order::{MachineRequest, MachineResponse};
 pub use port::{PortReservation, allow_many_files, reserve_port};
 pub use port_block::PortBlock;
 
-pub use running::{LinkCommands, RunningNode, RunningPlan};
+pub use running::{ExistingClusterPlan, ExistingNode, LinkCommands};
 pub use site::Site;
 pub(crate) use traceback::first_traceback;
 
 use crate::network::Network;
-use crate::target::{Async, Ports};
+use crate::target::{BoxedFuture, Ports};
 
 /// Runs and controls a test's node processes. Dropping a placement terminates all of them.
 ///
@@ -121,32 +121,36 @@ pub trait Placement: Send + Sync {
         &'a self,
         node: NodeId,
         spec: &'a LaunchSpec,
-    ) -> Async<'a, Result<(StartEvidence, Option<Pipes>), PlacementError>>;
+    ) -> BoxedFuture<'a, Result<(StartEvidence, Option<Pipes>), PlacementError>>;
 
     /// Runs a command to completion on a node's machine, and returns its exit status and the first MiB of its
     /// standard output. Standard error goes to the command's log. Dropping the future kills the command.
-    fn exec(&self, node: NodeId, command: LaunchSpec) -> Async<'_, Result<(Exit, String), PlacementError>>;
+    fn exec(
+        &self,
+        node: NodeId,
+        command: LaunchSpec,
+    ) -> BoxedFuture<'_, Result<(Exit, String), PlacementError>>;
 
     /// Kills a node and all its descendants with SIGKILL, and waits for them to exit.
-    fn kill(&self, node: NodeId) -> Async<'_, Result<StopEvidence, PlacementError>>;
+    fn kill(&self, node: NodeId) -> BoxedFuture<'_, Result<StopEvidence, PlacementError>>;
 
     /// Sends SIGTERM to a node, followed by SIGKILL if it is still running after the grace period. Waits for
     /// all its processes to exit.
-    fn stop(&self, node: NodeId, grace: Duration) -> Async<'_, Result<StopEvidence, PlacementError>>;
+    fn stop(&self, node: NodeId, grace: Duration) -> BoxedFuture<'_, Result<StopEvidence, PlacementError>>;
 
     /// Pauses a node with SIGSTOP, and waits until all its threads are stopped.
-    fn pause(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>>;
+    fn pause(&self, node: NodeId) -> BoxedFuture<'_, Result<PauseEvidence, PlacementError>>;
 
     /// Resumes a node with SIGCONT, and waits until none of its threads is stopped. A running node is not affected.
-    fn resume(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>>;
+    fn resume(&self, node: NodeId) -> BoxedFuture<'_, Result<PauseEvidence, PlacementError>>;
 
     /// Sends SIGTERM to all running nodes, followed by SIGKILL to any that are still running after the grace
     /// period. All nodes are processed before the first error is returned.
-    fn stop_all(&self, grace: Duration) -> Async<'_, Result<Vec<StopEvidence>, PlacementError>>;
+    fn stop_all(&self, grace: Duration) -> BoxedFuture<'_, Result<Vec<StopEvidence>, PlacementError>>;
 
     /// Removes all external resources that the placement created, and waits for the cleanup to finish. The
     /// placement cannot be used afterwards.
-    fn release(&self) -> Async<'_, Result<(), PlacementError>> {
+    fn release(&self) -> BoxedFuture<'_, Result<(), PlacementError>> {
         Box::pin(async { Ok(()) })
     }
 
@@ -164,16 +168,16 @@ pub trait Placement: Send + Sync {
 
     /// Returns whether an unpaused process is listening on a node's address. Returns false if this cannot be
     /// determined.
-    fn has_running_listener(&self, node: NodeId, address: SocketAddr) -> Async<'_, bool>;
+    fn has_running_listener(&self, node: NodeId, address: SocketAddr) -> BoxedFuture<'_, bool>;
 
     /// Executes a request on a node's machine. The default implementation fails, so faults that depend on it
     /// have no effect.
-    fn order(&self, _node: NodeId, _order: Order) -> Async<'_, io::Result<Report>> {
+    fn order(&self, _node: NodeId, _order: MachineRequest) -> BoxedFuture<'_, io::Result<MachineResponse>> {
         Box::pin(async { Err(io::Error::other("cannot access its files")) })
     }
 
     /// Returns a local path from which the controller can read the current contents of a node's file.
-    fn fetch<'a>(&'a self, node: NodeId, file: &'a Path) -> Async<'a, io::Result<PathBuf>>;
+    fn fetch<'a>(&'a self, node: NodeId, file: &'a Path) -> BoxedFuture<'a, io::Result<PathBuf>>;
 }
 
 impl dyn Placement {

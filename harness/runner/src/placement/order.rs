@@ -9,16 +9,19 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::{fs, io};
 
-use ordalia_supervisor::{Damage, Damaged, DataDirectory, Disturbance, Effect, Loss, Lost, Supervisor};
+use ordalia_supervisor::{
+    Damage, DamageRecord, DataDirectory, DataLossMode, PowerLossReport, Supervisor, SyscallFault,
+    SyscallFaultEffect,
+};
 use serde::{Deserialize, Serialize};
 
 use crate::lock;
 use crate::placement::installed_program;
 
 /// An action to perform on a node's machine. Unless a variant specifies otherwise, the response is
-/// [`Report::Done`].
+/// [`MachineResponse::Done`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub enum Order {
+pub enum MachineRequest {
     /// Treats everything that the node has written so far as synced. Does nothing if there is no supervisor.
     DeclareDurable,
     /// Calls [`Supervisor::end_first_start`]. Without a supervisor it does nothing.
@@ -26,17 +29,17 @@ pub enum Order {
     /// Records that the latest process has finished starting. Does nothing if there is no supervisor.
     NoteReady,
     /// Starts injecting a fault with the given number into the node's system calls.
-    Disturb(u64, Disturbance),
-    /// Reports the given fault's [`Report::Effect`] so far.
+    Disturb(u64, SyscallFault),
+    /// Reports the given fault's [`MachineResponse::Effect`] so far.
     Observe(u64),
-    /// Ends the given fault and reports its [`Report::Effect`].
+    /// Ends the given fault and reports its [`MachineResponse::Effect`].
     End(u64),
-    /// Reports the [`Report::Interference`] of the supervisor, if there was any.
+    /// Reports the [`MachineResponse::Interference`] of the supervisor, if there was any.
     AskInterference,
-    /// Undoes unsynced writes of a node that is down, and reports them as [`Report::Lost`].
+    /// Undoes unsynced writes of a node that is down, and reports them as [`MachineResponse::Lost`].
     LosePower {
         /// Which writes are lost.
-        loss: Loss,
+        loss: DataLossMode,
         /// Whether creations, renames and removals may be lost too.
         directories: bool,
         /// The seed for random choices.
@@ -44,7 +47,7 @@ pub enum Order {
     },
     /// Copies the data to this new directory.
     Copy(PathBuf),
-    /// Damages the data of a node that is down. Reports [`Report::Damaged`], unless there is nothing to damage.
+    /// Damages the data of a node that is down. Reports [`MachineResponse::Damaged`], unless there is nothing to damage.
     Damage {
         /// What is done to the data.
         damage: Damage,
@@ -53,10 +56,10 @@ pub enum Order {
         /// The seed for random choices.
         seed: u64,
     },
-    /// Undoes all damage since the last repair. [`Report::Holds`] indicates whether all of it could be
+    /// Undoes all damage since the last repair. [`MachineResponse::Holds`] indicates whether all of it could be
     /// undone.
     Repair,
-    /// Checks that a directory is safe to damage, and reports its canonical path as [`Report::Path`].
+    /// Checks that a directory is safe to damage, and reports its canonical path as [`MachineResponse::Path`].
     CheckData {
         /// The data directory.
         data: PathBuf,
@@ -74,26 +77,26 @@ pub enum Order {
     Write(PathBuf, String),
     /// Removes a file if its contents match the given text.
     Withdraw(PathBuf, String),
-    /// Checks whether a file exists, and reports the result as [`Report::Holds`].
+    /// Checks whether a file exists, and reports the result as [`MachineResponse::Holds`].
     Exists(PathBuf),
-    /// Looks for a file, by its absolute path or its name in `PATH`. Reports [`Report::Path`] if it is there.
+    /// Looks for a file, by its absolute path or its name in `PATH`. Reports [`MachineResponse::Path`] if it is there.
     Find(PathBuf),
-    /// Looks up a file by absolute path or by name in `PATH`, and reports the [`Report::Digest`] of its
+    /// Looks up a file by absolute path or by name in `PATH`, and reports the [`MachineResponse::Digest`] of its
     /// contents.
     Digest(PathBuf),
 }
 
-/// The result of an [`Order`].
+/// The result of a [`MachineRequest`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub enum Report {
+pub enum MachineResponse {
     /// There is nothing to report.
     Done,
     /// The result of a yes-or-no query.
     Holds(bool),
     /// The observed effect of a system call fault.
-    Effect(Effect),
+    Effect(SyscallFaultEffect),
     /// The data discarded by a power loss.
-    Lost(Lost),
+    Lost(PowerLossReport),
     /// Describes how the supervisor may have exposed the node to behaviour that is impossible on a real
     /// machine.
     Interference(String),
@@ -117,18 +120,18 @@ pub enum Report {
 pub(super) struct Supervised {
     pub supervisor: Supervisor,
     /// Damage that no repair has been attempted for yet, oldest first.
-    pub damages: Mutex<Vec<Damaged>>,
+    pub damages: Mutex<Vec<DamageRecord>>,
 }
 
-impl Order {
+impl MachineRequest {
     /// Whether it may take long enough to hold up the clients.
     pub(super) fn is_slow(&self) -> bool {
-        use Order::*;
+        use MachineRequest::*;
         matches!(self, LosePower { .. } | Copy(_) | Damage { .. } | Repair | ClearData { .. } | Digest(_))
     }
 
     /// Carries it out on this machine.
-    pub(super) fn obey(self, supervised: Option<&Supervised>) -> io::Result<Report> {
+    pub(super) fn obey(self, supervised: Option<&Supervised>) -> io::Result<MachineResponse> {
         match (self, supervised) {
             (Self::CheckData { data, foreign }, _) => check_data(&data, &foreign),
             (Self::ClearData { data, files }, _) => {
@@ -141,18 +144,22 @@ impl Order {
             }
             (Self::Write(path, text), _) => {
                 let partial = path.with_extension("partial");
-                fs::write(&partial, text).and_then(|()| fs::rename(partial, path)).map(|()| Report::Done)
+                fs::write(&partial, text)
+                    .and_then(|()| fs::rename(partial, path))
+                    .map(|()| MachineResponse::Done)
             }
             (Self::Withdraw(path, text), _)
                 if fs::read(&path).is_ok_and(|found| found == text.as_bytes()) =>
             {
-                fs::remove_file(path).map(|()| Report::Done)
+                fs::remove_file(path).map(|()| MachineResponse::Done)
             }
-            (Self::Exists(path), _) => path.try_exists().map(Report::Holds),
-            (Self::Find(name), _) => Ok(find(&name).map_or(Report::Done, Report::Path)),
-            (Self::Digest(name), _) => find(&name).map_or(Ok(Report::Done), |file| digest(&file)),
+            (Self::Exists(path), _) => path.try_exists().map(MachineResponse::Holds),
+            (Self::Find(name), _) => Ok(find(&name).map_or(MachineResponse::Done, MachineResponse::Path)),
+            (Self::Digest(name), _) => find(&name).map_or(Ok(MachineResponse::Done), |file| digest(&file)),
             (Self::Withdraw(..), _)
-            | (Self::DeclareDurable | Self::EndFirstStart | Self::NoteReady, None) => Ok(Report::Done),
+            | (Self::DeclareDurable | Self::EndFirstStart | Self::NoteReady, None) => {
+                Ok(MachineResponse::Done)
+            }
             (order, Some(supervised)) => supervised.obey(order),
             (_, None) => Err(io::Error::other("it has no supervisor")),
         }
@@ -160,46 +167,51 @@ impl Order {
 }
 
 impl Supervised {
-    fn obey(&self, order: Order) -> io::Result<Report> {
+    fn obey(&self, order: MachineRequest) -> io::Result<MachineResponse> {
         let Self { supervisor, damages } = self;
         match order {
-            Order::DeclareDurable => supervisor.declare_durable(),
-            Order::EndFirstStart => supervisor.end_first_start(),
-            Order::NoteReady => supervisor.note_ready(),
-            Order::Disturb(fault, disturbance) => supervisor.begin(fault, disturbance),
-            Order::Observe(fault) => return Ok(Report::Effect(supervisor.effect(fault))),
-            Order::End(fault) => return supervisor.end(fault).map(Report::Effect).map_err(io::Error::other),
-            Order::AskInterference => {
-                return Ok(supervisor.interference().map_or(Report::Done, Report::Interference));
+            MachineRequest::DeclareDurable => supervisor.declare_durable(),
+            MachineRequest::EndFirstStart => supervisor.end_first_start(),
+            MachineRequest::NoteReady => supervisor.note_ready(),
+            MachineRequest::Disturb(fault, disturbance) => supervisor.begin(fault, disturbance),
+            MachineRequest::Observe(fault) => return Ok(MachineResponse::Effect(supervisor.effect(fault))),
+            MachineRequest::End(fault) => {
+                return supervisor.end(fault).map(MachineResponse::Effect).map_err(io::Error::other);
             }
-            Order::LosePower { loss, directories, seed } => {
-                return supervisor.lose_power(loss, directories, seed).map(Report::Lost);
+            MachineRequest::AskInterference => {
+                return Ok(supervisor
+                    .interference()
+                    .map_or(MachineResponse::Done, MachineResponse::Interference));
             }
-            Order::Copy(copy) => supervisor.data().copy_to(&copy)?,
-            Order::Damage { damage, backup, seed } => {
+            MachineRequest::LosePower { loss, directories, seed } => {
+                return supervisor.lose_power(loss, directories, seed).map(MachineResponse::Lost);
+            }
+            MachineRequest::Copy(copy) => supervisor.data().copy_to(&copy)?,
+            MachineRequest::Damage { damage, backup, seed } => {
                 if let Some(damaged) = supervisor.damage(&damage, backup, seed)? {
-                    let report = Report::Damaged { file: damaged.file.clone(), offset: damaged.offset };
+                    let report =
+                        MachineResponse::Damaged { file: damaged.file.clone(), offset: damaged.offset };
                     lock(damages).push(damaged);
                     return Ok(report);
                 }
             }
-            Order::Repair => {
+            MachineRequest::Repair => {
                 let untried = std::mem::take(&mut *lock(damages));
                 let repair = |are_all_undone, damaged| {
                     supervisor.repair(damaged).map(|is_undone| is_undone && are_all_undone)
                 };
-                return untried.iter().rev().try_fold(true, repair).map(Report::Holds);
+                return untried.iter().rev().try_fold(true, repair).map(MachineResponse::Holds);
             }
             of_files => return of_files.obey(None),
         }
-        Ok(Report::Done)
+        Ok(MachineResponse::Done)
     }
 }
 
-fn check_data(data: &Path, foreign: &[PathBuf]) -> io::Result<Report> {
+fn check_data(data: &Path, foreign: &[PathBuf]) -> io::Result<MachineResponse> {
     let data = DataDirectory::open(data).map_err(io::Error::other)?;
     foreign.iter().try_for_each(|path| data.require_outside(path)).map_err(io::Error::other)?;
-    Ok(Report::Path(data.path().to_owned()))
+    Ok(MachineResponse::Path(data.path().to_owned()))
 }
 
 fn find(name: &Path) -> Option<PathBuf> {
@@ -209,10 +221,10 @@ fn find(name: &Path) -> Option<PathBuf> {
     }
 }
 
-fn digest(file: &Path) -> io::Result<Report> {
+fn digest(file: &Path) -> io::Result<MachineResponse> {
     let mut hasher = DefaultHasher::new();
     fs::read(file)?.hash(&mut hasher);
-    Ok(Report::Digest(hasher.finish()))
+    Ok(MachineResponse::Digest(hasher.finish()))
 }
 
 #[cfg(test)]
@@ -223,16 +235,26 @@ mod tests {
     fn a_file_is_withdrawn_only_by_whoever_has_written_it_last() {
         let directory = tempfile::tempdir().unwrap();
         let file = || directory.path().join("order.json");
-        let exists_after =
-            |order: Order| order.obey(None).and_then(|_| Order::Exists(file()).obey(None)).unwrap();
-        assert_eq!(exists_after(Order::Write(file(), "later".to_owned())), Report::Holds(true));
-        assert_eq!(exists_after(Order::Withdraw(file(), "earlier".to_owned())), Report::Holds(true));
-        assert_eq!(exists_after(Order::Withdraw(file(), "later".to_owned())), Report::Holds(false));
+        let exists_after = |order: MachineRequest| {
+            order.obey(None).and_then(|_| MachineRequest::Exists(file()).obey(None)).unwrap()
+        };
+        assert_eq!(
+            exists_after(MachineRequest::Write(file(), "later".to_owned())),
+            MachineResponse::Holds(true)
+        );
+        assert_eq!(
+            exists_after(MachineRequest::Withdraw(file(), "earlier".to_owned())),
+            MachineResponse::Holds(true)
+        );
+        assert_eq!(
+            exists_after(MachineRequest::Withdraw(file(), "later".to_owned())),
+            MachineResponse::Holds(false)
+        );
     }
 
     #[test]
     fn a_fault_without_a_supervisor_is_an_error() {
-        assert!(Order::Disturb(0, Disturbance::FullDisk).obey(None).is_err());
-        assert_eq!(Order::DeclareDurable.obey(None).unwrap(), Report::Done);
+        assert!(MachineRequest::Disturb(0, SyscallFault::FullDisk).obey(None).is_err());
+        assert_eq!(MachineRequest::DeclareDurable.obey(None).unwrap(), MachineResponse::Done);
     }
 }

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use ordalia_node::NodeId;
-use ordalia_store::record::{Placed, PlacementKind};
+use ordalia_store::record::{PlacementInfo, PlacementKind};
 
 use super::containers::Containers;
 use super::hosts::Hosts;
 use super::running::RunningSystem;
-use super::{HostsPlan, Placement, PlacementError, Project, RunningPlan};
+use super::{ExistingClusterPlan, HostsPlan, Placement, PlacementError, Project};
 use crate::target::Target;
 
 /// Where the nodes of a target run.
@@ -23,7 +23,7 @@ pub enum Site {
     /// The nodes run as services from a Compose file.
     Containers(Box<Project>),
     /// The nodes are already running and are managed externally.
-    Running(RunningPlan),
+    Running(ExistingClusterPlan),
 }
 
 impl Site {
@@ -55,7 +55,7 @@ impl Site {
     }
 
     /// Returns a record of where the first `nodes` nodes run, or `None` for [`Site::Here`].
-    pub fn record(&self, nodes: u16) -> Option<Placed> {
+    pub fn record(&self, nodes: u16) -> Option<PlacementInfo> {
         let (kind, mut places) = match self {
             Self::Here => return None,
             Self::Hosts(plan) => (PlacementKind::Hosts, plan.hosts.clone()),
@@ -68,7 +68,7 @@ impl Site {
             }
         };
         places.truncate(nodes.into());
-        Some(Placed { kind, places })
+        Some(PlacementInfo { kind, places })
     }
 
     /// Takes control of the places. `records` has the directory of each node in the directory `run`.

@@ -11,7 +11,7 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use nix::sys::wait::waitpid;
-use ordalia_supervisor::Entrance;
+use ordalia_supervisor::AttachHandle;
 use tokio::sync::oneshot;
 
 use crate::placement::LaunchSpec;
@@ -27,7 +27,7 @@ struct Request {
     command: Command,
     log_file: PathBuf,
     pid_namespace: bool,
-    entrance: Option<Entrance>,
+    entrance: Option<AttachHandle>,
     /// If the receiver is gone, the process is dropped, which kills it.
     answer: oneshot::Sender<io::Result<Running>>,
 }
@@ -52,7 +52,7 @@ impl Spawner {
         &self,
         command: Command,
         spec: &LaunchSpec,
-        entrance: Option<Entrance>,
+        entrance: Option<AttachHandle>,
     ) -> io::Result<Running> {
         let gone = || io::Error::other("the thread that starts processes is gone");
         let (answer, answered) = oneshot::channel();
@@ -106,7 +106,7 @@ fn has_pid_namespaces() -> bool {
     })
 }
 
-fn spawn(mut command: Command, with_namespace: bool, entrance: Option<Entrance>) -> io::Result<Running> {
+fn spawn(mut command: Command, with_namespace: bool, entrance: Option<AttachHandle>) -> io::Result<Running> {
     let (pids, pid_pipe) = io::pipe()?;
     guard::put_before(&mut command, pid_pipe, with_namespace);
     // After the guard has forked, so that only the node is watched.

@@ -2,20 +2,20 @@
 
 use ordalia_node::NodeId;
 use ordalia_store::record::{
-    ConfinedPath, LogMark, RecordError, RunDirectory, read_json_lines, write_json_lines,
+    ConfinedPath, LogSizeSample, RecordError, RunDirectory, read_json_lines, write_json_lines,
 };
 
 use crate::placement::{LogGaps, copy_log, is_capped};
 
-/// Compacts all logs, and moves the [`LogMark`]s with their lines. All processes must have ended.
+/// Compacts all logs, and moves the [`LogSizeSample`]s with their lines. All processes must have ended.
 pub(crate) fn compact_logs(directory: &RunDirectory, nodes: u16) -> Result<(), RecordError> {
     compact_others(&directory.file(""))?;
     for node in NodeId::all(nodes) {
         compact_others(&directory.node(node))?;
         let gaps = compact(&directory.node(node).join("log"))?;
         if !gaps.is_empty() {
-            let file = directory.file(LogMark::FILE);
-            let mut marks: Vec<LogMark> = read_json_lines(&file, "the length of a log")?;
+            let file = directory.file(LogSizeSample::FILE);
+            let mut marks: Vec<LogSizeSample> = read_json_lines(&file, "the length of a log")?;
             for mark in marks.iter_mut().filter(|mark| mark.node == node) {
                 mark.bytes = gaps.offset_in_copy(mark.bytes);
             }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia_driver::{Engine, FollowerService};
+use ordalia_driver::{Engine, FollowerCapabilities};
 use ordalia_generator::{Interpreter, Routing};
 use ordalia_history::Event;
 use ordalia_nemesis::{CutMode, Link, LinkChange};
@@ -71,7 +71,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
         self.load.world.cluster_view().await.roles().leader
     }
 
-    fn follower_service(&self) -> FollowerService {
+    fn follower_service(&self) -> FollowerCapabilities {
         self.load.world.follower_service()
     }
 

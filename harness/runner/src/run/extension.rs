@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use ordalia_history::FaultEffect;
 use ordalia_history::verdict::text::duration;
-use ordalia_judge::{Shortfall, find_shortfall};
+use ordalia_judge::{CoverageShortfall, find_shortfall};
 use ordalia_nemesis::TimedFault;
 use ordalia_store::plan::span;
 use tokio::sync::watch;
@@ -17,7 +17,7 @@ use tokio::time::timeout;
 
 use super::Test;
 use crate::Recorder;
-use crate::faults::Driver;
+use crate::faults::FaultInjector;
 
 /// The maximum number of extensions.
 const MAX_ROUNDS: usize = 3;
@@ -30,7 +30,7 @@ impl Test<'_> {
     /// Lets the load continue for `tail` after the last planned fault, and then for as long as evidence is missing.
     pub(super) async fn run_tail(
         &self,
-        driver: &Driver<'_>,
+        driver: &FaultInjector<'_>,
         recorder: &Recorder,
         tail: Duration,
         stop: &watch::Receiver<bool>,
@@ -62,13 +62,13 @@ impl Test<'_> {
     /// What the test still lacks. It is empty if the verdict no longer depends on that.
     async fn shortfall(
         &self,
-        driver: &Driver<'_>,
+        driver: &FaultInjector<'_>,
         recorder: &Recorder,
         stop: &watch::Receiver<bool>,
-    ) -> io::Result<Shortfall> {
+    ) -> io::Result<CoverageShortfall> {
         let has_violation = self.live_check.as_ref().is_some_and(|check| check.borrow().violation.is_some());
         if *stop.borrow() || has_violation {
-            return Ok(Shortfall::default());
+            return Ok(CoverageShortfall::default());
         }
         recorder.flush()?;
         let directory = self.directory.clone();
@@ -97,8 +97,8 @@ impl Test<'_> {
     /// Runs one round. Returns false if no further round can help.
     async fn extend(
         &self,
-        driver: &Driver<'_>,
-        shortfall: &Shortfall,
+        driver: &FaultInjector<'_>,
+        shortfall: &CoverageShortfall,
         stop: &watch::Receiver<bool>,
     ) -> io::Result<bool> {
         let plan = &self.settings.plan;

@@ -25,9 +25,9 @@ use ordalia_judge::LIVENESS;
 use ordalia_nemesis::Schedule;
 use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::{
-    Determinism, Finding, Forwarded, NodeEventsInfo, NodeLog, PlacementKind, RunDirectory, RunInfo,
-    binary_checksum, is_optimised, merge_node_events, read_assertions, time_stamp, time_text, write_json,
-    write_json_lines,
+    DeterministicRunInfo, Finding, ForwardedData, NodeEventsInfo, NodeLog, PlacementKind, RunDirectory,
+    RunInfo, binary_checksum, is_optimised, merge_node_events, read_assertions, time_stamp, time_text,
+    write_json, write_json_lines,
 };
 use tokio::sync::watch;
 
@@ -224,7 +224,8 @@ impl Test<'_> {
         if self.settings.plan.deterministic {
             // The controller of the engine needs this time even if the engine fails.
             let load_start_ns = Some(self.node_events.load_start_ns);
-            self.info.determinism = Some(Determinism { load_start_ns, ..Determinism::default() });
+            self.info.determinism =
+                Some(DeterministicRunInfo { load_start_ns, ..DeterministicRunInfo::default() });
             self.directory.write_info(&self.info)?;
         }
         events.begin(&recorder);
@@ -353,7 +354,7 @@ impl Test<'_> {
         write_json(&self.directory.links(), &world.network.totals())?;
         let forwarded = world.network.take_forwarded();
         if !forwarded.is_empty() {
-            write_json_lines(&self.directory.file(Forwarded::FILE), forwarded)?;
+            write_json_lines(&self.directory.file(ForwardedData::FILE), forwarded)?;
         }
         let disks = world.disk_totals().await;
         if !disks.is_empty() {
@@ -503,7 +504,7 @@ pub fn requirements(
     target: &dyn Target,
     workload: &dyn Workload,
     settings: &TestSettings,
-) -> Vec<ordalia_judge::Entry> {
+) -> Vec<ordalia_judge::CoverageEntry> {
     let mut info = describe(target, settings);
     if !workload.final_reads(1).is_empty() {
         let serving = ordalia_node::Group::for_clients(&info.all_groups());

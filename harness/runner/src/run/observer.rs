@@ -8,7 +8,7 @@ use ordalia_nemesis::{Injection, Schedule};
 use ordalia_node::NodeId;
 use serde::{Deserialize, Serialize};
 
-use crate::{LiveCheck, NodeState, Orders};
+use crate::{CommandReceiver, LiveCheck, NodeState};
 
 /// The progress of a test.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -73,13 +73,13 @@ pub trait Observer: Send + Sync {
     fn tested(&self, _name: &str, _verdict: Verdict, _done: u64, _total: u64) {}
 
     /// Returns the receiver for interactive commands, if any. Called once, when the load phase starts.
-    fn orders(&self) -> Option<Orders> {
+    fn orders(&self) -> Option<CommandReceiver> {
         None
     }
 }
 
 /// An observer that does nothing.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Silent;
+pub struct NoopObserver;
 
-impl Observer for Silent {}
+impl Observer for NoopObserver {}

@@ -13,7 +13,7 @@ use tokio::sync::watch;
 use tokio::time::interval;
 
 use super::{Test, recording};
-use crate::faults::{Calibration, Driver};
+use crate::faults::{Calibration, FaultInjector};
 use crate::interactive::{Calls, Faults};
 use crate::load::Load;
 use crate::load::counts::Counts;
@@ -80,7 +80,7 @@ impl Test<'_> {
         let ending = Ending::default();
         let mut load_ended = ending.end_load.subscribe();
         let faults_stopped = ending.stop_faults.subscribe();
-        let mut driver = Driver::new(world, &journal, &self.schedule, recorder.start(), service);
+        let mut driver = FaultInjector::new(world, &journal, &self.schedule, recorder.start(), service);
         let recovery_time = plan.recovery_time.unwrap_or_default();
         if self.settings.is_calibration {
             driver.calibration = Some(Calibration::new(recovery_time));
@@ -154,7 +154,7 @@ impl Test<'_> {
     /// known before.
     async fn run_faults(
         &self,
-        driver: &Driver<'_>,
+        driver: &FaultInjector<'_>,
         recorder: &Recorder,
         ending: &Ending,
     ) -> std::io::Result<()> {
@@ -175,7 +175,7 @@ impl Test<'_> {
     async fn obey_orders<'a>(
         &self,
         world: &'a World<'a>,
-        driver: &'a Driver<'a>,
+        driver: &'a FaultInjector<'a>,
         recorder: &'a Arc<Recorder>,
         ending: &Ending,
         faults_stopped: watch::Receiver<bool>,
@@ -242,7 +242,7 @@ impl Test<'_> {
         &self,
         recorder: &Recorder,
         counts: &RefCell<Counts>,
-        driver: &Driver<'_>,
+        driver: &FaultInjector<'_>,
         view: &SharedView,
     ) {
         let mut ticks = interval(PROGRESS_PERIOD);

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 
 use ordalia_history::Event;
 use ordalia_node::NodeEvent;
-use ordalia_store::record::{Actor, Slots};
+use ordalia_store::record::{NodeEventConverter, NodeEventSource};
 
 use crate::{Recorder, lock};
 
@@ -14,7 +14,7 @@ pub(crate) struct ServiceEvents(Arc<Mutex<State>>);
 
 #[derive(Debug, Default)]
 struct State {
-    slots: Slots,
+    slots: NodeEventConverter,
     early: Vec<Event>,
     recorder: Option<Arc<Recorder>>,
 }
@@ -35,7 +35,7 @@ impl ServiceEvents {
 
     pub(super) fn record(&self, event: NodeEvent) {
         let mut state = lock(&self.0);
-        let events = state.slots.events(Actor::ExternalService, event.into());
+        let events = state.slots.events(NodeEventSource::ExternalService, event.into());
         state.write(events);
     }
 }

@@ -9,19 +9,21 @@ use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_host::HostSettings;
 use ordalia_host::client::{self, ClientError, WireClient};
-use ordalia_nemesis::{FaultKind, Injector, Support, Version, Versions};
-use ordalia_node::{Body, ExternalService, Group, NodeConfig, NodeId, NodeInfo, Reconfigure, Topology};
-use ordalia_store::record::{Reported, TargetSettings};
+use ordalia_nemesis::{FaultCapabilities, FaultKind, Injector, UpgradeSupport, Version};
+use ordalia_node::{
+    Body, ExternalService, Group, NodeConfig, NodeId, NodeInfo, ReconfigureRequest, Topology,
+};
+use ordalia_store::record::{ReportedStatusField, TargetSettings};
 
 use crate::placement::{HostsPlan, LaunchSpec, Site, Upload};
 use crate::target::{
-    Async, Backing, Client, KeptConnection, Layout, NodePlace, NodeReport, OwnTransport, Setup, Target,
-    TargetError, TargetInfo, Transport, Wiring,
+    BackingStoreFactory, BoxedFuture, CachedConnection, Client, CustomTransport, Layout, NodeEnvironment,
+    NodeReport, Setup, Target, TargetError, TargetInfo, Transport, Wiring,
 };
 
 /// A target whose nodes this executable runs as `ordalia node TARGET …`.
 #[derive(Clone, Debug)]
-pub struct BuiltIn {
+pub struct BuiltInTarget {
     /// The executable, usually the running one.
     pub executable: PathBuf,
     /// The executable that the `upgrade` fault switches nodes to, if any.
@@ -35,9 +37,9 @@ pub struct BuiltIn {
     /// The name, options and bugs with which the nodes run.
     pub settings: TargetSettings,
     /// The transport that clients and peers use instead of the wire protocol, if any.
-    pub own_transport: Option<OwnTransport>,
+    pub own_transport: Option<CustomTransport>,
     /// The installed data store that backs the target's external service.
-    pub backing: Option<Backing>,
+    pub backing: Option<BackingStoreFactory>,
     /// The name of the test function that runs a node, if the executable is a test binary. The function reads
     /// its settings from [`HostSettings::VARIABLE`], because test binaries do not accept custom arguments.
     pub test_function: Option<String>,
@@ -46,7 +48,7 @@ pub struct BuiltIn {
 /// The name that another build has on a host.
 const OTHER_BUILD: &str = "other-build";
 
-impl BuiltIn {
+impl BuiltInTarget {
     fn site(&self) -> Site {
         let other = || Upload { name: OTHER_BUILD.into(), source: self.executable.clone() };
         let uploads = self.new_executable.iter().map(|_| other()).collect();
@@ -57,7 +59,7 @@ impl BuiltIn {
     }
 
     /// The executable of a node. If there are two, the new one is the running one.
-    fn program(&self, place: &NodePlace) -> PathBuf {
+    fn program(&self, place: &NodeEnvironment) -> PathBuf {
         match (&place.host_directory, &self.new_executable, place.version) {
             (Some(directory), Some(_), Version::Old) => directory.uploads().join(OTHER_BUILD),
             (Some(directory), ..) => directory.executable(),
@@ -67,7 +69,7 @@ impl BuiltIn {
     }
 
     /// Changes a launch so that it runs a test function.
-    fn in_test_function(&self, name: &str, place: &NodePlace, mut launch: LaunchSpec) -> LaunchSpec {
+    fn in_test_function(&self, name: &str, place: &NodeEnvironment, mut launch: LaunchSpec) -> LaunchSpec {
         let TargetSettings { mut options, bugs, .. } = self.settings.clone();
         if let Some(url) = &place.service_url {
             options.entry(NodeConfig::API_URL.to_owned()).or_insert_with(|| url.clone());
@@ -96,7 +98,7 @@ impl BuiltIn {
     }
 }
 
-impl Layout for BuiltIn {
+impl Layout for BuiltInTarget {
     fn groups(&self, nodes: u16) -> Vec<Group> {
         (self.topology.groups)(nodes, &self.settings.options)
     }
@@ -113,12 +115,12 @@ impl Layout for BuiltIn {
     }
 }
 
-impl Setup for BuiltIn {
+impl Setup for BuiltInTarget {
     fn external_service<'a>(
         &'a self,
         seed: u64,
         directory: &'a Path,
-    ) -> Async<'a, io::Result<Option<Box<dyn ExternalService>>>> {
+    ) -> BoxedFuture<'a, io::Result<Option<Box<dyn ExternalService>>>> {
         let bugs = self.settings.bugs.iter().cloned().collect();
         let service = (self.topology.external_service)(&self.settings.options, &bugs, seed);
         Box::pin(async move {
@@ -130,9 +132,9 @@ impl Setup for BuiltIn {
     }
 }
 
-impl Target for BuiltIn {
+impl Target for BuiltInTarget {
     fn info(&self) -> TargetInfo {
-        let has_members = self.info.supports.contains(&Reconfigure::TYPE);
+        let has_members = self.info.supports.contains(&ReconfigureRequest::TYPE);
         let injectors =
             [Injector::BUILT_IN, if has_members { &[Injector::Administrator] } else { &[] }].concat();
         let mut faults = Injector::kinds(&injectors);
@@ -147,17 +149,19 @@ impl Target for BuiltIn {
             .retain(|kind| !kind.is_of_links() || injectors.iter().any(|injector| injector.supports(*kind)));
         let support = match self.new_executable {
             // What the other build claims is not known.
-            Some(_) => Support { versions: Versions::UpAndDown, ..Support::default() },
-            None => Support {
+            Some(_) => {
+                FaultCapabilities { versions: UpgradeSupport::UpAndDown, ..FaultCapabilities::default() }
+            }
+            None => FaultCapabilities {
                 declared: Vec::from_iter(has_members.then_some(FaultKind::Membership)),
-                ..Support::default()
+                ..FaultCapabilities::default()
             },
         };
         let fault_model = (self.topology.fault_model)(&self.settings.options);
         TargetInfo {
             support,
             reported: if fault_model.has_terms {
-                vec![Reported::Term, Reported::CommitIndex]
+                vec![ReportedStatusField::Term, ReportedStatusField::CommitIndex]
             } else {
                 Vec::new()
             },
@@ -179,7 +183,7 @@ impl Target for BuiltIn {
         self
     }
 
-    fn launch_spec(&self, place: &NodePlace) -> LaunchSpec {
+    fn launch_spec(&self, place: &NodeEnvironment) -> LaunchSpec {
         let mut args = vec!["node".to_owned(), self.info.name.to_owned(), "--until-eof".to_owned()];
         let mut pair = |name: &str, value: String| args.extend([format!("--{name}"), value]);
         pair("id", place.node.to_string());
@@ -216,16 +220,20 @@ impl Target for BuiltIn {
         }
     }
 
-    fn status(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<NodeReport, TargetError>> {
-        Box::pin(async move { self.poll_status(&mut KeptConnection::default(), address, timeout).await })
+    fn status(
+        &self,
+        address: SocketAddr,
+        timeout: Duration,
+    ) -> BoxedFuture<'_, Result<NodeReport, TargetError>> {
+        Box::pin(async move { self.poll_status(&mut CachedConnection::default(), address, timeout).await })
     }
 
     fn poll_status<'a>(
         &'a self,
-        kept: &'a mut KeptConnection,
+        kept: &'a mut CachedConnection,
         address: SocketAddr,
         timeout: Duration,
-    ) -> Async<'a, Result<NodeReport, TargetError>> {
+    ) -> BoxedFuture<'a, Result<NodeReport, TargetError>> {
         Box::pin(async move {
             let mut report = request_status(kept, address, timeout).await;
             // A kept connection may lead to an earlier process of the node.
@@ -245,7 +253,7 @@ impl Target for BuiltIn {
 }
 
 async fn request_status(
-    kept: &mut KeptConnection,
+    kept: &mut CachedConnection,
     address: SocketAddr,
     timeout: Duration,
 ) -> Result<NodeReport, ClientError> {
@@ -277,7 +285,7 @@ impl Caller {
         if matches!(result, Ok(_) | Err(ClientError::Refused(_))) {
             self.connection = Some(connection);
         }
-        result.map(Reply::Answer)
+        result.map(Reply::Response)
     }
 }
 
@@ -285,11 +293,11 @@ impl Client for Caller {
     fn inspect(
         &self,
         timeout: Duration,
-    ) -> Async<'static, Result<Option<ordalia_node::Inspection>, TargetError>> {
+    ) -> BoxedFuture<'static, Result<Option<ordalia_node::ReplicaDump>, TargetError>> {
         let address = self.address;
         Box::pin(async move { client::inspect(address, timeout).await.map_err(TargetError::other) })
     }
-    fn call<'a>(&'a mut self, request: &'a Body, timeout: Duration) -> Async<'a, Reply> {
+    fn call<'a>(&'a mut self, request: &'a Body, timeout: Duration) -> BoxedFuture<'a, Reply> {
         Box::pin(async move {
             match self.try_call(request, timeout).await {
                 Ok(reply) => reply,

@@ -3,4 +3,4 @@
 use std::pin::Pin;
 
 /// A boxed future, so that traits with asynchronous methods can be trait objects.
-pub type Async<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
+pub type BoxedFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use ordalia_nemesis::{FaultKind, Support};
+use ordalia_nemesis::{FaultCapabilities, FaultKind};
 use ordalia_node::FaultModel;
-use ordalia_store::record::{Reported, TargetSettings};
+use ordalia_store::record::{ReportedStatusField, TargetSettings};
 
 use crate::FilePatterns;
 use crate::placement::Site;
@@ -24,22 +24,22 @@ pub struct TargetInfo {
     /// The fault kinds that can be injected into the target.
     pub faults: Vec<FaultKind>,
     /// How fault kind names are interpreted for this target.
-    pub support: Support,
+    pub support: FaultCapabilities,
     /// What faults may do to the target's files.
-    pub data: DataInfo,
+    pub data: DataFaultPolicy,
     /// The target's assumptions, and its triggers for faults.
     pub fault_model: FaultModel,
     /// The names of additional triggers that the target [detects
     /// itself](crate::target::Probes::wait_for_trigger).
     pub own_triggers: Vec<String>,
     /// The status fields that the nodes report, whose invariants can be checked.
-    pub reported: Vec<Reported>,
+    pub reported: Vec<ReportedStatusField>,
     /// Where the nodes run.
     pub site: Site,
     /// How the nodes are connected.
     pub wiring: Wiring,
     /// How long the nodes may take to start and to converge.
-    pub timing: Timing,
+    pub timing: StartupTimeout,
     /// Whether to restart a node that exits on its own, as a service manager would. If false, such an exit is
     /// a finding.
     pub has_watchdog: bool,
@@ -69,7 +69,7 @@ impl TargetInfo {
 
 /// What faults may do to the files of a target.
 #[derive(Clone, Debug, Default)]
-pub struct DataInfo {
+pub struct DataFaultPolicy {
     /// The files in a data directory that may be damaged.
     pub damaged_files: FilePatterns,
     /// Paths that are not node data and therefore must not be inside any data directory.
@@ -80,7 +80,7 @@ pub struct DataInfo {
 
 /// The startup time limits for a target's nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Timing {
+pub struct StartupTimeout {
     /// The maximum time for a node to become ready after it starts.
     pub start: Duration,
     /// Whether `start` is only a default. If so, the timeout is extended up to sixfold while the nodes keep
@@ -88,7 +88,7 @@ pub struct Timing {
     pub is_start_flexible: bool,
 }
 
-impl Default for Timing {
+impl Default for StartupTimeout {
     fn default() -> Self {
         Self { start: Duration::from_secs(20), is_start_flexible: false }
     }

@@ -9,11 +9,11 @@
 //! | [`Layout`] | the nodes form groups, are not fully connected, or start in stages |
 //! | [`Setup`] | the target requires a build, a reset or an additional service |
 //! | [`Probes`] | a node's status does not show whether it is healthy |
-//! | [`Inspector`] | the nodes are built separately from their clients and may violate the protocol |
-//! | [`Administrator`] | membership is changed by running commands |
+//! | [`ProtocolMonitor`] | the nodes are built separately from their clients and may violate the protocol |
+//! | [`MembershipAdmin`] | membership is changed by running commands |
 //! | [`CustomFaults`] | the target defines its own faults |
 //!
-//! All built-in targets share one implementation, [`BuiltIn`](crate::BuiltIn).
+//! All built-in targets share one implementation, [`BuiltInTarget`](crate::BuiltInTarget).
 
 pub(crate) mod builtin;
 mod canonical;
@@ -35,20 +35,23 @@ use std::time::Duration;
 pub use canonical::canonical;
 pub use client_kind::ClientKind;
 pub use error::TargetError;
-pub use future::Async;
-pub use info::{DataInfo, TargetInfo, Timing};
-pub use optional::{Administrator, CustomFaults, Inspector, Layout, Probes, Proof, Setup, Shape};
+pub use future::BoxedFuture;
+pub use info::{DataFaultPolicy, StartupTimeout, TargetInfo};
+pub use optional::{
+    CustomFaultEffect, CustomFaults, FaultProbeResult, Layout, MembershipAdmin, Probes, ProtocolMonitor,
+    Setup,
+};
 use ordalia_generator::Reply;
 use ordalia_nemesis::Version;
 use ordalia_node::{Body, ExternalService, NodeId, Status};
-pub use system::{Expected, Sample, Samples, System};
+pub use system::{ExpectedResponse, SampleRequest, SampleRequests, System};
 pub use wiring::{Ports, Transport, Wiring};
 
-use crate::placement::{HostDirectory, LaunchSpec, Local, Placement, PlacementError};
+use crate::placement::{HostDirectory, LaunchSpec, LocalPlacement, Placement, PlacementError};
 
 /// The addresses and files of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NodePlace {
+pub struct NodeEnvironment {
     /// The node's ID.
     pub node: NodeId,
     /// All nodes, in order.
@@ -85,7 +88,7 @@ pub struct NodePlace {
     pub joined: Option<Vec<NodeId>>,
 }
 
-impl NodePlace {
+impl NodeEnvironment {
     /// The place of a node at its first start, without what belongs to the whole run.
     pub(crate) fn new(
         node: NodeId,
@@ -126,7 +129,7 @@ impl NodePlace {
 
 /// A transport that a built-in target uses in place of the wire protocol, such as gRPC.
 #[derive(Clone, Copy, Debug)]
-pub struct OwnTransport {
+pub struct CustomTransport {
     /// Maps a node's listen address to the address on which it serves this transport.
     pub address: fn(SocketAddr) -> SocketAddr,
     /// Creates a client for the node that serves this transport at the given address.
@@ -146,9 +149,9 @@ pub struct NodeReport {
 
 /// A connection cached between [status polls](Target::poll_status). Only the target knows its concrete type.
 #[derive(Debug, Default)]
-pub struct KeptConnection(Option<Box<dyn Any + Send>>);
+pub struct CachedConnection(Option<Box<dyn Any + Send>>);
 
-impl KeptConnection {
+impl CachedConnection {
     /// Takes the cached connection, or returns `None` if there is none of this type.
     pub fn take<C: Any>(&mut self) -> Option<C> {
         Some(*self.0.take()?.downcast().ok()?)
@@ -161,12 +164,12 @@ impl KeptConnection {
 }
 
 /// A handle to a helper that runs alongside the nodes until it is dropped.
-pub type Companion = Box<dyn Any + Send + Sync>;
+pub type CompanionHandle = Box<dyn Any + Send + Sync>;
 
 /// A function that backs an external service with an installed data store, which keeps its files in the given
 /// directory.
-pub type Backing =
-    for<'a> fn(Box<dyn ExternalService>, &'a Path) -> Async<'a, io::Result<Box<dyn ExternalService>>>;
+pub type BackingStoreFactory =
+    for<'a> fn(Box<dyn ExternalService>, &'a Path) -> BoxedFuture<'a, io::Result<Box<dyn ExternalService>>>;
 
 /// A system under test, instantiated for one run. String errors are shown to the user.
 pub trait Target: Send + Sync {
@@ -174,19 +177,23 @@ pub trait Target: Send + Sync {
     fn info(&self) -> TargetInfo;
 
     /// Returns the launch spec that starts a node, or restarts it with the same data.
-    fn launch_spec(&self, place: &NodePlace) -> LaunchSpec;
+    fn launch_spec(&self, place: &NodeEnvironment) -> LaunchSpec;
 
     /// Requests a node's status. The error is a user-facing message.
-    fn status(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<NodeReport, TargetError>>;
+    fn status(
+        &self,
+        address: SocketAddr,
+        timeout: Duration,
+    ) -> BoxedFuture<'_, Result<NodeReport, TargetError>>;
 
     /// Like [`status`](Self::status), but intended for frequent polling. Implementations may cache a
     /// connection to this node in `kept` and reuse it in later polls. The node may restart between polls.
     fn poll_status<'a>(
         &'a self,
-        _kept: &'a mut KeptConnection,
+        _kept: &'a mut CachedConnection,
         address: SocketAddr,
         timeout: Duration,
-    ) -> Async<'a, Result<NodeReport, TargetError>> {
+    ) -> BoxedFuture<'a, Result<NodeReport, TargetError>> {
         self.status(address, timeout)
     }
 
@@ -199,7 +206,7 @@ pub trait Target: Send + Sync {
     /// # Errors
     /// Fails if the nodes' machines cannot be controlled.
     fn placement(&self) -> Result<Box<dyn Placement>, PlacementError> {
-        Ok(Box::new(Local::new()?))
+        Ok(Box::new(LocalPlacement::new()?))
     }
 
     /// Returns the cluster layout. By default, all nodes are equivalent and fully connected.
@@ -220,17 +227,17 @@ pub trait Target: Send + Sync {
 
     /// Returns the hooks that monitor the nodes' protocol. The default assumes that nodes and clients are
     /// built from the same types.
-    fn inspector(&self) -> &dyn Inspector {
+    fn inspector(&self) -> &dyn ProtocolMonitor {
         &()
     }
 
     /// Returns the commands that change cluster membership, if any. Without them, a target that supports the
-    /// `membership` fault is sent a [`Reconfigure`](ordalia_node::Reconfigure) request.
-    fn administrator(&self) -> Option<&dyn Administrator> {
+    /// `membership` fault is sent a [`ReconfigureRequest`](ordalia_node::ReconfigureRequest) request.
+    fn administrator(&self) -> Option<&dyn MembershipAdmin> {
         None
     }
 
-    /// Returns the target's custom faults, which are listed in its [`Support`](ordalia_nemesis::Support).
+    /// Returns the target's custom faults, which are listed in its [`FaultCapabilities`](ordalia_nemesis::FaultCapabilities).
     fn custom_faults(&self) -> Option<&dyn CustomFaults> {
         None
     }
@@ -239,11 +246,11 @@ pub trait Target: Send + Sync {
 /// A client that sends requests to one node.
 pub trait Client: Send {
     /// Sends a request and waits for its reply.
-    fn call<'a>(&'a mut self, request: &'a Body, timeout: Duration) -> Async<'a, Reply>;
+    fn call<'a>(&'a mut self, request: &'a Body, timeout: Duration) -> BoxedFuture<'a, Reply>;
 
     /// Starts the client's program, if it has one that is not running, so that startup time is not included
     /// in the next operation. If startup fails, the next call reports the error.
-    fn start(&mut self) -> Async<'_, ()> {
+    fn start(&mut self) -> BoxedFuture<'_, ()> {
         Box::pin(async {})
     }
 
@@ -257,7 +264,7 @@ pub trait Client: Send {
     fn inspect(
         &self,
         timeout: Duration,
-    ) -> Async<'static, Result<Option<ordalia_node::Inspection>, TargetError>> {
+    ) -> BoxedFuture<'static, Result<Option<ordalia_node::ReplicaDump>, TargetError>> {
         let _ = timeout;
         Box::pin(async { Ok(None) })
     }

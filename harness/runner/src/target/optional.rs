@@ -9,7 +9,7 @@ use ordalia_node::{ExternalService, Group, NodeId};
 use ordalia_store::record::{Finding, StateHash, Traffic};
 
 use crate::placement::{LaunchSpec, Pipes, Placement};
-use crate::target::{Async, ClientKind, Companion, NodePlace, TargetError};
+use crate::target::{BoxedFuture, ClientKind, CompanionHandle, NodeEnvironment, TargetError};
 
 /// The layout of a cluster whose nodes are not all equivalent.
 pub trait Layout: Sync {
@@ -44,12 +44,12 @@ pub trait Setup: Sync {
         &'a self,
         _seed: u64,
         _directory: &'a Path,
-    ) -> Async<'a, io::Result<Option<Box<dyn ExternalService>>>> {
+    ) -> BoxedFuture<'a, io::Result<Option<Box<dyn ExternalService>>>> {
         Box::pin(async { Ok(None) })
     }
 
     /// Builds the target's programs. The host network is still reachable at this point.
-    fn build<'a>(&'a self, _run_directory: &'a Path) -> Async<'a, Result<(), TargetError>> {
+    fn build<'a>(&'a self, _run_directory: &'a Path) -> BoxedFuture<'a, Result<(), TargetError>> {
         Box::pin(async { Ok(()) })
     }
 
@@ -62,9 +62,9 @@ pub trait Setup: Sync {
     /// Fails if the operating system cannot provide a resource that the companion requires.
     fn start_companion(
         &self,
-        _places: &[NodePlace],
+        _places: &[NodeEnvironment],
         _placement: Option<Weak<dyn Placement>>,
-    ) -> io::Result<Option<Companion>> {
+    ) -> io::Result<Option<CompanionHandle>> {
         Ok(None)
     }
 
@@ -75,7 +75,7 @@ pub trait Setup: Sync {
     }
 
     /// Removes state left by earlier runs. Called before any node starts.
-    fn reset(&self) -> Async<'_, Result<(), TargetError>> {
+    fn reset(&self) -> BoxedFuture<'_, Result<(), TargetError>> {
         Box::pin(async { Ok(()) })
     }
 
@@ -84,7 +84,7 @@ pub trait Setup: Sync {
     fn attach(&self, _node: NodeId, _pipes: Pipes) {}
 
     /// Forms the cluster once all nodes first become ready.
-    fn set_up(&self) -> Async<'_, Result<(), TargetError>> {
+    fn set_up(&self) -> BoxedFuture<'_, Result<(), TargetError>> {
         Box::pin(async { Ok(()) })
     }
 }
@@ -92,45 +92,45 @@ pub trait Setup: Sync {
 /// Health checks for a target whose node status does not show whether it is working.
 pub trait Probes: Sync {
     /// Checks that a node has finished starting. The error describes what was observed instead.
-    fn ready(&self, node: NodeId) -> Async<'_, Result<(), TargetError>>;
+    fn ready(&self, node: NodeId) -> BoxedFuture<'_, Result<(), TargetError>>;
 
     /// Checks that the whole cluster is healthy. The error describes what was observed instead.
-    fn health(&self) -> Async<'_, Result<(), TargetError>>;
+    fn health(&self) -> BoxedFuture<'_, Result<(), TargetError>>;
 
     /// Returns whether any node has a `healthy` probe in addition to its readiness probe.
     fn has_health_probe(&self) -> bool;
 
     /// Returns whether the node itself responds to a network probe. An open port is not enough.
-    fn is_answering(&self, node: NodeId) -> Async<'_, bool>;
+    fn is_answering(&self, node: NodeId) -> BoxedFuture<'_, bool>;
 
     /// Returns whether probing the node times out, rather than receiving a response or being refused.
-    fn is_hanging(&self, node: NodeId) -> Async<'_, bool>;
+    fn is_hanging(&self, node: NodeId) -> BoxedFuture<'_, bool>;
 
     /// Returns the version that a node reports, or `None` if the target cannot query it.
-    fn version(&self, node: NodeId) -> Async<'_, Option<Result<String, TargetError>>>;
+    fn version(&self, node: NodeId) -> BoxedFuture<'_, Option<Result<String, TargetError>>>;
 
     /// Returns a node's state hash, or `None` if the target cannot query it on this node.
-    fn state(&self, node: NodeId) -> Async<'_, Option<Result<StateHash, TargetError>>>;
+    fn state(&self, node: NodeId) -> BoxedFuture<'_, Option<Result<StateHash, TargetError>>>;
 
     /// Waits until a node fires one of the target's [custom
     /// triggers](crate::target::TargetInfo::own_triggers), and returns that node.
-    fn wait_for_trigger<'a>(&'a self, name: &'a str) -> Async<'a, NodeId>;
+    fn wait_for_trigger<'a>(&'a self, name: &'a str) -> BoxedFuture<'a, NodeId>;
 }
 
 /// Changes a cluster's membership. Each call is sent to the `via` member and must finish within a few
 /// seconds. Failed calls are retried on other members until one succeeds. Errors are shown to the user.
 ///
-/// A removed node is killed. It later rejoins with an empty data directory and with [`NodePlace::joined`]
+/// A removed node is killed. It later rejoins with an empty data directory and with [`NodeEnvironment::joined`]
 /// set.
-pub trait Administrator: Sync {
+pub trait MembershipAdmin: Sync {
     /// Removes a node.
-    fn remove(&self, node: NodeId, via: NodeId) -> Async<'_, Result<(), TargetError>>;
+    fn remove(&self, node: NodeId, via: NodeId) -> BoxedFuture<'_, Result<(), TargetError>>;
 
     /// Adds a node.
-    fn add(&self, node: NodeId, via: NodeId) -> Async<'_, Result<(), TargetError>>;
+    fn add(&self, node: NodeId, via: NodeId) -> BoxedFuture<'_, Result<(), TargetError>>;
 
     /// Returns whether `via` lists the node as a member. Its view may not include the latest change yet.
-    fn is_member(&self, node: NodeId, via: NodeId) -> Async<'_, Result<bool, TargetError>>;
+    fn is_member(&self, node: NodeId, via: NodeId) -> BoxedFuture<'_, Result<bool, TargetError>>;
 
     /// Returns whether a node must already be running when it is added. If not, it is started afterwards.
     fn starts_first(&self) -> bool;
@@ -140,21 +140,25 @@ pub trait Administrator: Sync {
 /// to the user.
 pub trait CustomFaults: Sync {
     /// Starts a fault on one node.
-    fn start<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<(), TargetError>>;
+    fn start<'a>(&'a self, name: &'a str, node: NodeId) -> BoxedFuture<'a, Result<(), TargetError>>;
 
     /// Returns the kind of effect that starting the fault has.
-    fn shape(&self, name: &str) -> Shape;
+    fn shape(&self, name: &str) -> CustomFaultEffect;
 
     /// Stops a fault, if it defines a stop command.
-    fn stop<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<(), TargetError>>;
+    fn stop<'a>(&'a self, name: &'a str, node: NodeId) -> BoxedFuture<'a, Result<(), TargetError>>;
 
     /// Probes a node for a fault's effect. Fails if the node does not respond in time.
-    fn prove<'a>(&'a self, name: &'a str, node: NodeId) -> Async<'a, Result<Proof, TargetError>>;
+    fn prove<'a>(
+        &'a self,
+        name: &'a str,
+        node: NodeId,
+    ) -> BoxedFuture<'a, Result<FaultProbeResult, TargetError>>;
 }
 
 /// The kind of effect that starting a custom fault has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Shape {
+pub enum CustomFaultEffect {
     /// A single event, such as a compaction.
     Event,
     /// A state that lasts until it is stopped.
@@ -165,7 +169,7 @@ pub enum Shape {
 
 /// The result of probing a node for a custom fault's effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Proof {
+pub struct FaultProbeResult {
     /// Whether the response shows that the fault took effect.
     pub passes: bool,
     /// The node's response.
@@ -173,7 +177,7 @@ pub struct Proof {
 }
 
 /// Monitors the protocol of nodes that are built separately from their clients.
-pub trait Inspector: Sync {
+pub trait ProtocolMonitor: Sync {
     /// Returns how clients talk to a node. Called only after [`Setup::start_companion`].
     fn client_kind(&self, _node: NodeId) -> ClientKind {
         ClientKind::BuiltIn
@@ -208,4 +212,4 @@ pub trait Inspector: Sync {
 
 impl Layout for () {}
 impl Setup for () {}
-impl Inspector for () {}
+impl ProtocolMonitor for () {}

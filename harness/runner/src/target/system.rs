@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 
-use ordalia_node::{Body, Declaration, ErrorCode, SizeError};
+use ordalia_node::{Body, ErrorCode, SizeError, TargetDeclaration};
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::Fingerprint;
 
@@ -11,7 +11,7 @@ use crate::target::{Target, TargetError};
 /// The description of an external system. The simulator cannot run it.
 pub trait System: Debug + Send + Sync {
     /// Returns the system's name, request types and options.
-    fn info(&self) -> &Declaration;
+    fn info(&self) -> &TargetDeclaration;
 
     /// Returns the system's default settings. They always include a node count, and include a workload if a
     /// standard one matches the system's requests.
@@ -43,37 +43,37 @@ pub trait System: Debug + Send + Sync {
     }
 
     /// Returns sample requests that verify the system's description.
-    fn samples(&self) -> Samples;
+    fn samples(&self) -> SampleRequests;
 }
 
 /// Sample requests that verify a system's description.
 #[derive(Clone, Debug, Default)]
-pub struct Samples {
+pub struct SampleRequests {
     /// The samples for one node of a new cluster, in the order in which they are sent.
-    pub in_order: Vec<Sample>,
+    pub in_order: Vec<SampleRequest>,
     /// An update request that does not interfere with any other sample.
     pub update: Option<Body>,
     /// A request and the response expected after a restart if the node kept its data.
-    pub after_restart: Option<Sample>,
+    pub after_restart: Option<SampleRequest>,
     /// Updates to a key that no other sample uses, followed by a read of that key. If the read returns the
     /// expected value, both request definitions are correct.
-    pub control: Vec<Sample>,
+    pub control: Vec<SampleRequest>,
     /// Suggested additions to the system's description.
     pub advice: Vec<String>,
 }
 
 /// The expected result of a request: the fields that the response must contain, or an error code.
-pub type Expected = Result<Body, ErrorCode>;
+pub type ExpectedResponse = Result<Body, ErrorCode>;
 
 /// A request and its expected response.
 #[derive(Clone, Debug)]
-pub struct Sample {
+pub struct SampleRequest {
     /// The request that is sent to a node.
     pub request: Body,
     /// The reply expected from a working, correctly described node.
-    pub expected: Expected,
+    pub expected: ExpectedResponse,
     /// For a read, the stale replies that were correct before earlier samples updated the key.
-    pub outdated: Vec<Expected>,
+    pub outdated: Vec<ExpectedResponse>,
     /// Whether to keep retrying the request, for a limited time, while its reply is stale.
     pub is_awaited: bool,
     /// The suggested fix if the reply does not match.

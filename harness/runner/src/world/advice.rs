@@ -2,7 +2,7 @@
 
 use super::World;
 use crate::target::{TargetError, Transport};
-use crate::{NotReady, RunError};
+use crate::{NotReadyReason, RunError};
 
 /// A proxy has another address than its node. Nodes that know each other by address then take a peer for a stranger.
 const PROXIES: &str = "the nodes reach each other through proxies; if they identify each other by address, set `network \
@@ -14,7 +14,7 @@ const SUPERVISOR: &str = "the node ran under the supervisor for disk and clock f
 impl World<'_> {
     /// Adds the hint at the supervisor to the error of a foreign program that has ended under it at its first start.
     pub(super) fn with_supervisor_hint(&self, error: RunError) -> RunError {
-        let has_exited = matches!(error, RunError::NotReady { why: NotReady::Exited(_), .. });
+        let has_exited = matches!(error, RunError::NotReady { why: NotReadyReason::Exited(_), .. });
         if has_exited && self.is_supervised && self.is_external() {
             return RunError::Target(TargetError::caused(format!("{error}\n{SUPERVISOR}"), error));
         }

@@ -10,7 +10,7 @@ use std::sync::Mutex;
 use ordalia_node::NodeId;
 
 use crate::lock;
-use crate::placement::{Order, Placement, Report};
+use crate::placement::{MachineRequest, MachineResponse, Placement};
 
 /// The nodes with damaged data.
 #[derive(Debug, Default)]
@@ -54,8 +54,9 @@ impl Damages {
             return Ok(false);
         }
         lock(&self.0).entry(node).or_default().is_untried = false;
-        let repaired = placement.order(node, Order::Repair).await;
-        lock(&self.0).entry(node).or_default().is_for_good |= !matches!(repaired, Ok(Report::Holds(true)));
+        let repaired = placement.order(node, MachineRequest::Repair).await;
+        lock(&self.0).entry(node).or_default().is_for_good |=
+            !matches!(repaired, Ok(MachineResponse::Holds(true)));
         repaired.map(|_| !self.has(node))
     }
 

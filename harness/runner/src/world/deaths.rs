@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use ordalia_history::nanos;
 use ordalia_node::NodeId;
-use ordalia_store::record::{Ending, NodeDeath};
+use ordalia_store::record::{ExitReason, NodeDeath};
 use tokio::time::sleep;
 
 use crate::lock;
@@ -64,7 +64,7 @@ impl World<'_> {
     pub(crate) fn is_restart_expected(&self, death: &NodeDeath) -> bool {
         let stays_down = match &self.info.site {
             Site::Containers(project) => {
-                death.how == Ending::Status(0) && project.restarts_only_on_failure(&death.node)
+                death.how == ExitReason::Status(0) && project.restarts_only_on_failure(&death.node)
             }
             _ => false,
         };
@@ -120,6 +120,6 @@ impl World<'_> {
     }
 }
 
-fn ending(exit: Exit) -> Ending {
-    exit.signal.map(Ending::Signal).or(exit.code.map(Ending::Status)).unwrap_or_default()
+fn ending(exit: Exit) -> ExitReason {
+    exit.signal.map(ExitReason::Signal).or(exit.code.map(ExitReason::Status)).unwrap_or_default()
 }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_driver::FollowerService;
+use ordalia_driver::FollowerCapabilities;
 use ordalia_node::NodeId;
 
 /// The responses of the nodes before the first fault.
@@ -50,10 +50,13 @@ impl Followers {
     }
 
     /// What all of these nodes have served.
-    pub(crate) fn service(&self, nodes: &[NodeId]) -> FollowerService {
+    pub(crate) fn service(&self, nodes: &[NodeId]) -> FollowerCapabilities {
         let reads = self.reads.are_served_by(nodes);
         let has_no_reads = self.reads.serving.is_empty();
-        FollowerService { reads, whole_load: self.writes.are_served_by(nodes) && (reads || has_no_reads) }
+        FollowerCapabilities {
+            reads,
+            whole_load: self.writes.are_served_by(nodes) && (reads || has_no_reads),
+        }
     }
 }
 
@@ -76,18 +79,24 @@ mod tests {
         let mut followers = forwarding();
         followers.freeze();
         followers.note(NodeId::new(2), true, false);
-        assert_eq!(followers.service(&NodeId::all(2)), FollowerService { reads: true, whole_load: true });
+        assert_eq!(
+            followers.service(&NodeId::all(2)),
+            FollowerCapabilities { reads: true, whole_load: true }
+        );
     }
 
     #[test]
     fn a_replica_that_refuses_some_writes_must_still_serve_reads() {
         let mut followers = forwarding();
         followers.note(NodeId::new(2), false, false);
-        assert_eq!(followers.service(&NodeId::all(2)), FollowerService { reads: true, whole_load: false });
+        assert_eq!(
+            followers.service(&NodeId::all(2)),
+            FollowerCapabilities { reads: true, whole_load: false }
+        );
     }
 
     #[test]
     fn nothing_is_inferred_unless_every_node_has_served() {
-        assert_eq!(forwarding().service(&NodeId::all(3)), FollowerService::default());
+        assert_eq!(forwarding().service(&NodeId::all(3)), FollowerCapabilities::default());
     }
 }

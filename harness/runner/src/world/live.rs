@@ -14,9 +14,9 @@ use crate::{RunError, TestSettings};
 
 /// A running cluster. Dropping it kills the nodes. Every error identifies the process that could not be
 /// controlled, and why.
-pub struct Live<'t>(World<'t>);
+pub struct LiveCluster<'t>(World<'t>);
 
-impl<'t> Live<'t> {
+impl<'t> LiveCluster<'t> {
     /// Starts the nodes with their files in this directory, and waits until they are ready.
     pub async fn start(
         target: &'t dyn Target,
@@ -78,7 +78,7 @@ impl<'t> Live<'t> {
         tokio::time::sleep(GRACE).await;
         let sent = Instant::now();
         let (reply, is_probed) = tokio::join!(client.call(request, timeout), self.0.answers_probes(node));
-        if reply.is_answered() {
+        if reply.is_handled() {
             self.0.stopped.note_answer(node, request, sent);
         }
         (reply, self.0.end_stop(node).await > 0 || is_probed)

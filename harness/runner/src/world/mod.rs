@@ -25,7 +25,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use ordalia_deterministic::Host;
-use ordalia_driver::FollowerService;
+use ordalia_driver::FollowerCapabilities;
 use ordalia_nemesis::{ClusterView, Version};
 use ordalia_node::{Group, NodeId};
 use ordalia_store::record::{DiskTotals, RunDirectory};
@@ -33,15 +33,17 @@ use tokio::time::sleep;
 
 use crate::blame::stopped::Stopped;
 use crate::network::Network;
-use crate::placement::{Amendment, LaunchSpec, Order, Placement, PlacementError, StartEvidence};
-use crate::target::{ClientKind, Companion, KeptConnection, NodePlace, Target, TargetError, TargetInfo};
+use crate::placement::{LaunchHook, LaunchSpec, MachineRequest, Placement, PlacementError, StartEvidence};
+use crate::target::{
+    CachedConnection, ClientKind, CompanionHandle, NodeEnvironment, Target, TargetError, TargetInfo,
+};
 use crate::world::damages::Damages;
 use crate::world::deaths::Deaths;
 use crate::world::disks::DiskCounts;
 use crate::world::followers::Followers;
 use crate::world::holds::Holds;
 use crate::world::wires::Wires;
-use crate::{NotReady, RunError, TestSettings, lock};
+use crate::{NotReadyReason, RunError, TestSettings, lock};
 
 /// The time between two checks of a condition.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -83,19 +85,19 @@ pub(crate) struct World<'t> {
     is_direct: bool,
     /// Whether this process is the first guest of the deterministic engine.
     is_guest: bool,
-    status_connections: Mutex<BTreeMap<NodeId, KeptConnection>>,
+    status_connections: Mutex<BTreeMap<NodeId, CachedConnection>>,
     /// The absolute path of each node's directory on its machine.
     pub(crate) directories: BTreeMap<NodeId, PathBuf>,
     /// What the next launch of each node depends on.
-    places: Mutex<BTreeMap<NodeId, NodePlace>>,
+    places: Mutex<BTreeMap<NodeId, NodeEnvironment>>,
     /// How each node is started at first. Its data directory and its log stay the same.
     pub(crate) launches: BTreeMap<NodeId, LaunchSpec>,
     /// What the injectors add to each launch.
-    pub(crate) amendments: Vec<Amendment>,
+    pub(crate) amendments: Vec<LaunchHook>,
     /// Whether they give each node a supervisor.
     pub(crate) is_supervised: bool,
     pub(crate) placement: Arc<dyn Placement>,
-    _companion: Option<Companion>,
+    _companion: Option<CompanionHandle>,
 }
 
 impl<'t> World<'t> {
@@ -187,7 +189,7 @@ impl<'t> World<'t> {
                 match self.wait_first_ready(node).await {
                     Err(RunError::NotReady {
                         node,
-                        why: NotReady::TimedOut { limit, mut last_seen },
+                        why: NotReadyReason::TimedOut { limit, mut last_seen },
                         log_tail,
                     }) => {
                         // Some nodes become ready only when they have found their peers.
@@ -196,7 +198,7 @@ impl<'t> World<'t> {
                         }
                         let error = RunError::NotReady {
                             node,
-                            why: NotReady::TimedOut { limit, last_seen },
+                            why: NotReadyReason::TimedOut { limit, last_seen },
                             log_tail,
                         };
                         return Err(self.explain(error).await);
@@ -214,7 +216,7 @@ impl<'t> World<'t> {
         self.wait_healthy(begun).await?;
         if self.is_supervised {
             for &node in &self.nodes {
-                let declared = self.placement.order(node, Order::EndFirstStart).await;
+                let declared = self.placement.order(node, MachineRequest::EndFirstStart).await;
                 declared.map_err(RunError::system("cannot reach a supervisor"))?;
             }
         }
@@ -241,9 +243,9 @@ impl<'t> World<'t> {
     }
 
     /// What the followers must serve at the end of the run, because they served it at the start.
-    pub(crate) fn follower_service(&self) -> FollowerService {
+    pub(crate) fn follower_service(&self) -> FollowerCapabilities {
         if !self.info.infers_follower_service {
-            return FollowerService::default();
+            return FollowerCapabilities::default();
         }
         lock(&self.followers).service(&self.for_clients)
     }
@@ -254,7 +256,7 @@ impl<'t> World<'t> {
     }
 
     /// What the next launch of a node of this world depends on.
-    pub(crate) fn place(&self, node: NodeId) -> NodePlace {
+    pub(crate) fn place(&self, node: NodeId) -> NodeEnvironment {
         lock(&self.places)[&node].clone()
     }
 
@@ -264,7 +266,7 @@ impl<'t> World<'t> {
     }
 
     /// Changes all later launches of a node.
-    pub(crate) fn set_place(&self, place: NodePlace) {
+    pub(crate) fn set_place(&self, place: NodeEnvironment) {
         lock(&self.places).insert(place.node, place);
     }
 
@@ -311,7 +313,7 @@ impl<'t> World<'t> {
         while let Err(why) = self.health().await {
             for node in &self.nodes {
                 if let Some(exit) = self.placement.try_exit(*node) {
-                    return Err(self.not_ready(*node, NotReady::Exited(exit)).await);
+                    return Err(self.not_ready(*node, NotReadyReason::Exited(exit)).await);
                 }
             }
             if limit.reached(self).is_some() {
@@ -342,8 +344,8 @@ impl<'t> World<'t> {
 
     /// Fails if a node on another host has recorded an event. The history has only times of the controller.
     pub(crate) fn check_clocks(&self) -> Result<(), RunError> {
-        let has_events = |place: &&NodePlace| {
-            place.host_directory.is_some() && place.records.join(NodePlace::EVENTS).exists()
+        let has_events = |place: &&NodeEnvironment| {
+            place.host_directory.is_some() && place.records.join(NodeEnvironment::EVENTS).exists()
         };
         let Some(node) = lock(&self.places).values().find(has_events).map(|place| place.node) else {
             return Ok(());
@@ -399,28 +401,28 @@ impl<'t> World<'t> {
             self.check_target()?;
             let Err(last_seen) = self.is_ready(node).await else {
                 if self.is_supervised {
-                    let noted = self.placement.order(node, Order::NoteReady).await;
+                    let noted = self.placement.order(node, MachineRequest::NoteReady).await;
                     noted.map_err(RunError::system("cannot reach a supervisor"))?;
                 }
                 return Ok(());
             };
             match self.placement.try_exit(node) {
                 Some(exit) if exit.asked => return Ok(()),
-                Some(exit) => return Err(self.not_ready(node, NotReady::Exited(exit)).await),
+                Some(exit) => return Err(self.not_ready(node, NotReadyReason::Exited(exit)).await),
                 None => {}
             }
             if let Some(limit) = limit.reached(self) {
                 let last_seen = last_seen.to_string();
-                return Err(self.not_ready(node, NotReady::TimedOut { limit, last_seen }).await);
+                return Err(self.not_ready(node, NotReadyReason::TimedOut { limit, last_seen }).await);
             }
             sleep(POLL_INTERVAL).await;
         }
     }
 
-    async fn not_ready(&self, node: NodeId, why: NotReady) -> RunError {
+    async fn not_ready(&self, node: NodeId, why: NotReadyReason) -> RunError {
         let log_tail = self.log_tail(node).await;
         let error = match why {
-            NotReady::Exited(exit) if exit.code == Some(i32::from(PANICKED)) => {
+            NotReadyReason::Exited(exit) if exit.code == Some(i32::from(PANICKED)) => {
                 RunError::Panicked { node, log_tail }
             }
             why => RunError::NotReady { node, why, log_tail },
@@ -498,14 +500,14 @@ fn places(
     settings: &TestSettings,
     directory: &RunDirectory,
     service_url: Option<&str>,
-) -> Vec<NodePlace> {
+) -> Vec<NodeEnvironment> {
     let token = format!("{:016x}", rand::random::<u64>());
-    let place = |(node, records)| NodePlace {
+    let place = |(node, records)| NodeEnvironment {
         service_url: service_url.map(str::to_owned),
         token: token.clone(),
         seed: settings.seed(),
         trace: directory.trace().path().to_owned(),
-        ..NodePlace::new(node, &wires.addresses, &wires.peers, records, placement.host_directory(node))
+        ..NodeEnvironment::new(node, &wires.addresses, &wires.peers, records, placement.host_directory(node))
     };
     records.into_iter().map(place).collect()
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use ordalia_nemesis::ClusterView;
 use ordalia_node::{NodeId, Status};
 use ordalia_store::plan::{Failover, TestPlan};
-use ordalia_store::record::{LogMark, RunDirectory, StatusSample};
+use ordalia_store::record::{LogSizeSample, RunDirectory, StatusSample};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
 use crate::world::World;
@@ -114,7 +114,7 @@ pub(crate) async fn mark_logs(
     recorder: &Recorder,
     directory: &RunDirectory,
 ) -> io::Result<()> {
-    let mut file = directory.file(LogMark::FILE).open_to_append()?;
+    let mut file = directory.file(LogSizeSample::FILE).open_to_append()?;
     let logs = Vec::from_iter(world.nodes.iter().map(|&node| (node, directory.node(node).join("log"))));
     let mut lengths = BTreeMap::new();
     loop {
@@ -123,11 +123,11 @@ pub(crate) async fn mark_logs(
             let bytes = log.path().symlink_metadata().map_or(0, |metadata| metadata.len());
             if lengths.insert(node, bytes) != Some(bytes) {
                 file.write_all(
-                    (serde_json::to_string(&LogMark { time: recorder.now_ns(), node, bytes })? + "\n")
+                    (serde_json::to_string(&LogSizeSample { time: recorder.now_ns(), node, bytes })? + "\n")
                         .as_bytes(),
                 )?;
             }
         }
-        tokio::time::sleep(Duration::from_nanos(LogMark::PERIOD_NS)).await;
+        tokio::time::sleep(Duration::from_nanos(LogSizeSample::PERIOD_NS)).await;
     }
 }

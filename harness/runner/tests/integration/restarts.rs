@@ -12,8 +12,10 @@ use ordalia_history::verdict::Checker;
 use ordalia_nemesis::{FaultKind, Kill, Schedule, Targets, TimedFault};
 use ordalia_node::{Body, NodeId, Status};
 use ordalia_runner::placement::LaunchSpec;
-use ordalia_runner::target::{Async, Client, NodePlace, NodeReport, Target, TargetError, TargetInfo};
-use ordalia_runner::{Silent, TestSettings, run_test};
+use ordalia_runner::target::{
+    BoxedFuture, Client, NodeEnvironment, NodeReport, Target, TargetError, TargetInfo,
+};
+use ordalia_runner::{NoopObserver, TestSettings, run_test};
 use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan};
 use ordalia_store::record::{FaultRecord, TargetSettings, read_json_lines};
 use tokio::sync::watch;
@@ -35,7 +37,7 @@ impl Target for Slow {
         TargetInfo { settings, faults: vec![FaultKind::Kill], ..TargetInfo::default() }
     }
 
-    fn launch_spec(&self, place: &NodePlace) -> LaunchSpec {
+    fn launch_spec(&self, place: &NodeEnvironment) -> LaunchSpec {
         let file = self.file(place.listen).display().to_string();
         let script = format!("sleep 0.5; echo $$ > '{file}'; exec sleep 60");
         LaunchSpec {
@@ -50,7 +52,7 @@ impl Target for Slow {
         }
     }
 
-    fn status(&self, address: SocketAddr, _: Duration) -> Async<'_, Result<NodeReport, TargetError>> {
+    fn status(&self, address: SocketAddr, _: Duration) -> BoxedFuture<'_, Result<NodeReport, TargetError>> {
         let text = fs::read_to_string(self.file(address)).unwrap_or_default();
         let pid = text
             .trim()
@@ -68,7 +70,7 @@ impl Target for Slow {
 struct Nobody;
 
 impl Client for Nobody {
-    fn call<'a>(&'a mut self, _: &'a Body, _: Duration) -> Async<'a, Reply> {
+    fn call<'a>(&'a mut self, _: &'a Body, _: Duration) -> BoxedFuture<'a, Reply> {
         Box::pin(async { Reply::NotSent(OpError::with_text("refused", "nobody answers")) })
     }
 }
@@ -88,7 +90,7 @@ impl Workload for Idle {
         Body::new(&serde_json::json!({"type": "read"}))
     }
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        Completion::unanswered(op, reply)
+        Completion::without_response(op, reply)
     }
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         Vec::new()
@@ -127,7 +129,7 @@ async fn a_node_that_is_killed_again_during_its_start_is_no_error() {
     let settings = settings(results.path(), Schedule::new(1, None, vec![kill(50, 50), kill(250, 400)]));
     let target = Slow { directory: results.path().to_owned() };
     let (_sender, interrupt) = watch::channel(false);
-    let directory = run_test(&target, &Idle, &settings, &Silent, interrupt).await.unwrap();
+    let directory = run_test(&target, &Idle, &settings, &NoopObserver, interrupt).await.unwrap();
     let records: Vec<FaultRecord> = read_json_lines(&directory.faults(), "what a fault did").unwrap();
     assert_eq!(records.len(), 8, "{records:?}");
     assert!(records.iter().all(|record| record.error.is_none()), "{records:?}");

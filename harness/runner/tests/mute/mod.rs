@@ -8,11 +8,14 @@ use ordalia_history::verdict::Budget;
 use ordalia_judge::judge_directory;
 use ordalia_nemesis::Schedule;
 use ordalia_node::{
-    Body, Effects, Env, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status, Topology,
+    Body, Effects, Env, Input, Node, NodeConfig, NodeId, NodeInfo, RecoveredState, StartError, Status,
+    Topology,
 };
 use ordalia_runner::placement::LaunchSpec;
-use ordalia_runner::target::{Async, Client, NodePlace, NodeReport, Target, TargetError, TargetInfo, Wiring};
-use ordalia_runner::{BuiltIn, TestSettings};
+use ordalia_runner::target::{
+    BoxedFuture, Client, NodeEnvironment, NodeReport, Target, TargetError, TargetInfo, Wiring,
+};
+use ordalia_runner::{BuiltInTarget, TestSettings};
 use ordalia_store::record::{RunInfo, TargetSettings, read_json};
 
 use super::{Writes, run, settings};
@@ -33,7 +36,7 @@ impl Node for Mute {
 
     fn start(
         _: &NodeConfig,
-        _: Recovered<u64>,
+        _: RecoveredState<u64>,
         _: &mut Env,
         _: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -48,18 +51,22 @@ impl Node for Mute {
 }
 
 /// A target whose nodes do not know their peers, so they never send messages to them.
-struct Foreign(BuiltIn);
+struct Foreign(BuiltInTarget);
 
 impl Target for Foreign {
     fn info(&self) -> TargetInfo {
         TargetInfo { wiring: Wiring::default(), ..self.0.info() }
     }
 
-    fn launch_spec(&self, place: &NodePlace) -> LaunchSpec {
-        self.0.launch_spec(&NodePlace { peers: [].into(), ..place.clone() })
+    fn launch_spec(&self, place: &NodeEnvironment) -> LaunchSpec {
+        self.0.launch_spec(&NodeEnvironment { peers: [].into(), ..place.clone() })
     }
 
-    fn status(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<NodeReport, TargetError>> {
+    fn status(
+        &self,
+        address: SocketAddr,
+        timeout: Duration,
+    ) -> BoxedFuture<'_, Result<NodeReport, TargetError>> {
         self.0.status(address, timeout)
     }
 
@@ -71,7 +78,7 @@ impl Target for Foreign {
 /// The idle links count as healed. That no client is answered is found despite short timeouts.
 pub fn a_cluster_that_answers_no_client_is_found() {
     let results = tempfile::tempdir().unwrap();
-    let target = Foreign(BuiltIn {
+    let target = Foreign(BuiltInTarget {
         own_transport: None,
         new_executable: None,
         hosts: Vec::new(),

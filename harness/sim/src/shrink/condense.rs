@@ -82,7 +82,7 @@ fn earlier(test: &SimSettings, at: usize, percent: u64) -> Option<SimSettings> {
 mod tests {
     use ordalia_nemesis::{Kill, Role, Schedule, Targets, TimedFault};
 
-    use super::super::{ShrinkBudget, Tried, shrink};
+    use super::super::{ShrinkAttempt, ShrinkBudget, shrink};
     use super::*;
 
     #[test]
@@ -93,7 +93,7 @@ mod tests {
         let mut failing = SimSettings::under(Schedule::new(3, None, vec![kill]));
         failing.plan.rate = Some(Rate(rate));
         failing.plan.time_limit = Some(time_limit);
-        let run = |test: &SimSettings| Tried {
+        let run = |test: &SimSettings| ShrinkAttempt {
             fails: test.rate() >= Some(5.0) && test.schedule.faults.iter().any(|fault| fault.at_ms >= 300),
             events: 1,
         };

@@ -41,7 +41,7 @@ impl ShrinkBudget {
 
 /// The result of running one candidate test.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Tried {
+pub struct ShrinkAttempt {
     /// Whether the test fails in the same way as the original one.
     pub fails: bool,
     /// The number of events that the test simulated.
@@ -50,18 +50,18 @@ pub struct Tried {
 
 /// The result of shrinking.
 #[derive(Clone, Debug)]
-pub struct Shrunk {
+pub struct SimShrinkResult {
     /// The smallest failing test that was found.
     pub settings: SimSettings,
     /// How many tests were run.
     pub tried: u64,
     /// Why the search ended.
-    pub end: ShrinkEnd,
+    pub end: SimShrinkStopReason,
 }
 
 /// Why the search for a smaller test ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ShrinkEnd {
+pub enum SimShrinkStopReason {
     /// No smaller test fails.
     Smallest,
     /// The event budget was exhausted.
@@ -71,7 +71,11 @@ pub enum ShrinkEnd {
 }
 
 /// Shrinks a failing test. `run` runs a test and says whether it fails in the same way.
-pub fn shrink(failing: &SimSettings, budget: ShrinkBudget, run: &dyn Fn(&SimSettings) -> Tried) -> Shrunk {
+pub fn shrink(
+    failing: &SimSettings,
+    budget: ShrinkBudget,
+    run: &dyn Fn(&SimSettings) -> ShrinkAttempt,
+) -> SimShrinkResult {
     let end = Instant::now().checked_add(budget.time);
     let mut shrinker =
         Shrinker { best: failing.clone(), seeds: 1, events_left: budget.events, end, tried: 0, run };
@@ -93,8 +97,8 @@ pub fn shrink(failing: &SimSettings, budget: ShrinkBudget, run: &dyn Fn(&SimSett
             break;
         }
     }
-    let end = shrinker.exhausted().unwrap_or(ShrinkEnd::Smallest);
-    Shrunk { settings: shrinker.best, tried: shrinker.tried, end }
+    let end = shrinker.exhausted().unwrap_or(SimShrinkStopReason::Smallest);
+    SimShrinkResult { settings: shrinker.best, tried: shrinker.tried, end }
 }
 
 struct Shrinker<'a> {
@@ -105,7 +109,7 @@ struct Shrinker<'a> {
     /// `None` if there is no time limit.
     end: Option<Instant>,
     tried: u64,
-    run: &'a dyn Fn(&SimSettings) -> Tried,
+    run: &'a dyn Fn(&SimSettings) -> ShrinkAttempt,
 }
 
 /// A test with this number of faults is readable. Below it, more seeds are not worth the effort.
@@ -134,11 +138,11 @@ impl Shrinker<'_> {
     }
 
     /// Which part of the budget is used up, if any.
-    fn exhausted(&self) -> Option<ShrinkEnd> {
+    fn exhausted(&self) -> Option<SimShrinkStopReason> {
         if self.events_left == 0 {
-            Some(ShrinkEnd::OutOfEvents)
+            Some(SimShrinkStopReason::OutOfEvents)
         } else if self.end.is_some_and(|end| Instant::now() >= end) {
-            Some(ShrinkEnd::OutOfTime)
+            Some(SimShrinkStopReason::OutOfTime)
         } else {
             None
         }
@@ -157,7 +161,7 @@ impl Shrinker<'_> {
             // The golden ratio spreads the seeds. The first attempt keeps the current seed.
             smaller.seed = self.best.seed.wrapping_add(attempt.wrapping_mul(0x9e37_79b9)) & 0xffff_ffff;
             self.tried += 1;
-            let Tried { fails, events } = (self.run)(&smaller);
+            let ShrinkAttempt { fails, events } = (self.run)(&smaller);
             self.events_left = self.events_left.saturating_sub(events);
             if fails {
                 self.best = smaller;
@@ -331,8 +335,8 @@ mod tests {
         ShrinkBudget { events: number * 1_000, time: Duration::MAX }
     }
 
-    fn tried(fails: bool) -> Tried {
-        Tried { fails, events: 1_000 }
+    fn tried(fails: bool) -> ShrinkAttempt {
+        ShrinkAttempt { fails, events: 1_000 }
     }
 
     #[test]
@@ -348,7 +352,7 @@ mod tests {
     }
 
     /// Fails if n2 and n3 are killed early and there are at least 7 operations.
-    fn two_kills(settings: &SimSettings) -> Tried {
+    fn two_kills(settings: &SimSettings) -> ShrinkAttempt {
         let early = settings.schedule.faults.iter().filter(|fault| fault.at_ms < 10_000);
         let hit: Vec<String> = early.map(|fault| fault.label(None)).collect();
         let both = ["kill n2", "kill n3"].iter().all(|kill| hit.iter().any(|label| label == kill));
@@ -362,7 +366,7 @@ mod tests {
     #[test]
     fn irrelevant_parts_are_removed() {
         let shrunk = shrink(&ten_kills(), tests(1_000_000), &two_kills);
-        assert!(two_kills(&shrunk.settings).fails && shrunk.end == ShrinkEnd::Smallest);
+        assert!(two_kills(&shrunk.settings).fails && shrunk.end == SimShrinkStopReason::Smallest);
         let left = &shrunk.settings;
         assert_eq!(left.schedule.faults.len(), 2, "{:?}", left.schedule);
         assert_eq!((left.nodes(), left.schedule.nodes, left.concurrency()), (3, 3, 1));
@@ -381,7 +385,7 @@ mod tests {
     #[test]
     fn large_cuts_come_first_and_the_result_does_not_depend_on_the_machine() {
         let shrunk = shrink(&ten_kills(), tests(20), &two_kills);
-        assert_eq!((shrunk.tried, shrunk.end), (20, ShrinkEnd::OutOfEvents));
+        assert_eq!((shrunk.tried, shrunk.end), (20, SimShrinkStopReason::OutOfEvents));
         let left = &shrunk.settings;
         assert!(
             left.plan.time_limit() < Duration::from_secs(5) && left.schedule.faults.len() <= 3,

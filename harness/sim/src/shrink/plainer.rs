@@ -39,7 +39,7 @@ mod tests {
     use ordalia_generator::{Bursts, LoadShape};
     use ordalia_nemesis::Schedule;
 
-    use super::super::{ShrinkBudget, Tried, shrink};
+    use super::super::{ShrinkAttempt, ShrinkBudget, shrink};
     use super::*;
 
     #[test]
@@ -50,8 +50,10 @@ mod tests {
         }
         failing.randomized_options = ["needed", "useless"].map(str::to_owned).into();
         failing.bursts = Some(Bursts { every_ms: 1_000, for_ms: 100 });
-        let run =
-            |settings: &SimSettings| Tried { fails: settings.plan.options.contains_key("needed"), events: 1 };
+        let run = |settings: &SimSettings| ShrinkAttempt {
+            fails: settings.plan.options.contains_key("needed"),
+            events: 1,
+        };
         let budget = ShrinkBudget { events: 10_000, time: Duration::MAX };
         let left = shrink(&failing, budget, &run).settings;
         assert!(left.plan.options.keys().eq(["given", "needed"]), "{:?}", left.plan.options);

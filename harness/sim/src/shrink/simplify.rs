@@ -27,7 +27,7 @@ mod tests {
     use ordalia_node::NodeId;
 
     use crate::SimSettings;
-    use crate::shrink::{ShrinkBudget, Tried, shrink};
+    use crate::shrink::{ShrinkAttempt, ShrinkBudget, shrink};
 
     #[test]
     fn only_the_necessary_link_is_left_and_no_trigger() {
@@ -41,7 +41,7 @@ mod tests {
                 Fault::Hold(hold) => hold.links.contains(&link(1, 3)),
                 _ => false,
             };
-            Tried { fails: settings.schedule.faults.iter().any(is_held), events: 1 }
+            ShrinkAttempt { fails: settings.schedule.faults.iter().any(is_held), events: 1 }
         };
         let shrunk = shrink(&failing, ShrinkBudget::within(Duration::MAX), &run).settings;
         let [timed] = &shrunk.schedule.faults[..] else { panic!("{shrunk:?}") };

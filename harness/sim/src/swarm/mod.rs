@@ -12,7 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ordalia_nemesis::{
-    Agenda, FaultKind, Preset, Profile, Schedule, Scope, Subject, TimedFault, generate_for,
+    AllowedFaults, ClusterUnderTest, FaultKind, GuaranteedFaults, Preset, Profile, Schedule, TimedFault,
+    generate_for,
 };
 use ordalia_node::{Assumptions, FaultModel, Group, OptionInfo};
 use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan, span};
@@ -42,7 +43,7 @@ pub struct Swarm {
     /// The cluster sizes to sample from, which must not be empty: [`Node::sizes`](ordalia_node::Node::sizes).
     pub sizes: Vec<u16>,
     /// The faults that may be sampled, namely those that the target tolerates.
-    pub scope: Scope,
+    pub scope: AllowedFaults,
     /// The target's options. Any that the plan does not set may be randomized.
     pub options: &'static [OptionInfo],
     /// Divides a cluster of some size into groups: [`Node::groups`](ordalia_node::Node::groups).
@@ -159,7 +160,7 @@ impl Swarm {
         let interval_ms = plan.fault_interval.map_or(draws.interval_ms, span::in_ms);
         let fixed_ms = plan.fault_duration.map(span::in_ms);
         let mut profile = Profile { interval_ms, fixed_ms, ..self.profile.clone().unwrap_or(swept) };
-        let subject = Subject {
+        let subject = ClusterUnderTest {
             groups: (self.groups)(nodes, options),
             within_first: true,
             triggers: triggers.iter().map(|trigger| trigger.name.to_owned()).collect(),
@@ -167,7 +168,7 @@ impl Swarm {
             byzantine_nodes: plan.byzantine_nodes.unwrap_or(scope.byzantine_nodes(nodes)),
         };
         if self.profile.is_some() {
-            profile.agenda = Agenda::Required;
+            profile.agenda = GuaranteedFaults::Required;
             profile.needs_failover = Group::has_spare_elector(&subject.groups);
         }
         // Rounds constantly take nodes down. With one more down permanently, a small cluster would hardly
@@ -193,7 +194,13 @@ impl Swarm {
     /// A handful of faults may all have no effect, for example on idle links, which makes the verdict
     /// unknown. If the seed chose the kinds and generated only a few such faults, they are resampled at a
     /// higher frequency, including one that always has an effect.
-    fn sample_faults(&self, seed: u64, subject: &Subject, mut profile: Profile, scope: &Scope) -> Schedule {
+    fn sample_faults(
+        &self,
+        seed: u64,
+        subject: &ClusterUnderTest,
+        mut profile: Profile,
+        scope: &AllowedFaults,
+    ) -> Schedule {
         const MANY: usize = 8;
         const SURE: [FaultKind; 3] = [FaultKind::Kill, FaultKind::Pause, FaultKind::Partition];
         let sample = |profile: &Profile| {
@@ -232,7 +239,7 @@ impl Swarm {
 
     /// Returns the faults that the target claims to tolerate under these assumptions. A randomized option may
     /// require more than the specified ones.
-    fn scope_under(&self, assumes: &Assumptions) -> Scope {
+    fn scope_under(&self, assumes: &Assumptions) -> AllowedFaults {
         let mut scope = self.scope.clone();
         scope.claimed.retain(|kind| self.plan.beyond_assumptions || kind.is_within(assumes));
         scope
@@ -283,7 +290,7 @@ mod tests {
             profile: None,
             schedule: None,
             sizes: vec![3, 3, 5, 5, 5, 7],
-            scope: Scope::everything(),
+            scope: AllowedFaults::everything(),
             options: &[],
             groups: |nodes, _| Group::all_electing(nodes),
             fault_model: |_| FaultModel::default(),

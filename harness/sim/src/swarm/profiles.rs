@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use ordalia_nemesis::{FaultKind, Preset};
 use ordalia_node::Group;
-use ordalia_store::plan::{Load, SIMULATED_SHARES, TestProfile};
+use ordalia_store::plan::{LoadProfile, SIMULATED_SHARES, TestProfile};
 
 use super::{Draws, Swarm};
 use crate::rng::Rng;
@@ -58,7 +58,7 @@ impl Swarm {
         Some(self.with_load(faults, load, &mut rng))
     }
 
-    fn with_load(&self, draws: Draws, load: &Load, rng: &mut Rng) -> Draws {
+    fn with_load(&self, draws: Draws, load: &LoadProfile, rng: &mut Rng) -> Draws {
         let burst_period = if load.burst_periods.is_empty() { 0 } else { *rng.pick(load.burst_periods) };
         let is_light = load.rotate_leaders.contains(&true);
         // Clients of a Byzantine protocol believe no single node.
@@ -112,7 +112,7 @@ fn fast(drawn: Environment) -> Environment {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_nemesis::{Profile, Scope, Support};
+    use ordalia_nemesis::{AllowedFaults, FaultCapabilities, Profile};
     use ordalia_node::{FaultModel, OptionInfo};
     use ordalia_store::plan::{Concurrency, Rate, TestPlan};
 
@@ -198,7 +198,8 @@ mod tests {
         let plan = TestPlan { nodes: Some(3), ..TestPlan::default() };
         let quarter_ms = plan.time_limit().as_millis() as u64 / 4;
         let mut swarm = electing(plan);
-        swarm.scope = Scope::everything().supporting(Support { is_simulated: true, ..Support::default() });
+        swarm.scope = AllowedFaults::everything()
+            .supporting(FaultCapabilities { is_simulated: true, ..FaultCapabilities::default() });
         let has_rounds = |seed: &u64| {
             let draws = swarm.correlated(*seed, &swarm.independent(*seed));
             draws.is_some_and(|draws| draws.preset == Some(Preset::Rounds))

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ordalia_generator::Bursts;
-use ordalia_node::{Draw, OptionInfo};
+use ordalia_node::{OptionDistribution, OptionInfo};
 use ordalia_store::plan::{TestPlan, ValueSize, span};
 
 use super::{Draws, Swarm};
@@ -38,7 +38,7 @@ impl Swarm {
         for option in self.options.iter().filter(|option| !self.plan.options.contains_key(option.name)) {
             let mut sampled = if has_extremes { extreme(seed, option) } else { None };
             if sampled.is_none()
-                && let Some(draw) = option.draw
+                && let Some(draw) = option.distribution
                 && let Some(mut rng) = setting_rng(seed, option.name)
             {
                 sampled = Some(value(draw, &mut rng));
@@ -116,28 +116,30 @@ fn extreme(seed: u64, option: &OptionInfo) -> Option<String> {
     (!option.extremes.is_empty() && rng.chance(EXTREME)).then(|| (*rng.pick(option.extremes)).to_owned())
 }
 
-fn value(draw: Draw, rng: &mut Rng) -> String {
+fn value(draw: OptionDistribution, rng: &mut Rng) -> String {
     match draw {
-        Draw::OneOf(values) => (*rng.pick(values)).to_owned(),
-        Draw::Uniform(min, max) => rng.between(min, max).to_string(),
-        Draw::LogUniform(min, max) => rng.log_between(min, max).to_string(),
+        OptionDistribution::OneOf(values) => (*rng.pick(values)).to_owned(),
+        OptionDistribution::Uniform(min, max) => rng.between(min, max).to_string(),
+        OptionDistribution::LogUniform(min, max) => rng.log_between(min, max).to_string(),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use ordalia_nemesis::{FaultKind, Profile};
-    use ordalia_node::{Assumptions, FaultModel, Timing};
+    use ordalia_node::{Assumptions, FaultModel, TimingModel};
     use ordalia_store::plan::{Rate, TestPlan};
 
     use super::super::tests::free;
     use super::*;
 
-    const EVERY: OptionInfo =
-        OptionInfo { draw: Some(Draw::LogUniform(3, 300)), ..OptionInfo::new("every", "1000", "how rarely") };
+    const EVERY: OptionInfo = OptionInfo {
+        distribution: Some(OptionDistribution::LogUniform(3, 300)),
+        ..OptionInfo::new("every", "1000", "how rarely")
+    };
     const CLOCKS: OptionInfo = OptionInfo {
         values: &["free", "trusted"],
-        draw: Some(Draw::OneOf(&["trusted"])),
+        distribution: Some(OptionDistribution::OneOf(&["trusted"])),
         ..OptionInfo::new("clocks", "free", "whether clocks are trusted")
     };
     const FIXED: OptionInfo = OptionInfo::new("fixed", "1", "never drawn");
@@ -145,7 +147,8 @@ mod tests {
     /// A target whose guarantees depend on clocks if it trusts them.
     fn swarm(options: &'static [OptionInfo]) -> Swarm {
         let fault_model = |options: &BTreeMap<String, String>| {
-            let clocks = if CLOCKS.text(options) == "trusted" { Timing::Bounded } else { Timing::Any };
+            let clocks =
+                if CLOCKS.text(options) == "trusted" { TimingModel::Bounded } else { TimingModel::Any };
             FaultModel {
                 assumes: Assumptions { clocks, ..Assumptions::ASYNCHRONOUS },
                 ..FaultModel::default()

@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ordalia_node::byzantine::{Behaviour, Strategy};
-use ordalia_node::{Effect, Effects, Env, Input, Node, NodeConfig, NodeEvent, NodeId, Refusal, Ticket, Time};
+use ordalia_node::{
+    Effect, Effects, Env, ErrorReply, Input, Node, NodeConfig, NodeEvent, NodeId, Ticket, Time,
+};
 
 use crate::disk::Disk;
 use crate::rng::{Purpose, Rng};
@@ -17,7 +19,7 @@ const MAX_ROUNDS: usize = 1000;
 
 /// An event that a test can observe from outside the cluster.
 #[derive(Debug)]
-pub enum Observed<N: Node> {
+pub enum ObservedEvent<N: Node> {
     /// A message arrived at a running node, or at an id outside the cluster.
     Message {
         /// The node that sent the message.
@@ -34,7 +36,7 @@ pub enum Observed<N: Node> {
         /// The ticket of the request.
         ticket: Ticket,
         /// The response or error.
-        result: Result<N::Reply, Refusal>,
+        result: Result<N::Reply, ErrorReply>,
     },
     /// A node reported a trace event.
     Trace {
@@ -63,7 +65,7 @@ pub struct TestCluster<N: Node> {
     cut: BTreeSet<(NodeId, NodeId)>,
     now: Time,
     count: u64,
-    observed: Vec<(Time, Observed<N>)>,
+    observed: Vec<(Time, ObservedEvent<N>)>,
 }
 
 /// A future event, which happens when time runs.
@@ -139,12 +141,12 @@ impl<N: Node> TestCluster<N> {
     }
 
     /// Returns the observations since the last [`take_observed`](Self::take_observed).
-    pub fn observed(&self) -> &[(Time, Observed<N>)] {
+    pub fn observed(&self) -> &[(Time, ObservedEvent<N>)] {
         &self.observed
     }
 
     /// Removes and returns the observations in order, each with its time.
-    pub fn take_observed(&mut self) -> Vec<(Time, Observed<N>)> {
+    pub fn take_observed(&mut self) -> Vec<(Time, ObservedEvent<N>)> {
         std::mem::take(&mut self.observed)
     }
 
@@ -341,7 +343,7 @@ impl<N: Node> TestCluster<N> {
         let message: N::Message = serde_json::from_str(&text).unwrap();
         let machine = self.machines.get(&to);
         if machine.is_none_or(|machine| machine.node.is_some()) {
-            self.observed.push((self.now, Observed::Message { from, to, message: message.clone() }));
+            self.observed.push((self.now, ObservedEvent::Message { from, to, message: message.clone() }));
         }
         if self.machines.contains_key(&to) {
             self.input(to, Input::Message { from, message });
@@ -409,9 +411,9 @@ impl<N: Node> TestCluster<N> {
     fn execute(&mut self, node: NodeId, effect: Effect<N>) {
         let observed = match effect {
             Effect::Send { to, message } => return self.send_own(node, to, message),
-            Effect::Reply { ticket, result } => Observed::Reply { node, ticket, result },
-            Effect::Trace { event, detail } => Observed::Trace { node, event, detail },
-            Effect::NodeEvent(event) => Observed::NodeEvent(*event),
+            Effect::Reply { ticket, result } => ObservedEvent::Reply { node, ticket, result },
+            Effect::Trace { event, detail } => ObservedEvent::Trace { node, event, detail },
+            Effect::NodeEvent(event) => ObservedEvent::NodeEvent(*event),
             _ => return,
         };
         self.observed.push((self.now, observed));

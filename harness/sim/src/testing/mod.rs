@@ -3,7 +3,7 @@
 //! | part | content |
 //! |---|---|
 //! | [`TestCluster`] | nodes of any kind, whose disks, links and clocks are controlled by the test |
-//! | [`Dialect`], [`play`] | the same cluster, controlled by a readable script |
+//! | [`ScriptDialect`], [`play`] | the same cluster, controlled by a readable script |
 //! | [`golden`] | scripts as files, each with its expected output |
 //! | [`regression`] | planted bugs, each with a minimal test that finds it |
 //! | [`points_in`] | the points in the code of a node, to compare them with those that it declares |
@@ -20,9 +20,9 @@ mod points;
 pub mod regression;
 mod script;
 
-pub use cluster::{Observed, TestCluster};
+pub use cluster::{ObservedEvent, TestCluster};
 pub use points::points_in;
-pub use script::{Dialect, Plain, ScriptedCluster, play};
+pub use script::{DefaultDialect, ScriptDialect, ScriptedCluster, play};
 
 #[doc(hidden)]
 pub use crate::world::testing::{Event, SimulatedCluster};

@@ -12,7 +12,7 @@ use ordalia_history::verdict::{Budget, Judgement, TestVerdict, Verdict};
 use ordalia_node::Node;
 use serde::Deserialize;
 
-use crate::{SimSettings, Watch, simulate};
+use crate::{RecordingOptions, SimSettings, simulate};
 
 /// The number of seeds that are tried, starting with the stored one. A change of the target changes the random schedule, so
 /// the bug may need another seed.
@@ -40,7 +40,7 @@ pub fn check<N: Node>(
     let info = find(&workload).unwrap();
     let judge = |settings: &SimSettings| -> TestVerdict {
         let workload = (info.make)(&settings.workload());
-        let run = simulate::<N>(settings, workload.as_ref(), Watch::default());
+        let run = simulate::<N>(settings, workload.as_ref(), RecordingOptions::default());
         run.judge(settings, workload.as_ref(), &Budget::default()).unwrap()
     };
     let reports = |judgement: &Judgement, words: &[String]| {

@@ -25,13 +25,13 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use ordalia_node::{Body, Node, NodeId, Purpose, Refusal, Status, Ticket};
+use ordalia_node::{Body, ErrorReply, MessagePurpose, Node, NodeId, Status, Ticket};
 
 use super::golden::transcript;
-use super::{Observed, TestCluster};
+use super::{ObservedEvent, TestCluster};
 
 /// The commands for one kind of node, and how its messages and replies are printed.
-pub trait Dialect {
+pub trait ScriptDialect {
     /// The type of the nodes that scripts in this dialect control.
     type Node: Node;
 
@@ -44,7 +44,7 @@ pub trait Dialect {
     }
 
     /// Formats a response or error for the output.
-    fn reply(result: &Result<<Self::Node as Node>::Reply, Refusal>) -> String {
+    fn reply(result: &Result<<Self::Node as Node>::Reply, ErrorReply>) -> String {
         match result {
             Ok(reply) => format!("{reply:?}"),
             Err(refusal) => refusal.to_string(),
@@ -61,10 +61,10 @@ pub trait Dialect {
 }
 
 /// The default dialect, which adds no commands. It prints all messages except those for
-/// [`Purpose::Maintenance`].
-pub struct Plain<N>(std::marker::PhantomData<N>);
+/// [`MessagePurpose::Maintenance`].
+pub struct DefaultDialect<N>(std::marker::PhantomData<N>);
 
-impl<N: Node> Dialect for Plain<N> {
+impl<N: Node> ScriptDialect for DefaultDialect<N> {
     type Node = N;
 
     fn command(_: &mut ScriptedCluster<Self>, _: &[&str]) -> bool {
@@ -72,18 +72,18 @@ impl<N: Node> Dialect for Plain<N> {
     }
 
     fn message(message: &N::Message) -> Option<String> {
-        (N::purpose(message) != Purpose::Maintenance).then(|| format!("{message:?}"))
+        (N::purpose(message) != MessagePurpose::Maintenance).then(|| format!("{message:?}"))
     }
 }
 
 /// The cluster that a script controls.
-pub struct ScriptedCluster<D: Dialect + ?Sized> {
+pub struct ScriptedCluster<D: ScriptDialect + ?Sized> {
     /// The cluster, which is empty until the `cluster` command runs.
     pub cluster: TestCluster<D::Node>,
     tickets: u64,
 }
 
-impl<D: Dialect> ScriptedCluster<D> {
+impl<D: ScriptDialect> ScriptedCluster<D> {
     /// Sends a client's request to a node. Requests are numbered from 1.
     pub fn ask(&mut self, id: NodeId, request: <D::Node as Node>::Request) {
         self.tickets += 1;
@@ -165,16 +165,18 @@ impl<D: Dialect> ScriptedCluster<D> {
         let mut lines = String::new();
         for (at, observed) in self.cluster.take_observed() {
             let line = match observed {
-                Observed::Message { from, to, message } => match D::message(&message) {
+                ObservedEvent::Message { from, to, message } => match D::message(&message) {
                     Some(text) => format!("{from} -> {to} {text}"),
                     None if shows_hidden => format!("{from} -> {to} {message:?}"),
                     None => continue,
                 },
-                Observed::Reply { node, ticket, result } => {
+                ObservedEvent::Reply { node, ticket, result } => {
                     format!("{node} replies to request {}: {}", ticket.0, D::reply(&result))
                 }
-                Observed::Trace { node, event, detail } => format!("{node} {event}: {detail}"),
-                Observed::NodeEvent(event) => format!("{} {} {}", event.kind.name(), event.f, event.value),
+                ObservedEvent::Trace { node, event, detail } => format!("{node} {event}: {detail}"),
+                ObservedEvent::NodeEvent(event) => {
+                    format!("{} {} {}", event.kind.name(), event.f, event.value)
+                }
             };
             if has_times {
                 write!(lines, "{:>5} ms  ", at.as_nanos() / 1_000_000).unwrap();
@@ -211,7 +213,7 @@ fn node(word: &str) -> NodeId {
 ///
 /// # Panics
 /// Panics if a command is unknown or malformed.
-pub fn play<D: Dialect>(script: &str) -> String {
+pub fn play<D: ScriptDialect>(script: &str) -> String {
     let mut cluster = ScriptedCluster::<D> { cluster: TestCluster::new(0, &[]), tickets: 0 };
     transcript(script, |line| {
         let (command, texts) =

@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use ordalia_generator::{Interpreter, Invocation, Op, Poll, Reply, Routing, Thread};
+use ordalia_generator::{Interpreter, InterpreterAction, Invocation, Op, Reply, Routing, Thread};
 use ordalia_history::nanos;
 use ordalia_history::{Event, EventType, OpError};
-use ordalia_node::{Body, NodeId, Refusal, Ticket, process};
+use ordalia_node::{Body, ErrorReply, NodeId, Ticket, process};
 
 use super::{World, WorldEvent};
 use crate::SimSettings;
 use crate::rng::Rng;
-use crate::trace::Happened;
+use crate::trace::TraceEventKind;
 
 /// An operation in progress.
 #[derive(Debug)]
@@ -123,8 +123,8 @@ impl World<'_> {
         }
         loop {
             match self.clients.interpreter.poll(self.load_ns()) {
-                Poll::Invoke(invocation) => self.invoke(*invocation),
-                Poll::Wait { until } => {
+                InterpreterAction::Invoke(invocation) => self.invoke(*invocation),
+                InterpreterAction::Wait { until } => {
                     let at_ns = until.map(|ns| ns.saturating_add(self.load_start_ns).max(self.now_ns + 1));
                     if let Some(at_ns) = at_ns.filter(|at_ns| *at_ns < self.clients.poll_ns) {
                         self.clients.poll_ns = at_ns;
@@ -132,7 +132,7 @@ impl World<'_> {
                     }
                     return;
                 }
-                Poll::Finished => {
+                InterpreterAction::Finished => {
                     self.clients.finished = true;
                     return;
                 }
@@ -153,7 +153,7 @@ impl World<'_> {
         let request = self.workload.request(&op, process);
         let number = self.clients.next_number();
         self.digest.add([6, self.now_ns, thread as u64, number]);
-        self.tracer.note(self.now_ns, || Happened::Asked {
+        self.tracer.note(self.now_ns, || TraceEventKind::Asked {
             node: id,
             thread,
             call: number,
@@ -180,14 +180,14 @@ impl World<'_> {
         let Some(call) = self.clients.call(thread, number).filter(|call| !call.broken) else { return };
         if self.nodes[id.index()].runs_incarnation(incarnation) {
             let request = self.program.read_request(&call.request);
-            self.tracer.note(self.now_ns, || Happened::Heard { node: id, call: number });
+            self.tracer.note(self.now_ns, || TraceEventKind::Heard { node: id, call: number });
             self.deliver_request(id, ticket(thread, number), request);
         }
     }
 
     /// A node replies. A second reply to the same ticket, or a reply to a ticket of an earlier incarnation, is
     /// ignored.
-    pub(super) fn reply(&mut self, id: NodeId, ticket: Ticket, result: Result<process::Reply, Refusal>) {
+    pub(super) fn reply(&mut self, id: NodeId, ticket: Ticket, result: Result<process::Reply, ErrorReply>) {
         if !self.node(id).running().is_some_and(|running| running.unanswered.remove(&ticket)) {
             return;
         }
@@ -195,7 +195,7 @@ impl World<'_> {
         if thread == ADMINISTRATOR {
             return self.note_change_reply(number, result.is_ok());
         }
-        self.tracer.note(self.now_ns, || Happened::Replied {
+        self.tracer.note(self.now_ns, || TraceEventKind::Replied {
             node: id,
             call: number,
             text: format!("{result:?}"),
@@ -203,7 +203,7 @@ impl World<'_> {
         if self.clients.call(thread, number).is_none_or(|call| call.broken || call.node != id) {
             return;
         }
-        let answer = |answer: process::Reply| Reply::Answer(answer.body());
+        let answer = |answer: process::Reply| Reply::Response(answer.body());
         let reply = Box::new(result.map_or_else(Reply::Refused, answer));
         let latency_ns = self.clients.rng.latency(self.settings.environment.client);
         self.queue.put(self.now_ns + latency_ns, WorldEvent::Reply { thread, call: number, reply });
@@ -245,15 +245,15 @@ impl World<'_> {
         let now = self.load_ns();
         // If the node has not handled the request, the routing prefers another one for this thread. A refusal counts as
         // handled if it is about the request or the data, but not if it is about the state of the node.
-        if !reply.is_answered() {
+        if !reply.is_handled() {
             self.clients.routing.failed(thread, now);
         }
         // For the trace, any refusal counts as a reply.
-        let replied = matches!(reply, Reply::Answer(_) | Reply::Refused(_));
+        let replied = matches!(reply, Reply::Response(_) | Reply::Refused(_));
         let completion = self.workload.complete(&call.op, &call.request, reply);
         // The digest is a checksum that shows whether two runs differ. 7 is the tag of a completion.
         self.digest.add([7, self.now_ns, thread as u64, completion.kind as u64]);
-        self.tracer.note(self.now_ns, || Happened::Ended {
+        self.tracer.note(self.now_ns, || TraceEventKind::Ended {
             thread,
             call: number,
             outcome: completion.kind,

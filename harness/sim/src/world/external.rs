@@ -7,12 +7,12 @@ use ordalia_history::Event;
 use ordalia_history::nanos;
 use ordalia_node::process::Input;
 use ordalia_node::{ExternalService, HttpCallError, NodeEvent, NodeId, Topology, Value};
-use ordalia_store::record::{Actor, Slots};
+use ordalia_store::record::{NodeEventConverter, NodeEventSource};
 
 use super::{World, WorldEvent};
 use crate::SimSettings;
 use crate::rng::{Purpose, Rng};
-use crate::trace::Happened;
+use crate::trace::TraceEventKind;
 
 /// The address of the external service, which the nodes get as an option.
 pub(super) const API_URL: &str = "http://api.sim";
@@ -30,7 +30,7 @@ struct HttpCall {
 /// The external service, the HTTP calls in progress, and the slots of the node events.
 #[derive(Debug)]
 pub(super) struct External {
-    slots: Slots,
+    slots: NodeEventConverter,
     service: Option<Box<dyn ExternalService>>,
     pub(super) rng: Rng,
     calls: BTreeMap<u64, HttpCall>,
@@ -41,7 +41,7 @@ impl External {
     pub(super) fn new(topology: &Topology, settings: &SimSettings) -> Self {
         let bugs = settings.plan.bugs.iter().cloned().collect();
         Self {
-            slots: Slots::default(),
+            slots: NodeEventConverter::default(),
             service: (topology.external_service)(&settings.plan.options, &bugs, settings.seed),
             rng: Rng::new(settings.seed, Purpose::ExternalService),
             calls: BTreeMap::new(),
@@ -60,12 +60,12 @@ impl World<'_> {
     pub(super) fn add_node_event(&mut self, id: NodeId, event: NodeEvent) {
         self.tracer.note(self.now_ns, || {
             let text = format!("{} {}", event.kind.name(), event.f);
-            Happened::NodeEvent { node: id, slot: event.slot, text }
+            TraceEventKind::NodeEvent { node: id, slot: event.slot, text }
         });
-        self.record_node_event(Actor::Node(id), event);
+        self.record_node_event(NodeEventSource::Node(id), event);
     }
 
-    fn record_node_event(&mut self, actor: Actor, event: NodeEvent) {
+    fn record_node_event(&mut self, actor: NodeEventSource, event: NodeEvent) {
         let events = self.external.slots.events(actor, event.into());
         self.record_all(events);
     }
@@ -79,13 +79,13 @@ impl World<'_> {
 
     /// Completes the open operations of a process that has ended. Their results are unknown.
     pub(super) fn end_operations(&mut self, id: NodeId) {
-        let events = self.external.slots.end_incarnation(Actor::Node(id));
+        let events = self.external.slots.end_incarnation(NodeEventSource::Node(id));
         self.record_all(events);
     }
 
     /// A node makes an HTTP call. It arrives after the latency of a client, even if the node ends before.
     pub(super) fn call_service(&mut self, id: NodeId, call: u64, url: &str, body: Value, timeout: Duration) {
-        self.tracer.note(self.now_ns, || Happened::HttpCall { node: id, call, url: url.to_owned() });
+        self.tracer.note(self.now_ns, || TraceEventKind::HttpCall { node: id, call, url: url.to_owned() });
         let incarnation = self.nodes[id.index()].incarnation;
         self.external.last_number += 1;
         let number = self.external.last_number;
@@ -117,7 +117,7 @@ impl World<'_> {
         let reply = service.post(time_ns, &call.path, &call.body, &mut || rng.any());
         let latency_ns = rng.latency(self.settings.environment.client);
         for event in reply.events {
-            self.record_node_event(Actor::ExternalService, event);
+            self.record_node_event(NodeEventSource::ExternalService, event);
         }
         let broken = || HttpCallError { definite: false, text: "the connection was closed".to_owned() };
         let outcome = Box::new(reply.status.ok_or_else(broken));

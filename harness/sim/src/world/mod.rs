@@ -24,16 +24,16 @@ use ordalia_history::verdict::MessageCounts;
 use ordalia_nemesis::ClusterView;
 use ordalia_node::process::{Effect, Input, Payload, Process, Program, Request};
 use ordalia_node::{
-    Assertions, Group, HttpCallError, NodeConfig, NodeId, Refusal, Ticket, Topology, Trigger,
+    Assertions, ErrorReply, Group, HttpCallError, NodeConfig, NodeId, Ticket, Topology, Trigger,
 };
 use ordalia_store::record::{FaultRecord, NodeDeath, StatusSample};
 
 use crate::network::Network;
 use crate::queue::Queue;
 use crate::rng::{Purpose, Rng};
-use crate::run::Effort;
-use crate::trace::{Happened, Tracer};
-use crate::{SimSettings, Watch};
+use crate::run::SimStats;
+use crate::trace::{TraceEventKind, Tracer};
+use crate::{RecordingOptions, SimSettings};
 
 /// A future event on the queue.
 #[derive(Debug)]
@@ -61,7 +61,7 @@ enum WorldEvent {
     /// The clients check whether an operation is due.
     PollClients,
     /// A wait of a fault is over.
-    Fault { fault: ordalia_nemesis::Handle, alarm: ordalia_nemesis::Alarm },
+    Fault { fault: ordalia_nemesis::FaultHandle, alarm: ordalia_nemesis::WakeReason },
     /// The administrator asks the next node for the change of the members with this number, if it is still open.
     Reconfigure { number: u64 },
 }
@@ -85,7 +85,7 @@ pub(crate) struct World<'a> {
     topology: Topology,
     settings: &'a SimSettings,
     workload: &'a dyn Workload,
-    watch: Watch,
+    watch: RecordingOptions,
     queue: Queue<WorldEvent>,
     now_ns: u64,
     load_start_ns: u64,
@@ -132,7 +132,7 @@ impl<'a> World<'a> {
         program: &'a dyn Program,
         settings: &'a SimSettings,
         workload: &'a dyn Workload,
-        watch: Watch,
+        watch: RecordingOptions,
     ) -> Self {
         let seed = settings.seed;
         let environment = &settings.environment;
@@ -179,7 +179,7 @@ impl<'a> World<'a> {
             status: Vec::new(),
             next_sample_ns: u64::MAX,
             deaths: Vec::new(),
-            tracer: Tracer::new(if settings.is_large() { Watch::default() } else { watch }),
+            tracer: Tracer::new(if settings.is_large() { RecordingOptions::default() } else { watch }),
             digest: Digest::default(),
             messages: 0,
             sent: MessageCounts::default(),
@@ -324,7 +324,7 @@ impl<'a> World<'a> {
     }
 
     /// Delivers a client's request to a node, if it runs. A request that the node cannot read is refused.
-    fn deliver_request(&mut self, node: NodeId, ticket: Ticket, request: Result<Request, Refusal>) {
+    fn deliver_request(&mut self, node: NodeId, ticket: Ticket, request: Result<Request, ErrorReply>) {
         if let Some(running) = self.node(node).running() {
             running.unanswered.insert(ticket);
             let arrival = match request {
@@ -340,15 +340,15 @@ impl<'a> World<'a> {
     fn receive_message(&mut self, to: NodeId, incarnation: u32, from: NodeId, number: u64, message: Payload) {
         if self.node(to).runs_incarnation(incarnation) {
             self.messages += 1;
-            self.tracer.note(self.now_ns, || Happened::Received { node: to, from, message: number });
+            self.tracer.note(self.now_ns, || TraceEventKind::Received { node: to, from, message: number });
             self.deliver_input(to, Input::Message { from, message });
         } else {
-            self.tracer.note(self.now_ns, || Happened::Lost { node: from, to, message: number });
+            self.tracer.note(self.now_ns, || TraceEventKind::Lost { node: from, to, message: number });
         }
     }
 
-    fn effort(&self) -> Effort {
-        Effort {
+    fn effort(&self) -> SimStats {
+        SimStats {
             virtual_ns: self.now_ns,
             events: self.events,
             messages: self.messages,

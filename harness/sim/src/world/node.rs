@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use ordalia_history::Name;
-use ordalia_node::byzantine::Filter;
+use ordalia_node::byzantine::MessageCorruptor;
 use ordalia_node::process::{Effect, Effects, Input, Payload, Process};
-use ordalia_node::{Env, NodeConfig, NodeId, Refusal, Status, Ticket, Topology};
+use ordalia_node::{Env, ErrorReply, NodeConfig, NodeId, Status, Ticket, Topology};
 
 use crate::SimSettings;
 use crate::clock::Clock;
@@ -38,7 +38,7 @@ pub(super) struct SimNode {
     /// The faults that keep the node down.
     pub(super) killed_by: Vec<u64>,
     /// Present while a fault makes the node Byzantine.
-    pub(super) byzantine: Option<Filter>,
+    pub(super) byzantine: Option<MessageCorruptor>,
     pub(super) state: State,
     /// After a crash: the node as it would start from its disk, for the invariants.
     pub(super) after_crash: Option<Box<dyn Process>>,
@@ -73,7 +73,7 @@ pub(super) struct Running {
 pub(super) enum Arrival {
     Input(Input),
     /// A request that the node does not support or cannot parse. It is refused in its turn.
-    Unreadable(Ticket, Refusal),
+    Unreadable(Ticket, ErrorReply),
 }
 
 impl SimNode {

@@ -2,7 +2,7 @@
 
 use ordalia_nemesis::Schedule;
 use ordalia_node::process::{Effects, Program, program};
-use ordalia_node::{Env, Node, NodeId, Recovered, StartError};
+use ordalia_node::{Env, Node, NodeId, RecoveredState, StartError};
 use ordalia_store::record::TargetSettings;
 
 use super::external::API_URL;
@@ -29,8 +29,9 @@ fn check_program_options(
     let node_ids = NodeId::all(nodes);
     node_ids.iter().try_for_each(|id| {
         let config = super::config(*id, &node_ids, &settings, Some(API_URL));
-        match guarded(|| program.start(&config, &Recovered::default(), &mut Env::new(0), &mut Effects::new()))
-        {
+        match guarded(|| {
+            program.start(&config, &RecoveredState::default(), &mut Env::new(0), &mut Effects::new())
+        }) {
             Ok(Err(error @ StartError::Config(_))) => Err(error),
             _ => Ok(()),
         }

@@ -4,12 +4,12 @@ use std::collections::{BTreeSet, VecDeque};
 
 use ordalia_node::process::Effects;
 use ordalia_node::{Env, NodeId};
-use ordalia_store::record::{Ending, NodeDeath};
+use ordalia_store::record::{ExitReason, NodeDeath};
 
 use super::node::{Running, State};
 use super::{World, WorldEvent};
 use crate::panics::guarded;
-use crate::trace::Happened;
+use crate::trace::TraceEventKind;
 
 impl World<'_> {
     /// Starts a process. It runs after the boot time.
@@ -56,11 +56,11 @@ impl World<'_> {
                     wake_ns: u64::MAX,
                 }));
                 self.digest.add([2, now_ns, u64::from(id.number())]);
-                self.tracer.note(now_ns, || Happened::Up { node: id });
+                self.tracer.note(now_ns, || TraceEventKind::Up { node: id });
                 self.first_batch(id);
                 self.fire_restart_trigger(id);
             }
-            Ok(Err(error)) => self.die(id, Ending::StartFailed(error.to_string())),
+            Ok(Err(error)) => self.die(id, ExitReason::StartFailed(error.to_string())),
             Err(panic) => self.die(id, panic),
         }
     }
@@ -85,7 +85,7 @@ impl World<'_> {
     }
 
     /// Records that a process ended without a fault that caused it. This is a finding.
-    pub(super) fn die(&mut self, id: NodeId, how: Ending) {
+    pub(super) fn die(&mut self, id: NodeId, how: ExitReason) {
         let time = self.load_ns();
         let node = id.to_string();
         let why = how.to_string();
@@ -97,7 +97,7 @@ impl World<'_> {
 
     fn note_down(&mut self, id: NodeId, why: String) {
         self.digest.add([3, self.now_ns, u64::from(id.number())]);
-        self.tracer.note(self.now_ns, || Happened::Down { node: id, why });
+        self.tracer.note(self.now_ns, || TraceEventKind::Down { node: id, why });
     }
 
     /// Pauses a process, as SIGSTOP does.
@@ -107,7 +107,7 @@ impl World<'_> {
             return false;
         }
         node.paused_by.push(fault);
-        self.tracer.note(self.now_ns, || Happened::Paused { node: id });
+        self.tracer.note(self.now_ns, || TraceEventKind::Paused { node: id });
         true
     }
 
@@ -117,7 +117,7 @@ impl World<'_> {
         let was_paused = node.is_paused();
         node.paused_by.retain(|by| *by != fault);
         if was_paused && !node.is_paused() {
-            self.tracer.note(self.now_ns, || Happened::Resumed { node: id });
+            self.tracer.note(self.now_ns, || TraceEventKind::Resumed { node: id });
             self.run_batch(id);
         }
     }

@@ -4,17 +4,17 @@
 use std::fmt::Debug;
 
 use ordalia_nemesis::Link;
-use ordalia_node::byzantine::Filter;
+use ordalia_node::byzantine::MessageCorruptor;
 use ordalia_node::process::{Effect, Input, Payload, Program};
-use ordalia_node::{NodeId, Purpose};
-use ordalia_store::record::Ending;
+use ordalia_node::{MessagePurpose, NodeId};
+use ordalia_store::record::ExitReason;
 
 use super::node::{Arrival, Running, SimNode};
 use super::{World, WorldEvent};
 use crate::disk::Disk;
 use crate::network::Delivery;
 use crate::panics::guarded;
-use crate::trace::Happened;
+use crate::trace::TraceEventKind;
 
 impl World<'_> {
     /// Runs a batch: handles all waiting inputs and then all timers that are due. Then it executes the effects. Those
@@ -36,7 +36,7 @@ impl World<'_> {
         let mut ready = std::mem::take(&mut self.pending);
         let outcome = node.work(self.program, now_ns, &mut ready, |timer| {
             self.digest.add([4, now_ns, u64::from(id.number())]);
-            self.tracer.note(now_ns, || Happened::Timer { node: id, timer: format!("{timer:?}") });
+            self.tracer.note(now_ns, || TraceEventKind::Timer { node: id, timer: format!("{timer:?}") });
         });
         if let Err(panic) = outcome {
             // The records of this batch are lost with the process, as in the real host.
@@ -118,7 +118,7 @@ impl World<'_> {
         running.writing = false;
         running.unsent.append(&mut running.held);
         self.digest.add([5, self.now_ns, u64::from(id.number())]);
-        self.tracer.note(self.now_ns, || Happened::Synced { node: id });
+        self.tracer.note(self.now_ns, || TraceEventKind::Synced { node: id });
         self.check_invariants(id);
         self.run_batch(id);
     }
@@ -213,7 +213,7 @@ impl World<'_> {
         let running = self.nodes[node.index()].running();
         self.tracer.note(self.now_ns, || {
             let term = running.and_then(|running| running.process.brief_status().term);
-            Happened::Traced { node, event: event.to_owned(), detail, term }
+            TraceEventKind::Traced { node, event: event.to_owned(), detail, term }
         });
         if self.injectors.may_strike_in_step() {
             self.fire_trigger(node, event);
@@ -225,19 +225,23 @@ impl World<'_> {
             return;
         }
         match self.program.purpose(&message) {
-            Purpose::Operation => self.sent.operation += 1,
-            Purpose::Election => self.sent.election += 1,
-            Purpose::Maintenance => self.sent.maintenance += 1,
+            MessagePurpose::Operation => self.sent.operation += 1,
+            MessagePurpose::Election => self.sent.election += 1,
+            MessagePurpose::Maintenance => self.sent.maintenance += 1,
         }
 
         let number = self.clients.next_number();
         self.tracer.note(self.now_ns, || {
             let text = format!("{message:?}");
-            Happened::Sent { node: from, to, message: number, text }
+            TraceEventKind::Sent { node: from, to, message: number, text }
         });
         if !self.nodes[to.index()].is_up() {
             // The peer is down.
-            return self.tracer.note(self.now_ns, || Happened::Lost { node: from, to, message: number });
+            return self.tracer.note(self.now_ns, || TraceEventKind::Lost {
+                node: from,
+                to,
+                message: number,
+            });
         }
 
         let link = Link { from, to };
@@ -283,7 +287,7 @@ impl World<'_> {
             Delivery::Queued(None) => {}
             Delivery::Queued(Some(at_ns)) => self.queue.put(at_ns, WorldEvent::LinkQueue { link }),
             Delivery::NotSent => {
-                self.tracer.note(self.now_ns, || Happened::Lost { node: from, to, message: number });
+                self.tracer.note(self.now_ns, || TraceEventKind::Lost { node: from, to, message: number });
             }
         }
     }
@@ -297,7 +301,7 @@ impl SimNode {
         now_ns: u64,
         ready: &mut Vec<Effect>,
         mut on_timer: impl FnMut(&dyn Debug),
-    ) -> Result<(), Ending> {
+    ) -> Result<(), ExitReason> {
         let now = self.clock.read(now_ns);
         let disk = &mut self.disk;
         let Some(running) = self.state.running() else { return Ok(()) };
@@ -347,10 +351,10 @@ impl Running {
         &mut self,
         program: &dyn Program,
         input: Input,
-        byzantine: Option<&mut Filter>,
+        byzantine: Option<&mut MessageCorruptor>,
         disk: &mut Disk<Payload>,
         ready: &mut Vec<Effect>,
-    ) -> Result<(), Ending> {
+    ) -> Result<(), ExitReason> {
         let Self { process, env, effects, .. } = self;
         guarded(|| {
             process.step(input, env, effects);

@@ -7,14 +7,14 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::nanos;
 use ordalia_history::verdict::Checker;
 use ordalia_node::process::{Input, Payload, program};
-use ordalia_node::{Body, HttpCallError, Node, NodeId, Recovered, Status, Ticket};
+use ordalia_node::{Body, HttpCallError, Node, NodeId, RecoveredState, Status, Ticket};
 
 use super::World;
 use super::clients::ticket;
 use super::node::State;
 use crate::rng::{Purpose, Rng};
-use crate::trace::Happened;
-use crate::{SimSettings, Watch};
+use crate::trace::TraceEventKind;
+use crate::{RecordingOptions, SimSettings};
 
 /// The number of the fault that pauses nodes.
 const PAUSE: u64 = 0;
@@ -51,7 +51,7 @@ pub enum Event<R> {
         url: String,
     },
     /// A write became durable. This is what the node would recover after a crash.
-    Durable(Recovered<R>),
+    Durable(RecoveredState<R>),
 }
 
 /// A cluster of simulated nodes that a test controls directly.
@@ -67,7 +67,7 @@ pub struct SimulatedCluster<'a, N: Node> {
 impl<'a, N: Node> SimulatedCluster<'a, N> {
     /// Creates a cluster with these settings, ignoring their faults. No processes are started.
     pub fn new(settings: &'a SimSettings) -> Self {
-        let watch = Watch { trace: true, ..Watch::default() };
+        let watch = RecordingOptions { trace: true, ..RecordingOptions::default() };
         let events = (0..settings.nodes()).map(|_| Vec::new()).collect();
         Self {
             world: World::new(program::<N>(), settings, &Idle, watch),
@@ -182,11 +182,13 @@ impl<'a, N: Node> SimulatedCluster<'a, N> {
         let mut wrote = None;
         for event in happened {
             let (node, event) = match event.what {
-                Happened::Sent { node, to, text, .. } => (node, Event::Sent { to, text }),
-                Happened::Replied { node, call, text } => (node, Event::Replied { request: call, text }),
-                Happened::NodeEvent { node, slot, text } => (node, Event::NodeEvent { slot, text }),
-                Happened::HttpCall { node, call, url } => (node, Event::HttpCall { call, url }),
-                Happened::Synced { node } => {
+                TraceEventKind::Sent { node, to, text, .. } => (node, Event::Sent { to, text }),
+                TraceEventKind::Replied { node, call, text } => {
+                    (node, Event::Replied { request: call, text })
+                }
+                TraceEventKind::NodeEvent { node, slot, text } => (node, Event::NodeEvent { slot, text }),
+                TraceEventKind::HttpCall { node, call, url } => (node, Event::HttpCall { call, url }),
+                TraceEventKind::Synced { node } => {
                     wrote = Some(node);
                     let Some(recovered) = self.world.node(node).disk.recover() else { continue };
                     (node, Event::Durable(recovered.typed()))
@@ -220,7 +222,7 @@ impl Workload for Idle {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        Completion::unanswered(op, reply)
+        Completion::without_response(op, reply)
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {

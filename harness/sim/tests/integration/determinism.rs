@@ -5,14 +5,14 @@ use std::time::Duration;
 
 use ordalia_nemesis::{Profile, Schedule, generate_for};
 use ordalia_node::{
-    Body, Effects, Env, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status,
+    Body, Effects, Env, Input, Node, NodeConfig, NodeId, NodeInfo, RecoveredState, StartError, Status,
 };
-use ordalia_sim::{SimRun, SimSettings, Watch, first_difference, simulate};
+use ordalia_sim::{RecordingOptions, SimRun, SimSettings, first_difference, simulate};
 
 use crate::toy;
 use crate::toy::{Message, Toy, Writes};
 
-const ALL: Watch = Watch { status: true, trace: true };
+const ALL: RecordingOptions = RecordingOptions { status: true, trace: true };
 
 fn settings(schedule: Schedule) -> SimSettings {
     SimSettings { seed: 7, ..SimSettings::under(schedule) }
@@ -45,7 +45,7 @@ fn the_same_settings_give_the_same_run() {
 fn recording_does_not_change_the_run() {
     let settings = hostile();
     let watched = simulate::<Toy>(&settings, &Writes, ALL);
-    let unwatched = simulate::<Toy>(&settings, &Writes, Watch::default());
+    let unwatched = simulate::<Toy>(&settings, &Writes, RecordingOptions::default());
     assert_eq!(watched.events, unwatched.events);
     assert_eq!(watched.faults, unwatched.faults);
     assert_eq!(watched.info, unwatched.info);
@@ -85,7 +85,7 @@ impl Node for Nondeterministic {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<u64>,
+        disk: RecoveredState<u64>,
         env: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {

@@ -11,7 +11,7 @@ use ordalia_nemesis::{
     Profile, Replay, RestartAll, Role, Schedule, Targets, TimedFault, generate_for,
 };
 use ordalia_node::NodeId;
-use ordalia_sim::{Happened, SimRun, SimSettings, Watch, simulate};
+use ordalia_sim::{RecordingOptions, SimRun, SimSettings, TraceEventKind, simulate};
 
 use crate::toy;
 use crate::toy::{Toy, Writes};
@@ -26,7 +26,7 @@ fn run(faults: Vec<TimedFault>) -> SimRun {
 }
 
 fn play(settings: &SimSettings) -> SimRun {
-    simulate::<Toy>(settings, &Writes, Watch { trace: true, ..Watch::default() })
+    simulate::<Toy>(settings, &Writes, RecordingOptions { trace: true, ..RecordingOptions::default() })
 }
 
 fn n2() -> Targets {
@@ -39,8 +39,8 @@ fn one(fault: impl Into<Fault>) -> Vec<TimedFault> {
 }
 
 /// The times of the trace events of n2, in milliseconds since the start of the load.
-fn of_n2(run: &SimRun, want: impl Fn(&Happened) -> bool) -> Vec<u64> {
-    let node = |what: &Happened| serde_json::to_value(what).unwrap()["node"] == "n2";
+fn of_n2(run: &SimRun, want: impl Fn(&TraceEventKind) -> bool) -> Vec<u64> {
+    let node = |what: &TraceEventKind| serde_json::to_value(what).unwrap()["node"] == "n2";
     let wanted = run.trace.iter().filter(|event| want(&event.what) && node(&event.what));
     wanted.map(|event| event.at.saturating_sub(run.load_start_ns) / 1_000_000).collect()
 }
@@ -53,13 +53,12 @@ const N2: NodeId = NodeId::new(2);
 fn arrivals(run: &SimRun) -> Vec<(String, Vec<u64>)> {
     let time = |at: u64| at.saturating_sub(run.load_start_ns) / 1_000_000;
     let arrived = |number: u64| {
-        let is_it =
-            |what: &Happened| matches!(what, Happened::Received { message, .. } if *message == number);
+        let is_it = |what: &TraceEventKind| matches!(what, TraceEventKind::Received { message, .. } if *message == number);
         run.trace.iter().filter(|event| is_it(&event.what)).map(|event| time(event.at)).collect()
     };
     let sent = run.trace.iter().filter(|event| (1_000..2_000).contains(&time(event.at)));
     let sent = sent.filter_map(|event| match &event.what {
-        Happened::Sent { node: N1, to: N2, message, text } => Some((text.clone(), arrived(*message))),
+        TraceEventKind::Sent { node: N1, to: N2, message, text } => Some((text.clone(), arrived(*message))),
         _ => None,
     });
     sent.collect()
@@ -67,7 +66,7 @@ fn arrivals(run: &SimRun) -> Vec<(String, Vec<u64>)> {
 
 /// How often the timer of n2 fired during the fault.
 fn pings(run: &SimRun) -> usize {
-    let times = of_n2(run, |what| matches!(what, Happened::Timer { .. }));
+    let times = of_n2(run, |what| matches!(what, TraceEventKind::Timer { .. }));
     times.iter().filter(|at| (500..2_500).contains(*at)).count()
 }
 
@@ -84,7 +83,10 @@ fn timers_follow_the_rate_of_the_clock_until_the_fault_ends() {
     assert!((usual * 19 / 10..=usual * 2).contains(&pings(&fast)), "{}", pings(&fast));
     assert!((usual * 2 / 5..=usual * 11 / 20).contains(&pings(&slow)), "{}", pings(&slow));
     let after = |run: &SimRun| {
-        of_n2(run, |what| matches!(what, Happened::Timer { .. })).iter().filter(|at| **at > 2_500).count()
+        of_n2(run, |what| matches!(what, TraceEventKind::Timer { .. }))
+            .iter()
+            .filter(|at| **at > 2_500)
+            .count()
     };
     assert!(after(&fast).abs_diff(after(&run(Vec::new()))) <= 2, "the clock returns to its own rate");
     assert!(is_effective(&fast) && is_effective(&slow));
@@ -103,7 +105,7 @@ fn a_clock_jump_fires_due_timers_once() {
 #[test]
 fn a_slow_disk_delays_writes() {
     let synced = |run: &SimRun| {
-        let times = of_n2(run, |what| matches!(what, Happened::Synced { .. }));
+        let times = of_n2(run, |what| matches!(what, TraceEventKind::Synced { .. }));
         times.iter().filter(|at| (500..2_500).contains(*at)).count()
     };
     let slow = run(one(Disk { targets: n2(), fault: DiskFault::Slow { delay_ms: 100 } }));
@@ -112,7 +114,7 @@ fn a_slow_disk_delays_writes() {
     assert!(synced(&usual) > 100);
     assert_eq!(
         usual.disks[1].fsyncs,
-        of_n2(&usual, |what| matches!(what, Happened::Synced { .. })).len() as u64
+        of_n2(&usual, |what| matches!(what, TraceEventKind::Synced { .. })).len() as u64
     );
     let healed = slow.faults.last().unwrap();
     assert_eq!(healed.effective, Some(true));
@@ -122,8 +124,8 @@ fn a_slow_disk_delays_writes() {
 #[test]
 fn a_full_disk_ends_the_process_at_its_next_write() {
     let full = run(one(Disk { targets: n2(), fault: DiskFault::Full }));
-    let down = of_n2(&full, |what| matches!(what, Happened::Down { .. }));
-    let up = of_n2(&full, |what| matches!(what, Happened::Up { .. }));
+    let down = of_n2(&full, |what| matches!(what, TraceEventKind::Down { .. }));
+    let up = of_n2(&full, |what| matches!(what, TraceEventKind::Up { .. }));
     assert_eq!((down.len(), up.len()), (1, 2), "{down:?} {up:?}");
     assert!((500..600).contains(&down[0]) && (2_500..2_600).contains(&up[1]), "{down:?} {up:?}");
     assert!(full.info.deaths.is_empty(), "the end of the process is not a finding");
@@ -135,9 +137,9 @@ fn a_full_disk_ends_the_process_at_its_next_write() {
 #[test]
 fn a_process_restarts_at_once_with_a_slow_disk() {
     let run = run(one(Disk { targets: n2(), fault: DiskFault::Restart { delay_ms: 100 } }));
-    let up = of_n2(&run, |what| matches!(what, Happened::Up { .. }));
+    let up = of_n2(&run, |what| matches!(what, TraceEventKind::Up { .. }));
     assert!(up.len() == 2 && (500..530).contains(&up[1]), "{up:?}");
-    let synced = of_n2(&run, |what| matches!(what, Happened::Synced { .. }));
+    let synced = of_n2(&run, |what| matches!(what, TraceEventKind::Synced { .. }));
     let slow = synced.iter().filter(|at| (500..2_500).contains(*at)).count();
     assert!((5..=20).contains(&slow), "{slow}");
     assert!(is_effective(&run) && run.info.deaths.is_empty());
@@ -176,15 +178,15 @@ fn a_cut_can_begin_between_a_message_and_its_answer() {
     let links = vec![Link { from: N2, to: N1 }];
     let cut = Partition { shape: PartitionShape::OneWay, links, mode: CutMode::Drop, hub: None };
     let run = run(vec![TimedFault::new(500, 2_000, cut).on(TimedFault::MESSAGE, 0)]);
-    let at = run.trace.iter().position(|event| matches!(event.what, Happened::Fault { .. })).unwrap();
+    let at = run.trace.iter().position(|event| matches!(event.what, TraceEventKind::Fault { .. })).unwrap();
     assert!(
-        matches!(run.trace[at - 1].what, Happened::Sent { node: N1, to: N2, .. }),
+        matches!(run.trace[at - 1].what, TraceEventKind::Sent { node: N1, to: N2, .. }),
         "{:?}",
         run.trace[at - 1]
     );
     let time = |at: u64| at.saturating_sub(run.load_start_ns) / 1_000_000;
     let answers = run.trace.iter().filter(|event| {
-        matches!(event.what, Happened::Received { node: N1, from: N2, .. })
+        matches!(event.what, TraceEventKind::Received { node: N1, from: N2, .. })
             && (520..2_500).contains(&time(event.at))
     });
     assert_eq!(answers.count(), 0);
@@ -197,13 +199,19 @@ fn a_crash_strikes_between_two_effects_of_a_step() {
     for (after, expected) in [(0, 0), (1, 1), (2, 2)] {
         let crash = Crash::new(Targets::Role(Role::Trigger), after);
         let run = run(vec![TimedFault::new(200, 2_000, crash).on("append", 0)]);
-        let at = run.trace.iter().position(|event| matches!(event.what, Happened::Fault { .. })).unwrap();
-        let Happened::Traced { node, .. } = run.trace[at - 1].what else { panic!("{:?}", run.trace[at - 1]) };
-        let down =
-            run.trace[at..].iter().position(|event| matches!(event.what, Happened::Down { .. })).unwrap();
+        let at =
+            run.trace.iter().position(|event| matches!(event.what, TraceEventKind::Fault { .. })).unwrap();
+        let TraceEventKind::Traced { node, .. } = run.trace[at - 1].what else {
+            panic!("{:?}", run.trace[at - 1])
+        };
+        let down = run.trace[at..]
+            .iter()
+            .position(|event| matches!(event.what, TraceEventKind::Down { .. }))
+            .unwrap();
         let step = &run.trace[at..at + down];
-        let sent =
-            step.iter().filter(|event| matches!(event.what, Happened::Sent { node: of, .. } if of == node));
+        let sent = step
+            .iter()
+            .filter(|event| matches!(event.what, TraceEventKind::Sent { node: of, .. } if of == node));
         assert_eq!(sent.count(), expected);
         assert!(step.iter().all(|event| event.at == run.trace[at].at), "in the same step");
         assert!(is_effective(&run) && run.info.deaths.is_empty());
@@ -213,8 +221,9 @@ fn a_crash_strikes_between_two_effects_of_a_step() {
 #[test]
 fn a_node_with_a_damaged_disk_refuses_to_start_and_need_not_recover() {
     let flip = run(one(Disk { targets: n2(), fault: DiskFault::Flip }));
-    let up = of_n2(&flip, |what| matches!(what, Happened::Up { .. }));
-    let refused = |what: &Happened| matches!(what, Happened::Down { why, .. } if why.contains("damaged"));
+    let up = of_n2(&flip, |what| matches!(what, TraceEventKind::Up { .. }));
+    let refused =
+        |what: &TraceEventKind| matches!(what, TraceEventKind::Down { why, .. } if why.contains("damaged"));
     assert_eq!(up.len(), 1, "it does not start again");
     assert!((2_500..2_600).contains(&of_n2(&flip, refused)[0]));
     assert!(flip.info.deaths.is_empty() && is_effective(&flip));
@@ -233,14 +242,15 @@ fn a_fault_at_a_trigger_begins_before_later_effects_of_the_node() {
     for (trigger, name) in TRIGGERS {
         let kill = Kill { targets: Targets::Role(Role::Trigger) };
         let run = run(vec![TimedFault::new(200, 2_000, kill).on(trigger, 0)]);
-        let at = run.trace.iter().position(|event| matches!(event.what, Happened::Fault { .. })).unwrap();
-        let Happened::Traced { node, event, .. } = &run.trace[at - 1].what else {
+        let at =
+            run.trace.iter().position(|event| matches!(event.what, TraceEventKind::Fault { .. })).unwrap();
+        let TraceEventKind::Traced { node, event, .. } = &run.trace[at - 1].what else {
             panic!("{:?}", &run.trace[at - 1]);
         };
         assert_eq!(event, name);
         let same_time = run.trace[at..].iter().take_while(|event| event.at == run.trace[at].at);
         let left = same_time.filter(|event| {
-            matches!(&event.what, Happened::Sent { node: of, .. } | Happened::Replied { node: of, .. } if of == node)
+            matches!(&event.what, TraceEventKind::Sent { node: of, .. } | TraceEventKind::Replied { node: of, .. } if of == node)
         });
         assert_eq!(left.count(), 0, "{trigger}");
         assert!(is_effective(&run));
@@ -251,12 +261,14 @@ fn a_fault_at_a_trigger_begins_before_later_effects_of_the_node() {
 fn effects_of_a_paused_process_are_executed_when_it_continues() {
     let pause = Pause { targets: Targets::Role(Role::Trigger) };
     let run = run(vec![TimedFault::new(200, 300, pause).on("append", 0)]);
-    let at = |want: fn(&Happened) -> bool| run.trace.iter().position(|event| want(&event.what)).unwrap();
-    let paused = at(|what| matches!(what, Happened::Paused { .. }));
-    let resumed = at(|what| matches!(what, Happened::Resumed { .. }));
-    let Happened::Paused { node } = run.trace[paused].what else { panic!("it was not paused") };
+    let at =
+        |want: fn(&TraceEventKind) -> bool| run.trace.iter().position(|event| want(&event.what)).unwrap();
+    let paused = at(|what| matches!(what, TraceEventKind::Paused { .. }));
+    let resumed = at(|what| matches!(what, TraceEventKind::Resumed { .. }));
+    let TraceEventKind::Paused { node } = run.trace[paused].what else { panic!("it was not paused") };
     let replied = |from: usize, to: usize| {
-        let of = |what: &Happened| matches!(what, Happened::Replied { node: of, .. } if *of == node);
+        let of =
+            |what: &TraceEventKind| matches!(what, TraceEventKind::Replied { node: of, .. } if *of == node);
         run.trace[from..to].iter().filter(|event| of(&event.what)).count()
     };
     assert_eq!(replied(paused, resumed), 0);
@@ -268,11 +280,12 @@ fn a_fault_waits_for_its_trigger_delay_and_is_skipped_if_the_trigger_does_not_fi
     let kill = Kill { targets: Targets::Role(Role::Trigger) };
     let delayed = run(vec![TimedFault::new(200, 2_000, kill.clone()).on("election", 7)]);
     let start = |text: &str| text.ends_with("Start");
-    let fault = delayed.trace.iter().find(|e| matches!(&e.what, Happened::Fault { text, .. } if start(text)));
+    let fault =
+        delayed.trace.iter().find(|e| matches!(&e.what, TraceEventKind::Fault { text, .. } if start(text)));
     let was_traced = |at: u64| {
         delayed.trace.iter().any(|event| {
             event.at == at
-                && matches!(&event.what, Happened::Traced { event, .. } if event == "become-candidate")
+                && matches!(&event.what, TraceEventKind::Traced { event, .. } if event == "become-candidate")
         })
     };
     assert!(was_traced(fault.unwrap().at - 7_000_000));
@@ -286,13 +299,13 @@ fn a_fault_waits_for_its_trigger_delay_and_is_skipped_if_the_trigger_does_not_fi
 fn restart_all_kills_all_nodes_and_starts_them_in_order() {
     let order = [2, 3, 1].map(NodeId::new).to_vec();
     let run = run(one(RestartAll { targets: Targets::Nodes(order) }));
-    let when = |want: fn(&Happened) -> Option<NodeId>| -> Vec<(u16, u64)> {
+    let when = |want: fn(&TraceEventKind) -> Option<NodeId>| -> Vec<(u16, u64)> {
         let since = |at: u64| at.checked_sub(run.load_start_ns + 500_000_000).map(|ns| ns / 1_000_000);
         run.trace.iter().filter_map(|event| Some((want(&event.what)?.number(), since(event.at)?))).collect()
     };
-    let down = when(|what| if let Happened::Down { node, .. } = what { Some(*node) } else { None });
+    let down = when(|what| if let TraceEventKind::Down { node, .. } = what { Some(*node) } else { None });
     assert_eq!(down, [(2, 0), (3, 0), (1, 0)]);
-    let up = when(|what| if let Happened::Up { node } = what { Some(*node) } else { None });
+    let up = when(|what| if let TraceEventKind::Up { node } = what { Some(*node) } else { None });
     assert_eq!(up.iter().map(|(node, _)| *node).collect::<Vec<_>>(), [2, 3, 1]);
     for ((_, at_ms), due_ms) in up.iter().zip([666, 1333, 2000]) {
         assert!((due_ms..due_ms + 30).contains(at_ms), "{up:?}");

@@ -8,9 +8,9 @@ use ordalia_history::verdict::{Budget, Verdict};
 use ordalia_nemesis::{Kill, Schedule, Targets, TimedFault};
 use ordalia_node::{
     Body, Cluster, Effects, Env, Group, Input, Invariant, InvariantInfo, Node, NodeConfig, NodeId, NodeInfo,
-    Recovered, StartError, Status,
+    RecoveredState, StartError, Status,
 };
-use ordalia_sim::{SimRun, SimSettings, Watch, simulate};
+use ordalia_sim::{RecordingOptions, SimRun, SimSettings, simulate};
 use ordalia_store::plan::Concurrency;
 
 use crate::toy::Writes;
@@ -45,7 +45,7 @@ impl Node for Ticks {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<u64>,
+        disk: RecoveredState<u64>,
         _: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -121,7 +121,7 @@ fn settings(bugs: &[&str]) -> SimSettings {
 }
 
 fn run(settings: &SimSettings) -> SimRun {
-    simulate::<Ticks>(settings, &Writes, Watch::default())
+    simulate::<Ticks>(settings, &Writes, RecordingOptions::default())
 }
 
 #[test]

@@ -11,9 +11,10 @@ use ordalia_history::verdict::{Budget, TestVerdict, Verdict};
 use ordalia_judge::{COVERAGE, judge_directory};
 use ordalia_nemesis::{Kill, Pause, Profile, Schedule, Targets, TimedFault, generate_for};
 use ordalia_node::{
-    Body, Effects, Env, FaultModel, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status,
+    Body, Effects, Env, FaultModel, Input, Node, NodeConfig, NodeId, NodeInfo, RecoveredState, StartError,
+    Status,
 };
-use ordalia_sim::{SimSettings, Watch, simulate};
+use ordalia_sim::{RecordingOptions, SimSettings, simulate};
 use ordalia_store::record::RunDirectory;
 
 use crate::toy;
@@ -47,7 +48,7 @@ impl Node for Defective {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<u64>,
+        disk: RecoveredState<u64>,
         env: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -93,7 +94,11 @@ fn settings(bugs: &[&str]) -> SimSettings {
 fn verdict(settings: &SimSettings) -> TestVerdict {
     let results = tempfile::tempdir().unwrap();
     let directory = RunDirectory::create(results.path(), "t.w", "20260102T030405Z", settings.seed).unwrap();
-    let run = simulate::<Defective>(settings, &Writes, Watch { status: true, ..Watch::default() });
+    let run = simulate::<Defective>(
+        settings,
+        &Writes,
+        RecordingOptions { status: true, ..RecordingOptions::default() },
+    );
     run.store(&settings.schedule, &directory).unwrap();
     let budget = Budget::default();
     let unstored = run.judge(settings, &Writes, &budget).unwrap();

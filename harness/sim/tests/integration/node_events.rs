@@ -9,9 +9,9 @@ use ordalia_history::{Operation, Outcome, Process};
 use ordalia_nemesis::{Profile, Schedule, generate};
 use ordalia_node::{
     Body, Effects, Env, ExternalService, Group, Input, Node, NodeConfig, NodeEvent, NodeEventKind, NodeId,
-    NodeInfo, Recovered, ServiceReply, StartError, Status, Value,
+    NodeInfo, RecoveredState, ServiceReply, StartError, Status, Value,
 };
-use ordalia_sim::{SimRun, SimSettings, Watch, first_difference, simulate};
+use ordalia_sim::{RecordingOptions, SimRun, SimSettings, first_difference, simulate};
 use ordalia_store::plan::Concurrency;
 
 /// The number of nodes that serve clients. The others make HTTP calls.
@@ -37,7 +37,7 @@ impl Node for Sensor {
 
     fn start(
         config: &NodeConfig,
-        _: Recovered<u64>,
+        _: RecoveredState<u64>,
         _: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -134,8 +134,8 @@ impl Workload for Writes {
     }
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
         match reply {
-            Reply::Answer(_) => Completion::ok(op.value.clone()),
-            reply => Completion::unanswered(op, reply),
+            Reply::Response(_) => Completion::ok(op.value.clone()),
+            reply => Completion::without_response(op, reply),
         }
     }
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
@@ -167,7 +167,7 @@ fn count(operations: &[Operation], outcome: Outcome) -> usize {
 
 #[test]
 fn http_calls_succeed_time_out_and_fail() {
-    let run = simulate::<Sensor>(&settings(&[], "none"), &Writes, Watch::default());
+    let run = simulate::<Sensor>(&settings(&[], "none"), &Writes, RecordingOptions::default());
     let posts = operations(&run, "post");
     assert!(count(&posts, Outcome::Ok) > 100, "{}", posts.len());
     let lost = |text: &str| {
@@ -188,8 +188,11 @@ fn http_calls_succeed_time_out_and_fail() {
 
 #[test]
 fn an_http_call_to_an_unknown_address_fails() {
-    let run =
-        simulate::<Sensor>(&settings(&[("elsewhere", "http://nowhere/")], "none"), &Writes, Watch::default());
+    let run = simulate::<Sensor>(
+        &settings(&[("elsewhere", "http://nowhere/")], "none"),
+        &Writes,
+        RecordingOptions::default(),
+    );
     let posts = operations(&run, "post");
     assert_eq!(count(&posts, Outcome::Fail), posts.iter().filter(|op| op.completed_ns.is_some()).count());
     assert!(posts.len() > 100 && operations(&run, "posted").is_empty());
@@ -197,7 +200,7 @@ fn an_http_call_to_an_unknown_address_fails() {
 
 #[test]
 fn clients_use_the_first_group_and_only_it_elects_a_leader() {
-    let run = simulate::<Sensor>(&settings(&[], "none"), &Writes, Watch::default());
+    let run = simulate::<Sensor>(&settings(&[], "none"), &Writes, RecordingOptions::default());
     let asked: BTreeSet<String> =
         operations(&run, "write").into_iter().filter_map(|op| Some(op.node?.to_string())).collect();
     assert_eq!(asked, BTreeSet::from(["n1".to_owned(), "n2".to_owned()]));
@@ -209,12 +212,12 @@ fn clients_use_the_first_group_and_only_it_elects_a_leader() {
 #[test]
 fn open_operations_of_a_killed_node_are_crashed() {
     let settings = settings(&[], "kill");
-    let run = simulate::<Sensor>(&settings, &Writes, Watch::default());
+    let run = simulate::<Sensor>(&settings, &Writes, RecordingOptions::default());
     let posts = operations(&run, "post");
     let crashed = posts.iter().filter(|op| op.error.as_ref().is_some_and(|error| error.kind == "crashed"));
     assert!(crashed.count() > 2);
     let incarnations: BTreeSet<Process> = operations(&run, "up").iter().map(|op| op.process).collect();
     assert!(incarnations.len() > 6, "each incarnation is a process of its own: {incarnations:?}");
-    let again = simulate::<Sensor>(&settings, &Writes, Watch::default());
+    let again = simulate::<Sensor>(&settings, &Writes, RecordingOptions::default());
     assert_eq!(first_difference(&run, &again), None);
 }

@@ -5,8 +5,8 @@ use std::time::Duration;
 use ordalia_generator::unsupported;
 use ordalia_history::EventType;
 use ordalia_nemesis::Schedule;
-use ordalia_node::{Body, Effects, Env, ErrorCode, Input, Node, NodeConfig, Recovered, StartError};
-use ordalia_sim::{SimSettings, Watch, simulate};
+use ordalia_node::{Body, Effects, Env, ErrorCode, Input, Node, NodeConfig, RecoveredState, StartError};
+use ordalia_sim::{RecordingOptions, SimSettings, simulate};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -30,7 +30,7 @@ impl Node for Smallest {
 
     fn start(
         _: &NodeConfig,
-        _: Recovered<()>,
+        _: RecoveredState<()>,
         _: &mut Env,
         _: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -49,7 +49,7 @@ fn a_node_that_declares_nothing_serves_the_requests_that_it_can_parse() {
     assert_eq!(unsupported(&["write"], Smallest::INFO.supports), None);
     let mut settings = SimSettings::under(Schedule::empty(3));
     settings.plan.time_limit = Some(Duration::from_secs(1));
-    let run = simulate::<Smallest>(&settings, &Writes, Watch::default());
+    let run = simulate::<Smallest>(&settings, &Writes, RecordingOptions::default());
     let count = |kind| run.events.iter().filter(|event| event.kind == kind).count();
     assert!(count(EventType::Ok) > 50 && count(EventType::Ok) == count(EventType::Invoke));
     assert_eq!(run.info.heal.unwrap().problems, [""; 0]);

@@ -1,9 +1,9 @@
 //! Curves: how the metrics of several sides change with one setting, such as the number of nodes.
 
-use ordalia_history::verdict::{Better, Metric, Unit, Verdict};
+use ordalia_history::verdict::{Metric, MetricDirection, Unit, Verdict};
 use serde::Serialize;
 
-use crate::metrics::comparison::{Entry, METRICS, Middle, why};
+use crate::metrics::comparison::{ComparisonInput, METRICS, MetricSummary, why};
 
 /// The general metrics to plot after the workload's metrics.
 const GENERAL: [&str; 6] =
@@ -11,7 +11,7 @@ const GENERAL: [&str; 6] =
 
 /// A comparison over the values of a setting: its `compare.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
-pub struct Curves {
+pub struct MetricCurves {
     /// The time of the comparison, RFC 3339 in UTC.
     pub made: String,
     /// The command that reproduces the comparison.
@@ -49,23 +49,23 @@ pub struct Curve {
     /// The unit of the metric's values.
     pub unit: Unit,
     /// Whether higher or lower values of the metric are better.
-    pub better: Better,
+    pub better: MetricDirection,
     /// One line for each side, in their order.
-    pub lines: Vec<Line>,
+    pub lines: Vec<MetricSeries>,
 }
 
 /// One metric of one side.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct Line {
+pub struct MetricSeries {
     /// The summary of the runs with each value of the setting.
-    pub measured: Vec<Middle>,
+    pub measured: Vec<MetricSummary>,
     /// What theory predicts for this line; `None` if there is no prediction.
-    pub theory: Option<Predicted>,
+    pub theory: Option<TheoreticalCurve>,
 }
 
 /// What theory predicts for a line.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct Predicted {
+pub struct TheoreticalCurve {
     /// The formula of the prediction, as text.
     pub formula: String,
     /// The result of the formula for each value of the setting.
@@ -99,9 +99,9 @@ pub struct CurveRun {
 
 impl CurveRun {
     /// Creates the record of a run that used this value of the setting.
-    pub fn new(value: u64, entry: Entry, is_thin: bool) -> Self {
+    pub fn new(value: u64, entry: ComparisonInput, is_thin: bool) -> Self {
         let why = why(&entry.verdict);
-        let Entry { side, info, verdict, metrics, directory, .. } = entry;
+        let ComparisonInput { side, info, verdict, metrics, directory, .. } = entry;
         let general = METRICS.iter().filter(|info| GENERAL.contains(&info.name)).filter_map(|info| {
             Some(Metric {
                 better: info.better,
@@ -118,12 +118,13 @@ impl CurveRun {
     }
 }
 
-impl Curves {
+impl MetricCurves {
     /// Computes the curves from the runs. `theory` is called with a side's index and a metric name.
-    pub fn summarize(&mut self, theory: impl Fn(usize, &str) -> Option<Predicted>) {
+    pub fn summarize(&mut self, theory: impl Fn(usize, &str) -> Option<TheoreticalCurve>) {
         for Metric { name, title, unit, better, .. } in self.runs.iter().flat_map(|run| &run.metrics) {
             if self.curve(name).is_none() {
-                let line = |side| Line { measured: self.measured(side, name), theory: theory(side, name) };
+                let line =
+                    |side| MetricSeries { measured: self.measured(side, name), theory: theory(side, name) };
                 let lines = (0..self.sides.len()).map(line).collect();
                 self.curves.push(Curve {
                     metric: name.clone(),
@@ -150,7 +151,7 @@ impl Curves {
         let mut rows = vec![row(self.setting.clone(), self.values.iter().map(u64::to_string).collect())];
         for (name, line) in self.sides.iter().zip(&curve.lines) {
             rows.push(row(name.clone(), line.measured.iter().map(|middle| text(middle.median)).collect()));
-            if let Some(Predicted { formula, values }) = &line.theory {
+            if let Some(TheoreticalCurve { formula, values }) = &line.theory {
                 rows.push(row(
                     format!("· theory: {formula}"),
                     values.iter().map(|value| text(Some(*value))).collect(),
@@ -160,11 +161,11 @@ impl Curves {
         rows
     }
 
-    fn measured(&self, side: usize, name: &str) -> Vec<Middle> {
+    fn measured(&self, side: usize, name: &str) -> Vec<MetricSummary> {
         let at = |value: &u64| {
             let runs = self.runs.iter().filter(|run| run.side == side && run.value == *value);
             let metrics = runs.flat_map(|run| &run.metrics).filter(|metric| metric.name == name);
-            Middle::new(metrics.map(|metric| metric.value))
+            MetricSummary::new(metrics.map(|metric| metric.value))
         };
         self.values.iter().map(at).collect()
     }

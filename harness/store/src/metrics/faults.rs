@@ -1,13 +1,13 @@
 //! Unavailability and recovery after each fault and each heal.
 
 use ordalia_history::FaultWindow;
-use ordalia_history::verdict::{Answers, Gap, recoveries};
+use ordalia_history::verdict::{AvailabilityGap, FirstResponses, recoveries};
 use serde::{Deserialize, Serialize};
 
 /// The start or the heal of a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Mark {
+pub enum FaultTransition {
     /// The fault began.
     Start,
     /// The fault was healed.
@@ -16,7 +16,7 @@ pub enum Mark {
 
 /// Unavailability and recovery after the start or the heal of a fault.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct AfterFault {
+pub struct FaultImpact {
     /// The fault's number in its schedule.
     pub fault: u64,
     /// The kind: `kill`, `partition`, …
@@ -24,7 +24,7 @@ pub struct AfterFault {
     /// The label with resolved roles: `kill leader (n2)`.
     pub label: String,
     /// Whether this is about the start or the heal.
-    pub phase: Mark,
+    pub phase: FaultTransition,
     /// The time of the start or heal, in milliseconds since the start of the load.
     pub at_ms: f64,
     /// The total unavailability between this event and the next fault start or heal, in milliseconds.
@@ -37,14 +37,14 @@ pub struct AfterFault {
 /// The metrics after all starts and heals, in order of time. `gaps` are the unavailable time spans.
 pub(crate) fn after(
     windows: &[FaultWindow],
-    answers: &Answers,
-    gaps: &[Gap],
+    answers: &FirstResponses,
+    gaps: &[AvailabilityGap],
     end_ns: u64,
-) -> Vec<AfterFault> {
-    let mut marks: Vec<(u64, Mark, &FaultWindow, Option<u64>)> = Vec::new();
+) -> Vec<FaultImpact> {
+    let mut marks: Vec<(u64, FaultTransition, &FaultWindow, Option<u64>)> = Vec::new();
     for (window, recovery) in windows.iter().zip(recoveries(windows, answers)) {
-        marks.push((window.start_ns, Mark::Start, window, after_start(window, windows, answers)));
-        marks.extend(window.end_ns.map(|end| (end, Mark::Heal, window, recovery.recovery_ns)));
+        marks.push((window.start_ns, FaultTransition::Start, window, after_start(window, windows, answers)));
+        marks.extend(window.end_ns.map(|end| (end, FaultTransition::Heal, window, recovery.recovery_ns)));
     }
     marks.sort_by_key(|(time, mark, window, _)| (*time, *mark, window.fault));
     let until =
@@ -52,7 +52,7 @@ pub(crate) fn after(
     let until: Vec<u64> = until.collect();
     let measured = marks.iter().zip(until);
     measured
-        .map(|((time, mark, window, recovery_ns), until)| AfterFault {
+        .map(|((time, mark, window, recovery_ns), until)| FaultImpact {
             fault: window.fault,
             kind: window.kind.clone(),
             label: window.label.clone(),
@@ -66,7 +66,7 @@ pub(crate) fn after(
 
 /// The time from a fault's start to the first reply to an operation that was invoked after it. `None` if another
 /// fault began before.
-fn after_start(window: &FaultWindow, windows: &[FaultWindow], answers: &Answers) -> Option<u64> {
+fn after_start(window: &FaultWindow, windows: &[FaultWindow], answers: &FirstResponses) -> Option<u64> {
     let answered = answers.first_from(window.start_ns)?;
     let later = |other: &&FaultWindow| other.start_ns > window.start_ns && other.fault != window.fault;
     let next = windows.iter().filter(later).map(|other| other.start_ns).min();
@@ -74,7 +74,7 @@ fn after_start(window: &FaultWindow, windows: &[FaultWindow], answers: &Answers)
 }
 
 /// The total length of the gaps between two times.
-fn within(gaps: &[Gap], from: u64, until: u64) -> u64 {
+fn within(gaps: &[AvailabilityGap], from: u64, until: u64) -> u64 {
     gaps.iter().map(|gap| gap.end_ns.min(until).saturating_sub(gap.start_ns.max(from))).sum()
 }
 

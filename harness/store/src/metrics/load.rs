@@ -1,6 +1,6 @@
 //! The part of a run to which the metrics apply: the load without the final phase.
 
-use ordalia_history::verdict::Gaps;
+use ordalia_history::verdict::AvailabilityGapFinder;
 use ordalia_history::{Operation, Outcome};
 
 use crate::metrics::{Latencies, Latency, MIN_GAP, Quantiles};
@@ -18,7 +18,7 @@ pub(crate) struct Load {
     pub fail: u64,
     pub info: u64,
     pub answered: u64,
-    pub gaps: Gaps,
+    pub gaps: AvailabilityGapFinder,
     from_invocation: Latencies,
     from_intended: Latencies,
 }
@@ -39,7 +39,7 @@ impl Load {
             fail: 0,
             info: 0,
             answered: 0,
-            gaps: Gaps::new(MIN_GAP),
+            gaps: AvailabilityGapFinder::new(MIN_GAP),
             from_invocation: Latencies::for_run(operations),
             from_intended: Latencies::for_run(operations),
         }
@@ -52,7 +52,7 @@ impl Load {
         }
         let last_ns = operation.completed_ns.unwrap_or(operation.invoked_ns);
         self.last_ns = self.last_ns.max(last_ns);
-        self.answered += u64::from(operation.is_answered());
+        self.answered += u64::from(operation.received_response());
         self.gaps.add(operation);
         match operation.outcome {
             Outcome::Ok => {

@@ -19,7 +19,7 @@ mod run;
 pub mod statistics;
 mod stored;
 
-pub use faults::{AfterFault, Mark};
+pub use faults::{FaultImpact, FaultTransition};
 pub use latencies::Latencies;
 pub use latency::{Latency, Quantiles, quantiles};
 pub use proportion::Proportion;

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use ordalia_history::Outcome;
-use ordalia_history::verdict::{Answers, Gap, OperationSource};
+use ordalia_history::verdict::{AvailabilityGap, FirstResponses, OperationSource};
 use serde::{Deserialize, Serialize};
 
 use crate::metrics::elections::Elections;
-use crate::metrics::faults::{AfterFault, after};
+use crate::metrics::faults::{FaultImpact, after};
 use crate::metrics::latency::Latency;
 use crate::metrics::load::Load;
 use crate::record::{DiskTotals, LinkTotals, RunInfo, StatusSample};
@@ -63,7 +63,7 @@ pub struct Metrics {
     /// immediately send more requests, so this is lower than availability for a system that fails fast.
     pub answered: f64,
     /// Unavailability and recovery after each fault and each heal, in order of time.
-    pub after: Vec<AfterFault>,
+    pub after: Vec<FaultImpact>,
     /// The recovery time of the cluster after all faults were healed, in milliseconds. `None` if the run ended
     /// before.
     pub heal_ms: Option<u64>,
@@ -100,7 +100,7 @@ pub fn metrics(run: &RunRecord<'_>) -> Metrics {
     let faults = run.history.faults();
     let mut load = Load::new(run.info, run.history.operation_count());
     // These are of the whole run: the last faults are healed after the load, and the final phase shows the recovery.
-    let mut answers = Answers::after(&faults);
+    let mut answers = FirstResponses::after(&faults);
     let mut all_ok = 0_u64;
     run.history.each_of_clients(&mut |operation| {
         load.add(operation);
@@ -117,9 +117,9 @@ pub fn metrics(run: &RunRecord<'_>) -> Metrics {
     let Load { ok, fail, info, answered, gaps, .. } = load;
     let load_s = length_ns as f64 / 1e9;
     let outages = gaps.finish(&faults);
-    let lengths = || outages.iter().map(Gap::length_ns);
+    let lengths = || outages.iter().map(AvailabilityGap::length_ns);
     // The last outage can outlast the load.
-    let in_load = |gap: &Gap| gap.end_ns.min(length_ns).saturating_sub(gap.start_ns);
+    let in_load = |gap: &AvailabilityGap| gap.end_ns.min(length_ns).saturating_sub(gap.start_ns);
     let unavailable_in_load_ns: u64 = outages.iter().map(in_load).sum();
     // A total of 0 means that it was not counted.
     let per_op = |total: u64| (total > 0 && all_ok > 0).then(|| total as f64 / all_ok as f64);

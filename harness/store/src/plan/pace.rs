@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia_nemesis::Pace;
+use ordalia_nemesis::SystemTiming;
 
 use super::{Failover, TestPlan, span};
 
@@ -14,9 +14,9 @@ impl TestPlan {
     }
 
     /// Returns the system's timing, or `None` if its failover time was neither measured nor declared.
-    pub fn pace(&self) -> Option<Pace> {
+    pub fn pace(&self) -> Option<SystemTiming> {
         let failover = self.failover_time?.time();
-        Some(Pace {
+        Some(SystemTiming {
             first_write_ms: self.first_write_time.map_or(0, span::in_ms),
             failover_ms: failover.map(span::in_ms),
             recovery_ms: self.recovery_time.or(failover).map_or(0, span::in_ms),

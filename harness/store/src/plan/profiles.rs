@@ -24,14 +24,14 @@ pub struct TestProfile {
     /// need a long interval.
     pub fault_intervals_ms: &'static [u64],
     /// The load with real processes. Its rates are low, so that a small machine runs several tests at a time.
-    pub real: Load,
+    pub real: LoadProfile,
     /// The load in the simulator. `None` if the simulator does not use the profile, because its independent choices cover it.
-    pub simulated: Option<Load>,
+    pub simulated: Option<LoadProfile>,
 }
 
 /// The values from which load settings are sampled. A value listed twice is twice as likely.
 #[derive(Debug)]
-pub struct Load {
+pub struct LoadProfile {
     /// The name shown in place of the profile's name when the faults are specified explicitly.
     pub name: &'static str,
     /// The sizes of the cluster. Empty if the profile does not choose one.
@@ -70,7 +70,7 @@ impl TestProfile {
     }
 }
 
-const DEFAULT_LOAD: Load = Load {
+const DEFAULT_LOAD: LoadProfile = LoadProfile {
     name: "standard load",
     nodes: &[],
     clients_per_node: &[2, 3, 4],
@@ -85,7 +85,7 @@ const DEFAULT_LOAD: Load = Load {
 };
 
 /// Many impatient clients on few keys, so that whatever a node gets wrong is read at once.
-const HOT_LOAD: Load = Load {
+const HOT_LOAD: LoadProfile = LoadProfile {
     name: "hot load",
     clients_per_node: &[4, 6],
     keys: &[2, 3],
@@ -96,7 +96,7 @@ const HOT_LOAD: Load = Load {
 };
 
 /// So many clients that some are always free, although most wait at a node that is cut off. They wait until it responds.
-const CROWD_LOAD: Load = Load {
+const CROWD_LOAD: LoadProfile = LoadProfile {
     name: "high-concurrency load",
     nodes: &[3, 3, 5],
     clients_per_node: &[16, 24],
@@ -108,11 +108,11 @@ const CROWD_LOAD: Load = Load {
 };
 
 /// Enough writes for several snapshots.
-const STORAGE_LOAD: Load =
-    Load { name: "storage load", clients_per_node: &[4], keys: &[4], rates: &[500], ..HOT_LOAD };
+const STORAGE_LOAD: LoadProfile =
+    LoadProfile { name: "storage load", clients_per_node: &[4], keys: &[4], rates: &[500], ..HOT_LOAD };
 
 /// Finds lost and repeated writes, and replicas that differ.
-const SIMULATED_LIGHT_LOAD: Load = Load {
+const SIMULATED_LIGHT_LOAD: LoadProfile = LoadProfile {
     name: "light load",
     nodes: &[3, 3, 3, 4, 5, 5],
     clients_per_node: &[2, 4, 8],
@@ -129,7 +129,7 @@ const SIMULATED_LIGHT_LOAD: Load = Load {
 };
 
 /// Finds stale reads: each node has a free client that reads the only key, just after another node has written it.
-const SIMULATED_HOT_LOAD: Load = Load {
+const SIMULATED_HOT_LOAD: LoadProfile = LoadProfile {
     nodes: &[3, 3, 4, 5],
     clients_per_node: &[6, 10],
     keys: &[1],
@@ -139,7 +139,7 @@ const SIMULATED_HOT_LOAD: Load = Load {
 };
 
 /// Finds what a leader keeps of its earlier term. Its clients must stay with it, and their keys must outlast the sequence.
-const SIMULATED_PATIENT_LOAD: Load = Load {
+const SIMULATED_PATIENT_LOAD: LoadProfile = LoadProfile {
     name: "long-timeout load",
     nodes: &[5],
     clients_per_node: &[4],
@@ -167,7 +167,7 @@ const HOT: TestProfile = TestProfile { adds: &[], real: HOT_LOAD, ..MIXED };
 
 /// A sequence that is known to break consensus algorithms. It needs five nodes for its exact form.
 const SCRIPTED: TestProfile =
-    TestProfile { simulated: Some(Load { nodes: &[5], ..SIMULATED_LIGHT_LOAD }), ..HOT };
+    TestProfile { simulated: Some(LoadProfile { nodes: &[5], ..SIMULATED_LIGHT_LOAD }), ..HOT };
 
 /// All profiles.
 pub const PROFILES: &[TestProfile] = &[
@@ -175,14 +175,14 @@ pub const PROFILES: &[TestProfile] = &[
     TestProfile {
         name: "succession",
         needs: &["succession"],
-        real: Load { clients_per_node: &[40], ..CROWD_LOAD },
+        real: LoadProfile { clients_per_node: &[40], ..CROWD_LOAD },
         ..HOT
     },
     TestProfile {
         name: "blackouts",
         needs: &["blackouts"],
         // A write can be torn only if it spans two sectors.
-        real: Load { value_size: Some(ValueSize { min: Some(500), max: 1_000 }), ..STORAGE_LOAD },
+        real: LoadProfile { value_size: Some(ValueSize { min: Some(500), max: 1_000 }), ..STORAGE_LOAD },
         ..HOT
     },
     TestProfile { name: "crash-points", needs: &["crash-points"], real: STORAGE_LOAD, ..HOT },
@@ -190,7 +190,7 @@ pub const PROFILES: &[TestProfile] = &[
         name: "catch-up",
         needs: &["catch-up"],
         // On a few hot keys, the pending writes of a returning leader would overwrite the lost ones.
-        real: Load { clients_per_node: &[12], keys: &[16], rates: &[500], ..CROWD_LOAD },
+        real: LoadProfile { clients_per_node: &[12], keys: &[16], rates: &[500], ..CROWD_LOAD },
         ..HOT
     },
     TestProfile {
@@ -230,7 +230,11 @@ pub const PROFILES: &[TestProfile] = &[
     },
     TestProfile { name: "triggers", needs: &["triggers"], real: STORAGE_LOAD, ..HOT },
     // Anomalies of transactions need no fault, but operations that overlap.
-    TestProfile { name: "contention", real: Load { name: "contention", rates: &[1_000], ..HOT_LOAD }, ..HOT },
+    TestProfile {
+        name: "contention",
+        real: LoadProfile { name: "contention", rates: &[1_000], ..HOT_LOAD },
+        ..HOT
+    },
     MIXED,
 ];
 

@@ -9,7 +9,7 @@ use super::{Concurrency, Mode, Rate, SETTINGS, TestPlan, ValueError, span, unkno
 #[derive(Clone, Copy, Debug)]
 pub struct Setting {
     /// The name of the setting, and how it is presented.
-    pub spec: Spec,
+    pub spec: SettingSpec,
     pub(super) documentation: &'static str,
     pub(super) read: fn(&TestPlan) -> Option<String>,
     pub(super) write: fn(&mut TestPlan, &str) -> Result<(), ValueError>,
@@ -72,7 +72,7 @@ impl Setting {
 ordalia_node::named! {
     /// The heading under which the help lists a setting.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-    pub enum Section {
+    pub enum HelpSection {
         /// The test as a whole.
         Test = "Test",
         /// What the clients do.
@@ -88,7 +88,7 @@ ordalia_node::named! {
 
 /// The name of a setting, and how it is presented.
 #[derive(Clone, Copy, Debug)]
-pub struct Spec {
+pub struct SettingSpec {
     /// The name of the flag without its dashes, which is also the key in files: `client-timeout`.
     pub name: &'static str,
     /// The letter of the short flag.
@@ -96,7 +96,7 @@ pub struct Spec {
     /// The placeholder of the value in the help. `None` for a switch.
     pub value_name: Option<&'static str>,
     /// The heading in the help.
-    pub section: Section,
+    pub section: HelpSection,
     /// A description of the default for real tests.
     pub real_default: Option<&'static str>,
     /// A description of the default for simulated tests.
@@ -107,8 +107,8 @@ pub struct Spec {
     pub only: Option<Mode>,
 }
 
-impl Spec {
-    pub(super) const fn switch(name: &'static str, section: Section) -> Self {
+impl SettingSpec {
+    pub(super) const fn switch(name: &'static str, section: HelpSection) -> Self {
         Self {
             name,
             short: None,
@@ -121,7 +121,7 @@ impl Spec {
         }
     }
 
-    pub(super) const fn value(name: &'static str, value_name: &'static str, section: Section) -> Self {
+    pub(super) const fn value(name: &'static str, value_name: &'static str, section: HelpSection) -> Self {
         Self { value_name: Some(value_name), ..Self::switch(name, section) }
     }
 

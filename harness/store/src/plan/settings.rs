@@ -5,7 +5,7 @@
 //! plan in `run.json` are all derived from that list. To add a setting, add an entry here and read the field
 //! where it takes effect.
 //!
-//! An entry consists of the help text, the field, a parsing function and a [`Spec`]. Generated commands list
+//! An entry consists of the help text, the field, a parsing function and a [`SettingSpec`]. Generated commands list
 //! their flags in the same order as the entries.
 
 use super::Preload;
@@ -18,7 +18,7 @@ use std::time::Duration;
 use ordalia_generator::{MAX_KEYS, MAX_TXN_LENGTH, MAX_WRITES_PER_KEY};
 use serde::{Deserialize, Serialize};
 
-use super::setting::{Field, Section, Setting, Spec};
+use super::setting::{Field, HelpSection, Setting, SettingSpec};
 use super::stored::StoredPlan;
 use super::{Concurrency, Mode, Rate, Seeds, bytes, span, values};
 
@@ -74,160 +74,160 @@ macro_rules! settings {
 settings! {
     /// Client workload to run (see `list workloads`).
     workload: Option<String> = values::name,
-        Spec::value("workload", "NAME", Section::Test).short('w').defaults("depends on the target", "cycle through the target's workloads");
+        SettingSpec::value("workload", "NAME", HelpSection::Test).short('w').defaults("depends on the target", "cycle through the target's workloads");
 
     /// Number of nodes.
     nodes: Option<u16> = values::nodes,
-        Spec::value("nodes", "NUMBER", Section::Test).short('n').defaults("depends on the target", RANDOM);
+        SettingSpec::value("nodes", "NUMBER", HelpSection::Test).short('n').defaults("depends on the target", RANDOM);
 
     /// Number of concurrent clients (2n means two per node).
     concurrency: Option<Concurrency> = Concurrency::from_str,
-        Spec::value("concurrency", "CLIENTS", Section::Load).short('c').defaults("3n", RANDOM);
+        SettingSpec::value("concurrency", "CLIENTS", HelpSection::Load).short('c').defaults("3n", RANDOM);
 
     /// Total operations per second across all clients, or `max` for no limit. A rate of 0 sends no operations
     /// until the final phase.
     rate: Option<Rate> = Rate::from_str,
-        Spec::value("rate", "RATE", Section::Load).short('r').defaults("1000, or lower if the system is slow or responses grow over time", RANDOM);
+        SettingSpec::value("rate", "RATE", HelpSection::Load).short('r').defaults("1000, or lower if the system is slow or responses grow over time", RANDOM);
 
     /// Number of keys in use at any one time.
     keys: Option<u64> = values::up_to::<MAX_KEYS>,
-        Spec::value("keys", "NUMBER", Section::Load).defaults("depends on the workload", RANDOM);
+        SettingSpec::value("keys", "NUMBER", HelpSection::Load).defaults("depends on the workload", RANDOM);
 
     /// Size of written values, either fixed or a range such as 16..2KB. The values are incompressible.
     value_size: Option<ValueSize> = ValueSize::from_str,
-        Spec::value("value-size", "BYTES", Section::Load).defaults("a few bytes, or 8..1000 with --preload", RANDOM);
+        SettingSpec::value("value-size", "BYTES", HelpSection::Load).defaults("a few bytes, or 8..1000 with --preload", RANDOM);
 
     /// Amount of data to write before the load phase in order to force large snapshots, or `none`.
     preload: Option<Preload> = Preload::from_str,
-        Spec::value("preload", "BYTES", Section::Load).default("500KB if calibration shows that large values are supported").only(Mode::Real);
+        SettingSpec::value("preload", "BYTES", HelpSection::Load).default("500KB if calibration shows that large values are supported").only(Mode::Real);
 
     /// Maximum number of reads and writes per transaction in the list-append and rw-register workloads.
     max_txn_length: Option<u64> = values::up_to::<MAX_TXN_LENGTH>,
-        Spec::value("max-txn-length", "NUMBER", Section::Load).default("4");
+        SettingSpec::value("max-txn-length", "NUMBER", HelpSection::Load).default("4");
 
     /// Maximum number of writes per key in the register, list-append, rw-register, mini-transactions, kafka
     /// and queue workloads.
     max_writes_per_key: Option<u64> = values::up_to::<MAX_WRITES_PER_KEY>,
-        Spec::value("max-writes-per-key", "NUMBER", Section::Load).default("varies by key");
+        SettingSpec::value("max-writes-per-key", "NUMBER", HelpSection::Load).default("varies by key");
 
     /// Percentage of register operations that go to write-once keys, where a later write cannot mask a lost
     /// write.
     write_once: Option<u64> = values::percent,
-        Spec::value("write-once", "PERCENT", Section::Load).defaults("up to 25 during a search or with --preload", "0");
+        SettingSpec::value("write-once", "PERCENT", HelpSection::Load).defaults("up to 25 during a search or with --preload", "0");
 
     /// Send requests in bursts that recur at this interval, with idle periods in between.
     burst_period: Option<Duration> = span::parse,
-        Spec::value("burst-period", "TIME", Section::Load).default("steady load").only(Mode::Real);
+        SettingSpec::value("burst-period", "TIME", HelpSection::Load).default("steady load").only(Mode::Real);
 
     /// Duration of the load phase.
     time_limit: Option<Duration> = span::parse,
-        Spec::value("time-limit", "TIME", Section::Test).short('t').defaults("20s, or longer for slow systems", "30s");
+        SettingSpec::value("time-limit", "TIME", HelpSection::Test).short('t').defaults("20s, or longer for slow systems", "30s");
 
     /// How long a client waits for a response.
     client_timeout: Option<Duration> = span::parse,
-        Spec::value("client-timeout", "TIME", Section::Load).defaults("1s, or longer for slow systems", RANDOM);
+        SettingSpec::value("client-timeout", "TIME", HelpSection::Load).defaults("1s, or longer for slow systems", RANDOM);
 
     /// Extended response timeout, used by every third client during the load phase.
     long_timeout: Option<Duration> = span::parse,
-        Spec::value("long-timeout", "TIME", Section::Load)
+        SettingSpec::value("long-timeout", "TIME", HelpSection::Load)
             .default("long enough to outlast a fault, if the system is calibrated and --client-timeout is \
                  not set")
             .only(Mode::Real);
 
     /// Comma-separated list of faults to inject, or `none` (see `list faults`).
     faults: Option<String> = values::names,
-        Spec::value("faults", "NAMES", Section::Faults)
+        SettingSpec::value("faults", "NAMES", HelpSection::Faults)
             .defaults("kill,partition, plus any other fault kinds that the target declares", RANDOM);
 
     /// Mean time between faults.
     fault_interval: Option<Duration> = span::parse,
-        Spec::value("fault-interval", "TIME", Section::Faults).defaults("1.5s", RANDOM);
+        SettingSpec::value("fault-interval", "TIME", HelpSection::Faults).defaults("1.5s", RANDOM);
 
     /// Duration of each fault.
     fault_duration: Option<Duration> = span::parse,
-        Spec::value("fault-duration", "TIME", Section::Faults).defaults("a mix of durations shorter than, close to and longer than the failover time", RANDOM);
+        SettingSpec::value("fault-duration", "TIME", HelpSection::Faults).defaults("a mix of durations shorter than, close to and longer than the failover time", RANDOM);
 
     /// Inject faults from this script (.toml) or schedule (.json).
     schedule: Option<PathBuf> = values::path,
-        Spec::value("schedule", "FILE", Section::Faults).excludes(&["faults", "fault-interval", "fault-duration", "byzantine-nodes"]);
+        SettingSpec::value("schedule", "FILE", HelpSection::Faults).excludes(&["faults", "fault-interval", "fault-duration", "byzantine-nodes"]);
 
     /// Number of nodes affected by a Byzantine fault.
     byzantine_nodes: Option<u16> = values::nodes,
-        Spec::value("byzantine-nodes", "NUMBER", Section::Faults).default("as many as the target tolerates, or one more with --beyond-assumptions");
+        SettingSpec::value("byzantine-nodes", "NUMBER", HelpSection::Faults).default("as many as the target tolerates, or one more with --beyond-assumptions");
 
     /// Allow faults that the target does not claim to tolerate, in which case violations are expected.
     beyond_assumptions: bool = values::switch,
-        Spec::switch("beyond-assumptions", Section::Faults);
+        SettingSpec::switch("beyond-assumptions", HelpSection::Faults);
 
     /// Time from the start of the load phase until the first write is acknowledged.
     first_write_time: Option<Duration> = span::parse,
-        Spec::value("first-write-time", "TIME", Section::Timing).default(MEASURED).only(Mode::Real);
+        SettingSpec::value("first-write-time", "TIME", HelpSection::Timing).default(MEASURED).only(Mode::Real);
 
     /// How long another node takes to start serving requests after the leader fails, or `none` if the system
     /// has no failover. Setting this option skips calibration.
     failover_time: Option<Failover> = Failover::from_str,
-        Spec::value("failover-time", "TIME", Section::Timing).default(MEASURED).only(Mode::Real);
+        SettingSpec::value("failover-time", "TIME", HelpSection::Timing).default(MEASURED).only(Mode::Real);
 
     /// How long all nodes take to recover after a fault is healed.
     recovery_time: Option<Duration> = span::parse,
-        Spec::value("recovery-time", "TIME", Section::Timing).default(MEASURED).only(Mode::Real);
+        SettingSpec::value("recovery-time", "TIME", HelpSection::Timing).default(MEASURED).only(Mode::Real);
 
     /// Maximum throughput that the system can sustain, in operations per second.
     sustained_rate: Option<u64> = values::up_to::<10_000_000>,
-        Spec::value("sustained-rate", "RATE", Section::Timing).default(MEASURED).only(Mode::Real);
+        SettingSpec::value("sustained-rate", "RATE", HelpSection::Timing).default(MEASURED).only(Mode::Real);
 
     /// Comma-separated list of the system's other timeouts, such as session and lease timeouts. Faults are
     /// timed to heal before, around and after each timeout.
     timeouts: Option<Vec<Duration>> = timing::durations,
-        Spec::value("timeouts", "TIMES", Section::Timing).only(Mode::Real);
+        SettingSpec::value("timeouts", "TIMES", HelpSection::Timing).only(Mode::Real);
     /// Guarantee to check, such as at-least-once, sequential or snapshot-isolation (see `list workloads`).
     claim: Option<String> = values::name,
-        Spec::value("claim", "NAME", Section::Checkers).default("depends on the target and the workload");
+        SettingSpec::value("claim", "NAME", HelpSection::Checkers).default("depends on the target and the workload");
 
     /// Maximum time allowed for the cluster to recover after the last fault.
     liveness: Option<Duration> = span::parse,
-        Spec::value("liveness", "TIME", Section::Checkers).defaults("30s, or longer for slow systems", "10s");
+        SettingSpec::value("liveness", "TIME", HelpSection::Checkers).defaults("30s, or longer for slow systems", "10s");
 
     /// Time limit for the checkers; exceeding it results in an unknown verdict.
     check_time: Option<Duration> = span::parse,
-        Spec::value("check-time", "TIME", Section::Checkers).default("60s");
+        SettingSpec::value("check-time", "TIME", HelpSection::Checkers).default("60s");
 
     /// Memory limit for the checkers; exceeding it results in an unknown verdict.
     check_memory: Option<u64> = bytes::parse,
-        Spec::value("check-memory", "BYTES", Section::Checkers).default("1GB");
+        SettingSpec::value("check-memory", "BYTES", HelpSection::Checkers).default("1GB");
 
     /// Connect nodes directly instead of through proxies, which disables link faults such as partitions.
     direct: bool = values::switch,
-        Spec::switch("direct", Section::Faults).only(Mode::Real);
+        SettingSpec::switch("direct", HelpSection::Faults).only(Mode::Real);
 
     /// Randomize any unspecified fault and load settings based on the seed, as `search` does.
     randomize: bool = values::switch,
-        Spec::switch("randomize", Section::Test).only(Mode::Real);
+        SettingSpec::switch("randomize", HelpSection::Test).only(Mode::Real);
 
     /// Run all programs one thread at a time in virtual time, so that the same seed reproduces the run
     /// exactly.
     deterministic: bool = values::switch,
-        Spec::switch("deterministic", Section::Test).only(Mode::Real);
+        SettingSpec::switch("deterministic", HelpSection::Test).only(Mode::Real);
 
     /// Stop at the first violation.
     fail_fast: bool = values::switch,
-        Spec::switch("fail-fast", Section::Test).only(Mode::Real);
+        SettingSpec::switch("fail-fast", HelpSection::Test).only(Mode::Real);
 
     /// At the end of the test, make each node the leader in turn and have it serve the final reads, to expose
     /// followers with incorrect state.
     rotate_leaders: bool = values::switch,
-        Spec::switch("rotate-leaders", Section::Test);
+        SettingSpec::switch("rotate-leaders", HelpSection::Test);
 
     /// Immediately after a write, read the key from a lagging node or a recently deposed leader, to catch
     /// transient stale reads.
     targeted_reads: bool = values::switch,
-        Spec::switch("targeted-reads", Section::Test);
+        SettingSpec::switch("targeted-reads", HelpSection::Test);
 
     /// Check only this node invariant, so that a different invariant cannot end the run first.
     invariant: Option<String> = values::name,
-        Spec::value("invariant", "NAME", Section::Checkers).excludes(&["no-invariants"]).only(Mode::Sim);
+        SettingSpec::value("invariant", "NAME", HelpSection::Checkers).excludes(&["no-invariants"]).only(Mode::Sim);
 
     /// Check only client-visible behaviour and skip the nodes' internal invariants (see `list checkers`).
     no_invariants: bool = values::switch,
-        Spec::switch("no-invariants", Section::Checkers).only(Mode::Sim);
+        SettingSpec::switch("no-invariants", HelpSection::Checkers).only(Mode::Sim);
 }

@@ -2,13 +2,13 @@
 
 use std::io::{self, BufRead, Write};
 
-use ordalia_history::{Sink, decompress};
+use ordalia_history::{HistorySink, decompress};
 
 use crate::record::{ConfinedPath, RecordError, RunDirectory};
 
 /// The sizes before and after compression.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Saved {
+pub struct CompressionStats {
     /// The size of the files before compression, in bytes.
     pub before: u64,
     /// The size of the files after compression, in bytes.
@@ -35,9 +35,9 @@ impl RunDirectory {
     /// # Errors
     /// Fails if the run is still in progress, if a file cannot be read or written, or if the compressed file
     /// differs from the original. The uncompressed file is kept on failure.
-    pub fn compress(&self) -> Result<Saved, RecordError> {
+    pub fn compress(&self) -> Result<CompressionStats, RecordError> {
         let directory = self.locked()?;
-        let mut saved = Saved::default();
+        let mut saved = CompressionStats::default();
         for name in ["history.jsonl", "trace.jsonl"] {
             let path = directory.file(name);
             if path.exists() {
@@ -55,7 +55,7 @@ fn compress(path: &ConfinedPath) -> io::Result<(u64, u64)> {
     let packed = compressed(path);
     // Readers prefer the plain file as long as it exists.
     let sizes = packed.replace(|file| {
-        let mut sink = Sink::zstd(file.try_clone()?)?;
+        let mut sink = HistorySink::zstd(file.try_clone()?)?;
         let before = io::copy(&mut path.open()?, &mut sink)?;
         sink.finish()?;
         file.sync_all()?;
@@ -121,7 +121,7 @@ mod tests {
         assert!(RunDirectory::open(directory.root()).is_ok());
         assert_eq!(read_json_lines::<u64>(&directory.history(), "a number").unwrap().len(), 200_000);
         assert_eq!(read_json_lines::<u64>(&directory.trace(), "a number").unwrap(), [1, 2]);
-        assert_eq!(directory.compress().unwrap(), Saved::default());
+        assert_eq!(directory.compress().unwrap(), CompressionStats::default());
         assert_eq!(fs::read_dir(directory.root()).unwrap().count(), 4, "three files and a lock");
     }
 }

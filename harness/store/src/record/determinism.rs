@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 /// The record of a run in the deterministic engine.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Determinism {
+pub struct DeterministicRunInfo {
     /// The number of system calls that the engine handled.
     pub calls: u64,
     /// A hexadecimal hash of the system calls, including their times and data. Identical runs have identical
@@ -24,7 +24,7 @@ pub struct Determinism {
     pub failure: Option<String>,
     /// The comparison with another run of the same seed; `None` if there was no such run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub repetition: Option<Repetition>,
+    pub repetition: Option<ReplayOutcome>,
     /// The unusual node system calls that the engine rejected.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub refused_calls: Vec<String>,
@@ -63,7 +63,7 @@ impl fmt::Display for CrossCheck {
 /// The comparison of two runs with the same seed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Repetition {
+pub enum ReplayOutcome {
     /// Each system call was the same, at the same time and with the same data.
     Exact,
     /// The runs diverged. The string describes the first call that differs.
@@ -74,7 +74,7 @@ pub enum Repetition {
 
 /// Bytes forwarded by a proxy in a deterministic run. Times come from the engine's monotonic clock.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Forwarded {
+pub struct ForwardedData {
     /// The sender.
     pub from: NodeId,
     /// The receiver.
@@ -87,26 +87,26 @@ pub struct Forwarded {
     pub text: String,
 }
 
-impl Forwarded {
+impl ForwardedData {
     /// The file with one of these on each line, until they are merged into the trace of the run.
     pub const FILE: &str = "forwarded.jsonl";
 }
 
-impl Determinism {
+impl DeterministicRunInfo {
     /// A description of what the deterministic engine does not model.
     pub const LIMITS: &str = "races between consecutive system calls, multiple processors, Linux features outside its \
          emulation, or real latencies (all times are virtual)";
 }
 
 /// `reproduced exactly: 12,345 system calls, digest 0123456789abcdef`
-impl fmt::Display for Determinism {
+impl fmt::Display for DeterministicRunInfo {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let outcome = match &self.repetition {
             _ if self.failure.is_some() => "not finished",
             None => "run once",
-            Some(Repetition::Exact) => "reproduced exactly",
-            Some(Repetition::Differs(_)) => "NOT reproduced",
-            Some(Repetition::Interrupted) => "interrupted, so not replayed",
+            Some(ReplayOutcome::Exact) => "reproduced exactly",
+            Some(ReplayOutcome::Differs(_)) => "NOT reproduced",
+            Some(ReplayOutcome::Interrupted) => "interrupted, so not replayed",
         };
         write!(f, "{outcome}: {}, digest {}", many(self.calls, "system call"), self.digest)?;
         if !self.refused_calls.is_empty() {

@@ -12,7 +12,7 @@ const ROTATION: &str = "the partitions used to rotate the leader";
 
 /// How often reruns of a test reproduced the finding.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Repeats {
+pub struct ReproductionCounts {
     /// The runs in which the checker of the finding failed.
     pub failed: u8,
     /// The valid runs.
@@ -24,7 +24,7 @@ pub struct Repeats {
 
 /// A fault in the minimized test, and the outcome of control runs without it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Control {
+pub struct FaultAblation {
     /// The number of the fault in the schedule of the run that has this file.
     pub fault: u64,
     /// The name of its kind, such as `partition`.
@@ -36,12 +36,12 @@ pub struct Control {
     /// The fault's duration in the minimized test, in milliseconds.
     pub for_ms: u64,
     /// The repetitions without this fault.
-    pub without: Repeats,
+    pub without: ReproductionCounts,
 }
 
 /// The result of `shrink`. It is stored in the run that was shrunk, and in a failing run of the smallest test.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Experiment {
+pub struct ShrinkExperiment {
     /// The checker whose failure counts as the finding.
     pub checker: String,
     /// The length of the load of the smallest test, in milliseconds.
@@ -49,23 +49,23 @@ pub struct Experiment {
     /// The number of clients in the minimized test.
     pub concurrency: usize,
     /// The minimized test's faults, in chronological order.
-    pub faults: Vec<Control>,
+    pub faults: Vec<FaultAblation>,
     /// Whether every rerun ended with the partitions used to rotate the leader, which may also be a cause.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub rotate_leaders: bool,
     /// Reruns of the minimized test with all of its faults, excluding the run that led to its selection.
-    pub repeats: Repeats,
+    pub repeats: ReproductionCounts,
     /// Native reruns of the minimized test, if the other runs used the deterministic engine. These guard
     /// against emulation bugs, which would also reproduce perfectly.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub ordinary: Option<Repeats>,
+    pub ordinary: Option<ReproductionCounts>,
     /// The path to a failing run of the minimized test, relative to the run containing this file. Absent if
     /// they are the same run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub smallest: Option<String>,
 }
 
-impl Repeats {
+impl ReproductionCounts {
     /// Returns the number of runs that failed or passed.
     pub fn decided(self) -> u32 {
         u32::from(self.failed) + u32::from(self.passed)
@@ -84,13 +84,13 @@ impl Repeats {
 }
 
 /// `9 of 10`, without the runs that are undecided.
-impl fmt::Display for Repeats {
+impl fmt::Display for ReproductionCounts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.proportion().fmt(f)
     }
 }
 
-impl Experiment {
+impl ShrinkExperiment {
     /// The name of the file in the directory of a run.
     pub const FILE: &str = "experiment.json";
 
@@ -121,13 +121,13 @@ impl Experiment {
 }
 
 /// What the repetitions show, in one or two sentences.
-impl fmt::Display for Experiment {
+impl fmt::Display for ShrinkExperiment {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.repeats {
-            Repeats { failed: 0, passed: 0, .. } => {
+            ReproductionCounts { failed: 0, passed: 0, .. } => {
                 f.write_str("Not shown by experiment: none of the reruns produced a verdict")?
             }
-            Repeats { failed: 0, passed, .. } => {
+            ReproductionCounts { failed: 0, passed, .. } => {
                 let test = if self.smallest.is_some() {
                     "a smaller test that had triggered it once"
                 } else {
@@ -163,10 +163,10 @@ impl fmt::Display for Experiment {
         }
         match self.ordinary {
             None => Ok(()),
-            Some(Repeats { failed: 0, passed: 0, .. }) => {
+            Some(ReproductionCounts { failed: 0, passed: 0, .. }) => {
                 f.write_str(" Under native execution, no run produced a verdict.")
             }
-            Some(Repeats { failed: 0, passed, .. }) => write!(
+            Some(ReproductionCounts { failed: 0, passed, .. }) => write!(
                 f,
                 " NOT confirmed under native execution: the test did not fail in {}, so the failure is \
                  either rare outside the deterministic engine or an artefact of it.",
@@ -183,8 +183,8 @@ impl fmt::Display for Experiment {
 mod tests {
     use super::*;
 
-    fn of_ten(failed: u8) -> Repeats {
-        Repeats { failed, passed: 10 - failed, undecided: 0 }
+    fn of_ten(failed: u8) -> ReproductionCounts {
+        ReproductionCounts { failed, passed: 10 - failed, undecided: 0 }
     }
 
     #[test]
@@ -196,17 +196,17 @@ mod tests {
             [true, false, true, false]
         );
         assert!(
-            !of_ten(10).exceeds(Repeats { undecided: 10, ..Repeats::default() })
+            !of_ten(10).exceeds(ReproductionCounts { undecided: 10, ..ReproductionCounts::default() })
                 && !of_ten(0).exceeds(of_ten(10))
         );
-        let most = Repeats { failed: u8::MAX, passed: u8::MAX, undecided: u8::MAX };
+        let most = ReproductionCounts { failed: u8::MAX, passed: u8::MAX, undecided: u8::MAX };
         assert!(!most.exceeds(most));
     }
 
     #[test]
     fn the_sentence_claims_only_what_was_shown() {
-        let experiment = |repeats, controls: &[Repeats]| {
-            let control = |&without| Control {
+        let experiment = |repeats, controls: &[ReproductionCounts]| {
+            let control = |&without| FaultAblation {
                 fault: 0,
                 kind: "kill".into(),
                 label: "kill n2".into(),
@@ -215,7 +215,7 @@ mod tests {
                 without,
             };
             let faults = controls.iter().map(control).collect();
-            Experiment {
+            ShrinkExperiment {
                 checker: String::new(),
                 time_limit_ms: 1,
                 concurrency: 1,
@@ -226,9 +226,10 @@ mod tests {
                 smallest: None,
             }
         };
-        let sentence = |repeats, controls: &[Repeats]| experiment(repeats, controls).to_string();
+        let sentence = |repeats, controls: &[ReproductionCounts]| experiment(repeats, controls).to_string();
         for controls in [&[][..], &[of_ten(0)]] {
-            let said = Experiment { rotate_leaders: true, ..experiment(of_ten(9), controls) }.to_string();
+            let said =
+                ShrinkExperiment { rotate_leaders: true, ..experiment(of_ten(9), controls) }.to_string();
             assert!(said.contains(ROTATION) && !said.contains("without any fault"), "{said}");
         }
         assert_eq!(
@@ -249,7 +250,7 @@ mod tests {
                 .starts_with("Not shown by experiment: this test fails 9 of 10 times with these 2")
         );
         assert!(sentence(of_ten(0), &[]).ends_with("did not recur in 10 runs of the same test."));
-        let unknown = Repeats { undecided: 10, ..Repeats::default() };
+        let unknown = ReproductionCounts { undecided: 10, ..ReproductionCounts::default() };
         assert!(sentence(of_ten(9), &[unknown]).starts_with(
             "Not shown by experiment: this test fails 9 of 10 times with just this kill. Not counted: 10 runs"
         ));

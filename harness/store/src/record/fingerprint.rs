@@ -36,7 +36,7 @@ pub enum Portability {
 
 /// Why stored state cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-pub enum Stale {
+pub enum StaleReason {
     /// The file cannot be read, or does not match its checksums.
     #[error("{} is damaged", .0.display())]
     Damaged(PathBuf),
@@ -99,9 +99,9 @@ impl Fingerprint {
     ///
     /// # Errors
     /// Fails if an input differs, or if either version cannot be determined.
-    pub fn check(&self, stored: &Self) -> Result<(), Stale> {
+    pub fn check(&self, stored: &Self) -> Result<(), StaleReason> {
         if self.build != stored.build {
-            return Err(Stale::OtherBuild);
+            return Err(StaleReason::OtherBuild);
         }
         let mut changed = BTreeSet::new();
         for (now, before) in [(&self.portable, &stored.portable), (&self.local, &stored.local)] {
@@ -112,10 +112,10 @@ impl Fingerprint {
             }
         }
         if !changed.is_empty() {
-            return Err(Stale::Changed(changed.into_iter().collect()));
+            return Err(StaleReason::Changed(changed.into_iter().collect()));
         }
         match self.unverifiable.as_ref().or(stored.unverifiable.as_ref()) {
-            Some(part) => Err(Stale::Unverifiable(part.clone())),
+            Some(part) => Err(StaleReason::Unverifiable(part.clone())),
             None => Ok(()),
         }
     }
@@ -172,7 +172,10 @@ mod tests {
     fn an_unverifiable_fingerprint_does_not_match_itself() {
         let mut fingerprint = Fingerprint::of_this_build();
         fingerprint.mark_unverifiable("a running system");
-        assert_eq!(fingerprint.check(&fingerprint), Err(Stale::Unverifiable("a running system".to_owned())));
+        assert_eq!(
+            fingerprint.check(&fingerprint),
+            Err(StaleReason::Unverifiable("a running system".to_owned()))
+        );
     }
 
     #[test]

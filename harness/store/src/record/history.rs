@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use ordalia_history::{Event, ReadError, Recorded, decompress, jsonl};
+use ordalia_history::{Event, LoadedHistory, ReadError, decompress, jsonl};
 
 use crate::record::{ConfinedPath, RecordError, plain_or_compressed};
 use ordalia_history::numbers::MAX;
@@ -11,17 +11,17 @@ use ordalia_history::numbers::MAX;
 ///
 /// # Errors
 /// Fails if the file cannot be read, or is not a history.
-pub fn read_history(file: &ConfinedPath) -> Result<Recorded, ReadError> {
+pub fn read_history(file: &ConfinedPath) -> Result<LoadedHistory, ReadError> {
     let mut events = Vec::new();
     let recorded = stream_history(file, &mut |mut block| events.append(&mut block))?;
-    Ok(Recorded { events, ..recorded })
+    Ok(LoadedHistory { events, ..recorded })
 }
 
 /// Reads the history of a run, and hands its events to `take` in order, some thousands at a time. The result has no events.
 pub(crate) fn stream_history(
     file: &ConfinedPath,
     take: &mut dyn FnMut(Vec<Event>),
-) -> Result<Recorded, ReadError> {
+) -> Result<LoadedHistory, ReadError> {
     let path = file.path();
     let mut late = None;
     let unreadable = |source| ReadError::Io { path: path.to_owned(), source };

@@ -8,7 +8,9 @@ use ordalia_node::{Assertions, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::plan::{TestPlan, ValueError, span};
-use crate::record::{ConfinedPath, Ending, NodeLog, RecordError, Reported, Retry, StateHash, read_json};
+use crate::record::{
+    ConfinedPath, ExitReason, NodeLog, RecordError, ReportedStatusField, Retry, StateHash, read_json,
+};
 use ordalia_history::numbers::bounded;
 
 /// The target and how it was started.
@@ -26,14 +28,14 @@ pub struct TargetSettings {
 
 /// Where a run's nodes were deployed, if they were not child processes of the controller.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Placed {
+pub struct PlacementInfo {
     /// The kind of deployment.
     pub kind: PlacementKind,
     /// Each node's host, service or address, in node order.
     pub places: Vec<String>,
 }
 
-impl fmt::Display for Placed {
+impl fmt::Display for PlacementInfo {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let is = match self.kind {
             PlacementKind::Hosts => "is on host",
@@ -97,7 +99,7 @@ pub struct NodeDeath {
     /// The node, by name.
     pub node: String,
     /// The exit status, signal or panic that ended the process.
-    pub how: Ending,
+    pub how: ExitReason,
     /// The last lines of the node's log.
     #[serde(default)]
     pub log_tail: Vec<String>,
@@ -146,7 +148,7 @@ pub struct RunInfo {
     pub namespaces: bool,
     /// Where the nodes were; absent if they were children of the controller.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub placed: Option<Placed>,
+    pub placed: Option<PlacementInfo>,
     /// The file that describes the target, as it was named on the command line.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target_file: Option<String>,
@@ -164,7 +166,7 @@ pub struct RunInfo {
     pub simulated: bool,
     /// Present if the run was made in the deterministic engine.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub determinism: Option<crate::record::Determinism>,
+    pub determinism: Option<crate::record::DeterministicRunInfo>,
     /// The time from the start of the first node until the cluster worked, in milliseconds. Absent in the simulator.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub start_ms: Option<u64>,
@@ -193,7 +195,7 @@ pub struct RunInfo {
     /// What each node served after the final phase. Absent if the cluster did not recover, or if the load invoked no
     /// operation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub probe: Option<ordalia_history::verdict::Probed>,
+    pub probe: Option<ordalia_history::verdict::ProbeResults>,
     /// The processes that exited unexpectedly.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deaths: Vec<NodeDeath>,
@@ -248,7 +250,7 @@ pub struct RunInfo {
     pub invariants: Vec<String>,
     /// The status values that nodes report in a real run. The `status` checker verifies their invariants.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub reported: Vec<Reported>,
+    pub reported: Vec<ReportedStatusField>,
     /// The hashes of the replicas after the final phase.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub states: Vec<StateHash>,

@@ -1,6 +1,6 @@
 //! State that outlives a process: journals, from which batches resume, and snapshots, such as a cached calibration.
 //!
-//! Both begin with the [`Fingerprint`] of the system, and are [`Stale`] for any other version. Every line is a JSON object whose
+//! Both begin with the [`Fingerprint`] of the system, and are [`StaleReason`] for any other version. Every line is a JSON object whose
 //! last member is a checksum of the file up to there, so a line that was modified, removed or duplicated is detected.
 //!
 //! Each line of a journal is durable before the work continues. A writer that is killed may leave a part of its last line. The next
@@ -13,7 +13,7 @@ use std::marker::PhantomData;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::record::{ConfinedPath, Fingerprint, RecordError, Stale, each_line, read_bytes};
+use crate::record::{ConfinedPath, Fingerprint, RecordError, StaleReason, each_line, read_bytes};
 
 /// The first line of a journal, or the only line of a snapshot.
 #[derive(Serialize, Deserialize)]
@@ -73,7 +73,7 @@ pub struct Journal<T> {
 }
 
 /// The lines that earlier processes wrote to a journal, or the reason why they were discarded.
-pub type Restored<T> = Result<Vec<T>, Stale>;
+pub type RestoredEntries<T> = Result<Vec<T>, StaleReason>;
 
 impl<T: Serialize + DeserializeOwned> Journal<T> {
     /// Opens or creates the journal of this version of a system, and returns it with its lines. An incomplete last line is removed.
@@ -81,7 +81,10 @@ impl<T: Serialize + DeserializeOwned> Journal<T> {
     ///
     /// # Errors
     /// Fails with [`RecordError::UnderWay`] if another process has the journal open, and otherwise if it cannot be written.
-    pub fn open(path: &ConfinedPath, system: &Fingerprint) -> Result<(Self, Restored<T>), RecordError> {
+    pub fn open(
+        path: &ConfinedPath,
+        system: &Fingerprint,
+    ) -> Result<(Self, RestoredEntries<T>), RecordError> {
         let io_error = RecordError::at(path);
         let file = path.open_to_append().map_err(io_error)?;
         match file.try_lock() {
@@ -141,7 +144,7 @@ impl<T> Default for Content<T> {
 }
 
 impl<T: DeserializeOwned> Content<T> {
-    fn read(path: &ConfinedPath, system: &Fingerprint) -> Result<Self, Stale> {
+    fn read(path: &ConfinedPath, system: &Fingerprint) -> Result<Self, StaleReason> {
         let mut content = Self::default();
         let mut stale = None;
         let read = each_line(path, |number, line| {
@@ -160,7 +163,7 @@ impl<T: DeserializeOwned> Content<T> {
         line: &[u8],
         path: &ConfinedPath,
         system: &Fingerprint,
-    ) -> Result<(), Stale> {
+    ) -> Result<(), StaleReason> {
         if number == 1 {
             let header: Header<Fingerprint, ()> = self.chain.decode(line).ok_or_else(|| damaged(path))?;
             system.check(&header.system)?;
@@ -175,8 +178,8 @@ impl<T: DeserializeOwned> Content<T> {
     }
 }
 
-fn damaged(path: &ConfinedPath) -> Stale {
-    Stale::Damaged(path.path().to_owned())
+fn damaged(path: &ConfinedPath) -> StaleReason {
+    StaleReason::Damaged(path.path().to_owned())
 }
 
 /// Atomically replaces a snapshot of some state that belongs to this version of a system.
@@ -199,7 +202,7 @@ pub fn write_snapshot(
 pub fn read_snapshot<T: DeserializeOwned>(
     path: &ConfinedPath,
     system: &Fingerprint,
-) -> Result<Option<T>, Stale> {
+) -> Result<Option<T>, StaleReason> {
     if !path.exists() {
         return Ok(None);
     }
@@ -224,7 +227,7 @@ mod tests {
         system
     }
 
-    fn open(path: &ConfinedPath) -> (Journal<Value>, Restored<Value>) {
+    fn open(path: &ConfinedPath) -> (Journal<Value>, RestoredEntries<Value>) {
         Journal::open(path, &version("old")).unwrap()
     }
 
@@ -283,7 +286,7 @@ mod tests {
         assert_eq!(read("old"), Ok(None));
         write_snapshot(&path, &version("old"), &"15s").unwrap();
         assert_eq!(read("old"), Ok(Some("15s".to_owned())));
-        assert!(matches!(read("new"), Err(Stale::Changed(_))));
+        assert!(matches!(read("new"), Err(StaleReason::Changed(_))));
         fs::write(&path, fs::read_to_string(&path).unwrap().replace("15s", "1ms")).unwrap();
         assert_eq!(read("old"), Err(damaged(&path)));
     }

@@ -28,7 +28,7 @@ const WITH_RESULT: [&str; 3] = [READ, "acquire", "generate"];
 
 /// A reason to suspect that a malformed response is caused by a mistake in the target file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Doubt {
+pub enum SuspectedConfigError {
     /// No response to this kind of operation has been parsed successfully, or none contained the required
     /// result.
     NeverFitted,
@@ -38,7 +38,7 @@ pub enum Doubt {
 
 /// Tracks the responses in a run that were parsed successfully.
 #[derive(Debug, Default)]
-pub struct MatchedAnswers {
+pub struct ParsedResponses {
     by_kind: BTreeMap<String, Forms>,
     /// For each key, the first time at which it was known to have a value, in nanoseconds since the start of the load.
     valued_ns: HashMap<Value, u64>,
@@ -50,7 +50,7 @@ struct Forms {
     without_value: bool,
 }
 
-impl MatchedAnswers {
+impl ParsedResponses {
     /// Records a response, with its result (null for a rejection) and completion time.
     pub fn note(&mut self, f: &str, key: Option<&Value>, result: &Value, completed_ns: u64) {
         let forms = self.by_kind.entry(f.to_owned()).or_default();
@@ -71,14 +71,16 @@ impl MatchedAnswers {
 
     /// Returns a reason to suspect the target file for a malformed response to an operation invoked at
     /// `invoked_ns`, or `None` if the system is at fault.
-    pub fn doubt(&self, f: &str, key: Option<&Value>, invoked_ns: u64) -> Option<Doubt> {
+    pub fn doubt(&self, f: &str, key: Option<&Value>, invoked_ns: u64) -> Option<SuspectedConfigError> {
         let had_value = |key| self.valued_ns.get(key).is_some_and(|first_ns| *first_ns < invoked_ns);
         match self.by_kind.get(f) {
-            None => Some(Doubt::NeverFitted),
-            Some(Forms { with_value: false, .. }) if WITH_RESULT.contains(&f) => Some(Doubt::NeverFitted),
+            None => Some(SuspectedConfigError::NeverFitted),
+            Some(Forms { with_value: false, .. }) if WITH_RESULT.contains(&f) => {
+                Some(SuspectedConfigError::NeverFitted)
+            }
             Some(_) if f != READ => None,
             Some(Forms { without_value: false, .. }) if !key.is_none_or(had_value) => {
-                Some(Doubt::MayBeAbsent)
+                Some(SuspectedConfigError::MayBeAbsent)
             }
             Some(_) => None,
         }
@@ -91,28 +93,28 @@ mod tests {
 
     #[test]
     fn a_description_is_proven_only_for_the_forms_that_have_fitted() {
-        let mut fits = MatchedAnswers::default();
+        let mut fits = ParsedResponses::default();
         let old = Value::from("k1");
         let new = Value::from("k2");
         fits.note("write", Some(&old), &1.into(), 10);
         assert_eq!(fits.doubt("write", Some(&new), 20), None);
-        assert_eq!(fits.doubt(READ, Some(&old), 20), Some(Doubt::NeverFitted));
+        assert_eq!(fits.doubt(READ, Some(&old), 20), Some(SuspectedConfigError::NeverFitted));
         fits.note(READ, Some(&old), &1.into(), 30);
         assert_eq!(fits.doubt(READ, Some(&old), 20), None);
         assert_eq!(
             fits.doubt(READ, Some(&old), 5),
-            Some(Doubt::MayBeAbsent),
+            Some(SuspectedConfigError::MayBeAbsent),
             "it began before the write ended"
         );
-        assert_eq!(fits.doubt(READ, Some(&new), 40), Some(Doubt::MayBeAbsent));
+        assert_eq!(fits.doubt(READ, Some(&new), 40), Some(SuspectedConfigError::MayBeAbsent));
         fits.note(READ, Some(&new), &Value::Null, 50);
         assert_eq!(fits.doubt(READ, Some(&new), 40), None);
     }
 
     #[test]
     fn absent_keys_do_not_prove_the_pointer_to_a_value() {
-        let mut fits = MatchedAnswers::default();
+        let mut fits = ParsedResponses::default();
         fits.note(READ, Some(&1.into()), &Value::Null, 10);
-        assert_eq!(fits.doubt(READ, Some(&1.into()), 20), Some(Doubt::NeverFitted));
+        assert_eq!(fits.doubt(READ, Some(&1.into()), 20), Some(SuspectedConfigError::NeverFitted));
     }
 }

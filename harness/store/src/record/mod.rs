@@ -16,7 +16,7 @@
 //! | `verdict.json` | the verdict, by checker |
 //! | `linearization.json` | if the history is not linearizable: visualization data |
 //! | `minimal.jsonl` | if the history is not linearizable: a minimal history that still fails |
-//! | `experiment.json`, `shrink/` | only real runs that were shrunk: [`Experiment`], and the smaller tests |
+//! | `experiment.json`, `shrink/` | only real runs that were shrunk: [`ShrinkExperiment`], and the smaller tests |
 //! | `report/index.html` | the report |
 //! | `report/space-time.html`, `report/shiviz.log` | only simulated runs: the space–time diagram, and its data for ShiViz |
 //! | `run.lock`, `report.lock` | empty; locked by the process that writes to the directory: [`DirectoryLock`] |
@@ -63,29 +63,33 @@ mod trace;
 mod traffic;
 
 pub use assertions::{ASSERTIONS, CLIENT_LOG, read_assertions};
-pub use compress::{Saved, append_line, plain_or_compressed};
+pub use compress::{CompressionStats, append_line, plain_or_compressed};
 pub use confined::ConfinedPath;
-pub use determinism::{CrossCheck, Determinism, Forwarded, Repetition};
+pub use determinism::{CrossCheck, DeterministicRunInfo, ForwardedData, ReplayOutcome};
 pub use directory::{
     RunDirectory, create_directory, directories, inside, write_history, write_json, write_json_lines,
     write_whole,
 };
 pub use error::{JudgeError, RecordError};
 pub use executable::{UNOPTIMISED_NOTE, binary_checksum, is_optimised};
-pub use experiment::{Control, Experiment, Repeats};
+pub use experiment::{FaultAblation, ReproductionCounts, ShrinkExperiment};
 pub use fault_records::read_fault_records;
-pub use fingerprint::{Fingerprint, Portability, Stale};
+pub use fingerprint::{Fingerprint, Portability, StaleReason};
 pub use history::{history_file, read_history};
-pub use info::{HealInfo, NodeDeath, Phase, Placed, PlacementKind, RunFormat, RunInfo, TargetSettings};
-pub use journal::{Journal, Restored, read_snapshot, write_snapshot};
+pub use info::{
+    HealInfo, NodeDeath, Phase, PlacementInfo, PlacementKind, RunFormat, RunInfo, TargetSettings,
+};
+pub use journal::{Journal, RestoredEntries, read_snapshot, write_snapshot};
 pub use latest::link_latest;
 pub use lock::DirectoryLock;
 pub use matched::{
-    ACCESS_DENIED, CLIENT_ASSERTION, CLIENT_CONNECTION, CLIENT_ENDED, CLIENT_EXCEPTION, Doubt,
-    MALFORMED_ANSWER, MatchedAnswers,
+    ACCESS_DENIED, CLIENT_ASSERTION, CLIENT_CONNECTION, CLIENT_ENDED, CLIENT_EXCEPTION, MALFORMED_ANSWER,
+    ParsedResponses, SuspectedConfigError,
 };
-pub use node_events::{Actor, MergedNodeEvents, NodeEventsInfo, Slots, StoredEvent, merge_node_events};
-pub use nodes::{Ending, NodeLog, Retry};
+pub use node_events::{
+    MergedNodeEvents, NodeEventConverter, NodeEventSource, NodeEventsInfo, StoredEvent, merge_node_events,
+};
+pub use nodes::{ExitReason, NodeLog, Retry};
 pub use ordalia_history::verdict::Finding;
 pub use ordalia_nemesis::FaultRecord;
 pub use preload::{PreloadCheck, PreloadKeys, PreloadReads};
@@ -93,8 +97,8 @@ pub use programs::{Program, Programs};
 pub use reading::{
     each_json_line, each_line, last_lines, max_file_bytes, read_bytes, read_json, read_json_lines, read_text,
 };
-pub use samples::{DiskTotals, LinkTotals, LogMark, Reported, StateHash, StatusSample};
+pub use samples::{DiskTotals, LinkTotals, LogSizeSample, ReportedStatusField, StateHash, StatusSample};
 pub use stamp::{time_stamp, time_stamp_before, time_text};
 pub use stored_history::StoredHistory;
-pub use trace::{Happened, TraceEvent};
+pub use trace::{TraceEvent, TraceEventKind};
 pub use traffic::Traffic;

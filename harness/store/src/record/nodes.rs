@@ -10,7 +10,7 @@ const SHOWN_LOGS: usize = 5;
 /// How a process exited unexpectedly.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Ending {
+pub enum ExitReason {
     /// The process exited with this status.
     Status(i32),
     /// The process was terminated by the named signal, such as `SIGSEGV`.
@@ -29,13 +29,13 @@ pub enum Ending {
     Described(String),
 }
 
-impl Default for Ending {
+impl Default for ExitReason {
     fn default() -> Self {
         Self::Described("exited for an unknown reason".to_owned())
     }
 }
 
-impl Ending {
+impl ExitReason {
     /// Returns the finding kind, which is the same whenever a node exits for the same reason.
     pub fn kind(&self) -> String {
         match self {
@@ -49,7 +49,7 @@ impl Ending {
     }
 }
 
-impl fmt::Display for Ending {
+impl fmt::Display for ExitReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Status(status) => write!(f, "exited with status {status}"),
@@ -127,10 +127,12 @@ mod tests {
             (death.how.to_string().as_str(), death.how.kind().as_str()),
             ("ended with status 3", "node-ended")
         );
-        for ending in
-            [Ending::Status(3), Ending::Panic { location: None, message: "a: b".to_owned() }, death.how]
-        {
-            assert_eq!(serde_json::from_value::<Ending>(serde_json::json!(ending)).unwrap(), ending);
+        for ending in [
+            ExitReason::Status(3),
+            ExitReason::Panic { location: None, message: "a: b".to_owned() },
+            death.how,
+        ] {
+            assert_eq!(serde_json::from_value::<ExitReason>(serde_json::json!(ending)).unwrap(), ending);
         }
     }
 }

@@ -24,7 +24,7 @@ pub struct StatusSample {
 /// A status value that a target's nodes report, and whose invariants they claim to uphold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Reported {
+pub enum ReportedStatusField {
     /// The [term](Status::term), which has at most one leader and never decreases.
     Term,
     /// The [commit index](Status::COMMIT_INDEX), which never decreases while a node is running.
@@ -81,7 +81,7 @@ pub struct DiskTotals {
 
 /// The length of a node's log at a point in time, recorded whenever the log grows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct LogMark {
+pub struct LogSizeSample {
     /// Nanoseconds since the start of the load.
     pub time: u64,
     /// The node that writes the log.
@@ -90,7 +90,7 @@ pub struct LogMark {
     pub bytes: u64,
 }
 
-impl LogMark {
+impl LogSizeSample {
     /// The name of the file with the log marks, in the directory of a run.
     pub const FILE: &str = "logs.jsonl";
     /// The log polling interval, in nanoseconds.

@@ -14,13 +14,13 @@ pub struct TraceEvent {
     pub at: u64,
     /// What happened.
     #[serde(flatten)]
-    pub what: Happened,
+    pub what: TraceEventKind,
 }
 
 /// The kind of a trace event. Message and request numbers link related events.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "what", rename_all = "kebab-case")]
-pub enum Happened {
+pub enum TraceEventKind {
     /// A process started.
     Up {
         /// The node whose process started.
@@ -172,8 +172,8 @@ pub enum Happened {
     },
 }
 
-impl Happened {
-    /// The detail of a [`Happened::Traced`] that the node has not written itself.
+impl TraceEventKind {
+    /// The detail of a [`TraceEventKind::Traced`] that the node has not written itself.
     const FROM_STATUS: &str = "(according to its status)";
 
     /// Creates an event for a role or term change observed in a node's status.

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use ordalia_store::metrics::{Mark, Metrics, metrics_of};
+use ordalia_store::metrics::{FaultTransition, Metrics, metrics_of};
 use ordalia_store::record::RunDirectory;
 use serde_json::{Value, json};
 
@@ -88,12 +88,12 @@ fn unavailable_time_is_reported_for_each_fault() {
     // Clients wait from 500 ms on, and the next reply comes at 901 ms.
     assert_eq!((metrics.unavailable_ms, metrics.longest_outage_ms), (401, 401));
     let [start, heal] = metrics.after.as_slice() else { panic!("{:?}", metrics.after) };
-    assert_eq!((start.phase, start.at_ms, start.unavailable_ms), (Mark::Start, 490.0, 401.0));
+    assert_eq!((start.phase, start.at_ms, start.unavailable_ms), (FaultTransition::Start, 490.0, 401.0));
     // The operation at 490 ms still gets a reply.
     assert_eq!(start.recovery_ms, Some(1.0));
     assert_eq!(
         (heal.phase, heal.at_ms, heal.unavailable_ms, heal.recovery_ms),
-        (Mark::Heal, 1200.0, 0.0, Some(1.0))
+        (FaultTransition::Heal, 1200.0, 0.0, Some(1.0))
     );
     assert_eq!((heal.kind.as_str(), heal.label.as_str()), ("kill", "kill leader (n1)"));
     assert_eq!(metrics.heal_ms, Some(40));

@@ -22,7 +22,7 @@ const MAX_PATTERNS: usize = 10_000;
 
 /// Selects which crash points are eligible for a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Points {
+pub enum CrashPointFilter {
     /// The point before each step.
     All,
     /// The points next to a rare file operation at which the node has not crashed yet.
@@ -36,9 +36,9 @@ pub enum Points {
 
 /// Chooses one crash point.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Countdown {
+pub struct CrashCountdown {
     /// The eligible crash points.
-    pub points: Points,
+    pub points: CrashPointFilter,
     /// The number of eligible points to skip before stopping the node.
     pub skip: u64,
 }
@@ -102,20 +102,22 @@ impl Steps {
     }
 
     /// Applies the current point to a countdown. If the node must stop there, returns the name of the point.
-    pub(crate) fn reach(&mut self, countdown: &mut Countdown) -> Option<String> {
+    pub(crate) fn reach(&mut self, countdown: &mut CrashCountdown) -> Option<String> {
         let next = self.next.as_ref()?;
-        if countdown.points == Points::From(next.step.operation) {
-            countdown.points = Points::All;
+        if countdown.points == CrashPointFilter::From(next.step.operation) {
+            countdown.points = CrashPointFilter::All;
         }
         let earlier = self.previous.as_ref().map(|previous| previous.pattern.clone());
         let is_repetition = earlier.as_ref() == Some(&next.pattern);
         let point = (earlier, next.pattern.clone());
         let follows_rare = self.previous.as_ref().is_some_and(|previous| previous.is_rare);
         let is_counted = match countdown.points {
-            Points::All => true,
-            Points::Rare => (follows_rare || next.is_rare) && !is_repetition && !self.tried.contains(&point),
-            Points::From(_) => false,
-            Points::AfterSend => {
+            CrashPointFilter::All => true,
+            CrashPointFilter::Rare => {
+                (follows_rare || next.is_rare) && !is_repetition && !self.tried.contains(&point)
+            }
+            CrashPointFilter::From(_) => false,
+            CrashPointFilter::AfterSend => {
                 next.step.operation == Operation::Send
                     && self.previous.as_ref().is_some_and(|previous| !previous.is_in_recovery)
                     && !is_repetition
@@ -131,7 +133,7 @@ impl Steps {
 
         let after =
             self.previous.as_ref().map_or("its start".to_owned(), |previous| previous.step.to_string());
-        if countdown.points == Points::AfterSend {
+        if countdown.points == CrashPointFilter::AfterSend {
             return Some(format!("after {after} and the next send"));
         }
         self.tried.insert(point);
@@ -159,8 +161,8 @@ mod tests {
     }
 
     /// Lets the node append, vote and append again, and returns the point at which it stops.
-    fn stop(steps: &mut Steps, points: Points, skip: u64) -> String {
-        let mut countdown = Countdown { points, skip };
+    fn stop(steps: &mut Steps, points: CrashPointFilter, skip: u64) -> String {
+        let mut countdown = CrashCountdown { points, skip };
         for (operation, files) in [APPEND, VOTE, APPEND].concat() {
             steps.advance(Step { operation, files: files.to_owned() });
             if let Some(point) = steps.reach(&mut countdown) {
@@ -172,21 +174,24 @@ mod tests {
 
     #[test]
     fn frequent_operations_are_passed_over() {
-        assert_eq!(stop(&mut busy_node(), Points::Rare, 0), "after a send, before write(vote.tmp)");
+        assert_eq!(stop(&mut busy_node(), CrashPointFilter::Rare, 0), "after a send, before write(vote.tmp)");
     }
 
     #[test]
     fn a_rare_point_is_tried_only_once() {
         let mut steps = busy_node();
-        stop(&mut steps, Points::Rare, 0);
+        stop(&mut steps, CrashPointFilter::Rare, 0);
         steps.restart();
-        assert_eq!(stop(&mut steps, Points::Rare, 0), "after write(vote.tmp), before rename(vote.tmp, vote)");
+        assert_eq!(
+            stop(&mut steps, CrashPointFilter::Rare, 0),
+            "after write(vote.tmp), before rename(vote.tmp, vote)"
+        );
     }
 
     #[test]
     fn skipping_one_point_stops_just_after_the_chosen_operation() {
         assert_eq!(
-            stop(&mut busy_node(), Points::From(Rename), 1),
+            stop(&mut busy_node(), CrashPointFilter::From(Rename), 1),
             "after rename(vote.tmp, vote), before a send"
         );
     }
@@ -194,7 +199,7 @@ mod tests {
     #[test]
     fn a_node_can_stop_after_the_send_that_follows_a_file_operation() {
         assert_eq!(
-            stop(&mut busy_node(), Points::AfterSend, 1),
+            stop(&mut busy_node(), CrashPointFilter::AfterSend, 1),
             "after rename(vote.tmp, vote) and the next send"
         );
     }
@@ -203,6 +208,9 @@ mod tests {
     fn the_send_that_follows_a_recovery_is_passed_over() {
         let mut steps = busy_node();
         steps.restart();
-        assert_eq!(stop(&mut steps, Points::AfterSend, 0), "after rename(vote.tmp, vote) and the next send");
+        assert_eq!(
+            stop(&mut steps, CrashPointFilter::AfterSend, 0),
+            "after rename(vote.tmp, vote) and the next send"
+        );
     }
 }

@@ -15,17 +15,17 @@ use nix::libc::{self, c_ulong, sock_filter};
 use nix::sys::prctl;
 
 use super::filter;
-use crate::{SupervisorError, Watched, call};
+use crate::{InterceptOptions, SupervisorError, call};
 
 /// A handle for starting processes under a [`Supervisor`](crate::Supervisor).
 #[derive(Clone, Debug)]
-pub struct Entrance {
+pub struct AttachHandle {
     socket: Arc<UnixDatagram>,
     filter: Arc<[sock_filter]>,
 }
 
-impl Entrance {
-    pub(crate) fn new(socket: UnixDatagram, watched: Watched) -> Result<Self, SupervisorError> {
+impl AttachHandle {
+    pub(crate) fn new(socket: UnixDatagram, watched: InterceptOptions) -> Result<Self, SupervisorError> {
         let needed = "an x86-64 or ARM64 processor";
         let architecture = filter::ARCHITECTURE.ok_or(SupervisorError::Processor { needed })?;
         Ok(Self {
@@ -37,7 +37,7 @@ impl Entrance {
     /// Configures a command so that it and all its descendants run under the supervisor. Pre-`exec` hooks
     /// that were added earlier are not supervised.
     ///
-    /// If the command fails to start, [`Entrance::refusal`] reports whether supervision was the cause.
+    /// If the command fails to start, [`AttachHandle::refusal`] reports whether supervision was the cause.
     pub fn admit(self, command: &mut Command) {
         // SAFETY: the closure runs between fork and exec. It makes async-signal-safe system calls, and does not allocate.
         unsafe {

@@ -47,7 +47,7 @@ pub(crate) struct Listener {
 }
 
 impl Listener {
-    /// Takes the next message from the [`Entrance`](super::Entrance). `None` if it was only meant to wake the thread.
+    /// Takes the next message from the [`AttachHandle`](super::AttachHandle). `None` if it was only meant to wake the thread.
     pub(crate) fn accept(socket: &UnixDatagram) -> io::Result<Option<Self>> {
         let mut byte = [0];
         let mut control = nix::cmsg_space!(RawFd);

@@ -6,6 +6,6 @@ mod filter;
 mod listener;
 mod rule;
 
-pub use entrance::Entrance;
+pub use entrance::AttachHandle;
 pub(crate) use listener::{Answer, Listener, Notification};
 pub(crate) use rule::{Condition, Rule};

@@ -36,7 +36,7 @@ use file::{Resizes, UnsyncedFile};
 use held::Held;
 use names::Names;
 use nix::libc;
-pub use power_loss::{Loss, Lost};
+pub use power_loss::{DataLossMode, PowerLossReport};
 use unfollowed::Unfollowed;
 use writer::Writer;
 

@@ -14,12 +14,12 @@ use super::file::{Resizes, Undo, UnsyncedFile};
 use super::names::Undone;
 use crate::data::{Entry, Inode};
 
-/// The maximum number of files in each of [`Lost`]'s lists.
+/// The maximum number of files in each of [`PowerLossReport`]'s lists.
 const MAX_NAMED: usize = 8;
 
 /// Selects which unsynced data a power loss discards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Loss {
+pub enum DataLossMode {
     /// All unsynced data.
     Everything,
     /// A randomly chosen write and all later writes.
@@ -35,7 +35,7 @@ pub enum Loss {
 
 /// Describes the data that a power loss discarded.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Lost {
+pub struct PowerLossReport {
     /// The number of written bytes that were lost.
     pub bytes: u64,
     /// The number of files that lost data.
@@ -64,7 +64,7 @@ pub struct Lost {
     pub kept: Vec<String>,
 }
 
-impl Lost {
+impl PowerLossReport {
     fn add_kept(&mut self, change: String) {
         if self.kept.len() < MAX_NAMED {
             self.kept.push(change);
@@ -86,21 +86,26 @@ type Victim<'a> = (UnsyncedFile, Option<&'a String>);
 
 impl Unsynced {
     /// See [`Supervisor::lose_power`](crate::Supervisor::lose_power).
-    pub(crate) fn lose(&mut self, loss: Loss, with_names: bool, seed: u64) -> io::Result<Lost> {
+    pub(crate) fn lose(
+        &mut self,
+        loss: DataLossMode,
+        with_names: bool,
+        seed: u64,
+    ) -> io::Result<PowerLossReport> {
         // No process runs, so all writes have returned.
         for caller in Vec::from_iter(self.syncing.keys().copied()) {
             self.note_return(caller);
         }
         let entries = self.data.entries()?;
         let paths = paths_of(&entries);
-        let mut lost = Lost { writes_seen: self.writes_when_ready, ..Lost::default() };
+        let mut lost = PowerLossReport { writes_seen: self.writes_when_ready, ..PowerLossReport::default() };
         let victims = self.take_victims(loss, &paths, &mut lost)?;
         undo(&victims, loss, self.resizes, seed, &mut lost)?;
-        if loss == Loss::Everything {
+        if loss == DataLossMode::Everything {
             self.resizes = if self.resizes == Resizes::All { Resizes::Last } else { Resizes::All };
         }
         // After a failed sync the power stays on, so all else remains unsynced.
-        if loss == Loss::OfFailedSyncs {
+        if loss == DataLossMode::OfFailedSyncs {
             return Ok(lost);
         }
         for (inode, why) in self.unfollowed.take() {
@@ -128,13 +133,13 @@ impl Unsynced {
     /// the node.
     fn take_victims<'a>(
         &mut self,
-        loss: Loss,
+        loss: DataLossMode,
         paths: &'a Paths,
-        lost: &mut Lost,
+        lost: &mut PowerLossReport,
     ) -> io::Result<Vec<Victim<'a>>> {
         let mut victims = Vec::new();
         for (inode, file) in std::mem::take(&mut self.files) {
-            if loss == Loss::OfFailedSyncs && !file.has_failed {
+            if loss == DataLossMode::OfFailedSyncs && !file.has_failed {
                 self.files.insert(inode, file);
                 continue;
             }
@@ -169,17 +174,23 @@ fn paths_of(entries: &[Entry]) -> Paths {
 }
 
 /// Changes the files, and adds their losses to the record.
-fn undo(victims: &[Victim<'_>], loss: Loss, resizes: Resizes, seed: u64, lost: &mut Lost) -> io::Result<()> {
+fn undo(
+    victims: &[Victim<'_>],
+    loss: DataLossMode,
+    resizes: Resizes,
+    seed: u64,
+    lost: &mut PowerLossReport,
+) -> io::Result<()> {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let writes = Vec::from_iter(victims.iter().flat_map(|(file, _)| file.writes()));
     let first_lost = writes.choose(&mut rng).copied().unwrap_or(0);
     let mut losses = Vec::new();
     for (file, path) in victims {
         let bytes = file.undo(match loss {
-            Loss::Everything | Loss::OfFailedSyncs => Undo::Everything(resizes),
-            Loss::Suffix => Undo::From(first_lost),
-            Loss::Torn => Undo::Torn(rng.random()),
-            Loss::Blocks => Undo::Blocks(rng.random()),
+            DataLossMode::Everything | DataLossMode::OfFailedSyncs => Undo::Everything(resizes),
+            DataLossMode::Suffix => Undo::From(first_lost),
+            DataLossMode::Torn => Undo::Torn(rng.random()),
+            DataLossMode::Blocks => Undo::Blocks(rng.random()),
         })?;
         if bytes > 0
             && let Some(path) = *path

@@ -2,7 +2,7 @@
 
 use std::time::SystemTime;
 
-use ordalia_supervisor::{Disturbance, Skew};
+use ordalia_supervisor::{Skew, SyscallFault};
 use ordalia_tiers::needs;
 
 use crate::machine::{Dialogue, Machine};
@@ -14,7 +14,7 @@ fn follows_its_clock(machine: &Machine, mut node: Dialogue) {
     for days in [0, 1, -1, 0] {
         machine
             .supervisor
-            .begin(0, Disturbance::Clock(Skew { offset_ms: days * DAY_S * 1000, ..Skew::default() }));
+            .begin(0, SyscallFault::Clock(Skew { offset_ms: days * DAY_S * 1000, ..Skew::default() }));
         let readings = node.ask("");
         let now_s = SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs_f64();
         let ahead = |reading: &str| ((reading.parse::<f64>().unwrap() - now_s) / DAY_S as f64).round() as i64;
@@ -41,7 +41,7 @@ fn the_monotonic_clock_stays_right() {
     let machine = Machine::new();
     let mut node = machine.talk_to_python("for _ in sys.stdin: print(int(time.monotonic()))");
     let before: i64 = node.ask("").parse().unwrap();
-    machine.supervisor.begin(0, Disturbance::Clock(Skew { offset_ms: DAY_S * 1000, ..Skew::default() }));
+    machine.supervisor.begin(0, SyscallFault::Clock(Skew { offset_ms: DAY_S * 1000, ..Skew::default() }));
     assert!((0..DAY_S / 2).contains(&(node.ask("").parse::<i64>().unwrap() - before)));
 }
 

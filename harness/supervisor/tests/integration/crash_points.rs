@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use ordalia_supervisor::{Countdown, Disturbance, Operation, Points};
+use ordalia_supervisor::{CrashCountdown, CrashPointFilter, Operation, SyscallFault};
 use ordalia_tiers::needs;
 
 use crate::machine::Machine;
@@ -14,9 +14,10 @@ write(open('log.tmp', O_CREAT | O_WRONLY), b'new'); rename('log.tmp', 'log'); un
 #[test]
 fn a_node_stops_between_two_operations() {
     let machine = Machine::new();
-    machine
-        .supervisor
-        .begin(0, Disturbance::Stop(Countdown { points: Points::From(Operation::Rename), skip: 1 }));
+    machine.supervisor.begin(
+        0,
+        SyscallFault::Stop(CrashCountdown { points: CrashPointFilter::From(Operation::Rename), skip: 1 }),
+    );
     let mut node = machine.talk_to_python(COMPACTION);
     let begun = Instant::now();
     while machine.supervisor.effect(0).point.is_none() {

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use ordalia_supervisor::{Disturbance, Loss};
+use ordalia_supervisor::{DataLossMode, SyscallFault};
 use ordalia_tiers::needs;
 
 use crate::machine::Machine;
@@ -20,9 +20,9 @@ fn calls_for_the_data_fail_while_the_fault_lasts() {
     let machine = Machine::new();
     let mut node = machine.talk_to_python(CALLS);
     for (disturbance, expected) in [
-        (Disturbance::FullDisk, "ENOSPC ok ENOSPC ok ok"),
-        (Disturbance::FailingWrites, "EIO ok EIO ok ok"),
-        (Disturbance::FailingSyncs, "ok EIO EIO ok ok"),
+        (SyscallFault::FullDisk, "ENOSPC ok ENOSPC ok ok"),
+        (SyscallFault::FailingWrites, "EIO ok EIO ok ok"),
+        (SyscallFault::FailingSyncs, "ok EIO EIO ok ok"),
     ] {
         assert_eq!(node.ask(""), "ok ok ok ok ok");
         machine.supervisor.begin(7, disturbance);
@@ -31,7 +31,7 @@ fn calls_for_the_data_fail_while_the_fault_lasts() {
     }
     node.kill();
     machine.python("write(open('never synced', O_CREAT | O_WRONLY), b'kept')");
-    assert_eq!(machine.supervisor.lose_power(Loss::OfFailedSyncs, false, 0).unwrap().bytes, 1);
+    assert_eq!(machine.supervisor.lose_power(DataLossMode::OfFailedSyncs, false, 0).unwrap().bytes, 1);
 }
 
 #[needs("python3")]
@@ -41,7 +41,7 @@ fn syncs_are_slow_while_the_fault_lasts() {
     let delay = Duration::from_millis(100);
     let mut node = machine.talk_to_python(CALLS);
     node.ask("");
-    machine.supervisor.begin(0, Disturbance::SlowSyncs(delay));
+    machine.supervisor.begin(0, SyscallFault::SlowSyncs(delay));
     let begun = Instant::now();
     assert_eq!(node.ask(""), "ok ok ok ok ok");
     assert!(begun.elapsed() >= 2 * delay);
@@ -62,7 +62,7 @@ print('answered'); t.join(); print('synced'); input()";
 fn a_sync_that_has_not_returned_keeps_nothing() {
     for (does_return, expected) in [(false, ""), (true, "x")] {
         let machine = Machine::new();
-        machine.supervisor.begin(0, Disturbance::SlowSyncs(Duration::from_secs(3600)));
+        machine.supervisor.begin(0, SyscallFault::SlowSyncs(Duration::from_secs(3600)));
         let mut node = machine.talk_to_python(EARLY_ANSWER);
         assert_eq!(node.hear(), "answered");
         if does_return {

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use ordalia_supervisor::Loss;
+use ordalia_supervisor::DataLossMode;
 use ordalia_tiers::needs;
 
 use crate::machine::Machine;
@@ -93,7 +93,7 @@ f, m = mapped('cut'); open('cut', O_WRONLY | O_TRUNC); ftruncate(f, 1 << 17); m[
 f, m = mapped('punched'); ctypes.CDLL(None).fallocate(f, 3, 0, 1 << 17); m[:3] = b'new'; m.flush(0, 3)
 f, m = mapped('grown', 0o400); m.resize(1 << 18); m[-4:] = b'lost'",
     );
-    machine.supervisor.lose_power(Loss::Torn, false, 0).unwrap();
+    machine.supervisor.lose_power(DataLossMode::Torn, false, 0).unwrap();
     assert_eq!(["cut", "punched", "grown"].map(|name| machine.read(name)), ["new", "new", "old"]);
 }
 
@@ -151,9 +151,11 @@ def work(name):
         if name == b'fsync': fsync(f)
         if name != b'none': write(1, line)
 for name in [b'fsync', b'fsync', b'dsync', b'none']: threading.Thread(target=work, args=(name,)).start()";
-    for (seed, loss) in
-        (0..12).zip([Loss::Everything, Loss::Suffix, Loss::Torn, Loss::Blocks].into_iter().cycle())
-    {
+    for (seed, loss) in (0..12).zip(
+        [DataLossMode::Everything, DataLossMode::Suffix, DataLossMode::Torn, DataLossMode::Blocks]
+            .into_iter()
+            .cycle(),
+    ) {
         let machine = Machine::new();
         let mut node = machine.talk_to_python(script);
         let mut acknowledged = Vec::from_iter((0..30).map(|_| node.hear()));
@@ -174,7 +176,7 @@ fn files_outside_of_the_data_are_never_changed() {
 put('../plain'); symlink('../linked', 'link'); put('link'); put('moved'); rename('moved', '../moved')
 put('twice'); link('twice', '../twice')",
     );
-    assert_eq!(machine.supervisor.lose_power(Loss::Everything, true, 0).unwrap().bytes, 0);
+    assert_eq!(machine.supervisor.lose_power(DataLossMode::Everything, true, 0).unwrap().bytes, 0);
     assert_eq!(
         ["plain", "linked", "moved", "twice"].map(|name| machine.read(&format!("../{name}"))),
         ["kept"; 4]

@@ -2,13 +2,14 @@
 
 use std::fs;
 
-use ordalia_supervisor::{Disturbance, Loss};
+use ordalia_supervisor::{DataLossMode, SyscallFault};
 use ordalia_tiers::needs;
 use rustix::fs::IFlags;
 
 use crate::machine::Machine;
 
-const ALL_LOSSES: [Loss; 4] = [Loss::Everything, Loss::Suffix, Loss::Torn, Loss::Blocks];
+const ALL_LOSSES: [DataLossMode; 4] =
+    [DataLossMode::Everything, DataLossMode::Suffix, DataLossMode::Torn, DataLossMode::Blocks];
 
 /// The contents of the file `f` after a script and a power loss.
 fn after_power_loss(script: &str) -> String {
@@ -112,7 +113,7 @@ fn a_file_that_the_kernel_syncs_loses_nothing() {
 #[test]
 fn a_file_outside_of_the_data_has_a_good_disk_although_it_is_followed() {
     let machine = Machine::new();
-    machine.supervisor.begin(0, Disturbance::FailingSyncs);
+    machine.supervisor.begin(0, SyscallFault::FailingSyncs);
     machine.python("f = open('../f', O_CREAT | O_RDWR); write(f, b'x'); mmap.mmap(f, 0).flush()");
     assert_eq!(machine.supervisor.end(0).unwrap().calls, 0);
 }

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::process::{Child, ChildStdout, Command, Stdio};
 use std::sync::LazyLock;
 
-use ordalia_supervisor::{Disturbance, Loss, Lost, Skew, Supervisor, Watched};
+use ordalia_supervisor::{DataLossMode, InterceptOptions, PowerLossReport, Skew, Supervisor, SyscallFault};
 use rustix::fs::{IFlags, ioctl_getflags, ioctl_setflags};
 use tempfile::TempDir;
 
@@ -28,7 +28,7 @@ impl Machine {
     pub fn new() -> Self {
         let top = tempfile::tempdir().unwrap();
         let clock = cfg!(target_arch = "x86_64");
-        let watched = Watched { files: true, directories: true, clock, steps: true };
+        let watched = InterceptOptions { files: true, directories: true, clock, steps: true };
         Self { supervisor: Supervisor::start(&top.path().join("data"), watched).unwrap(), top }
     }
 
@@ -91,11 +91,11 @@ impl Machine {
 
     /// Begins the fault 0, which sets the wall clock so many seconds ahead.
     pub fn set_clock_ahead(&self, seconds: i64) {
-        self.supervisor.begin(0, Disturbance::Clock(Skew { offset_ms: seconds * 1000, ..Skew::default() }));
+        self.supervisor.begin(0, SyscallFault::Clock(Skew { offset_ms: seconds * 1000, ..Skew::default() }));
     }
 
-    pub fn lose_everything(&self) -> Lost {
-        self.supervisor.lose_power(Loss::Everything, false, 0).unwrap()
+    pub fn lose_everything(&self) -> PowerLossReport {
+        self.supervisor.lose_power(DataLossMode::Everything, false, 0).unwrap()
     }
 
     /// The text of a file without zeros, or `absent`.

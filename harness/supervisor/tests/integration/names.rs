@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use ordalia_supervisor::Loss;
+use ordalia_supervisor::DataLossMode;
 use ordalia_tiers::needs;
 use rustix::fs::IFlags;
 
@@ -55,7 +55,7 @@ fn a_file_keeps_a_durable_name_or_the_one_that_it_has() {
         }
         machine.supervisor.declare_durable();
         machine.python(&format!("{PRELUDE}{script}"));
-        machine.supervisor.lose_power(Loss::Everything, true, 0).unwrap();
+        machine.supervisor.lose_power(DataLossMode::Everything, true, 0).unwrap();
         let files = machine.run(&["find", ".", "-type", "f", "-printf", "%P\\n"]);
         let mut found = Vec::from_iter(files.lines().map(|name| format!("{name}={}", machine.read(name))));
         found.sort();
@@ -78,7 +78,7 @@ fn a_replaced_symbolic_link_comes_back() {
     machine.python(&format!(
         "{PRELUDE}symlink('old', 'link'); flush('.'); symlink('new', 'tmp'); rename('tmp', 'link')"
     ));
-    machine.supervisor.lose_power(Loss::Everything, true, 0).unwrap();
+    machine.supervisor.lose_power(DataLossMode::Everything, true, 0).unwrap();
     assert_eq!(fs::read_link(machine.path("link")).unwrap().to_str(), Some("old"));
 }
 
@@ -88,7 +88,7 @@ fn a_directory_that_the_kernel_syncs_keeps_its_names() {
     let machine = Machine::new();
     let has_attribute = machine.set_attribute(".", IFlags::DIRSYNC);
     machine.python(&format!("{PRELUDE}put('new', 'x')"));
-    machine.supervisor.lose_power(Loss::Everything, true, 0).unwrap();
+    machine.supervisor.lose_power(DataLossMode::Everything, true, 0).unwrap();
     assert_eq!(machine.read("new"), if has_attribute { "x" } else { "absent" });
 }
 
@@ -107,7 +107,7 @@ fn a_power_loss_names_the_changes_that_it_cannot_undo() {
         fs::write(machine.path("a"), "abc").unwrap();
         machine.supervisor.declare_durable();
         machine.python(&format!("{PRELUDE}{script}"));
-        let lost = machine.supervisor.lose_power(Loss::Everything, true, 0).unwrap();
+        let lost = machine.supervisor.lose_power(DataLossMode::Everything, true, 0).unwrap();
         assert_eq!(lost.kept, expected, "{script}");
     }
 }
@@ -118,6 +118,6 @@ fn a_rename_is_undone_for_a_node_in_another_mount_namespace() {
     let machine = Machine::new();
     let script = format!("from os import *\n{PRELUDE}put('old', 'x'); flush('.'); rename('old', 'new')");
     machine.run(&["unshare", "--map-root-user", "--mount", "python3", "-c", &script]);
-    machine.supervisor.lose_power(Loss::Everything, true, 0).unwrap();
+    machine.supervisor.lose_power(DataLossMode::Everything, true, 0).unwrap();
     assert_eq!([machine.read("old"), machine.read("new")], ["x", "absent"]);
 }

@@ -10,9 +10,11 @@ use std::time::Duration;
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use ordalia_checker::Budget;
-use ordalia_checker::linearizable::{BudgetTracker, Call, Decision, Model, Task, ValueId, Values};
+use ordalia_checker::linearizable::{
+    BudgetTracker, Call, Decision, Model, ObjectHistory, ValueId, ValueInterner,
+};
 use ordalia_checker::models::{
-    Buffer, BufferOp, Counter, CounterOp, Discipline, FifoQueue, Set, SetOp, Stack, UnorderedQueue,
+    Buffer, BufferOp, Counter, CounterOp, FifoQueue, QueueDiscipline, Set, SetOp, Stack, UnorderedQueue,
 };
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -23,14 +25,14 @@ const OPERATIONS: usize = 1_000_000;
 
 /// The next operation of a client, in the state in which it takes effect.
 trait Load: Model {
-    fn next(rng: &mut ChaCha8Rng, state: &Self::State, values: &mut Values) -> Self::Op;
+    fn next(rng: &mut ChaCha8Rng, state: &Self::State, values: &mut ValueInterner) -> Self::Op;
 
     /// The operation with a wrong result.
     fn broken(op: &Self::Op, past: ValueId) -> Option<Self::Op>;
 }
 
-impl<D: Discipline> Load for Buffer<D> {
-    fn next(rng: &mut ChaCha8Rng, state: &D::State, values: &mut Values) -> BufferOp {
+impl<D: QueueDiscipline> Load for Buffer<D> {
+    fn next(rng: &mut ChaCha8Rng, state: &D::State, values: &mut ValueInterner) -> BufferOp {
         let takeable = if rng.random_bool(0.5) { D::takeable(state) } else { Vec::new() };
         match takeable.as_slice() {
             [] if rng.random_bool(0.01) && D::is_empty(state) => BufferOp::Empty,
@@ -45,7 +47,7 @@ impl<D: Discipline> Load for Buffer<D> {
 }
 
 impl Load for Set {
-    fn next(rng: &mut ChaCha8Rng, state: &Self::State, values: &mut Values) -> SetOp {
+    fn next(rng: &mut ChaCha8Rng, state: &Self::State, values: &mut ValueInterner) -> SetOp {
         if state.is_empty() || rng.random_bool(0.5) {
             return SetOp::Add(values.intern(&json!(rng.random::<u64>())));
         }
@@ -59,7 +61,7 @@ impl Load for Set {
 }
 
 impl Load for Counter {
-    fn next(rng: &mut ChaCha8Rng, state: &i128, _: &mut Values) -> CounterOp {
+    fn next(rng: &mut ChaCha8Rng, state: &i128, _: &mut ValueInterner) -> CounterOp {
         match rng.random_range(0..4) {
             0 | 1 => CounterOp::Add(1),
             2 => CounterOp::AddAndGet(1, state + 1),
@@ -76,9 +78,9 @@ impl Load for Counter {
 }
 
 /// A history of saturated clients. Each operation takes effect at a random time while it is pending.
-fn history<L: Load>(model: &L, broken: bool) -> Task<L> {
+fn history<L: Load>(model: &L, broken: bool) -> ObjectHistory<L> {
     let mut rng = ChaCha8Rng::seed_from_u64(7);
-    let mut values = Values::default();
+    let mut values = ValueInterner::default();
     let init = model.init(&mut values);
     let mut state = init.clone();
     let mut open: Vec<(u64, Option<L::Op>)> = (0..CLIENTS as u64).map(|client| (client, None)).collect();
@@ -100,10 +102,10 @@ fn history<L: Load>(model: &L, broken: bool) -> Task<L> {
     if broken {
         exchange::<L>(&mut calls, &mut values);
     }
-    Task { init, calls }
+    ObjectHistory { init, calls }
 }
 
-fn exchange<L: Load>(calls: &mut [Call<L::Op>], values: &mut Values) {
+fn exchange<L: Load>(calls: &mut [Call<L::Op>], values: &mut ValueInterner) {
     let never = values.intern(&json!("never"));
     for call in &mut calls[OPERATIONS * 9 / 10..] {
         if let Some(op) = L::broken(&call.op, never) {

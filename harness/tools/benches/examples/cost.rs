@@ -17,7 +17,7 @@ use std::time::Instant;
 
 use ordalia_checker::transactions::{Analysis, Builder, Level};
 use ordalia_history::verdict::Budget;
-use ordalia_history::{Event, EventType, Import, Process, Sink, Streamed, Value, jsonl};
+use ordalia_history::{Event, EventType, HistorySink, ImportOptions, Process, StreamItem, Value, jsonl};
 use rand::{RngExt, SeedableRng};
 use serde_json::json;
 
@@ -57,7 +57,7 @@ fn events(verb: &str, count: usize) -> impl Iterator<Item = Event> {
 /// Transactions of 8 operations, half of them writes, in 100 sessions and on 10,000 keys.
 fn write_plume(operations: usize, file: &Path) -> Result<(), Box<dyn Error>> {
     let mut rng = rand_chacha::ChaCha8Rng::seed_from_u64(1);
-    let mut sink = Sink::create(file)?;
+    let mut sink = HistorySink::create(file)?;
     let mut values = vec![0; 10_000];
     for txn in 0..operations / 8 {
         let session = rng.random_range(0..100);
@@ -74,11 +74,11 @@ fn write_plume(operations: usize, file: &Path) -> Result<(), Box<dyn Error>> {
 fn check(level: Level, file: &Path) -> Result<(), Box<dyn Error>> {
     let mut builder = Builder::default();
     let begun = Instant::now();
-    let recorded = Import::default().stream(file, &mut |streamed| {
+    let recorded = ImportOptions::default().stream(file, &mut |streamed| {
         match streamed {
-            Streamed::Event(event) => builder.push(event),
-            Streamed::MicroOps(event, steps) => builder.push_micro_ops(event, steps),
-            Streamed::Txn(txn) => builder.push_session(txn),
+            StreamItem::Event(event) => builder.push(event),
+            StreamItem::MicroOps(event, steps) => builder.push_micro_ops(event, steps),
+            StreamItem::Txn(txn) => builder.push_session(txn),
         }
         .map_err(Into::into)
     })?;
@@ -101,7 +101,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let events = events(verb, count.parse()?);
     let mut builder = Builder::default();
     if let [file] = file {
-        let mut sink = Sink::create(file.as_ref())?;
+        let mut sink = HistorySink::create(file.as_ref())?;
         for event in events {
             jsonl::write_event(&mut sink, &event)?;
         }

@@ -18,7 +18,7 @@ const PROGRAM: &str = "target/release/ordalia";
 
 /// The compiled program and the mutants omitted from it.
 #[derive(Debug)]
-pub struct Built {
+pub struct MutantBuild {
     /// The path of the built program.
     pub program: PathBuf,
     /// The mutants that do not compile.
@@ -29,11 +29,15 @@ pub struct Built {
 ///
 /// # Errors
 /// Fails if the workspace cannot be copied, or does not compile without mutants either.
-pub fn build(directory: &Path, sources: &[&Source], mut unviable: BTreeSet<u32>) -> anyhow::Result<Built> {
+pub fn build(
+    directory: &Path,
+    sources: &[&Source],
+    mut unviable: BTreeSet<u32>,
+) -> anyhow::Result<MutantBuild> {
     loop {
         let (written, errors) = attempt(directory, sources, &unviable)?;
         if errors.is_empty() {
-            return Ok(Built { program: directory.join(PROGRAM), unviable });
+            return Ok(MutantBuild { program: directory.join(PROGRAM), unviable });
         }
         let before = unviable.len();
         unviable.extend(errors.iter().filter_map(|error| error.mutant(&written)));

@@ -65,7 +65,7 @@ enum Limit {
 
 /// Runs sweeps in a dedicated directory.
 #[derive(Debug)]
-pub struct Hunter<'a> {
+pub struct SweepRunner<'a> {
     /// The program with all mutants.
     pub program: &'a Path,
     /// The program's output directory, which is emptied before each run.
@@ -74,7 +74,7 @@ pub struct Hunter<'a> {
     pub seed_time: Duration,
 }
 
-impl<'a> Hunter<'a> {
+impl<'a> SweepRunner<'a> {
     /// Creates a sweep runner for the current pool thread.
     pub fn for_thread(program: &'a Path, args: &Args) -> Self {
         let thread = rayon::current_thread_index().unwrap_or_default();
@@ -85,7 +85,7 @@ impl<'a> Hunter<'a> {
     /// Runs one sweep with a mutant, from seed 0 on, until a run is invalid or the processor time is used up.
     ///
     /// # Errors
-    /// Fails like [`Hunter::hunt`], and if the unchanged program fails in the same test.
+    /// Fails like [`SweepRunner::hunt`], and if the unchanged program fails in the same test.
     pub fn detect(&self, mutant: u32, sweep: &str, limit: Duration) -> anyhow::Result<Option<Detection>> {
         let detection = self.run_within(mutant, sweep, &(0..MANY_SEEDS), Limit::CpuTime(limit))?;
         if let Some(Finding { seed: Some(seed), why, .. }) =
@@ -290,8 +290,11 @@ echo '{"failures":[]}'
     fn a_sweep_that_uses_up_its_processor_time_has_found_nothing() {
         let directory = tempfile::tempdir().unwrap();
         let program = write_program(directory.path());
-        let hunter =
-            Hunter { program: &program, directory: directory.path().join("run"), seed_time: Duration::ZERO };
+        let hunter = SweepRunner {
+            program: &program,
+            directory: directory.path().join("run"),
+            seed_time: Duration::ZERO,
+        };
         assert!(hunter.detect(5, "store", Duration::from_millis(50)).unwrap().is_none());
     }
 
@@ -299,8 +302,11 @@ echo '{"failures":[]}'
     fn a_detection_that_needs_no_bug_is_an_error() {
         let directory = tempfile::tempdir().unwrap();
         let program = write_program(directory.path());
-        let hunter =
-            Hunter { program: &program, directory: directory.path().join("run"), seed_time: Duration::ZERO };
+        let hunter = SweepRunner {
+            program: &program,
+            directory: directory.path().join("run"),
+            seed_time: Duration::ZERO,
+        };
         let error = hunter.detect(1, "store", Duration::from_secs(60)).unwrap_err();
         assert!(error.to_string().contains("seed 3 fails even without a bug"), "{error}");
     }
@@ -310,7 +316,7 @@ echo '{"failures":[]}'
         let directory = tempfile::tempdir().unwrap();
         let program = write_program(directory.path());
         let seed_time = Duration::ZERO;
-        let hunter = Hunter { program: &program, directory: directory.path().join("run"), seed_time };
+        let hunter = SweepRunner { program: &program, directory: directory.path().join("run"), seed_time };
         let found =
             |mutant| hunter.hunt(mutant, &["store".to_owned()], 50).map_err(|error| error.to_string());
         assert_eq!(found(4), Ok(None));

@@ -15,7 +15,7 @@ use crate::crates::Crate;
 use crate::find::Mutant;
 use crate::progress::say;
 use crate::results::{self, Outcome, Writer};
-use crate::sweep::Hunter;
+use crate::sweep::SweepRunner;
 
 /// A mutant to test.
 #[derive(Clone, Copy, Debug)]
@@ -92,7 +92,7 @@ fn test(
     let done = AtomicUsize::new(0);
     let hunt = |job: &Job<'_>| {
         let started = Instant::now();
-        let hunter = Hunter::for_thread(&built.program, args);
+        let hunter = SweepRunner::for_thread(&built.program, args);
         let found = hunter.hunt(job.number, job.sweeps, args.seeds)?;
         let outcome = found.map_or(Outcome::Survived { seeds: args.seeds }, Outcome::Killed);
         writer.add(job.mutant, &outcome, started.elapsed().as_secs_f64())?;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use ordalia::generator::Completion;
 use ordalia::history::{EventType, OpError, Value};
 use ordalia::node::{Body, NodeId};
-use ordalia_store::record::{Doubt, MALFORMED_ANSWER, MatchedAnswers};
+use ordalia_store::record::{SuspectedConfigError, MALFORMED_ANSWER, ParsedResponses};
 
 use super::calls::{FAILED, TIMEOUT};
 use super::open::Open;
@@ -15,7 +15,7 @@ use super::open::Open;
 /// What the completions of a run say about its client.
 #[derive(Default)]
 pub(super) struct Blame {
-    fits: MatchedAnswers,
+    fits: ParsedResponses,
     /// The operations whose responses the workload could not parse, each with the reason.
     malformed: Vec<(Open, String)>,
     /// For each kind of operation, the last one if the client failed in it, with the reason.
@@ -38,7 +38,7 @@ impl Blame {
         match completion.error.as_ref().map(|error| error.kind.as_str()) {
             None if completion.kind == EventType::Ok => self.fits.note(f, key, &completion.value, now_ns),
             Some(kind) if OpError::is_refusal(kind) => self.fits.note(f, key, &Value::Null, now_ns),
-            Some(Completion::UNEXPECTED_ANSWER) => {
+            Some(Completion::UNEXPECTED_RESPONSE) => {
                 let text =
                     format!("the result of this request is missing or malformed in the response {text}");
                 completion.error = Some(OpError::with_text(MALFORMED_ANSWER, text.clone()));
@@ -54,7 +54,7 @@ impl Blame {
     /// client's failures.
     pub(super) fn check_client(&self, is_broken: bool) -> Result<(), String> {
         let never_fitted = |(open, _): &&(Open, String)| {
-            self.fits.doubt(open.op.f, open.op.key.as_ref(), open.invoked_ns) == Some(Doubt::NeverFitted)
+            self.fits.doubt(open.op.f, open.op.key.as_ref(), open.invoked_ns) == Some(SuspectedConfigError::NeverFitted)
         };
         let mut suspect = self.malformed.iter().find(never_fitted);
         if suspect.is_none() && !is_broken {

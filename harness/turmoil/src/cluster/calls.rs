@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use ordalia::generator::{Reply, Thread};
 use ordalia::history::OpError;
-use ordalia::node::{Body, NodeId, Refusal};
+use ordalia::node::{Body, NodeId, ErrorReply};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::time::{Instant, timeout_at};
 
@@ -77,7 +77,7 @@ impl Calls {
                 let mut client = idle.borrow_mut().remove(&key);
                 let reply = perform::<S>(&call, &mut client).await;
                 // After any other result, a late response could be mistaken for the next call's.
-                let is_usable = matches!(reply, Reply::Answer(_) | Reply::Refused(_));
+                let is_usable = matches!(reply, Reply::Response(_) | Reply::Refused(_));
                 if let Some(client) = client
                     && is_usable
                 {
@@ -114,8 +114,8 @@ async fn perform<S: Service>(call: &Call, client: &mut Option<S::Client>) -> Rep
         },
     };
     match timeout_at(deadline, S::invoke(client, request)).await.map_err(timed_out) {
-        Ok(Ok(answer)) => Reply::Answer(Body::new(&answer)),
-        Ok(Err(why)) => match why.downcast::<Refusal>() {
+        Ok(Ok(answer)) => Reply::Response(Body::new(&answer)),
+        Ok(Err(why)) => match why.downcast::<ErrorReply>() {
             Ok(refusal) => Reply::Refused(*refusal),
             Err(why) => Reply::Lost(OpError::with_text(FAILED, explain(&*why))),
         },

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia::generator::{Interpreter, Invocation, Poll, Reply, Routing, Thread};
+use ordalia::generator::{Interpreter, Invocation, InterpreterAction, Reply, Routing, Thread};
 use ordalia::history::{Event, EventType, nanos};
 use ordalia::node::NodeId;
-use ordalia_sim::{Happened, SimSettings};
+use ordalia_sim::{TraceEventKind, SimSettings};
 
 use super::calls::{Call, Caller, RETRIES};
 use super::open::Open;
@@ -43,9 +43,9 @@ impl Cluster<'_> {
                 self.clients.interpreter.finish();
             }
             match self.clients.interpreter.poll(self.log.load_ns()) {
-                Poll::Invoke(invocation) => self.invoke(*invocation),
-                Poll::Wait { .. } => self.step()?,
-                Poll::Finished => return Ok(()),
+                InterpreterAction::Invoke(invocation) => self.invoke(*invocation),
+                InterpreterAction::Wait { .. } => self.step()?,
+                InterpreterAction::Finished => return Ok(()),
             }
         }
     }
@@ -62,7 +62,7 @@ impl Cluster<'_> {
             aim.note_request(thread, node);
         }
         self.log.record(Event { node: Some(node.to_string().into()), ..event });
-        self.log.trace(|| Happened::Asked {
+        self.log.trace(|| TraceEventKind::Asked {
             node,
             thread,
             call: number,
@@ -82,7 +82,7 @@ impl Cluster<'_> {
     pub(super) fn complete_operations(&mut self) {
         for (thread, reply) in self.clients.caller.take_replies() {
             if thread == RETRIES {
-                self.blame.is_retry_answered = Some(reply.is_answered());
+                self.blame.is_retry_answered = Some(reply.is_handled());
             } else if let Some(open) = self.clients.open.remove(&thread) {
                 self.complete(thread, open, reply);
             }
@@ -91,7 +91,7 @@ impl Cluster<'_> {
 
     fn complete(&mut self, thread: Thread, open: Open, reply: Reply) {
         let now_ns = self.log.load_ns();
-        if !reply.is_answered() {
+        if !reply.is_handled() {
             self.clients.routing.failed(thread, now_ns);
         }
         let mut completion = self.workload.complete(&open.op, &open.request, reply);
@@ -110,7 +110,7 @@ impl Cluster<'_> {
             let result =
                 completion.error.as_ref().map_or_else(|| completion.value.to_string(), ToString::to_string);
             // The trace does not see inside of a node, so it has no event for the reply.
-            Happened::Ended { thread, call: number, outcome: completion.kind, text: result, replied: false }
+            TraceEventKind::Ended { thread, call: number, outcome: completion.kind, text: result, replied: false }
         });
         if let Some(event) = self.clients.interpreter.complete(now_ns, thread, completion) {
             self.log.record(Event { node: Some(node.to_string().into()), ..event });

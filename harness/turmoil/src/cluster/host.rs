@@ -10,7 +10,7 @@ use std::rc::Rc;
 
 use ordalia::node::{NodeConfig, NodeId};
 use ordalia_sim::SimSettings;
-use ordalia_store::record::Ending;
+use ordalia_store::record::ExitReason;
 use tokio::runtime::{Handle, Id};
 use turmoil::fs::shim::std::fs;
 
@@ -30,7 +30,7 @@ pub(super) struct Host {
 pub(super) struct Shared {
     pub(super) is_up: Cell<bool>,
     pub(super) runtime: Cell<Option<Id>>,
-    pub(super) ending: Cell<Option<Result<Ending, String>>>,
+    pub(super) ending: Cell<Option<Result<ExitReason, String>>>,
 }
 
 impl Host {
@@ -62,8 +62,8 @@ async fn software<S: Service>(config: NodeConfig, shared: Rc<Shared>) -> turmoil
 }
 
 /// How a node has ended that has returned this.
-fn ending(result: turmoil::Result) -> Result<Ending, String> {
-    let Err(why) = result else { return Ok(Ending::Described("it returned".to_owned())) };
+fn ending(result: turmoil::Result) -> Result<ExitReason, String> {
+    let Err(why) = result else { return Ok(ExitReason::Described("it returned".to_owned())) };
     if why.downcast_ref::<io::Error>().is_some_and(|error| error.kind() == io::ErrorKind::AddrInUse) {
         return Err(format!(
             "cannot listen on {why}, which is in use. A simulated kill only closes sockets that are \
@@ -71,5 +71,5 @@ fn ending(result: turmoil::Result) -> Result<Ending, String> {
              cycle"
         ));
     }
-    Ok(Ending::Described(format!("it failed: {}", explain(&*why))))
+    Ok(ExitReason::Described(format!("it failed: {}", explain(&*why))))
 }

@@ -4,7 +4,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
 use ordalia::history::Event;
-use ordalia_sim::{Happened, SimRun, TraceEvent, Watch};
+use ordalia_sim::{TraceEventKind, SimRun, TraceEvent, RecordingOptions};
 
 /// The virtual time of one step. No packet is faster. Half of it would nearly double the cost of a quiet cluster.
 pub(super) const TICK: Duration = Duration::from_millis(2);
@@ -12,7 +12,7 @@ pub(super) const TICK: Duration = Duration::from_millis(2);
 /// The records of the run so far.
 pub(super) struct Log {
     pub(super) run: SimRun,
-    pub(super) watch: Watch,
+    pub(super) watch: RecordingOptions,
     digest: DefaultHasher,
     pub(super) has_load_begun: bool,
     /// The numbers of events and of statuses at the end of the history, once it is closed.
@@ -20,7 +20,7 @@ pub(super) struct Log {
 }
 
 impl Log {
-    pub(super) fn new(run: SimRun, watch: Watch) -> Self {
+    pub(super) fn new(run: SimRun, watch: RecordingOptions) -> Self {
         Self { run, watch, digest: DefaultHasher::new(), has_load_begun: false, closed_at: None }
     }
 
@@ -41,7 +41,7 @@ impl Log {
     }
 
     /// Adds an event to the trace. It is created only if the trace is kept.
-    pub(super) fn trace(&mut self, what: impl FnOnce() -> Happened) {
+    pub(super) fn trace(&mut self, what: impl FnOnce() -> TraceEventKind) {
         if self.watch.trace {
             self.run.trace.push(TraceEvent { at: self.now_ns(), what: what() });
         }

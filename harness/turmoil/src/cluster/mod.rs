@@ -26,7 +26,7 @@ use network::Network;
 use ordalia::generator::Workload;
 use ordalia::history::nanos;
 use ordalia::node::{Group, NodeId};
-use ordalia_sim::{SimRun, SimSettings, Watch};
+use ordalia_sim::{SimRun, SimSettings, RecordingOptions};
 use status::Statuses;
 
 use crate::{Service, sandbox, service};
@@ -52,7 +52,7 @@ pub(crate) enum ClusterError {
 pub(crate) fn run<S: Service>(
     settings: &SimSettings,
     workload: Box<dyn Workload>,
-    watch: Watch,
+    watch: RecordingOptions,
 ) -> Result<SimRun> {
     // The process ends after the run. Dropping the hosts would only run more of the service's code.
     ManuallyDrop::new(Cluster::new::<S>(settings, workload.as_ref(), watch)).run()
@@ -75,7 +75,7 @@ struct Cluster<'a> {
 }
 
 impl<'a> Cluster<'a> {
-    fn new<S: Service>(settings: &'a SimSettings, workload: &'a dyn Workload, watch: Watch) -> Self {
+    fn new<S: Service>(settings: &'a SimSettings, workload: &'a dyn Workload, watch: RecordingOptions) -> Self {
         let mut sim = simulation(settings);
         let nodes = NodeId::all(settings.nodes());
         let hosts = nodes.iter().map(|id| Host::add::<S>(&mut sim, *id, settings)).collect();

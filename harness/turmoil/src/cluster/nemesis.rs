@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use ordalia::history::nanos;
 use ordalia::node::NodeId;
 use ordalia_nemesis::{
-    Alarm, Handle, Injection, Input, LinkChange, Nemesis, Next, Outcome, Polling, Schedule, Step,
+    WakeReason, FaultHandle, Injection, Input, LinkChange, Nemesis, NemesisAction, Outcome, PollingConfig, Schedule, Step,
 };
-use ordalia_sim::Happened;
+use ordalia_sim::TraceEventKind;
 use serde_json::json;
 
 use super::log::TICK;
@@ -17,14 +17,14 @@ use super::{Cluster, Result};
 pub(super) struct Faults {
     nemesis: Nemesis,
     /// The faults that wait, by the end of their wait in nanoseconds since the start of the load.
-    alarms: BTreeMap<u64, Vec<(Handle, Alarm)>>,
+    alarms: BTreeMap<u64, Vec<(FaultHandle, WakeReason)>>,
     /// For each fault of links, the number of packets that were hindered on them before it.
     hindered_before: BTreeMap<u64, u64>,
 }
 
 impl Faults {
     pub(super) fn new(schedule: &Schedule) -> Self {
-        let nemesis = Nemesis::new(schedule, Polling { interval_ns: nanos(TICK) * 5, triggers: Vec::new() });
+        let nemesis = Nemesis::new(schedule, PollingConfig { interval_ns: nanos(TICK) * 5, triggers: Vec::new() });
         Self { nemesis, alarms: BTreeMap::new(), hindered_before: BTreeMap::new() }
     }
 }
@@ -60,24 +60,24 @@ impl Cluster<'_> {
     }
 
     /// Passes an input to the nemesis, and does what it says until the fault must wait or is over.
-    fn advance_fault(&mut self, fault: Handle, mut input: Input) {
+    fn advance_fault(&mut self, fault: FaultHandle, mut input: Input) {
         loop {
             let Step { record, next } = self.faults.nemesis.step(fault, self.log.load_ns(), input);
             if let Some(record) = record {
                 let text = || format!("{}: {:?}", record.label, record.phase);
-                self.log.trace(|| Happened::Fault { fault: record.fault, text: text() });
+                self.log.trace(|| TraceEventKind::Fault { fault: record.fault, text: text() });
                 self.log.record(record.event());
                 self.log.run.faults.push(record);
             }
             input = match next {
-                Next::Observe => Input::View(self.statuses.view()),
-                Next::CheckRecovery { .. } => self.faults.nemesis.prepare_stage(fault, &self.statuses.view()),
-                Next::Begin(number, injection) => Input::Done(self.inject(number, &injection)),
-                Next::End(number, injection) => Input::Done(self.undo(number, &injection)),
-                Next::Wait(until_ns, alarm) => {
+                NemesisAction::Observe => Input::View(self.statuses.view()),
+                NemesisAction::CheckRecovery { .. } => self.faults.nemesis.prepare_stage(fault, &self.statuses.view()),
+                NemesisAction::Begin(number, injection) => Input::Done(self.inject(number, &injection)),
+                NemesisAction::End(number, injection) => Input::Done(self.undo(number, &injection)),
+                NemesisAction::Wait(until_ns, alarm) => {
                     return self.faults.alarms.entry(until_ns).or_default().push((fault, alarm));
                 }
-                Next::Idle => return,
+                NemesisAction::Idle => return,
             };
         }
     }

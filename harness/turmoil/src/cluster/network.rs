@@ -10,7 +10,7 @@ use std::net::IpAddr;
 use ordalia::history::nanos;
 use ordalia::node::NodeId;
 use ordalia_nemesis::{Link, LinkChange, LinkState, compose};
-use ordalia_sim::{Environment, Happened, Rng, SimSettings};
+use ordalia_sim::{Environment, TraceEventKind, Rng, SimSettings};
 use ordalia_store::record::LinkTotals;
 use turmoil::{Protocol, Segment, SentRef, Sim};
 
@@ -130,7 +130,7 @@ impl Paths {
                 due_ns: log.now_ns() + self.rng.latency(self.environment.client),
             };
         };
-        log.trace(|| Happened::Sent {
+        log.trace(|| TraceEventKind::Sent {
             node: link.from,
             to: link.to,
             message: number,
@@ -141,7 +141,7 @@ impl Paths {
         if path.state.cut.is_some() && matches!(sent.protocol(), Protocol::Udp(_)) {
             // Datagrams are never retransmitted. turmoil cannot drop a single packet, so this one is held
             // forever.
-            log.trace(|| Happened::Lost { node: link.from, to: link.to, message: number });
+            log.trace(|| TraceEventKind::Lost { node: link.from, to: link.to, message: number });
             path.totals.dropped += 1;
             return Packet { number, link: Some(link), due_ns: u64::MAX };
         }
@@ -159,7 +159,7 @@ impl Paths {
         }
         if let Some(Link { from, to }) = packet.link {
             log.run.effort.messages += 1;
-            log.trace(|| Happened::Received { node: to, from, message: packet.number });
+            log.trace(|| TraceEventKind::Received { node: to, from, message: packet.number });
         }
         true
     }

@@ -1,8 +1,8 @@
 //! Starts and stops nodes, and detects unexpected exits.
 
 use ordalia::node::NodeId;
-use ordalia_sim::Happened;
-use ordalia_store::record::{Ending, NodeDeath};
+use ordalia_sim::TraceEventKind;
+use ordalia_store::record::{ExitReason, NodeDeath};
 
 use super::host::Host;
 use super::{Cluster, ClusterError, Result};
@@ -14,7 +14,7 @@ impl Cluster<'_> {
         let host = &self.hosts[node.index()];
         if host.killed_by.is_empty() && !host.shared.is_up.replace(true) {
             self.sim.bounce(node.to_string());
-            self.log.trace(|| Happened::Up { node });
+            self.log.trace(|| TraceEventKind::Up { node });
         }
     }
 
@@ -30,7 +30,7 @@ impl Cluster<'_> {
         self.hosts[node.index()].shared.ending.take();
         self.statuses.forget(node);
         if was_up {
-            self.log.trace(|| Happened::Down { node, why: why.to_owned() });
+            self.log.trace(|| TraceEventKind::Down { node, why: why.to_owned() });
         }
         was_up
     }
@@ -68,7 +68,7 @@ impl Cluster<'_> {
             .iter()
             .find(has_run)
             .ok_or_else(|| ClusterError::Client(format!("the client {panic}")))?;
-        host.shared.ending.set(Some(Ok(Ending::Panic { location: panic.location, message: panic.message })));
+        host.shared.ending.set(Some(Ok(ExitReason::Panic { location: panic.location, message: panic.message })));
         Ok(())
     }
 }

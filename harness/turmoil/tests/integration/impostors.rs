@@ -4,7 +4,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 
 use ordalia_turmoil::DATA;
-use ordalia_turmoil::ordalia::node::{ErrorCode, Refusal, Value};
+use ordalia_turmoil::ordalia::node::{ErrorCode, ErrorReply, Value};
 use serde_json::json;
 use turmoil::Result;
 use turmoil::fs::shim::std::fs;
@@ -24,7 +24,7 @@ fn has_restarted() -> bool {
 
 /// Refuses a request if it is no read.
 fn refuse_update(request: &Value) -> Option<Value> {
-    let refusal = json!(Refusal::new(ErrorCode::TemporarilyUnavailable, ""));
+    let refusal = json!(ErrorReply::new(ErrorCode::TemporarilyUnavailable, ""));
     (request["type"] != "read").then_some(refusal)
 }
 

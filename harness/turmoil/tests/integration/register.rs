@@ -5,7 +5,7 @@ use std::io::Write;
 use std::marker::PhantomData;
 use std::time::Duration;
 
-use ordalia_turmoil::ordalia::node::{ErrorCode, NodeConfig, NodeId, Refusal, Value};
+use ordalia_turmoil::ordalia::node::{ErrorCode, NodeConfig, NodeId, ErrorReply, Value};
 use ordalia_turmoil::{DATA, Service};
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
@@ -85,7 +85,7 @@ impl<Q: Quirk> Service for Store<Q> {
 
     async fn invoke(client: &mut Self, request: Value) -> Result<Value> {
         let reply = client.ask(&request).await?;
-        match serde_json::from_value::<Refusal>(reply.clone()) {
+        match serde_json::from_value::<ErrorReply>(reply.clone()) {
             Ok(refusal) => Err(refusal.into()),
             Err(_) => Q::in_client(reply),
         }
@@ -146,7 +146,7 @@ fn execute<Q: Quirk>(request: &Value) -> Result<Value> {
     let path = format!("{DATA}/{}", request["key"].as_str().unwrap());
     let text = fs::read_to_string(&path).unwrap_or_default();
     let old: Option<Value> = text.lines().last().map(serde_json::from_str).transpose()?;
-    let refuse = |code| Ok(json!(Refusal::new(code, "")));
+    let refuse = |code| Ok(json!(ErrorReply::new(code, "")));
     let (kind, new) = match (request["type"].as_str().unwrap(), old) {
         ("write", _) => ("write_ok", &request["value"]),
         (_, None) => return refuse(ErrorCode::KeyDoesNotExist),

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_node::{Env, ErrorCode, Refusal, Ticket, Value};
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_node::{Env, ErrorCode, ErrorReply, Ticket, Value};
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use rand::RngExt;
 
 use crate::block_store::data_node::DataNode;
@@ -75,7 +75,7 @@ impl DataNode {
     pub fn on_answer(&mut self, message: Message, env: &mut Env, out: &mut Out) {
         match message {
             Message::Located(attempt, None, _) => {
-                self.finish(attempt, Err(Refusal::new(ErrorCode::KeyDoesNotExist, "no such file")), out)
+                self.finish(attempt, Err(ErrorReply::new(ErrorCode::KeyDoesNotExist, "no such file")), out)
             }
             Message::Located(attempt, Some(file), nodes) => {
                 let Some(operation) = self.operations.get_mut(&attempt) else { return };
@@ -90,7 +90,7 @@ impl DataNode {
             Message::Got(attempt, index, None) => self.transfer(attempt, index, env, out),
             Message::Got(attempt, index, data) => self.on_block(attempt, index, data, out),
             Message::Stored(attempt, index) => self.on_block(attempt, index, None, out),
-            Message::Committed(attempt) => self.finish(attempt, Ok(KvAnswer::WriteOk), out),
+            Message::Committed(attempt) => self.finish(attempt, Ok(KvResponse::WriteOk), out),
             // For the name node.
             _ => {}
         }
@@ -128,10 +128,10 @@ impl DataNode {
         let bytes: Vec<u8> = content.values().flat_map(|data| data.0.iter().copied()).collect();
         let text = String::from_utf8_lossy(&bytes);
         let value = text.parse().unwrap_or_else(|_| Value::from(text));
-        self.finish(attempt, Ok(KvAnswer::ReadOk { value }), out);
+        self.finish(attempt, Ok(KvResponse::ReadOk { value }), out);
     }
 
-    fn finish(&mut self, attempt: u64, result: Result<KvAnswer, Refusal>, out: &mut Out) {
+    fn finish(&mut self, attempt: u64, result: Result<KvResponse, ErrorReply>, out: &mut Out) {
         if let Some(operation) = self.operations.remove(&attempt) {
             out.cancel_timer(Timer::Retry(attempt));
             out.reply(operation.ticket, result);

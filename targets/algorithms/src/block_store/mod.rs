@@ -37,10 +37,11 @@ pub use block::{Block, Data, File};
 use data_node::DataNode;
 use name_node::NameNode;
 use ordalia_node::{
-    Assumptions, Claim, CrashLimit, Crashes, Effects, Env, FaultModel, Group, Input, Invariant, Key, Node,
-    NodeConfig, NodeId, NodeInfo, OptionInfo, Purpose, Recovered, SizeError, StartError, Status,
+    Assumptions, Claim, CrashLimit, CrashModel, Effects, Env, FaultModel, Group, Input, Invariant, Key,
+    MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, OptionInfo, RecoveredState, SizeError, StartError,
+    Status,
 };
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use serde::{Deserialize, Serialize};
 
 /// The interval of reports and repairs.
@@ -135,7 +136,7 @@ impl Node for BlockStore {
     type Record = Edit;
     type Timer = Timer;
     type Request = KvRequest;
-    type Reply = KvAnswer;
+    type Reply = KvResponse;
 
     const INFO: NodeInfo = NodeInfo {
         name: "block-store",
@@ -155,7 +156,7 @@ impl Node for BlockStore {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<Edit>,
+        disk: RecoveredState<Edit>,
         env: &mut Env,
         out: &mut Out,
     ) -> Result<Self, StartError> {
@@ -200,14 +201,18 @@ impl Node for BlockStore {
     fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
         let nodes = replicas(options).map_or(0, |replicas| replicas - 1 - u16::from(has_bad_disk(options)));
         Assumptions {
-            crashes: Crashes::Limited(CrashLimit { nodes, repair_ms: 2_000 }),
+            crashes: CrashModel::Limited(CrashLimit { nodes, repair_ms: 2_000 }),
             ..Assumptions::SYNCHRONOUS
         }
         .into()
     }
 
-    fn purpose(message: &Message) -> Purpose {
-        if matches!(message, Message::Report(_)) { Purpose::Maintenance } else { Purpose::Operation }
+    fn purpose(message: &Message) -> MessagePurpose {
+        if matches!(message, Message::Report(_)) {
+            MessagePurpose::Maintenance
+        } else {
+            MessagePurpose::Operation
+        }
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

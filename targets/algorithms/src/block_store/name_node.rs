@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use ordalia_node::{ErrorCode, Input, NodeConfig, NodeId, Recovered, StartError, Time};
+use ordalia_node::{ErrorCode, Input, NodeConfig, NodeId, RecoveredState, StartError, Time};
 
 use crate::block_store::{
     Block, BlockStore, Bug, Bugs, Edit, File, Message, Out, TICK, Timer, has_bad_disk, replicas,
@@ -38,7 +38,7 @@ pub(crate) struct NameNode {
 impl NameNode {
     pub fn start(
         config: &NodeConfig,
-        disk: Recovered<Edit>,
+        disk: RecoveredState<Edit>,
         now: Time,
         out: &mut Out,
     ) -> Result<Self, StartError> {

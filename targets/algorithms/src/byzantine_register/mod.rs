@@ -30,10 +30,10 @@ use std::time::Duration;
 
 use ordalia_node::byzantine::{Behaviour, Strategy};
 use ordalia_node::{
-    Assumptions, ByzantineNodes, Claim, Effects, Env, ErrorCode, FaultModel, Group, Input, Key, Node,
-    NodeConfig, NodeId, NodeInfo, OptionInfo, Recovered, SizeError, StartError, Status, Ticket, Value,
+    Assumptions, ByzantineTolerance, Claim, Effects, Env, ErrorCode, FaultModel, Group, Input, Key, Node,
+    NodeConfig, NodeId, NodeInfo, OptionInfo, RecoveredState, SizeError, StartError, Status, Ticket, Value,
 };
-use ordalia_vocabulary::kv::{Guarantee, KvAnswer, KvRequest, Qualified};
+use ordalia_vocabulary::kv::{Guarantee, KvRequest, KvResponse, ResponseWithGuarantee};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use serde::{Deserialize, Serialize};
@@ -49,7 +49,7 @@ const METHOD: OptionInfo = OptionInfo::one_of(
     &["vouching", "masking", "write-back"],
     "the quorum protocol: quorums of 2f+1, masking quorums, or masking quorums with write-back",
 )
-.drawn(&["masking", "write-back"]);
+.sampled_from(&["masking", "write-back"]);
 const TOLERATE: OptionInfo =
     OptionInfo::new("tolerate", "1", "f, the number of servers that may be Byzantine");
 const PROMISE: OptionInfo = OptionInfo::one_of(
@@ -64,7 +64,7 @@ ordalia_node::bugs! {
 
 /// A value with its timestamp, which consists of a counter and a write ID that breaks ties.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Stamped((u64, u64), Value);
+pub struct TimestampedValue((u64, u64), Value);
 
 /// A message between a client and a server. Each carries its operation's random ID.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -73,9 +73,9 @@ pub enum Message {
     /// Requests a key's value.
     Query(u64, Key),
     /// The response to `Query`: the key's value and timestamp.
-    Value(u64, Key, Stamped),
+    Value(u64, Key, TimestampedValue),
     /// Stores a value, unless the server has a newer one.
-    Store(u64, Key, Stamped),
+    Store(u64, Key, TimestampedValue),
     /// The response to `Store`.
     Stored(u64),
 }
@@ -86,9 +86,9 @@ struct Operation {
     key: Key,
     /// The argument of a write.
     value: Option<Value>,
-    answers: BTreeMap<NodeId, Stamped>,
+    answers: BTreeMap<NodeId, TimestampedValue>,
     /// The second phase: what is stored, and where it is.
-    storing: Option<(Stamped, BTreeSet<NodeId>)>,
+    storing: Option<(TimestampedValue, BTreeSet<NodeId>)>,
     attempts: u32,
 }
 
@@ -102,7 +102,7 @@ pub struct ByzantineRegister {
     method: Guarantee,
     promise: Guarantee,
     /// The value of each key, and the one before it, which a Byzantine node replays.
-    registers: BTreeMap<Key, (Stamped, Stamped)>,
+    registers: BTreeMap<Key, (TimestampedValue, TimestampedValue)>,
     stores: u64,
     operations: BTreeMap<u64, Operation>,
     bugs: Bugs,
@@ -116,11 +116,11 @@ fn tolerated(options: &BTreeMap<String, String>) -> Result<u16, StartError> {
 
 impl Node for ByzantineRegister {
     type Message = Message;
-    type Record = (Key, Stamped);
+    type Record = (Key, TimestampedValue);
     /// A timer is named by the number of its operation.
     type Timer = u64;
     type Request = KvRequest;
-    type Reply = Qualified;
+    type Reply = ResponseWithGuarantee;
 
     const INFO: NodeInfo = NodeInfo {
         name: "byzantine-register",
@@ -153,7 +153,7 @@ impl Node for ByzantineRegister {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<Self::Record>,
+        disk: RecoveredState<Self::Record>,
         _: &mut Env,
         _: &mut Out,
     ) -> Result<Self, StartError> {
@@ -173,7 +173,7 @@ impl Node for ByzantineRegister {
             registers: disk
                 .records
                 .into_iter()
-                .map(|(key, stamped)| (key, (stamped, Stamped::default())))
+                .map(|(key, stamped)| (key, (stamped, TimestampedValue::default())))
                 .collect(),
             operations: BTreeMap::new(),
             bugs: Bugs::among(&config.bugs),
@@ -203,22 +203,23 @@ impl Node for ByzantineRegister {
 
     /// Only the server of a node shows Byzantine behaviour; the requests of its client are unchanged.
     fn falsify(&self, behaviour: Behaviour, message: &Message) -> Option<Vec<Message>> {
-        let (number, key, Stamped(stamp, value)) = match message {
+        let (number, key, TimestampedValue(stamp, value)) = match message {
             Message::Value(number, key, stamped) => (*number, key, stamped.clone()),
             Message::Stored(_) => return None,
             Message::Query(..) | Message::Store(..) => return Some(vec![message.clone()]),
         };
         let stamped = match behaviour.strategy {
             Strategy::Silent | Strategy::Delay | Strategy::Flip => return None,
-            Strategy::Equivocate if !behaviour.deceives() => Stamped(stamp, value),
+            Strategy::Equivocate if !behaviour.deceives() => TimestampedValue(stamp, value),
             Strategy::Replay | Strategy::Equivocate => {
                 self.registers.get(key).map(|(_, before)| before.clone()).unwrap_or_default()
             }
-            Strategy::Random => {
-                Stamped((stamp.0, behaviour.random.into()), format!("bogus {}", behaviour.random).into())
-            }
-            Strategy::Collude => Stamped((stamp.0.saturating_add(1), 0), "bogus".into()),
-            Strategy::Forge => Stamped((u64::MAX, 0), value),
+            Strategy::Random => TimestampedValue(
+                (stamp.0, behaviour.random.into()),
+                format!("bogus {}", behaviour.random).into(),
+            ),
+            Strategy::Collude => TimestampedValue((stamp.0.saturating_add(1), 0), "bogus".into()),
+            Strategy::Forge => TimestampedValue((u64::MAX, 0), value),
         };
         Some(vec![Message::Value(number, key.clone(), stamped)])
     }
@@ -241,7 +242,7 @@ impl Node for ByzantineRegister {
 
     fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
         Assumptions {
-            byzantine_nodes: ByzantineNodes::AtMost(tolerated(options).unwrap_or(1)),
+            byzantine_nodes: ByzantineTolerance::AtMost(tolerated(options).unwrap_or(1)),
             ..Assumptions::ASYNCHRONOUS
         }
         .into()
@@ -315,7 +316,7 @@ impl ByzantineRegister {
         }
     }
 
-    fn store(&mut self, key: Key, stamped: Stamped, out: &mut Out) {
+    fn store(&mut self, key: Key, stamped: TimestampedValue, out: &mut Out) {
         let (current, before) = self.registers.entry(key.clone()).or_default();
         if stamped.0 > current.0 {
             *before = std::mem::replace(current, stamped.clone());
@@ -330,7 +331,14 @@ impl ByzantineRegister {
         }
     }
 
-    fn on_value(&mut self, from: NodeId, number: u64, stamped: Stamped, env: &mut Env, out: &mut Out) {
+    fn on_value(
+        &mut self,
+        from: NodeId,
+        number: u64,
+        stamped: TimestampedValue,
+        env: &mut Env,
+        out: &mut Out,
+    ) {
         let Some(mut operation) = self.operations.remove(&number) else { return };
         operation.answers.insert(from, stamped);
         let decided = if operation.storing.is_none() { self.decide(number, &operation) } else { None };
@@ -345,15 +353,15 @@ impl ByzantineRegister {
     }
 
     /// Returns the value to write or return, once there are enough responses.
-    fn decide(&self, number: u64, operation: &Operation) -> Option<Stamped> {
-        let mut answers: Vec<&Stamped> = operation.answers.values().collect();
+    fn decide(&self, number: u64, operation: &Operation) -> Option<TimestampedValue> {
+        let mut answers: Vec<&TimestampedValue> = operation.answers.values().collect();
         answers.sort_by_key(|stamped| std::cmp::Reverse(stamped.0));
         // A correct server has at least this stamp.
         let credible = answers.get(self.f)?.0;
         match &operation.value {
             None if self.bugs.has(Bug::AnyValue) => Some(answers[0].clone()),
             _ if answers.len() < self.quorum() => None,
-            Some(value) => Some(Stamped((credible.0.saturating_add(1), number), value.clone())),
+            Some(value) => Some(TimestampedValue((credible.0.saturating_add(1), number), value.clone())),
             None => {
                 let vouched = answers
                     .iter()
@@ -370,7 +378,8 @@ impl ByzantineRegister {
             return;
         };
         out.cancel_timer(number);
-        let answer = if value.is_some() { KvAnswer::WriteOk } else { KvAnswer::ReadOk { value: stamped.1 } };
+        let answer =
+            if value.is_some() { KvResponse::WriteOk } else { KvResponse::ReadOk { value: stamped.1 } };
         out.reply(ticket, Ok(answer.with(self.promise)));
     }
 

@@ -37,11 +37,11 @@ use invariants::{COMMON_PREFIX, common_prefix, most_work, not_slashable};
 pub use ledger::{Block, Id, Payment};
 use ledger::{GENESIS, Ledger};
 use ordalia_node::{
-    Assumptions, Claim, CrashLimit, Crashes, Effects, Env, FaultModel, Group, Input, Invariant, Node,
-    NodeConfig, NodeEvent, NodeEventKind, NodeId, NodeInfo, OptionInfo, Purpose, Recovered, SizeError,
-    StartError, Status, Theory,
+    Assumptions, Claim, CrashLimit, CrashModel, Effects, Env, FaultModel, Group, Input, Invariant,
+    MessagePurpose, Node, NodeConfig, NodeEvent, NodeEventKind, NodeId, NodeInfo, OptionInfo,
+    PredictedMetric, RecoveredState, SizeError, StartError, Status,
 };
-use ordalia_vocabulary::ledger::{LedgerAnswer, LedgerRequest, REORGANISE};
+use ordalia_vocabulary::ledger::{LedgerRequest, LedgerResponse, REORGANISE};
 use rand::RngExt;
 use serde::{Deserialize, Serialize};
 
@@ -134,7 +134,7 @@ impl Node for Chain {
     type Record = Record;
     type Timer = Timer;
     type Request = LedgerRequest;
-    type Reply = LedgerAnswer;
+    type Reply = LedgerResponse;
 
     const INFO: NodeInfo = NodeInfo {
         name: "chain",
@@ -157,7 +157,7 @@ impl Node for Chain {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<Record>,
+        disk: RecoveredState<Record>,
         env: &mut Env,
         out: &mut Out,
     ) -> Result<Self, StartError> {
@@ -201,13 +201,13 @@ impl Node for Chain {
             Input::Request { ticket, request: LedgerRequest::Pay { coin, to } } => {
                 out.persist(Record::Paid((coin, to)));
                 self.ledger.offer((coin, to));
-                out.reply(ticket, Ok(LedgerAnswer::PayOk));
+                out.reply(ticket, Ok(LedgerResponse::PayOk));
             }
             Input::Request { ticket, request: LedgerRequest::Ledger } => {
                 let height = self.confirmed();
                 out.reply(
                     ticket,
-                    Ok(LedgerAnswer::LedgerOk { height, payments: self.ledger.payments(height) }),
+                    Ok(LedgerResponse::LedgerOk { height, payments: self.ledger.payments(height) }),
                 );
             }
             Input::Message { from, message } => self.on_message(from, message, out),
@@ -241,7 +241,7 @@ impl Node for Chain {
     }
 
     fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
-        let crashes = Crashes::Limited(CrashLimit { nodes: 1, repair_ms: 500 });
+        let crashes = CrashModel::Limited(CrashLimit { nodes: 1, repair_ms: 500 });
         if CONSENSUS.text(options) == "stake" {
             FaultModel::default()
         } else {
@@ -249,13 +249,20 @@ impl Node for Chain {
         }
     }
 
-    fn purpose(message: &Message) -> Purpose {
-        if matches!(message, Message::Inventory(..)) { Purpose::Maintenance } else { Purpose::Operation }
+    fn purpose(message: &Message) -> MessagePurpose {
+        if matches!(message, Message::Inventory(..)) {
+            MessagePurpose::Maintenance
+        } else {
+            MessagePurpose::Operation
+        }
     }
 
-    fn theory(_: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
-        let growth =
-            Theory { metric: "growth", formula: "1 / interval", value: 1.0 / INTERVAL.as_secs_f64() };
+    fn theory(_: f64, options: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
+        let growth = PredictedMetric {
+            metric: "growth",
+            formula: "1 / interval",
+            value: 1.0 / INTERVAL.as_secs_f64(),
+        };
         Attacker::new(options).ok().flatten().iter().map(Attacker::theory).chain([growth]).collect()
     }
 

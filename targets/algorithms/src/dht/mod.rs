@@ -33,21 +33,22 @@ use std::time::Duration;
 
 use circle::Circle;
 use ordalia_node::{
-    Assumptions, Claim, CrashLimit, Crashes, Effects, Env, FaultModel, Group, Input, Invariant, Node,
-    NodeConfig, NodeId, NodeInfo, OptionInfo, Purpose, Recovered, SizeError, StartError, Status, Theory,
-    Time,
+    Assumptions, Claim, CrashLimit, CrashModel, Effects, Env, FaultModel, Group, Input, Invariant,
+    MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState,
+    SizeError, StartError, Status, Time,
 };
-use ordalia_vocabulary::lookup::{Located, LookupRequest, REPAIR_MS};
-pub use replication::Replication;
+use ordalia_vocabulary::lookup::{LookupRequest, LookupResponse, REPAIR_MS};
+pub use replication::ReplicationMessage;
 use replication::Store;
 use routing::Router;
-pub use routing::Routing;
+pub use routing::RoutingMessage;
 use serde::{Deserialize, Serialize};
 use stabilization::{Neighbours, TICK};
 
 const REPLICAS: OptionInfo = OptionInfo::new("replicas", "3", "the number of nodes that store each key");
 const ROUTING: OptionInfo =
-    OptionInfo::one_of("routing", &["chord", "flood"], "how a lookup finds a key's owner").drawn(&["flood"]);
+    OptionInfo::one_of("routing", &["chord", "flood"], "how a lookup finds a key's owner")
+        .sampled_from(&["flood"]);
 
 ordalia_node::bugs! {
     ModuloRing = "modulo-ring", "keys are assigned to nodes by hash modulo the number of live nodes";
@@ -64,9 +65,9 @@ pub enum Message {
     /// The response to `Notify`: the sender's predecessor and successors.
     Neighbours(NodeId, Vec<NodeId>),
     /// A lookup routing message.
-    Routing(Routing),
+    Routing(RoutingMessage),
     /// A key replication message.
-    Replication(Replication),
+    Replication(ReplicationMessage),
 }
 
 /// The timers of a Chord node.
@@ -99,7 +100,7 @@ impl Node for Dht {
     type Record = ();
     type Timer = Timer;
     type Request = LookupRequest;
-    type Reply = Located;
+    type Reply = LookupResponse;
 
     const INFO: NodeInfo = NodeInfo {
         name: "dht",
@@ -125,7 +126,7 @@ impl Node for Dht {
 
     fn start(
         config: &NodeConfig,
-        _: Recovered<()>,
+        _: RecoveredState<()>,
         env: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -189,23 +190,23 @@ impl Node for Dht {
     fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
         let limit =
             CrashLimit { nodes: replicas(options).map_or(0, |replicas| replicas - 1), repair_ms: REPAIR_MS };
-        Assumptions { crashes: Crashes::Limited(limit), ..Assumptions::SYNCHRONOUS }.into()
+        Assumptions { crashes: CrashModel::Limited(limit), ..Assumptions::SYNCHRONOUS }.into()
     }
 
-    fn purpose(message: &Message) -> Purpose {
+    fn purpose(message: &Message) -> MessagePurpose {
         match message {
-            Message::Routing(message) if message.is_for_client() => Purpose::Operation,
-            _ => Purpose::Maintenance,
+            Message::Routing(message) if message.is_for_client() => MessagePurpose::Operation,
+            _ => MessagePurpose::Maintenance,
         }
     }
 
     /// The paper counts the hops to the predecessor of the owner.
-    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
         let routing = match ROUTING.text(options) {
-            "flood" => Theory { metric: "messages_per_request", formula: "4n", value: 4.0 * n },
-            _ => Theory { metric: "hops", formula: "½ log₂ n + 1", value: n.log2() / 2.0 + 1.0 },
+            "flood" => PredictedMetric { metric: "messages_per_request", formula: "4n", value: 4.0 * n },
+            _ => PredictedMetric { metric: "hops", formula: "½ log₂ n + 1", value: n.log2() / 2.0 + 1.0 },
         };
-        vec![routing, Theory { metric: "moved", formula: "1/n", value: 1.0 / n }]
+        vec![routing, PredictedMetric { metric: "moved", formula: "1/n", value: 1.0 / n }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

@@ -20,7 +20,7 @@ type Items = Vec<((Position, Key), Value)>;
 
 /// A key replication message.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Replication {
+pub enum ReplicationMessage {
     /// To the successor: the checksum of the keys from this node to the sender.
     Compare(NodeId, u32),
     /// The response to `Compare` if the checksums differ: the node at the start of the range, and the
@@ -38,35 +38,44 @@ impl Dht {
     pub(crate) fn repair_copies(&mut self, out: &mut Effects<Self>) {
         if self.replicas > 1 {
             let after = self.predecessor(self.replicas - 1);
-            let compare = Replication::Compare(after, self.checksum(after, self.id));
+            let compare = ReplicationMessage::Compare(after, self.checksum(after, self.id));
             out.send(self.neighbours.successor(), Message::Replication(compare));
         }
         let foreign = self.items(|(position, _)| !self.keeps(*position));
         if !foreign.is_empty() {
-            out.send(self.neighbours.predecessor(), Message::Replication(Replication::HandOff(foreign)));
+            out.send(
+                self.neighbours.predecessor(),
+                Message::Replication(ReplicationMessage::HandOff(foreign)),
+            );
         }
     }
 
-    pub(crate) fn on_replication(&mut self, from: NodeId, message: Replication, out: &mut Effects<Self>) {
+    pub(crate) fn on_replication(
+        &mut self,
+        from: NodeId,
+        message: ReplicationMessage,
+        out: &mut Effects<Self>,
+    ) {
         let answer = match message {
-            Replication::Compare(after, checksum) if checksum == self.checksum(after, from) => return,
-            Replication::Compare(after, _) => {
-                Replication::Differs(after, self.items(|(position, _)| is_between(*position, after, from)))
-            }
-            Replication::Differs(after, theirs) => {
+            ReplicationMessage::Compare(after, checksum) if checksum == self.checksum(after, from) => return,
+            ReplicationMessage::Compare(after, _) => ReplicationMessage::Differs(
+                after,
+                self.items(|(position, _)| is_between(*position, after, from)),
+            ),
+            ReplicationMessage::Differs(after, theirs) => {
                 let is_missing =
                     |name: &(Position, Key)| theirs.binary_search_by(|(other, _)| other.cmp(name)).is_err();
                 let missing = self.items(|name| is_between(name.0, after, self.id) && is_missing(name));
                 self.take_from_successor(theirs);
-                Replication::Copy(missing)
+                ReplicationMessage::Copy(missing)
             }
-            Replication::Copy(items) => return self.store.extend(items),
-            Replication::HandOff(items) => {
+            ReplicationMessage::Copy(items) => return self.store.extend(items),
+            ReplicationMessage::HandOff(items) => {
                 let names = items.iter().map(|(name, _)| name.clone()).collect();
                 self.take_from_successor(items);
-                Replication::Taken(names)
+                ReplicationMessage::Taken(names)
             }
-            Replication::Taken(mut names) => {
+            ReplicationMessage::Taken(mut names) => {
                 names.retain(|(position, _)| !self.keeps(*position));
                 for name in &names {
                     self.store.remove(name);

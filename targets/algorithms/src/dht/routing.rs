@@ -13,7 +13,7 @@ use std::time::Duration;
 use ordalia_node::{
     Cluster, Effects, Env, ErrorCode, Invariant, InvariantInfo, Key, NodeConfig, NodeId, Ticket, Value,
 };
-use ordalia_vocabulary::lookup::{Located, LookupRequest};
+use ordalia_vocabulary::lookup::{LookupRequest, LookupResponse};
 use rand::RngExt;
 use rand::seq::IteratorRandom;
 use serde::{Deserialize, Serialize};
@@ -32,14 +32,14 @@ const TIME_TO_LIVE: u32 = 16;
 
 /// A lookup routing message.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Routing {
+pub enum RoutingMessage {
     /// A lookup that is still looking for the owner of its key.
     Find(Lookup),
     /// A lookup that has reached the key's replicas, with the replicas visited so far. The first is the
     /// owner.
     Serve(Lookup, Vec<NodeId>),
     /// Returns the given lookup's result to its originator.
-    Answer(u64, Located),
+    Answer(u64, LookupResponse),
     /// Returns the node for the given finger to the lookup's originator.
     Finger(u8, NodeId),
 }
@@ -59,7 +59,7 @@ enum Task {
     Client(u64, LookupRequest),
 }
 
-impl Routing {
+impl RoutingMessage {
     pub(crate) fn is_for_client(&self) -> bool {
         match self {
             Self::Find(lookup) | Self::Serve(lookup, _) => matches!(lookup.task, Task::Client(..)),
@@ -148,16 +148,16 @@ impl Dht {
         position(live[hash(key) as usize % live.len()])
     }
 
-    pub(crate) fn on_routing(&mut self, message: Routing, out: &mut Effects<Self>) {
+    pub(crate) fn on_routing(&mut self, message: RoutingMessage, out: &mut Effects<Self>) {
         match message {
-            Routing::Find(lookup) => self.find(lookup, out),
-            Routing::Serve(lookup, visited) => self.serve(lookup, visited, out),
-            Routing::Answer(number, located) => {
+            RoutingMessage::Find(lookup) => self.find(lookup, out),
+            RoutingMessage::Serve(lookup, visited) => self.serve(lookup, visited, out),
+            RoutingMessage::Answer(number, located) => {
                 let Some((ticket, ..)) = self.router.open.remove(&number) else { return };
                 out.cancel_timer(Timer::Retry(number));
                 out.reply(ticket, Ok(located));
             }
-            Routing::Finger(i, node) => {
+            RoutingMessage::Finger(i, node) => {
                 let finger = self.router.fingers.entry(i).or_insert(node);
                 if !(self.bugs.has(Bug::StaleFinger) && is_between(position(node), self.id, *finger)) {
                     *finger = node;
@@ -176,14 +176,17 @@ impl Dht {
         lookup.hops = lookup.hops.saturating_add(1);
         let successor = self.neighbours.successor();
         if let Some(random) = &self.router.flooded {
-            out.send_all(&[random, &[successor][..]].concat(), &Message::Routing(Routing::Find(lookup)));
+            out.send_all(
+                &[random, &[successor][..]].concat(),
+                &Message::Routing(RoutingMessage::Find(lookup)),
+            );
         } else if is_between(lookup.position, self.id, successor) {
-            self.send(successor, Routing::Serve(lookup, Vec::new()), out);
+            self.send(successor, RoutingMessage::Serve(lookup, Vec::new()), out);
         } else {
             let known = self.router.fingers.values().copied().chain([successor]);
             let closest =
                 known.min_by_key(|node| lookup.position.wrapping_sub(position(*node)).wrapping_sub(1));
-            self.send(closest.unwrap_or(successor), Routing::Find(lookup), out);
+            self.send(closest.unwrap_or(successor), RoutingMessage::Find(lookup), out);
         }
     }
 
@@ -200,7 +203,7 @@ impl Dht {
     /// An insert visits all nodes that keep the key. A lookup does so until it finds it, because the owner may be new.
     fn serve(&mut self, lookup: Lookup, mut visited: Vec<NodeId>, out: &mut Effects<Self>) {
         let (number, value, is_done) = match &lookup.task {
-            Task::Finger(i) => return self.send(lookup.origin, Routing::Finger(*i, self.id), out),
+            Task::Finger(i) => return self.send(lookup.origin, RoutingMessage::Finger(*i, self.id), out),
             Task::Client(number, LookupRequest::Insert { key, value }) => (
                 *number,
                 self.store.entry((lookup.position, key.clone())).or_insert_with(|| value.clone()).clone(),
@@ -216,11 +219,14 @@ impl Dht {
         if is_done || visited.len() >= self.replicas || visited.contains(&next) {
             self.send(
                 lookup.origin,
-                Routing::Answer(number, Located { owner: visited[0], hops: lookup.hops, value }),
+                RoutingMessage::Answer(
+                    number,
+                    LookupResponse { owner: visited[0], hops: lookup.hops, value },
+                ),
                 out,
             );
         } else {
-            self.send(next, Routing::Serve(lookup, visited), out);
+            self.send(next, RoutingMessage::Serve(lookup, visited), out);
         }
     }
 
@@ -239,7 +245,7 @@ impl Dht {
         }
     }
 
-    fn send(&mut self, to: NodeId, message: Routing, out: &mut Effects<Self>) {
+    fn send(&mut self, to: NodeId, message: RoutingMessage, out: &mut Effects<Self>) {
         if to == self.id { self.on_routing(message, out) } else { out.send(to, Message::Routing(message)) }
     }
 }

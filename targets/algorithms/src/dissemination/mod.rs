@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 pub use causal::CausalBroadcast;
 pub use gossip::Gossip;
-use ordalia_node::{Crashes, Key, NodeEvent, NodeEventKind, NodeId, OptionInfo, Value};
+use ordalia_node::{CrashModel, Key, NodeEvent, NodeEventKind, NodeId, OptionInfo, Value};
 use ordalia_vocabulary::replicated::LEARN;
 
 /// An update's identifier: its originating node and a per-node sequence number that starts at 1.
@@ -20,8 +20,8 @@ const STORAGE: OptionInfo = OptionInfo::one_of(
     "where updates are stored; memory assumes that no node crashes",
 );
 
-fn crashes(options: &BTreeMap<String, String>) -> Crashes {
-    if STORAGE.text(options) == "disk" { Crashes::Recovery } else { Crashes::None }
+fn crashes(options: &BTreeMap<String, String>) -> CrashModel {
+    if STORAGE.text(options) == "disk" { CrashModel::Recovery } else { CrashModel::None }
 }
 
 /// The event by which a node reports an update. Only a few are reported, because each has an event at every node.

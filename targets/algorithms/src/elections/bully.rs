@@ -61,10 +61,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_node::{
-    Assumptions, Claim, Cluster, Effects, Env, FaultModel, Input, Invariant, InvariantInfo, Node, NodeConfig,
-    NodeId, NodeInfo, Purpose, Recovered, StartError, Status, Theory, Trigger,
+    Assumptions, Claim, Cluster, Effects, Env, FaultModel, Input, Invariant, InvariantInfo, MessagePurpose,
+    Node, NodeConfig, NodeId, NodeInfo, PredictedMetric, RecoveredState, StartError, Status, Trigger,
 };
-use ordalia_vocabulary::leader::{LeaderAnswer, LeaderRequest};
+use ordalia_vocabulary::leader::{LeaderRequest, LeaderResponse};
 use serde::{Deserialize, Serialize};
 
 /// The maximum delay of a message, the paper's T.
@@ -132,7 +132,7 @@ enum State {
 
 /// A node's only timer, which fires when an expected event does not occur in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Alarm;
+pub struct ElectionTimer;
 
 /// A node that runs the bully algorithm.
 #[derive(Debug)]
@@ -151,9 +151,9 @@ pub struct Bully {
 impl Node for Bully {
     type Message = Message;
     type Record = ();
-    type Timer = Alarm;
+    type Timer = ElectionTimer;
     type Request = LeaderRequest;
-    type Reply = LeaderAnswer;
+    type Reply = LeaderResponse;
 
     const INFO: NodeInfo = NodeInfo {
         name: "bully",
@@ -170,11 +170,11 @@ impl Node for Bully {
 
     fn start(
         config: &NodeConfig,
-        _: Recovered<()>,
+        _: RecoveredState<()>,
         _: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
-        out.set_timer(Alarm, START);
+        out.set_timer(ElectionTimer, START);
         Ok(Self {
             id: config.id,
             nodes: config.nodes.clone(),
@@ -188,9 +188,9 @@ impl Node for Bully {
     fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Effects<Self>) {
         match input {
             Input::Message { from, message } => self.on_message(from, message, env, out),
-            Input::Timer(Alarm) => self.on_alarm(out),
+            Input::Timer(ElectionTimer) => self.on_alarm(out),
             Input::Request { ticket, request: LeaderRequest::ClusterLeader } => {
-                out.reply(ticket, LeaderAnswer::new(self.coordinator(), self.epoch()));
+                out.reply(ticket, LeaderResponse::new(self.coordinator(), self.epoch()));
             }
             // It makes no HTTP calls.
             Input::HttpReply { .. } => {}
@@ -213,13 +213,17 @@ impl Node for Bully {
         FaultModel { triggers: &[Trigger::ELECTION], ..Assumptions::SYNCHRONOUS.into() }
     }
 
-    fn purpose(message: &Message) -> Purpose {
-        if matches!(message, Message::AreYouNormal { .. }) { Purpose::Maintenance } else { Purpose::Election }
+    fn purpose(message: &Message) -> MessagePurpose {
+        if matches!(message, Message::AreYouNormal { .. }) {
+            MessagePurpose::Maintenance
+        } else {
+            MessagePurpose::Election
+        }
     }
 
     /// The mean of two elections: (n−1)² + 3(n−2) when the coordinator crashes, and 3(n−1) when it comes back.
-    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<Theory> {
-        vec![Theory {
+    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
+        vec![PredictedMetric {
             metric: "messages_per_election",
             formula: "n²/2 + 2n − 4",
             value: n * n / 2.0 + 2.0 * n - 4.0,
@@ -254,7 +258,7 @@ impl Bully {
 
     fn enter(&mut self, state: State, timeout: Duration, out: &mut Effects<Self>) {
         self.state = state;
-        out.set_timer(Alarm, timeout);
+        out.set_timer(ElectionTimer, timeout);
     }
 
     /// Starts an election.
@@ -315,7 +319,7 @@ impl Bully {
             Message::IAmThere if self.state == State::Asking => {
                 self.enter(State::Waiting, ELECTION_TIMEOUT, out);
                 if self.bugs.has(Bug::NoRestart) {
-                    out.cancel_timer(Alarm);
+                    out.cancel_timer(ElectionTimer);
                 }
             }
             Message::Halt if from > self.id => {

@@ -42,10 +42,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ordalia_node::{
-    Assumptions, Claim, Cluster, Effects, Env, FaultModel, Input, Invariant, InvariantInfo, Node, NodeConfig,
-    NodeId, NodeInfo, OptionInfo, Purpose, Recovered, SizeError, StartError, Status, Theory,
+    Assumptions, Claim, Cluster, Effects, Env, FaultModel, Input, Invariant, InvariantInfo, MessagePurpose,
+    Node, NodeConfig, NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState, SizeError, StartError,
+    Status,
 };
-use ordalia_vocabulary::leader::{LeaderAnswer, LeaderRequest};
+use ordalia_vocabulary::leader::{LeaderRequest, LeaderResponse};
 use serde::{Deserialize, Serialize};
 
 /// The maximum delay of a message.
@@ -60,13 +61,13 @@ const ALGORITHM: OptionInfo = OptionInfo::one_of(
     &["chang-roberts", "le-lann"],
     "whether probes from lower nodes are discarded or every probe travels around the ring",
 )
-.drawn(&["le-lann"]);
+.sampled_from(&["le-lann"]);
 const RING: OptionInfo = OptionInfo::new(
     "ring",
     "ascending",
     "the order of the nodes: ascending, descending, or a list such as n1,n3,n2",
 )
-.drawn(&["descending"]);
+.sampled_from(&["descending"]);
 
 ordalia_node::bugs! {
     LostToken = "lost-token", "nodes start an election only at startup, so a lost token is never replaced";
@@ -138,7 +139,7 @@ impl Node for Ring {
     type Record = ();
     type Timer = Timer;
     type Request = LeaderRequest;
-    type Reply = LeaderAnswer;
+    type Reply = LeaderResponse;
 
     const INFO: NodeInfo = NodeInfo {
         name: "ring",
@@ -155,7 +156,7 @@ impl Node for Ring {
 
     fn start(
         config: &NodeConfig,
-        _: Recovered<()>,
+        _: RecoveredState<()>,
         _: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -187,7 +188,7 @@ impl Node for Ring {
                 // Nodes forget their rounds, so the epoch includes the leader.
                 let index = self.leader.map_or(0, NodeId::index) as u64;
                 let epoch = self.round.saturating_mul(self.others.len() as u64 + 1).saturating_add(index);
-                out.reply(ticket, LeaderAnswer::new(self.leader, epoch));
+                out.reply(ticket, LeaderResponse::new(self.leader, epoch));
             }
             Input::HttpReply { .. } => {}
         }
@@ -212,20 +213,20 @@ impl Node for Ring {
         Assumptions::SYNCHRONOUS.into()
     }
 
-    fn purpose(message: &Message) -> Purpose {
+    fn purpose(message: &Message) -> MessagePurpose {
         match message {
-            Message::Probe { .. } | Message::Token { lap: 1, .. } => Purpose::Election,
-            _ => Purpose::Maintenance,
+            Message::Probe { .. } | Message::Token { lap: 1, .. } => MessagePurpose::Election,
+            _ => MessagePurpose::Maintenance,
         }
     }
 
-    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
         let (formula, value) = match (ALGORITHM.text(options), RING.text(options)) {
             ("le-lann", _) => ("n² + n", n * n + n),
             (_, "ascending") => ("at most 3n − 1", 3.0 * n - 1.0),
             _ => ("at most n(n+1)/2 + n", n * (n + 1.0) / 2.0 + n),
         };
-        vec![Theory { metric: "messages_per_election", formula, value }]
+        vec![PredictedMetric { metric: "messages_per_election", formula, value }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

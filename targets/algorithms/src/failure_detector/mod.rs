@@ -26,10 +26,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_node::{
-    Assumptions, Claim, Effects, Env, ErrorCode, FaultModel, Group, Input, Invariant, Node, NodeConfig,
-    NodeId, NodeInfo, OptionInfo, Purpose, Recovered, SizeError, StartError, Status, Theory, Time, Timing,
+    Assumptions, Claim, Effects, Env, ErrorCode, FaultModel, Group, Input, Invariant, MessagePurpose, Node,
+    NodeConfig, NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState, SizeError, StartError, Status,
+    Time, TimingModel,
 };
-use ordalia_vocabulary::detection::{DetectionRequest, NODES, Trusted};
+use ordalia_vocabulary::detection::{DetectionRequest, DetectionResponse, NODES};
 use phi::Arrivals;
 use serde::{Deserialize, Serialize};
 pub use swim::Packet;
@@ -44,7 +45,7 @@ const GRACE: Duration = Duration::from_millis(300);
 
 const DETECTOR: OptionInfo =
     OptionInfo::one_of("detector", &["phi", "hasty", "patient", "swim"], "the failure detection algorithm")
-        .drawn(&["hasty", "patient", "swim", "swim", "swim"]);
+        .sampled_from(&["hasty", "patient", "swim", "swim", "swim"]);
 const THRESHOLD: OptionInfo = OptionInfo::new(
     "threshold",
     "0",
@@ -107,7 +108,7 @@ impl Node for FailureDetector {
     type Record = u64;
     type Timer = Tick;
     type Request = DetectionRequest;
-    type Reply = Trusted;
+    type Reply = DetectionResponse;
 
     const INFO: NodeInfo = NodeInfo {
         name: "failure-detector",
@@ -129,7 +130,7 @@ impl Node for FailureDetector {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<u64>,
+        disk: RecoveredState<u64>,
         env: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -190,7 +191,7 @@ impl Node for FailureDetector {
                 let within_ms = (self.detection_time() + GRACE + PERIOD).as_millis() as u64;
                 out.reply(
                     ticket,
-                    Ok(Trusted { nodes: self.trusted(), within_ms, is_perfect: self.is_perfect }),
+                    Ok(DetectionResponse { nodes: self.trusted(), within_ms, is_perfect: self.is_perfect }),
                 );
             }
             Input::Message { from, message } => self.on_message(from, message, env, out),
@@ -214,21 +215,21 @@ impl Node for FailureDetector {
     fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
         match CLASS.text(options) {
             "perfect" => Assumptions::SYNCHRONOUS.into(),
-            _ => Assumptions { clocks: Timing::Bounded, ..Assumptions::ASYNCHRONOUS }.into(),
+            _ => Assumptions { clocks: TimingModel::Bounded, ..Assumptions::ASYNCHRONOUS }.into(),
         }
     }
 
-    fn purpose(_: &Message) -> Purpose {
-        Purpose::Maintenance
+    fn purpose(_: &Message) -> MessagePurpose {
+        MessagePurpose::Maintenance
     }
 
-    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
         let (formula, messages) = if DETECTOR.text(options) == "swim" {
             ("2 per period without faults", 2.0)
         } else {
             ("n−1 a period", n - 1.0)
         };
-        vec![Theory { metric: "messages_per_node", formula, value: messages / PERIOD.as_secs_f64() }]
+        vec![PredictedMetric { metric: "messages_per_node", formula, value: messages / PERIOD.as_secs_f64() }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

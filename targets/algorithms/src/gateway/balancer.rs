@@ -20,7 +20,7 @@ pub(crate) const BALANCE: OptionInfo = OptionInfo::one_of(
     &["round-robin", "least-connections", "consistent-hashing", "two-choices"],
     "how a follower is chosen for a read",
 )
-.drawn(&["least-connections", "consistent-hashing", "two-choices"]);
+.sampled_from(&["least-connections", "consistent-hashing", "two-choices"]);
 
 /// The points of each replica on the circle.
 pub(crate) const POINTS: u16 = 64;

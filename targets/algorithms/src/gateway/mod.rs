@@ -31,10 +31,10 @@ use std::time::Duration;
 use balancer::BALANCE;
 pub use bugs::{Bug, Bugs, INFO};
 use ordalia_node::{
-    Claim, Effects, Env, FaultModel, Group, Input, Invariant, Key, Node, NodeConfig, NodeId, NodeInfo,
-    Purpose, Recovered, SizeError, StartError, Status, Theory, Trigger,
+    Claim, Effects, Env, FaultModel, Group, Input, Invariant, Key, MessagePurpose, Node, NodeConfig, NodeId,
+    NodeInfo, PredictedMetric, RecoveredState, SizeError, StartError, Status, Trigger,
 };
-use ordalia_vocabulary::kv::{KvRequest, Qualified};
+use ordalia_vocabulary::kv::{KvRequest, ResponseWithGuarantee};
 use replica::Replica;
 pub use replica::Store;
 use router::Router;
@@ -88,7 +88,7 @@ impl Node for Gateway {
     type Record = ordalia_raft::Record<Command>;
     type Timer = Timer;
     type Request = KvRequest;
-    type Reply = Qualified;
+    type Reply = ResponseWithGuarantee;
 
     const INFO: NodeInfo = NodeInfo {
         name: "gateway",
@@ -111,7 +111,7 @@ impl Node for Gateway {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<Self::Record>,
+        disk: RecoveredState<Self::Record>,
         env: &mut Env,
         out: &mut Out,
     ) -> Result<Self, StartError> {
@@ -156,16 +156,16 @@ impl Node for Gateway {
         FaultModel { triggers: &[Trigger::ELECTION], ..FaultModel::default() }
     }
 
-    fn purpose(message: &Message) -> Purpose {
+    fn purpose(message: &Message) -> MessagePurpose {
         match message {
             Message::Raft(message) => message.purpose(),
-            Message::LeaderInfo(..) => Purpose::Maintenance,
-            _ => Purpose::Operation,
+            Message::LeaderInfo(..) => MessagePurpose::Maintenance,
+            _ => MessagePurpose::Operation,
         }
     }
 
     /// The predicted load factor and share of moved keys, for m followers with v points each.
-    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
         let m = n - f64::from(GATEWAYS) - 1.0;
         let [load, moved] = match BALANCE.text(options) {
             "consistent-hashing" => [
@@ -175,7 +175,7 @@ impl Node for Gateway {
             _ => [("1", 1.0), ("1 − 1/m", 1.0 - 1.0 / m)],
         };
         [("load_factor", load), ("moved", moved)]
-            .map(|(metric, (formula, value))| Theory { metric, formula, value })
+            .map(|(metric, (formula, value))| PredictedMetric { metric, formula, value })
             .into()
     }
 

@@ -4,7 +4,9 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
 use std::convert::identity;
 
-use ordalia_node::{Effects, Env, ErrorCode, Input, Key, NodeConfig, NodeId, Recovered, StartError, Ticket};
+use ordalia_node::{
+    Effects, Env, ErrorCode, Input, Key, NodeConfig, NodeId, RecoveredState, StartError, Ticket,
+};
 use ordalia_raft::message::{Op, Outcome as Ordered};
 use ordalia_raft::{Cx, Event, Raft, Record, StateMachine};
 use ordalia_vocabulary::kv::KvRequest;
@@ -65,7 +67,7 @@ impl Replica {
     pub fn start(
         config: &NodeConfig,
         gateways: &[NodeId],
-        disk: Recovered<Record<Command>>,
+        disk: RecoveredState<Record<Command>>,
         env: &mut Env,
         out: &mut Out,
     ) -> Result<Self, StartError> {

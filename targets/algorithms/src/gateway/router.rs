@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_node::{Cluster, Env, Input, Invariant, InvariantInfo, NodeConfig, NodeId, StartError, Time};
-use ordalia_vocabulary::kv::{Guarantee, KvRequest, Qualified};
+use ordalia_vocabulary::kv::{Guarantee, KvRequest, ResponseWithGuarantee};
 
 use crate::gateway::balancer::Balancer;
 use crate::gateway::{Bug, Bugs, Gateway, Message, Out, TICK, Timer};
@@ -97,7 +97,10 @@ impl Router {
         let Some(ticket) = self.clients.close(id) else { return };
         self.position = self.position.max(Some(position));
         let served_by = self.balancer.disconnect(id).then_some(from);
-        out.reply(ticket, outcome.map(|answer| Qualified { served_by, ..answer.with(Guarantee::Monotonic) }));
+        out.reply(
+            ticket,
+            outcome.map(|answer| ResponseWithGuarantee { served_by, ..answer.with(Guarantee::Monotonic) }),
+        );
     }
 }
 

@@ -16,8 +16,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ordalia_node::{
-    Claim, Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status,
-    Ticket, Value,
+    Claim, Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, RecoveredState, StartError,
+    Status, Ticket, Value,
 };
 use serde::{Deserialize, Serialize};
 
@@ -123,7 +123,7 @@ impl Node for Broadcast {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<Record>,
+        disk: RecoveredState<Record>,
         _: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {

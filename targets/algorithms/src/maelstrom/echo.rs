@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_node::{
-    Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Value,
+    Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, RecoveredState, StartError, Value,
 };
 use serde::{Deserialize, Serialize};
 
@@ -51,7 +51,7 @@ impl Node for Echo {
 
     fn start(
         _: &NodeConfig,
-        _: Recovered<()>,
+        _: RecoveredState<()>,
         _: &mut Env,
         _: &mut Effects<Self>,
     ) -> Result<Self, StartError> {

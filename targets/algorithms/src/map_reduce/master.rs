@@ -8,7 +8,8 @@ use ordalia_vocabulary::word_count::{CountWords, Counts};
 use rand::RngExt;
 
 use crate::map_reduce::{
-    Attempt, BACKUP_AFTER, Bug, Bugs, JOB_TIMEOUT, Lines, MapReduce, Message, Out, PARTITIONS, TICK, Timer,
+    Attempt, BACKUP_AFTER, Bug, Bugs, JOB_TIMEOUT, MapReduce, Message, Out, PARTITIONS, TICK, Timer,
+    WordCounts,
 };
 
 /// The time after which a silent worker is taken to have failed.
@@ -31,7 +32,7 @@ struct Job {
     texts: Vec<String>,
     maps: Vec<Task>,
     reduces: [Task; PARTITIONS],
-    output: Lines,
+    output: WordCounts,
 }
 
 #[derive(Debug)]
@@ -107,7 +108,7 @@ impl Master {
         }
     }
 
-    fn on_done(&mut self, worker: NodeId, attempt: Attempt, lines: &Lines, out: &mut Out) {
+    fn on_done(&mut self, worker: NodeId, attempt: Attempt, lines: &WordCounts, out: &mut Out) {
         for job in &mut self.jobs {
             let is_map =
                 job.maps.iter_mut().any(|task| task.commit(attempt, worker, self.bugs.has(Bug::DoubleCount)));

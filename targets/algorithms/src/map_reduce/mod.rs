@@ -30,8 +30,8 @@ use std::time::Duration;
 
 use master::Master;
 use ordalia_node::{
-    Claim, Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, OptionInfo, Purpose, Recovered,
-    SizeError, StartError, Status,
+    Claim, Effects, Env, Group, Input, MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, OptionInfo,
+    RecoveredState, SizeError, StartError, Status,
 };
 use ordalia_vocabulary::word_count::{CountWords, Counts};
 use serde::{Deserialize, Serialize};
@@ -60,7 +60,7 @@ ordalia_node::bugs! {
 /// Identifies one execution of a task.
 pub type Attempt = u64;
 /// Words with their counts.
-pub type Lines = Vec<(String, u64)>;
+pub type WordCounts = Vec<(String, u64)>;
 
 /// A message between nodes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -71,11 +71,11 @@ pub enum Message {
     /// To a worker: add up this partition of these outputs.
     Reduce(Attempt, usize, Vec<(Attempt, NodeId)>),
     /// To the master: an attempt is done. For a reduce task, the message has the output.
-    Done(Attempt, Lines),
+    Done(Attempt, WordCounts),
     /// A reduce attempt requests one partition of a map attempt's output.
     Fetch(Attempt, usize, Attempt),
     /// The response to `Fetch`, with the partition's contents.
-    Fetched(Attempt, Attempt, Lines),
+    Fetched(Attempt, Attempt, WordCounts),
     /// To the master: the sender has restarted, and no longer has the output of this attempt.
     Lost(Attempt),
     /// To the master: the sender is alive.
@@ -123,7 +123,7 @@ impl Node for MapReduce {
 
     fn start(
         config: &NodeConfig,
-        _: Recovered<()>,
+        _: RecoveredState<()>,
         env: &mut Env,
         out: &mut Out,
     ) -> Result<Self, StartError> {
@@ -155,7 +155,11 @@ impl Node for MapReduce {
         ordalia_node::at_least(2, nodes, "a master and a worker")
     }
 
-    fn purpose(message: &Message) -> Purpose {
-        if matches!(message, Message::Heartbeat) { Purpose::Maintenance } else { Purpose::Operation }
+    fn purpose(message: &Message) -> MessagePurpose {
+        if matches!(message, Message::Heartbeat) {
+            MessagePurpose::Maintenance
+        } else {
+            MessagePurpose::Operation
+        }
     }
 }

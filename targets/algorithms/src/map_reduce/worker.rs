@@ -7,7 +7,7 @@ use ordalia_node::{Env, ErrorCode, Input, NodeId, Time};
 use rand::RngExt;
 
 use crate::map_reduce::{
-    Attempt, JOB_TIMEOUT, Lines, MASTER, MapReduce, Message, Out, PARTITIONS, TICK, Timer,
+    Attempt, JOB_TIMEOUT, MASTER, MapReduce, Message, Out, PARTITIONS, TICK, Timer, WordCounts,
 };
 
 #[derive(Debug)]
@@ -125,6 +125,6 @@ impl Worker {
     }
 }
 
-fn lines(counts: &BTreeMap<String, u64>, is_wanted: impl Fn(&str) -> bool) -> Lines {
+fn lines(counts: &BTreeMap<String, u64>, is_wanted: impl Fn(&str) -> bool) -> WordCounts {
     counts.iter().filter(|(word, _)| is_wanted(word)).map(|(word, count)| (word.clone(), *count)).collect()
 }

@@ -31,10 +31,10 @@ use std::time::Duration;
 
 use acceptor::Acceptor;
 use ordalia_node::{
-    Claim, Effects, Env, FaultModel, Input, Invariant, Node, NodeConfig, NodeId, NodeInfo, OptionInfo,
-    Purpose, Recovered, StartError, Status, Theory, Trigger,
+    Claim, Effects, Env, FaultModel, Input, Invariant, MessagePurpose, Node, NodeConfig, NodeId, NodeInfo,
+    OptionInfo, PredictedMetric, RecoveredState, StartError, Status, Trigger,
 };
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use proposer::Proposer;
 use rand::RngExt;
 use serde::{Deserialize, Serialize};
@@ -53,7 +53,8 @@ const PREPARE: OptionInfo = OptionInfo::one_of(
 )
 .with_extremes(&["always"]);
 const SNAPSHOT_EVERY: OptionInfo =
-    OptionInfo::new("snapshot-every", "1000", "the number of slots between snapshots").drawn(&["20", "100"]);
+    OptionInfo::new("snapshot-every", "1000", "the number of slots between snapshots")
+        .sampled_from(&["20", "100"]);
 
 ordalia_node::bugs! {
     AcceptBelowPromise = "accept-below-promise", "an acceptor accepts a ballot lower than the one it promised";
@@ -158,7 +159,7 @@ impl Node for Paxos {
     type Record = Record;
     type Timer = Timer;
     type Request = KvRequest;
-    type Reply = KvAnswer;
+    type Reply = KvResponse;
 
     const INFO: NodeInfo = NodeInfo {
         name: "paxos",
@@ -178,7 +179,7 @@ impl Node for Paxos {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<Record>,
+        disk: RecoveredState<Record>,
         env: &mut Env,
         out: &mut Out,
     ) -> Result<Self, StartError> {
@@ -257,18 +258,18 @@ impl Node for Paxos {
         }
     }
 
-    fn purpose(message: &Message) -> Purpose {
+    fn purpose(message: &Message) -> MessagePurpose {
         match message {
-            Message::Heartbeat(..) => Purpose::Maintenance,
-            Message::Prepare(..) | Message::Promise(..) | Message::Reject(_) => Purpose::Election,
-            _ => Purpose::Operation,
+            Message::Heartbeat(..) => MessagePurpose::Maintenance,
+            Message::Prepare(..) | Message::Promise(..) | Message::Reject(_) => MessagePurpose::Election,
+            _ => MessagePurpose::Operation,
         }
     }
 
-    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
         let (formula, value) =
             if PREPARE.text(options) == "always" { ("4n", 4.0 * n) } else { ("2(n−1)", 2.0 * (n - 1.0)) };
-        vec![Theory { metric: "messages_per_op", formula, value }]
+        vec![PredictedMetric { metric: "messages_per_op", formula, value }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

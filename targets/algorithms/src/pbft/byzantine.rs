@@ -1,7 +1,7 @@
 //! Byzantine replica behaviour. A Byzantine replica signs its false messages, but only with its own keys.
 
 use ordalia_node::byzantine::{Behaviour, Strategy};
-use ordalia_vocabulary::kv::KvAnswer;
+use ordalia_vocabulary::kv::KvResponse;
 
 use crate::pbft::view_change::change_vote;
 use crate::pbft::votes::{Certificate, NULL, Phase, Vote};
@@ -18,8 +18,8 @@ impl Pbft {
             (Strategy::Forge, Message::ViewChange(change)) => {
                 vec![Message::ViewChange(Box::new(self.forge(change)))]
             }
-            (Strategy::Collude, Message::Reply(id, Ok(KvAnswer::ReadOk { .. }))) => {
-                vec![Message::Reply(*id, Ok(KvAnswer::ReadOk { value: "bogus".into() }))]
+            (Strategy::Collude, Message::Reply(id, Ok(KvResponse::ReadOk { .. }))) => {
+                vec![Message::Reply(*id, Ok(KvResponse::ReadOk { value: "bogus".into() }))]
             }
             (Strategy::Random | Strategy::Flip, Message::Status(_) | Message::Reply(..)) => return None,
             (Strategy::Random | Strategy::Flip, Message::Vote(signed)) => {

@@ -3,7 +3,7 @@
 //! Replicas vote only between two *water marks* above it. So a Byzantine primary cannot use up the sequence numbers.
 
 use crate::pbft::log::Checkpoints;
-use crate::pbft::votes::{Phase, Signed, Vote, digest};
+use crate::pbft::votes::{Phase, SignedVote, Vote, digest};
 use crate::pbft::{Message, Out, Pbft, Record};
 use crate::state_machine::Machine;
 
@@ -37,7 +37,7 @@ impl Pbft {
         }
     }
 
-    pub(crate) fn on_checkpoint(&mut self, signed: Signed, out: &mut Out) {
+    pub(crate) fn on_checkpoint(&mut self, signed: SignedVote, out: &mut Out) {
         let sequence = signed.vote.sequence;
         if !self.is_within_marks(sequence) {
             return;
@@ -45,14 +45,14 @@ impl Pbft {
         let votes = self.checkpoints.votes.entry(sequence).or_default();
         votes.insert(signed.by, signed);
         let Some((own, state)) = self.checkpoints.own.get(&sequence) else { return };
-        let proof: Vec<Signed> = votes.values().filter(|other| other.vote == own.vote).cloned().collect();
+        let proof: Vec<SignedVote> = votes.values().filter(|other| other.vote == own.vote).cloned().collect();
         if proof.len() >= self.quorum() {
             self.stabilize(proof, state.clone(), out);
         }
     }
 
     /// State transfer, for a replica that has missed what the others have dropped.
-    pub(crate) fn on_state(&mut self, proof: Vec<Signed>, state: Machine, out: &mut Out) {
+    pub(crate) fn on_state(&mut self, proof: Vec<SignedVote>, state: Machine, out: &mut Out) {
         if state.applied <= self.low_mark() || !self.keys.proves(&proof, vote_for(&state), self.quorum()) {
             return;
         }
@@ -64,7 +64,7 @@ impl Pbft {
         self.execute(out);
     }
 
-    fn stabilize(&mut self, proof: Vec<Signed>, state: Machine, out: &mut Out) {
+    fn stabilize(&mut self, proof: Vec<SignedVote>, state: Machine, out: &mut Out) {
         let next = state.applied + 1;
         self.log = self.log.split_off(&next);
         let mut records = vec![

@@ -43,15 +43,16 @@ use std::time::Duration;
 use log::{Checkpoints, Slot};
 use ordalia_node::byzantine::Behaviour;
 use ordalia_node::{
-    Assumptions, ByzantineNodes, Claim, Effects, Env, FaultModel, Input, Invariant, Node, NodeConfig, NodeId,
-    NodeInfo, OptionInfo, Purpose, Recovered, SizeError, StartError, Status, Theory, Trigger,
+    Assumptions, ByzantineTolerance, Claim, Effects, Env, FaultModel, Input, Invariant, MessagePurpose, Node,
+    NodeConfig, NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState, SizeError, StartError, Status,
+    Trigger,
 };
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 pub use retransmission::Progress;
 use serde::{Deserialize, Serialize};
 use view_change::Views;
 pub use view_change::{NewView, ViewChange};
-pub use votes::{Certificate, Request, Signed};
+pub use votes::{Certificate, Request, SignedVote};
 use votes::{Keys, Phase};
 
 use crate::state_machine::{AGREEMENT, Clients, CommandId, Machine, Outcome, REQUESTS, agreement};
@@ -80,9 +81,9 @@ pub enum Message {
     /// A client's request.
     Request(Request),
     /// The primary assigns a sequence number to a request. `None` is the null request.
-    PrePrepare(Signed, Option<Request>),
+    PrePrepare(SignedVote, Option<Request>),
     /// A prepare, a commit or a checkpoint.
-    Vote(Signed),
+    Vote(SignedVote),
     /// Returns one replica's result to the client.
     Reply(CommandId, Outcome),
     /// A replica has left its view.
@@ -94,7 +95,7 @@ pub enum Message {
     /// Requests with the proofs that they are committed.
     Committed(Vec<Certificate>),
     /// A stable checkpoint with its proof.
-    State(Vec<Signed>, Machine),
+    State(Vec<SignedVote>, Machine),
 }
 
 /// A record on disk. The snapshot is the state of the stable checkpoint.
@@ -103,13 +104,13 @@ pub enum Record {
     /// The node has started in this incarnation.
     Started(u64),
     /// The proof of the stable checkpoint.
-    Stable(Vec<Signed>),
+    Stable(Vec<SignedVote>),
     /// The replica has left all views before this one.
     Left(u64),
     /// The latest view that has started.
     Began(Box<NewView>),
     /// The replica has accepted a pre-prepare.
-    PrePrepared(Signed, Option<Request>),
+    PrePrepared(SignedVote, Option<Request>),
     /// A request is prepared.
     Prepared(Certificate),
 }
@@ -150,7 +151,7 @@ impl Node for Pbft {
     type Record = Record;
     type Timer = Timer;
     type Request = KvRequest;
-    type Reply = KvAnswer;
+    type Reply = KvResponse;
 
     const INFO: NodeInfo = NodeInfo {
         name: "pbft",
@@ -170,7 +171,7 @@ impl Node for Pbft {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<Record>,
+        disk: RecoveredState<Record>,
         _: &mut Env,
         out: &mut Out,
     ) -> Result<Self, StartError> {
@@ -240,8 +241,10 @@ impl Node for Pbft {
     }
 
     fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
-        let assumes =
-            Assumptions { byzantine_nodes: ByzantineNodes::FewerThanOneIn(3), ..Assumptions::ASYNCHRONOUS };
+        let assumes = Assumptions {
+            byzantine_nodes: ByzantineTolerance::FewerThanOneIn(3),
+            ..Assumptions::ASYNCHRONOUS
+        };
         let election_timeout = VIEW_TIMEOUT.text(options).parse().ok().map(Duration::from_millis);
         FaultModel {
             triggers: &[Trigger::ELECTION],
@@ -251,16 +254,20 @@ impl Node for Pbft {
         }
     }
 
-    fn purpose(message: &Message) -> Purpose {
+    fn purpose(message: &Message) -> MessagePurpose {
         match message {
-            Message::Status(_) | Message::Committed(_) | Message::State(..) => Purpose::Maintenance,
-            Message::ViewChange(_) | Message::NewView(_) => Purpose::Election,
-            _ => Purpose::Operation,
+            Message::Status(_) | Message::Committed(_) | Message::State(..) => MessagePurpose::Maintenance,
+            Message::ViewChange(_) | Message::NewView(_) => MessagePurpose::Election,
+            _ => MessagePurpose::Operation,
         }
     }
 
-    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<Theory> {
-        vec![Theory { metric: "messages_per_op", formula: "2n² − n + 1", value: 2.0 * n * n - n + 1.0 }]
+    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
+        vec![PredictedMetric {
+            metric: "messages_per_op",
+            formula: "2n² − n + 1",
+            value: 2.0 * n * n - n + 1.0,
+        }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use ordalia_node::NodeId;
 
 use crate::pbft::log::Slot;
-use crate::pbft::votes::{Certificate, Phase, Request, Signed, Vote, digest_of};
+use crate::pbft::votes::{Certificate, Phase, Request, SignedVote, Vote, digest_of};
 use crate::pbft::{Bug, Message, Out, Pbft, Record};
 use crate::state_machine::{CommandId, Outcome};
 
@@ -52,7 +52,7 @@ impl Pbft {
         }
     }
 
-    pub(crate) fn on_pre_prepare(&mut self, signed: Signed, request: Option<Request>, out: &mut Out) {
+    pub(crate) fn on_pre_prepare(&mut self, signed: SignedVote, request: Option<Request>, out: &mut Out) {
         let view = self.views.current;
         let sequence = signed.vote.sequence;
         let is_free = sequence > self.views.floor
@@ -72,7 +72,7 @@ impl Pbft {
         }
     }
 
-    pub(crate) fn accept(&mut self, signed: Signed, request: Option<Request>, out: &mut Out) {
+    pub(crate) fn accept(&mut self, signed: SignedVote, request: Option<Request>, out: &mut Out) {
         out.persist(Record::PrePrepared(signed.clone(), request.clone()));
         let sequence = signed.vote.sequence;
         self.log.entry(sequence).or_default().pre_prepare = Some((signed, request));
@@ -100,7 +100,7 @@ impl Pbft {
         self.on_vote(signed, out);
     }
 
-    pub(crate) fn on_vote(&mut self, signed: Signed, out: &mut Out) {
+    pub(crate) fn on_vote(&mut self, signed: SignedVote, out: &mut Out) {
         let Vote { phase, view, sequence, .. } = signed.vote;
         if view < self.views.current || !self.is_within_marks(sequence) {
             return;
@@ -121,9 +121,9 @@ impl Pbft {
         else {
             return;
         };
-        let Some((Signed { vote: prepare, .. }, request)) = &slot.pre_prepare else { return };
+        let Some((SignedVote { vote: prepare, .. }, request)) = &slot.pre_prepare else { return };
         let commit = Vote { phase: Phase::Commit, ..*prepare };
-        let certificate = |vote: Vote, received: &BTreeMap<NodeId, Signed>| {
+        let certificate = |vote: Vote, received: &BTreeMap<NodeId, SignedVote>| {
             let votes = received
                 .values()
                 .filter(|signed| signed.vote == vote || ignores_digest && signed.vote.view == vote.view);

@@ -10,7 +10,7 @@ use std::time::Duration;
 use ordalia_node::{Cluster, Invariant, InvariantInfo, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::pbft::votes::{Certificate, NULL, Phase, Request, Signed, Vote, digest};
+use crate::pbft::votes::{Certificate, NULL, Phase, Request, SignedVote, Vote, digest};
 use crate::pbft::{Bug, Message, Out, Pbft, Record, Timer};
 
 /// The maximum view timeout. The timeout doubles until it reaches this limit.
@@ -19,17 +19,17 @@ const LONGEST_TIMEOUT: Duration = Duration::from_secs(3);
 /// The message that a replica sends when it leaves a view, containing the paper's C and P.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ViewChange {
-    pub(crate) signed: Signed,
-    pub(crate) checkpoint: Vec<Signed>,
+    pub(crate) signed: SignedVote,
+    pub(crate) checkpoint: Vec<SignedVote>,
     pub(crate) prepared: Vec<Certificate>,
 }
 
 /// The message that starts a view, containing the paper's V and O.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct NewView {
-    signed: Signed,
+    signed: SignedVote,
     changes: Vec<ViewChange>,
-    pre_prepares: Vec<Signed>,
+    pre_prepares: Vec<SignedVote>,
 }
 
 #[derive(Debug)]
@@ -82,7 +82,7 @@ impl Views {
 }
 
 /// The vote that authenticates a view change.
-pub(crate) fn change_vote(view: u64, checkpoint: &[Signed], prepared: &[Certificate]) -> Vote {
+pub(crate) fn change_vote(view: u64, checkpoint: &[SignedVote], prepared: &[Certificate]) -> Vote {
     let sequence = checkpoint.first().map_or(0, |signed| signed.vote.sequence);
     let votes: Vec<Vote> = prepared.iter().map(|proof| proof.vote).collect();
     Vote { phase: Phase::ViewChange, view, sequence, digest: digest(&votes) }
@@ -149,7 +149,7 @@ impl Pbft {
     }
 
     fn is_valid(&self, ViewChange { signed, checkpoint, prepared }: &ViewChange) -> bool {
-        let is_stable = |first: &Signed| {
+        let is_stable = |first: &SignedVote| {
             first.vote.phase == Phase::Checkpoint && self.keys.proves(checkpoint, first.vote, self.quorum())
         };
         let is_prepared = |proof: &Certificate| {
@@ -254,7 +254,7 @@ pub(crate) fn commits_survive() -> Invariant<Pbft> {
         let newest = cluster.node(changed).and_then(|node| node.views.newest.as_ref());
         let Some(new) = newest.filter(|new| new.signed.vote.view > checked) else { return Ok(()) };
         checked = new.signed.vote.view;
-        for Signed { vote, .. } in &new.pre_prepares {
+        for SignedVote { vote, .. } in &new.pre_prepares {
             let committed = |node: &Pbft| Some(node.log.get(&vote.sequence)?.committed.as_ref()?.vote.digest);
             if let Some((id, _)) =
                 cluster.nodes().find(|(_, node)| committed(node).is_some_and(|digest| digest != vote.digest))

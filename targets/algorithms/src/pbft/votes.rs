@@ -49,13 +49,13 @@ pub(crate) struct Vote {
 
 /// A vote with its author and its authenticator.
 #[derive(Clone, Serialize, Deserialize)]
-pub struct Signed {
+pub struct SignedVote {
     pub(crate) vote: Vote,
     pub(crate) by: NodeId,
     macs: Arc<[u64]>,
 }
 
-impl fmt::Debug for Signed {
+impl fmt::Debug for SignedVote {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Vote { phase, view, sequence, digest } = self.vote;
         write!(f, "<{phase:?} v{view} #{sequence} {:04x} {}>", digest[0] >> 48, self.by)
@@ -64,7 +64,7 @@ impl fmt::Debug for Signed {
 
 /// A command, authenticated by its client's node.
 #[derive(Clone, Serialize, Deserialize)]
-pub struct Request(pub(crate) Arc<Command>, Signed);
+pub struct Request(pub(crate) Arc<Command>, SignedVote);
 
 impl fmt::Debug for Request {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -81,7 +81,7 @@ pub(crate) fn digest_of(request: Option<&Request>) -> Digest {
 pub struct Certificate {
     pub(crate) vote: Vote,
     pub(crate) request: Option<Request>,
-    pub(crate) votes: Vec<Signed>,
+    pub(crate) votes: Vec<SignedVote>,
 }
 
 impl fmt::Debug for Certificate {
@@ -105,11 +105,15 @@ impl Keys {
         Self { id: config.id, shared: config.nodes.iter().filter_map(key).collect() }
     }
 
-    pub fn sign(&self, vote: Vote) -> Signed {
-        Signed { vote, by: self.id, macs: self.shared.iter().map(|key| mac(key, self.id, vote)).collect() }
+    pub fn sign(&self, vote: Vote) -> SignedVote {
+        SignedVote {
+            vote,
+            by: self.id,
+            macs: self.shared.iter().map(|key| mac(key, self.id, vote)).collect(),
+        }
     }
 
-    pub fn verify(&self, Signed { vote, by, macs }: &Signed) -> bool {
+    pub fn verify(&self, SignedVote { vote, by, macs }: &SignedVote) -> bool {
         self.shared
             .get(by.index())
             .zip(macs.get(self.id.index()))
@@ -128,7 +132,7 @@ impl Keys {
     }
 
     /// Returns whether `quorum` distinct nodes have cast exactly this vote.
-    pub fn proves(&self, votes: &[Signed], vote: Vote, quorum: usize) -> bool {
+    pub fn proves(&self, votes: &[SignedVote], vote: Vote, quorum: usize) -> bool {
         let valid = votes.iter().filter(|signed| signed.vote == vote && self.verify(signed));
         valid.map(|signed| signed.by).collect::<BTreeSet<_>>().len() >= quorum
     }

@@ -34,10 +34,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ordalia_node::{
-    Claim, Effects, Env, ErrorCode, FaultModel, Group, Input, Invariant, Node, NodeConfig, NodeId, NodeInfo,
-    OptionInfo, Purpose, Recovered, SizeError, StartError, Status, Theory,
+    Claim, Effects, Env, ErrorCode, FaultModel, Group, Input, Invariant, MessagePurpose, Node, NodeConfig,
+    NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState, SizeError, StartError, Status,
 };
-use ordalia_vocabulary::kv::{KvRequest, Qualified};
+use ordalia_vocabulary::kv::{KvRequest, ResponseWithGuarantee};
 use replica::Replica;
 use serde::{Deserialize, Serialize};
 use view_service::ViewService;
@@ -133,7 +133,7 @@ impl Node for PrimaryBackup {
     type Record = Record;
     type Timer = Tick;
     type Request = KvRequest;
-    type Reply = Qualified;
+    type Reply = ResponseWithGuarantee;
 
     const INFO: NodeInfo = NodeInfo {
         name: "primary-backup",
@@ -163,7 +163,7 @@ impl Node for PrimaryBackup {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<Record>,
+        disk: RecoveredState<Record>,
         env: &mut Env,
         out: &mut Out,
     ) -> Result<Self, StartError> {
@@ -213,17 +213,18 @@ impl Node for PrimaryBackup {
         FaultModel { needs_all_disks: true, ..FaultModel::default() }
     }
 
-    fn purpose(message: &Message) -> Purpose {
+    fn purpose(message: &Message) -> MessagePurpose {
         if matches!(message, Message::Report(..) | Message::View(_)) {
-            Purpose::Maintenance
+            MessagePurpose::Maintenance
         } else {
-            Purpose::Operation
+            MessagePurpose::Operation
         }
     }
 
     /// Synchronous replication takes two messages per operation for each backup.
-    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
-        let theory = Theory { metric: "messages_per_op", formula: "2(n−2)", value: 2.0 * (n - 2.0) };
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
+        let theory =
+            PredictedMetric { metric: "messages_per_op", formula: "2(n−2)", value: 2.0 * (n - 2.0) };
         (REPLICATION.text(options) == "sync").then_some(theory).into_iter().collect()
     }
 

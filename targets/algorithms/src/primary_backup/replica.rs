@@ -1,6 +1,6 @@
 //! A replica's storage, client handling and backup role.
 
-use ordalia_node::{Input, NodeConfig, NodeId, Recovered, StartError, Status, Time};
+use ordalia_node::{Input, NodeConfig, NodeId, RecoveredState, StartError, Status, Time};
 use ordalia_vocabulary::kv::{CRITICAL, Guarantee};
 
 use crate::primary_backup::progress::Primary;
@@ -32,7 +32,7 @@ impl Replica {
     pub fn start(
         config: &NodeConfig,
         service: NodeId,
-        disk: Recovered<Record>,
+        disk: RecoveredState<Record>,
         out: &mut Out,
     ) -> Result<Self, StartError> {
         let id = config.id;

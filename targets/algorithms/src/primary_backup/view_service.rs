@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ordalia_node::{NodeConfig, NodeId, Recovered, Time};
+use ordalia_node::{NodeConfig, NodeId, RecoveredState, Time};
 
 use crate::primary_backup::{Bug, Bugs, Message, Out, Position, Record, TICK, Tick, View};
 
@@ -23,7 +23,7 @@ pub(crate) struct ViewService {
 }
 
 impl ViewService {
-    pub fn start(config: &NodeConfig, mut disk: Recovered<Record>, now: Time) -> Self {
+    pub fn start(config: &NodeConfig, mut disk: RecoveredState<Record>, now: Time) -> Self {
         let (view, eligible) = match disk.records.pop() {
             Some(Record::Decided(view, eligible)) => (view, eligible),
             _ => (View::first(config), BTreeSet::new()),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_node::{Effects, Emits, ErrorCode, NodeId, Ticket, Time};
+use ordalia_node::{EffectTypes, Effects, ErrorCode, NodeId, Ticket, Time};
 use ordalia_vocabulary::kv::KvRequest;
 
 use crate::state_machine::{Command, CommandId};
@@ -63,7 +63,7 @@ impl Clients {
     }
 
     /// Times out the oldest commands and returns the ones that must be retried.
-    pub fn overdue<E: Emits>(&mut self, now: Time, out: &mut Effects<E>) -> Vec<Command> {
+    pub fn overdue<E: EffectTypes>(&mut self, now: Time, out: &mut Effects<E>) -> Vec<Command> {
         while let Some(oldest) = self.open.first_entry().filter(|open| now.since(open.get().since) >= TIMEOUT)
         {
             out.refuse(oldest.remove().ticket, ErrorCode::Timeout, "the replicas did not answer");

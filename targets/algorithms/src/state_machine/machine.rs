@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use ordalia_node::{Cluster, ErrorCode, Invariant, InvariantInfo, Key, NodeId, Refusal, StartError, Value};
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_node::{
+    Cluster, ErrorCode, ErrorReply, Invariant, InvariantInfo, Key, NodeId, StartError, Value,
+};
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use serde::{Deserialize, Serialize};
 
 /// The result of a command.
-pub type Outcome = Result<KvAnswer, Refusal>;
+pub type Outcome = Result<KvResponse, ErrorReply>;
 
 /// A command's identifier: its originating node and a number that the node never reuses.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -99,24 +101,29 @@ impl Machine {
     /// # Errors
     /// Fails if the key does not exist.
     pub fn read(&self, key: &Key) -> Outcome {
-        self.values.get(key).map(|value| KvAnswer::ReadOk { value: value.clone() }).ok_or_else(absent)
+        self.values.get(key).map(|value| KvResponse::ReadOk { value: value.clone() }).ok_or_else(absent)
     }
 
     fn execute(&mut self, request: &KvRequest) -> Outcome {
         let (key, value, answer) = match request {
             KvRequest::Read { key } => return self.read(key),
-            KvRequest::Write { key, value } => (key, value, KvAnswer::WriteOk),
+            KvRequest::Write { key, value } => (key, value, KvResponse::WriteOk),
             KvRequest::Cas { key, from, to, create_if_not_exists } => match self.values.get(key) {
                 Some(value) if value != from => {
-                    return Err(Refusal::new(ErrorCode::PreconditionFailed, format!("the value is {value}")));
+                    return Err(ErrorReply::new(
+                        ErrorCode::PreconditionFailed,
+                        format!("the value is {value}"),
+                    ));
                 }
                 None if !create_if_not_exists => return Err(absent()),
-                _ => (key, to, KvAnswer::CasOk),
+                _ => (key, to, KvResponse::CasOk),
             },
             KvRequest::Delete { key } => {
-                return self.values.remove(key).map(|_| KvAnswer::DeleteOk).ok_or_else(absent);
+                return self.values.remove(key).map(|_| KvResponse::DeleteOk).ok_or_else(absent);
             }
-            KvRequest::Transfer { .. } => return Err(Refusal::new(ErrorCode::NotSupported, "not a command")),
+            KvRequest::Transfer { .. } => {
+                return Err(ErrorReply::new(ErrorCode::NotSupported, "not a command"));
+            }
         };
         self.values.insert(key.clone(), value.clone());
         Ok(answer)
@@ -138,8 +145,8 @@ impl Machine {
     }
 }
 
-fn absent() -> Refusal {
-    Refusal::new(ErrorCode::KeyDoesNotExist, "no such key")
+fn absent() -> ErrorReply {
+    ErrorReply::new(ErrorCode::KeyDoesNotExist, "no such key")
 }
 
 /// The invariant of every replicated state machine.
@@ -188,7 +195,7 @@ mod tests {
         ] {
             assert_eq!(machine.apply(Some(&command)).is_some(), has_result);
             machine = Machine::restore(Some(&machine.to_bytes())).unwrap();
-            assert_eq!(machine.read(&key), Ok(KvAnswer::ReadOk { value: value.into() }));
+            assert_eq!(machine.read(&key), Ok(KvResponse::ReadOk { value: value.into() }));
         }
     }
 }

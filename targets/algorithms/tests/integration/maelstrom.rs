@@ -6,7 +6,7 @@ use ordalia_algorithms::maelstrom::{Broadcast, Echo};
 use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_nemesis::{Profile, generate};
 use ordalia_node::Node;
-use ordalia_sim::{SimSettings, Watch, simulate};
+use ordalia_sim::{RecordingOptions, SimSettings, simulate};
 use ordalia_store::plan::{Concurrency, Rate};
 
 const NODES: u16 = 5;
@@ -23,7 +23,7 @@ fn test<N: Node>(seed: u64, faults: &str, bug: Option<&str>) -> TestVerdict {
     settings.plan.client_timeout = Some(Duration::from_secs(1));
     let workload = ordalia_workloads::find(N::INFO.name).expect("a workload of the target's name");
     let workload = (workload.make)(&settings.workload());
-    let run = simulate::<N>(&settings, workload.as_ref(), Watch::default());
+    let run = simulate::<N>(&settings, workload.as_ref(), RecordingOptions::default());
     run.judge(&settings, workload.as_ref(), &Budget::default()).expect("a history that pairs")
 }
 

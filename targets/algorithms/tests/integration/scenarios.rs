@@ -1,12 +1,12 @@
 //! Golden scenarios. The planted bugs and the claims are tested through the program, in
 //! `harness/cli/tests/integration/algorithms.rs`.
 
-use ordalia_sim::testing::{Plain, play};
+use ordalia_sim::testing::{DefaultDialect, play};
 
 mod block_store {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/block_store", play::<Plain<ordalia_algorithms::block_store::BlockStore>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/block_store", play::<DefaultDialect<ordalia_algorithms::block_store::BlockStore>>;
         all_copies_first
         blocks
         checksum
@@ -22,7 +22,7 @@ mod block_store {
 mod byzantine_register {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/byzantine_register", play::<Plain<ordalia_algorithms::byzantine_register::ByzantineRegister>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/byzantine_register", play::<DefaultDialect<ordalia_algorithms::byzantine_register::ByzantineRegister>>;
         fresh_read
         late_store
         masking_quorum
@@ -37,7 +37,7 @@ mod byzantine_register {
 mod chain {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/chain", play::<Plain<ordalia_algorithms::chain::Chain>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/chain", play::<DefaultDialect<ordalia_algorithms::chain::Chain>>;
         confirmations
         double_spend
         finality
@@ -56,7 +56,7 @@ mod chain {
 mod dht {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/dht", play::<Plain<ordalia_algorithms::dht::Dht>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/dht", play::<DefaultDialect<ordalia_algorithms::dht::Dht>>;
         fix_fingers
         flooding
         leave_and_join
@@ -69,7 +69,7 @@ mod dht {
 mod causal {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/dissemination/causal", play::<Plain<ordalia_algorithms::dissemination::CausalBroadcast>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/dissemination/causal", play::<DefaultDialect<ordalia_algorithms::dissemination::CausalBroadcast>>;
         concurrent
         held_back
         lamport_clock_is_not_enough
@@ -81,7 +81,7 @@ mod causal {
 mod gossip {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/dissemination/gossip", play::<Plain<ordalia_algorithms::dissemination::Gossip>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/dissemination/gossip", play::<DefaultDialect<ordalia_algorithms::dissemination::Gossip>>;
         anti_entropy_backs_up_rumours
         counter
         merge_is_idempotent
@@ -94,7 +94,7 @@ mod gossip {
 mod bully {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/elections/bully", play::<Plain<ordalia_algorithms::elections::Bully>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/elections/bully", play::<DefaultDialect<ordalia_algorithms::elections::Bully>>;
         coordinator_restarts
         lower_node_restarts
         two_leaders
@@ -105,7 +105,7 @@ mod bully {
 mod ring {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/elections/ring", play::<Plain<ordalia_algorithms::elections::Ring>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/elections/ring", play::<DefaultDialect<ordalia_algorithms::elections::Ring>>;
         best_case
         le_lann
         one_initiator
@@ -117,7 +117,7 @@ mod ring {
 mod failure_detector {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/failure_detector", play::<Plain<ordalia_algorithms::failure_detector::FailureDetector>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/failure_detector", play::<DefaultDialect<ordalia_algorithms::failure_detector::FailureDetector>>;
         hasty
         indirect_ping
         mutual_suspicion
@@ -133,7 +133,7 @@ mod failure_detector {
 mod gateway {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/gateway", play::<Plain<ordalia_algorithms::gateway::Gateway>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/gateway", play::<DefaultDialect<ordalia_algorithms::gateway::Gateway>>;
         consistent_hashing
         executed_once
         held_write
@@ -151,7 +151,7 @@ mod gateway {
 mod map_reduce {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/map_reduce", play::<Plain<ordalia_algorithms::map_reduce::MapReduce>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/map_reduce", play::<DefaultDialect<ordalia_algorithms::map_reduce::MapReduce>>;
         backup_task
         completed_map_is_redone
         completed_reduce_stays
@@ -166,7 +166,7 @@ mod map_reduce {
 mod central {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/mutexes/central", play::<Plain<ordalia_algorithms::mutexes::CentralMutex>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/mutexes/central", play::<DefaultDialect<ordalia_algorithms::mutexes::CentralMutex>>;
         fail_over
         first_come_first_served
         majority_stores_epoch
@@ -177,7 +177,7 @@ mod central {
 mod ricart_agrawala {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/mutexes/ricart_agrawala", play::<Plain<ordalia_algorithms::mutexes::RicartAgrawala>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/mutexes/ricart_agrawala", play::<DefaultDialect<ordalia_algorithms::mutexes::RicartAgrawala>>;
         clock
         deadlock
         holder_defers
@@ -190,7 +190,7 @@ mod ricart_agrawala {
 mod paxos {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/paxos", play::<Plain<ordalia_algorithms::paxos::Paxos>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/paxos", play::<DefaultDialect<ordalia_algorithms::paxos::Paxos>>;
         accepted_is_not_chosen
         ballot_is_never_reused
         chosen_by_majority
@@ -215,7 +215,7 @@ mod paxos {
 mod pbft {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/pbft", play::<Plain<ordalia_algorithms::pbft::Pbft>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/pbft", play::<DefaultDialect<ordalia_algorithms::pbft::Pbft>>;
         committed
         equal_replies
         executed_in_order
@@ -242,7 +242,7 @@ mod pbft {
 mod primary_backup {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/primary_backup", play::<Plain<ordalia_algorithms::primary_backup::PrimaryBackup>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/primary_backup", play::<DefaultDialect<ordalia_algorithms::primary_backup::PrimaryBackup>>;
         async_write
         checkpoint
         deposed_primary

@@ -21,7 +21,9 @@ mod resource;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_node::{Effects, Env, ErrorCode, Key, NodeConfig, NodeId, Refusal, Status, Ticket, Time, Value};
+use ordalia_node::{
+    Effects, Env, ErrorCode, ErrorReply, Key, NodeConfig, NodeId, Status, Ticket, Time, Value,
+};
 use ordalia_vocabulary::coordination::{CoordinationRequest, SessionNumber};
 use ordalia_vocabulary::detection::NODES;
 use ordalia_vocabulary::recipes::RecipeRequest;
@@ -149,7 +151,7 @@ impl Agent {
             Some(meant) if meant == incarnation => {}
             Some(_) => {
                 let why = "the member has restarted, and may have executed the request before";
-                return out.reply(pending.ticket, Err(Refusal::new(ErrorCode::Crash, why)));
+                return out.reply(pending.ticket, Err(ErrorReply::new(ErrorCode::Crash, why)));
             }
         }
         self.pending.insert(id, pending);
@@ -164,7 +166,7 @@ impl Agent {
         out: &mut Effects<Coordination>,
     ) {
         if self.pending.len() + self.owners.counts().0 >= MAX_PENDING {
-            let refusal = Refusal::new(ErrorCode::TemporarilyUnavailable, "too many requests are waiting");
+            let refusal = ErrorReply::new(ErrorCode::TemporarilyUnavailable, "too many requests are waiting");
             return out.reply(ticket, Err(refusal));
         }
         let request = match request {
@@ -248,7 +250,7 @@ impl Agent {
             }
         }
         for pending in expired.iter().filter_map(|id| self.pending.remove(id)) {
-            let refusal = Refusal::new(ErrorCode::Timeout, "no member of the ensemble answered");
+            let refusal = ErrorReply::new(ErrorCode::Timeout, "no member of the ensemble answered");
             out.reply(pending.ticket, Err(refusal));
         }
         self.set_tick(out);

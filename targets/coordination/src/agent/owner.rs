@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_node::{ErrorCode, Key, Refusal, Ticket, Time};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, SessionNumber, WatchMode};
-use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
+use ordalia_node::{ErrorCode, ErrorReply, Key, Ticket, Time};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, SessionNumber, WatchMode};
+use ordalia_vocabulary::recipes::{RecipeRequest, RecipeResponse};
 
 use super::reading::{self, Reading};
 use super::resource::{Kind, Outcome, Resource};
@@ -17,7 +17,7 @@ use crate::tree::refuse;
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A reply to a client.
-pub(super) type ClientReply = (Ticket, Result<RecipeAnswer, Refusal>);
+pub(super) type ClientReply = (Ticket, Result<RecipeResponse, ErrorReply>);
 
 /// A client's request, by what it waits for.
 #[derive(Debug)]
@@ -38,14 +38,14 @@ enum Task {
 impl Task {
     /// Returns the timeout error, which is definite if the request changes nothing, or if its change can be
     /// undone before any client sees it.
-    fn timeout_error(&self) -> Refusal {
+    fn timeout_error(&self) -> ErrorReply {
         let code = match self {
             Self::Acquire(Kind::Lock | Kind::Leadership, _) | Self::Read(_) | Self::Watch(_) => {
                 ErrorCode::TemporarilyUnavailable
             }
             _ => ErrorCode::Timeout,
         };
-        Refusal::new(code, "it took longer than 2 s")
+        ErrorReply::new(code, "it took longer than 2 s")
     }
 }
 
@@ -135,7 +135,7 @@ impl Owner {
             RecipeRequest::Release { key, token, .. } => {
                 let held = self.resources.get(&(Kind::Lock, key.clone()));
                 let found = held.and_then(|lock| lock.acquired(0));
-                if found != Some(RecipeAnswer::Acquired { token }) {
+                if found != Some(RecipeResponse::Acquired { token }) {
                     let refusal =
                         refuse(ErrorCode::PreconditionFailed, "the lock is not held with this token");
                     return replies.push((ticket, refusal));
@@ -267,7 +267,7 @@ impl Owner {
         match self.logs.get(&key) {
             Some(log) if log.call.is_none() => {
                 let versions = log.versions.clone();
-                return replies.push((ticket, Ok(RecipeAnswer::Seen { versions })));
+                return replies.push((ticket, Ok(RecipeResponse::Seen { versions })));
             }
             Some(_) => {}
             None => {
@@ -315,14 +315,14 @@ impl Owner {
             |(key, log): (&Key, &VersionLog)| Some((key.clone(), event.answer_to(log.call)?.clone()));
         let Some((key, result)) = self.logs.iter().find_map(answer) else { return };
         match &result {
-            Ok(CoordinationAnswer::Existence { .. }) => {
+            Ok(CoordinationResponse::Existence { .. }) => {
                 if let Some(log) = self.logs.get_mut(&key) {
                     log.call = None;
                 }
             }
             _ => drop(self.logs.remove(&key)),
         }
-        let seen = self.logs.get(&key).map(|log| RecipeAnswer::Seen { versions: log.versions.clone() });
+        let seen = self.logs.get(&key).map(|log| RecipeResponse::Seen { versions: log.versions.clone() });
         self.end_tasks(replies, |task| match task {
             Task::Watch(of) if *of == key => Some(match (&result, &seen) {
                 (Ok(_), Some(seen)) => Ok(seen.clone()),
@@ -372,7 +372,7 @@ impl Owner {
                 let result = match &outcome {
                     CounterOutcome::Added { value, .. } => {
                         let value = value.wrapping_sub(addition.sum).wrapping_add(so_far);
-                        Ok(RecipeAnswer::Added { value })
+                        Ok(RecipeResponse::Added { value })
                     }
                     CounterOutcome::Failed(refusal) => Err(refusal.clone()),
                 };
@@ -386,7 +386,7 @@ impl Owner {
     fn reply_added(
         &mut self,
         ticket: Ticket,
-        result: Result<RecipeAnswer, Refusal>,
+        result: Result<RecipeResponse, ErrorReply>,
         replies: &mut Vec<ClientReply>,
     ) {
         let index = self
@@ -404,11 +404,11 @@ impl Owner {
         self.tasks.retain_mut(|pending| {
             let result = match &mut pending.task {
                 Task::Enqueue(enqueue) => enqueue.on(event, session).map(|outcome| match outcome {
-                    EnqueueOutcome::Enqueued { .. } => Ok(RecipeAnswer::Enqueued),
+                    EnqueueOutcome::Enqueued { .. } => Ok(RecipeResponse::Enqueued),
                     EnqueueOutcome::Failed(refusal) => Err(refusal),
                 }),
                 Task::Dequeue(dequeue) => dequeue.on(event, session).map(|outcome| match outcome {
-                    DequeueOutcome::Taken(value) => Ok(RecipeAnswer::Dequeued { value }),
+                    DequeueOutcome::Taken(value) => Ok(RecipeResponse::Dequeued { value }),
                     DequeueOutcome::Empty => refuse(ErrorCode::KeyDoesNotExist, "the queue is empty"),
                     DequeueOutcome::Failed(refusal) => Err(refusal),
                 }),
@@ -461,7 +461,7 @@ impl Owner {
     fn end_tasks(
         &mut self,
         replies: &mut Vec<ClientReply>,
-        mut result: impl FnMut(&Task) -> Option<Result<RecipeAnswer, Refusal>>,
+        mut result: impl FnMut(&Task) -> Option<Result<RecipeResponse, ErrorReply>>,
     ) {
         self.tasks.retain(|pending| match result(&pending.task) {
             Some(result) => {

@@ -3,8 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ordalia_node::{Effects, Env, ErrorCode, NodeEvent, NodeEventKind, NodeId, Refusal, Ticket, Time, Value};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, Event, SessionNumber};
+use ordalia_node::{
+    Effects, Env, ErrorCode, ErrorReply, NodeEvent, NodeEventKind, NodeId, Ticket, Time, Value,
+};
+use ordalia_vocabulary::coordination::{CoordinationResponse, Event, SessionNumber};
 use ordalia_vocabulary::recipes::RecipeRequest;
 use rand::RngExt;
 use serde_json::json;
@@ -13,7 +15,7 @@ use super::owner::{ClientReply, Owner};
 use crate::client::clock::Clock;
 use crate::client::{Session, SessionEvent, SessionSettings};
 use crate::tree::path;
-use crate::{Answer, Coordination};
+use crate::{Coordination, ServiceResponse};
 
 /// An owner's session timeout.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(2);
@@ -86,7 +88,7 @@ impl Owners {
         };
         if !self.owners.contains_key(&name) {
             if self.owners.len() + self.closing.len() >= MAX_OWNERS {
-                let refusal = Refusal::new(ErrorCode::TemporarilyUnavailable, "there are too many owners");
+                let refusal = ErrorReply::new(ErrorCode::TemporarilyUnavailable, "there are too many owners");
                 return out.reply(ticket, Err(refusal));
             }
             let owner = self.begin(name.clone(), env);
@@ -124,7 +126,7 @@ impl Owners {
         &mut self,
         from: NodeId,
         id: u64,
-        result: Result<CoordinationAnswer, Refusal>,
+        result: Result<CoordinationResponse, ErrorReply>,
         now: Time,
         out: &mut Effects<Coordination>,
     ) {
@@ -257,7 +259,7 @@ fn record(owner: &Owner, event: &SessionEvent, out: &mut Effects<Coordination>) 
 
 fn send_replies(replies: Vec<ClientReply>, out: &mut Effects<Coordination>) {
     for (ticket, result) in replies {
-        out.reply(ticket, result.map(Answer::Recipe));
+        out.reply(ticket, result.map(ServiceResponse::Recipe));
     }
 }
 
@@ -265,7 +267,7 @@ fn send_replies(replies: Vec<ClientReply>, out: &mut Effects<Coordination>) {
 ///
 /// # Errors
 /// Fails if the key or the owner cannot be a component of a path.
-fn name(request: &RecipeRequest) -> Result<Option<&str>, Refusal> {
+fn name(request: &RecipeRequest) -> Result<Option<&str>, ErrorReply> {
     use RecipeRequest as Ask;
     let (key, owner) = match request {
         Ask::Acquire { key, owner }
@@ -287,11 +289,14 @@ fn name(request: &RecipeRequest) -> Result<Option<&str>, Refusal> {
     for component in std::iter::once(&key.0).chain(owner) {
         if component.contains('/') {
             let text = format!("expected a key and an owner without slashes, found {component:?}");
-            return Err(Refusal::new(ErrorCode::MalformedRequest, text));
+            return Err(ErrorReply::new(ErrorCode::MalformedRequest, text));
         }
         path::check(&format!("/{component}"))?;
         if component.is_empty() {
-            return Err(Refusal::new(ErrorCode::MalformedRequest, "expected a key and an owner, found none"));
+            return Err(ErrorReply::new(
+                ErrorCode::MalformedRequest,
+                "expected a key and an owner, found none",
+            ));
         }
     }
     Ok(owner.map(String::as_str))

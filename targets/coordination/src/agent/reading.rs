@@ -1,8 +1,8 @@
 //! Read requests: the leader, the members of a group, the value of a counter.
 
-use ordalia_node::{ErrorCode, Key, Refusal};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
-use ordalia_vocabulary::recipes::{Leadership, RecipeAnswer};
+use ordalia_node::{ErrorCode, ErrorReply, Key};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse};
+use ordalia_vocabulary::recipes::{Leadership, RecipeResponse};
 
 use super::resource::Kind;
 use crate::client::{CallId, Session, SessionEvent};
@@ -55,19 +55,22 @@ impl Reading {
         &mut self,
         event: &SessionEvent,
         session: &mut Session,
-    ) -> Option<Result<RecipeAnswer, Refusal>> {
+    ) -> Option<Result<RecipeResponse, ErrorReply>> {
         let result = event.answer_to(Some(self.call))?;
         let is_absent = matches!(result, Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist);
         Some(Ok(match (self.wanted, result) {
-            (Wanted::Names(kind), Ok(CoordinationAnswer::Listing { names, .. })) => list(kind, names.clone()),
+            (Wanted::Names(kind), Ok(CoordinationResponse::Listing { names, .. })) => {
+                list(kind, names.clone())
+            }
             (Wanted::Names(kind), _) if is_absent => list(kind, Vec::new()),
-            (Wanted::Total, Ok(CoordinationAnswer::Got { value, .. })) => match value.as_i64() {
-                Some(value) => RecipeAnswer::TotalIs { value },
+            (Wanted::Total, Ok(CoordinationResponse::Got { value, .. })) => match value.as_i64() {
+                Some(value) => RecipeResponse::TotalIs { value },
                 None => return Some(Err(not_a_number(&self.path))),
             },
-            (Wanted::Total, _) if is_absent => RecipeAnswer::TotalIs { value: 0 },
-            (Wanted::Leader, Ok(CoordinationAnswer::Listing { names, .. })) => match election::first(names) {
-                None => RecipeAnswer::Leads { leader: None },
+            (Wanted::Total, _) if is_absent => RecipeResponse::TotalIs { value: 0 },
+            (Wanted::Leader, Ok(CoordinationResponse::Listing { names, .. })) => match election::first(names)
+            {
+                None => RecipeResponse::Leads { leader: None },
                 Some(name) => {
                     let path = format!("{}/{name}", self.path);
                     let get = CoordinationRequest::Get { path, watch: None, session: None };
@@ -77,30 +80,30 @@ impl Reading {
                 }
             },
             // The candidate that was the lowest in the list and still exists is the leader.
-            (Wanted::Leader, Ok(CoordinationAnswer::Got { value, stat })) => {
+            (Wanted::Leader, Ok(CoordinationResponse::Got { value, stat })) => {
                 let owner = value.as_str().unwrap_or_default().to_owned();
-                RecipeAnswer::Leads { leader: Some(Leadership { owner, epoch: stat.created }) }
+                RecipeResponse::Leads { leader: Some(Leadership { owner, epoch: stat.created }) }
             }
-            (Wanted::Leader, _) if is_absent && self.is_listing => RecipeAnswer::Leads { leader: None },
+            (Wanted::Leader, _) if is_absent && self.is_listing => RecipeResponse::Leads { leader: None },
             (Wanted::Leader, _) if is_absent => {
                 *self = Self::children(Wanted::Leader, self.path.clone(), session);
                 return None;
             }
             (_, Ok(answer)) => {
-                return Some(Err(Refusal::new(ErrorCode::Abort, format!("unexpected: {answer:?}"))));
+                return Some(Err(ErrorReply::new(ErrorCode::Abort, format!("unexpected: {answer:?}"))));
             }
             (_, Err(refusal)) => return Some(Err(refusal.clone())),
         }))
     }
 }
 
-fn list(kind: Kind, owners: Vec<String>) -> RecipeAnswer {
+fn list(kind: Kind, owners: Vec<String>) -> RecipeResponse {
     match kind {
-        Kind::Hold => RecipeAnswer::Holding { owners },
-        _ => RecipeAnswer::MembersAre { owners },
+        Kind::Hold => RecipeResponse::Holding { owners },
+        _ => RecipeResponse::MembersAre { owners },
     }
 }
 
-fn not_a_number(path: &str) -> Refusal {
-    Refusal::new(ErrorCode::PreconditionFailed, format!("{path}: the value is not an integer"))
+fn not_a_number(path: &str) -> ErrorReply {
+    ErrorReply::new(ErrorCode::PreconditionFailed, format!("{path}: the value is not an integer"))
 }

@@ -1,8 +1,8 @@
 //! A resource that an owner has, or waits for, during its session: a lock, leadership or a membership.
 
-use ordalia_node::{ErrorCode, Key, Refusal, Value};
+use ordalia_node::{ErrorCode, ErrorReply, Key, Value};
 use ordalia_vocabulary::coordination::SessionNumber;
-use ordalia_vocabulary::recipes::RecipeAnswer;
+use ordalia_vocabulary::recipes::RecipeResponse;
 
 use crate::client::{Session, SessionEvent};
 use crate::recipes::{Election, ElectionOutcome, Lock, LockOutcome, Membership, MembershipOutcome};
@@ -30,7 +30,7 @@ impl Kind {
 pub(super) enum Outcome {
     Acquired,
     Released,
-    Failed(Refusal),
+    Failed(ErrorReply),
 }
 
 #[derive(Debug)]
@@ -110,27 +110,27 @@ impl Resource {
     }
 
     /// Returns the response for the owner, if it holds the resource.
-    pub fn acquired(&self, session: SessionNumber) -> Option<RecipeAnswer> {
+    pub fn acquired(&self, session: SessionNumber) -> Option<RecipeResponse> {
         match &self.recipe {
-            Recipe::Lock(lock) => lock.token().map(|token| RecipeAnswer::Acquired { token }),
-            Recipe::Election(election) => election.epoch().map(|epoch| RecipeAnswer::Elected { epoch }),
+            Recipe::Lock(lock) => lock.token().map(|token| RecipeResponse::Acquired { token }),
+            Recipe::Election(election) => election.epoch().map(|epoch| RecipeResponse::Elected { epoch }),
             Recipe::Membership(membership) => membership.is_joined().then_some(match self.kind {
-                Kind::Hold => RecipeAnswer::Held { session },
-                _ => RecipeAnswer::Joined,
+                Kind::Hold => RecipeResponse::Held { session },
+                _ => RecipeResponse::Joined,
             }),
         }
     }
 
     /// Returns the response for the owner after a release.
-    pub fn released(kind: Kind) -> RecipeAnswer {
+    pub fn released(kind: Kind) -> RecipeResponse {
         match kind {
-            Kind::Lock => RecipeAnswer::Released,
-            Kind::Leadership => RecipeAnswer::Resigned,
-            Kind::Hold | Kind::Member => RecipeAnswer::Left,
+            Kind::Lock => RecipeResponse::Released,
+            Kind::Leadership => RecipeResponse::Resigned,
+            Kind::Hold | Kind::Member => RecipeResponse::Left,
         }
     }
 }
 
 fn lost() -> Outcome {
-    Outcome::Failed(Refusal::new(ErrorCode::Abort, "another client removed its node"))
+    Outcome::Failed(ErrorReply::new(ErrorCode::Abort, "another client removed its node"))
 }

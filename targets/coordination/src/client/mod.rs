@@ -34,8 +34,8 @@ mod tests;
 
 use std::time::Duration;
 
-use ordalia_node::Refusal;
-use ordalia_vocabulary::coordination::{CoordinationAnswer, Event, SessionNumber};
+use ordalia_node::ErrorReply;
+use ordalia_vocabulary::coordination::{CoordinationResponse, Event, SessionNumber};
 pub use session::Session;
 
 /// The settings of a session.
@@ -68,7 +68,7 @@ pub enum SessionEvent {
         /// The call that completed.
         call: CallId,
         /// The response or error.
-        result: Result<CoordinationAnswer, Refusal>,
+        result: Result<CoordinationResponse, ErrorReply>,
     },
     /// A watch fired.
     Watch(Event),
@@ -90,7 +90,7 @@ impl SessionEvent {
     }
 
     /// Returns the result if this event completes the given call.
-    pub fn answer_to(&self, asked: Option<CallId>) -> Option<&Result<CoordinationAnswer, Refusal>> {
+    pub fn answer_to(&self, asked: Option<CallId>) -> Option<&Result<CoordinationResponse, ErrorReply>> {
         match self {
             Self::Answered { call, result } if Some(*call) == asked => Some(result),
             _ => None,

@@ -1,6 +1,6 @@
 //! The requests of a session.
 
-use ordalia_node::{ErrorCode, Refusal, Time};
+use ordalia_node::{ErrorCode, ErrorReply, Time};
 use ordalia_vocabulary::coordination::{CoordinationRequest, SessionNumber};
 
 use super::CallId;
@@ -66,7 +66,7 @@ pub(super) fn with_session(
 
 /// Whether the state machine itself refused the request, so that a retry is useless. Any other error comes from a
 /// member that is unavailable at present, and says nothing about copies that other members received.
-pub(super) fn is_final(refusal: &Refusal) -> bool {
+pub(super) fn is_final(refusal: &ErrorReply) -> bool {
     matches!(
         refusal.code,
         ErrorCode::KeyDoesNotExist

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use ordalia_node::{ErrorCode, NodeId, Refusal, Time};
+use ordalia_node::{ErrorCode, ErrorReply, NodeId, Time};
 use ordalia_vocabulary::coordination::{
-    Change, CoordinationAnswer, CoordinationRequest, Event, SessionNumber,
+    Change, CoordinationRequest, CoordinationResponse, Event, SessionNumber,
 };
 
 use super::clock::Clock;
@@ -128,7 +128,7 @@ impl Session {
         let call = CallId(self.last_call);
         if !request::is_allowed(&request) {
             let text = "this request is not allowed in a session";
-            self.answered(call, Err(Refusal::new(ErrorCode::MalformedRequest, text)));
+            self.answered(call, Err(ErrorReply::new(ErrorCode::MalformedRequest, text)));
         } else if matches!(self.state, State::Closing(_) | State::Ended) {
             self.answered(call, Err(never_sent()));
         } else {
@@ -165,7 +165,7 @@ impl Session {
         &mut self,
         from: NodeId,
         id: u64,
-        result: Result<CoordinationAnswer, Refusal>,
+        result: Result<CoordinationResponse, ErrorReply>,
         now: Time,
     ) -> bool {
         // Every message updates the clock; this matters most after a pause of the process.
@@ -269,9 +269,9 @@ impl Session {
         }
     }
 
-    fn on_open_answer(&mut self, from: NodeId, sent: Time, result: Result<CoordinationAnswer, Refusal>) {
+    fn on_open_answer(&mut self, from: NodeId, sent: Time, result: Result<CoordinationResponse, ErrorReply>) {
         match (result, self.state) {
-            (Ok(CoordinationAnswer::SessionOpened { session }), State::Opening) => {
+            (Ok(CoordinationResponse::SessionOpened { session }), State::Opening) => {
                 self.state = State::Open(session);
                 self.confirmed = sent;
                 self.events.push_back(SessionEvent::Opened { session });
@@ -280,7 +280,7 @@ impl Session {
                 self.send_unsent();
             }
             // The open request was sent more than once; the second session is closed.
-            (Ok(CoordinationAnswer::SessionOpened { session }), _) if self.number() != Some(session) => {
+            (Ok(CoordinationResponse::SessionOpened { session }), _) if self.number() != Some(session) => {
                 self.send_request(CoordinationRequest::CloseSession { session });
             }
             (Err(_), State::Opening) => self.retry_soon(from),
@@ -308,10 +308,10 @@ impl Session {
         from: NodeId,
         id: u64,
         sent: Time,
-        result: Result<CoordinationAnswer, Refusal>,
+        result: Result<CoordinationResponse, ErrorReply>,
     ) {
         match result {
-            Ok(CoordinationAnswer::Alive { events }) => {
+            Ok(CoordinationResponse::Alive { events }) => {
                 self.heartbeats = self.heartbeats.split_off(&id.saturating_add(1));
                 self.confirm(sent);
                 self.take_events(events);
@@ -359,7 +359,7 @@ impl Session {
         }
     }
 
-    fn on_request_answer(&mut self, from: NodeId, id: u64, result: Result<CoordinationAnswer, Refusal>) {
+    fn on_request_answer(&mut self, from: NodeId, id: u64, result: Result<CoordinationResponse, ErrorReply>) {
         match &result {
             Err(refusal) if refusal.code == ErrorCode::SessionExpired => {
                 return self.end(SessionEvent::Expired);
@@ -448,7 +448,7 @@ impl Session {
         self.last_id
     }
 
-    fn answered(&mut self, call: CallId, result: Result<CoordinationAnswer, Refusal>) {
+    fn answered(&mut self, call: CallId, result: Result<CoordinationResponse, ErrorReply>) {
         self.events.push_back(SessionEvent::Answered { call, result });
     }
 
@@ -473,7 +473,7 @@ impl Session {
             let Some(call) = pending.call else { continue };
             let code = if pending.is_write { ErrorCode::Timeout } else { ErrorCode::SessionExpired };
             let text = "the session ended before there was an answer";
-            self.answered(call, Err(Refusal::new(code, text)));
+            self.answered(call, Err(ErrorReply::new(code, text)));
         }
         self.refuse_unsent();
         self.heartbeats.clear();
@@ -481,6 +481,6 @@ impl Session {
     }
 }
 
-fn never_sent() -> Refusal {
-    Refusal::new(ErrorCode::SessionExpired, "the session ended before this was sent")
+fn never_sent() -> ErrorReply {
+    ErrorReply::new(ErrorCode::SessionExpired, "the session ended before this was sent")
 }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use ordalia_node::{ErrorCode, NodeId, Refusal, Time};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest as Ask};
+use ordalia_node::{ErrorCode, ErrorReply, NodeId, Time};
+use ordalia_vocabulary::coordination::{CoordinationRequest as Ask, CoordinationResponse};
 
 use super::{Session, SessionEvent, SessionSettings};
 use crate::Message;
@@ -33,7 +33,7 @@ fn open() -> Session {
     let mut session = Session::new(NodeId::new(4), NodeId::all(3), &settings);
     session.on_tick(at(1000));
     let id = asked(&mut session)[0].0;
-    assert!(session.on_answer(MEMBER, id, Ok(CoordinationAnswer::SessionOpened { session: 7 }), at(1000)));
+    assert!(session.on_answer(MEMBER, id, Ok(CoordinationResponse::SessionOpened { session: 7 }), at(1000)));
     assert_eq!(take_events(&mut session), [SessionEvent::Opened { session: 7 }]);
     session
 }
@@ -45,7 +45,7 @@ fn remove(path: &str) -> Ask {
 #[test]
 fn a_second_session_of_a_repeated_open_request_is_closed() {
     let mut session = open();
-    let opened = Ok(CoordinationAnswer::SessionOpened { session: 8 });
+    let opened = Ok(CoordinationResponse::SessionOpened { session: 8 });
     assert!(session.on_answer(MEMBER, 101, opened, at(1100)));
     assert_eq!(asked(&mut session)[0].1, Ask::CloseSession { session: 8 });
     assert_eq!((session.number(), take_events(&mut session)), (Some(7), vec![]));
@@ -58,7 +58,7 @@ fn at_the_end_sent_writes_are_indefinite_and_unsent_ones_have_failed() {
     let unsent = session.ask(remove("/b"));
     let requests = asked(&mut session);
     assert_eq!(requests.len(), 1, "one write at a time");
-    let ended = Err(Refusal::new(ErrorCode::SessionExpired, ""));
+    let ended = Err(ErrorReply::new(ErrorCode::SessionExpired, ""));
     session.on_answer(MEMBER, requests[0].0, ended, at(1100));
     let events = take_events(&mut session);
     let code = |event: &SessionEvent, call| match event.answer_to(Some(call)) {
@@ -108,7 +108,7 @@ fn a_closing_session_that_expires_counts_as_closed() {
     let heartbeat = asked(&mut session)[0].0;
     session.close();
     // The close request arrived before the heartbeat.
-    let ended = Err(Refusal::new(ErrorCode::SessionExpired, ""));
+    let ended = Err(ErrorReply::new(ErrorCode::SessionExpired, ""));
     assert!(session.on_answer(MEMBER, heartbeat, ended, at(1302)));
     assert_eq!(take_events(&mut session), [SessionEvent::Closed]);
 }

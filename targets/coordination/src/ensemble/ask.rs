@@ -1,18 +1,18 @@
 //! Translates client requests into commands and queries, and their results into client responses.
 
-use ordalia_node::{ErrorCode, Key, Refusal};
+use ordalia_node::{ErrorCode, ErrorReply, Key};
 use ordalia_raft::message::Op;
 use ordalia_raft::{MAX_COMMAND_BYTES, StateMachine};
 use ordalia_vocabulary::coordination::{
-    CoordinationAnswer, CoordinationRequest, SessionNumber, WatchMode, WriteOp,
+    CoordinationRequest, CoordinationResponse, SessionNumber, WatchMode, WriteOp,
 };
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use ordalia_vocabulary::leader::LeaderRequest;
 
 use crate::bugs::Bugs;
 use crate::tree::command::{Action, Command, Query, Reply, View, Writer};
 use crate::tree::{TIMEOUTS_MS, path};
-use crate::{Answer, Request, Tree};
+use crate::{Request, ServiceResponse, Tree};
 
 /// The maximum of writes in one `multi`.
 const MAX_MULTI: usize = 1000;
@@ -51,26 +51,26 @@ pub(super) enum Form {
     Delete,
 }
 
-fn malformed<T>(text: impl Into<String>) -> Result<T, Refusal> {
-    Err(Refusal::new(ErrorCode::MalformedRequest, text))
+fn malformed<T>(text: impl Into<String>) -> Result<T, ErrorReply> {
+    Err(ErrorReply::new(ErrorCode::MalformedRequest, text))
 }
 
 /// Decides how a request is executed.
 ///
 /// # Errors
 /// Fails if the request is malformed, or if members do not support it.
-pub(super) fn plan(request: Request, bugs: Bugs) -> Result<Plan, Refusal> {
+pub(super) fn plan(request: Request, bugs: Bugs) -> Result<Plan, ErrorReply> {
     match request {
         Request::Kv(request) => plan_kv(request, bugs),
         Request::Leader(LeaderRequest::ClusterLeader) => Ok(Plan::Leader),
         Request::Coordination(request) => plan_coordination(request, bugs),
         Request::Recipe(_) => {
-            Err(Refusal::new(ErrorCode::NotSupported, "recipes are supported by agents, not by members"))
+            Err(ErrorReply::new(ErrorCode::NotSupported, "recipes are supported by agents, not by members"))
         }
     }
 }
 
-fn plan_kv(request: KvRequest, bugs: Bugs) -> Result<Plan, Refusal> {
+fn plan_kv(request: KvRequest, bugs: Bugs) -> Result<Plan, ErrorReply> {
     let command = |action| Op::Command(Command { action, bugs });
     let (op, form) = match request {
         KvRequest::Transfer { to } => (Op::Transfer(to), Form::Plain),
@@ -87,7 +87,7 @@ fn plan_kv(request: KvRequest, bugs: Bugs) -> Result<Plan, Refusal> {
     bounded(op).map(|op| Plan::Ask(op, form))
 }
 
-fn path_of(key: &Key) -> Result<String, Refusal> {
+fn path_of(key: &Key) -> Result<String, ErrorReply> {
     if key.0.contains('/') {
         return malformed(format!("key: expected a name without slashes, found {key}"));
     }
@@ -96,7 +96,7 @@ fn path_of(key: &Key) -> Result<String, Refusal> {
     Ok(path)
 }
 
-fn plan_coordination(request: CoordinationRequest, bugs: Bugs) -> Result<Plan, Refusal> {
+fn plan_coordination(request: CoordinationRequest, bugs: Bugs) -> Result<Plan, ErrorReply> {
     use CoordinationRequest as Ask;
     let (action, form) = match request {
         // Heartbeats, reads and waits have plans of their own, so these arms return early.
@@ -142,7 +142,7 @@ fn plan_coordination(request: CoordinationRequest, bugs: Bugs) -> Result<Plan, R
     bounded(Op::Command(Command { action, bugs })).map(|op| Plan::Ask(op, form))
 }
 
-fn plan_write(request: CoordinationRequest) -> Result<(Action, Form), Refusal> {
+fn plan_write(request: CoordinationRequest) -> Result<(Action, Form), ErrorReply> {
     use CoordinationRequest as Ask;
     let (action, writer) = match request {
         Ask::Create { path, value, mode, session, seq } => {
@@ -189,7 +189,7 @@ fn plan_read(
     watch: Option<WatchMode>,
     session: Option<SessionNumber>,
     bugs: Bugs,
-) -> Result<Plan, Refusal> {
+) -> Result<Plan, ErrorReply> {
     path::check(&path)?;
     let op = match (watch, session) {
         (None, _) => Op::Query(Query::Read(view, path)),
@@ -201,7 +201,7 @@ fn plan_read(
     Ok(Plan::Ask(op, Form::Plain))
 }
 
-fn bounded(op: Op<Tree>) -> Result<Op<Tree>, Refusal> {
+fn bounded(op: Op<Tree>) -> Result<Op<Tree>, ErrorReply> {
     match &op {
         Op::Command(command) if Tree::weight(command) > MAX_COMMAND_BYTES => {
             let weight = Tree::weight(command);
@@ -212,13 +212,15 @@ fn bounded(op: Op<Tree>) -> Result<Op<Tree>, Refusal> {
 }
 
 /// Translates the response into the request's vocabulary.
-pub(super) fn answer(form: Form, reply: Reply) -> Result<Answer, Refusal> {
+pub(super) fn answer(form: Form, reply: Reply) -> Result<ServiceResponse, ErrorReply> {
     let answer = reply?;
     Ok(match (form, answer) {
-        (Form::Read, CoordinationAnswer::Got { value, .. }) => Answer::Kv(KvAnswer::ReadOk { value }),
-        (Form::Write, _) => Answer::Kv(KvAnswer::WriteOk),
-        (Form::Cas, _) => Answer::Kv(KvAnswer::CasOk),
-        (Form::Delete, _) => Answer::Kv(KvAnswer::DeleteOk),
-        (_, answer) => Answer::Coordination(answer),
+        (Form::Read, CoordinationResponse::Got { value, .. }) => {
+            ServiceResponse::Kv(KvResponse::ReadOk { value })
+        }
+        (Form::Write, _) => ServiceResponse::Kv(KvResponse::WriteOk),
+        (Form::Cas, _) => ServiceResponse::Kv(KvResponse::CasOk),
+        (Form::Delete, _) => ServiceResponse::Kv(KvResponse::DeleteOk),
+        (_, answer) => ServiceResponse::Coordination(answer),
     })
 }

@@ -16,22 +16,23 @@ use std::time::Duration;
 use ask::{Form, Plan};
 use duplicates::Duplicates;
 use ordalia_node::{
-    Effects, Emits, Env, ErrorCode, NodeId, Recovered, Refusal, StartError, Status, Ticket, Time, Value,
+    EffectTypes, Effects, Env, ErrorCode, ErrorReply, NodeId, RecoveredState, StartError, Status, Ticket,
+    Time, Value,
 };
 use ordalia_raft::message::{Op, Outcome};
 use ordalia_raft::{Cx, Event as RaftEvent, Raft, Settings as RaftSettings};
 use ordalia_vocabulary::coordination::{
-    Change, CoordinationAnswer, CoordinationRequest, Event, SessionNumber,
+    Change, CoordinationRequest, CoordinationResponse, Event, SessionNumber,
 };
-use ordalia_vocabulary::kv::KvAnswer;
-use ordalia_vocabulary::leader::LeaderAnswer;
+use ordalia_vocabulary::kv::KvResponse;
+use ordalia_vocabulary::leader::LeaderResponse;
 use session_tracker::SessionTracker;
 use waiting::{Awaited, Done, Waiting};
 
 use crate::bugs::{Bug, Bugs};
 use crate::tree::command::{Action, Command, Query, Reply};
-use crate::tree::{Changes, Ended};
-use crate::{Answer, Message, Request, Tree};
+use crate::tree::{Changes, EndedSession};
+use crate::{Message, Request, ServiceResponse, Tree};
 
 /// A record in a member's durable storage.
 pub type Record = ordalia_raft::Record<Command>;
@@ -59,11 +60,11 @@ pub enum Timer {
     Tick,
 }
 
-impl Emits for Ensemble {
+impl EffectTypes for Ensemble {
     type Message = Message;
     type Record = Record;
     type Timer = Timer;
-    type Reply = Answer;
+    type Reply = ServiceResponse;
 }
 
 /// The sender of a request.
@@ -114,7 +115,7 @@ impl Ensemble {
         id: NodeId,
         others: Vec<NodeId>,
         settings: &Settings,
-        disk: Recovered<Record>,
+        disk: RecoveredState<Record>,
         env: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -228,8 +229,8 @@ impl Ensemble {
                 return self.defer(requester, Awaited::Change(path), until, out);
             }
             Ok(Plan::Leader) => {
-                let known = LeaderAnswer::new(self.raft.leader(), self.raft.term());
-                return answer(requester, known.map(Answer::Leader), out);
+                let known = LeaderResponse::new(self.raft.leader(), self.raft.term());
+                return answer(requester, known.map(ServiceResponse::Leader), out);
             }
             Err(refusal) => return answer(requester, Err(refusal), out),
         };
@@ -244,7 +245,7 @@ impl Ensemble {
     fn short_cut(&self, request: &Request) -> Option<Reply> {
         let Request::Coordination(request) = request else { return None };
         if let CoordinationRequest::Sync {} = request {
-            let synced = CoordinationAnswer::Synced { zxid: self.tree().zxid() };
+            let synced = CoordinationResponse::Synced { zxid: self.tree().zxid() };
             return self.bugs.has(Bug::StaleSync).then_some(Ok(synced));
         }
         let (CoordinationRequest::Create { seq, .. } | CoordinationRequest::Multi { seq, .. }) = request
@@ -326,7 +327,7 @@ impl Ensemble {
     fn on_outcome(
         &mut self,
         ticket: Ticket,
-        result: Result<Outcome<Reply>, Refusal>,
+        result: Result<Outcome<Reply>, ErrorReply>,
         env: &mut Env,
         out: &mut Effects<Self>,
     ) {
@@ -334,29 +335,31 @@ impl Ensemble {
         let Some((requester, form)) = self.pending.remove(&ticket) else { return };
         let reply = match result {
             Ok(Outcome::Response(reply)) => reply,
-            Ok(Outcome::Transferring) => return answer(requester, Ok(Answer::Kv(KvAnswer::TransferOk)), out),
+            Ok(Outcome::Transferring) => {
+                return answer(requester, Ok(ServiceResponse::Kv(KvResponse::TransferOk)), out);
+            }
             // The members of an ensemble are fixed, so it requests no change.
             Ok(Outcome::Reconfigured) => return,
             Ok(Outcome::Refused(refusal)) | Err(refusal) => Err(refusal),
         };
         match (form, &reply) {
-            (Form::Sync, Ok(CoordinationAnswer::Synced { zxid })) => {
+            (Form::Sync, Ok(CoordinationResponse::Synced { zxid })) => {
                 env.sometimes("a sync waited until its member had caught up", self.tree().zxid() < *zxid);
                 return self.defer(requester, Awaited::Zxid(*zxid), now + SYNC_TIMEOUT, out);
             }
-            (Form::Poll(session, after, wait_ms), Ok(CoordinationAnswer::Alive { events }))
+            (Form::Poll(session, after, wait_ms), Ok(CoordinationResponse::Alive { events }))
                 if events.is_empty() && wait_ms > 0 =>
             {
                 let until = now + Duration::from_millis(wait_ms);
                 return self.defer(requester, Awaited::Event(session, after), until, out);
             }
             // Events are pushed to a new session even before its first heartbeat.
-            (Form::Plain, Ok(CoordinationAnswer::SessionOpened { session })) => {
+            (Form::Plain, Ok(CoordinationResponse::SessionOpened { session })) => {
                 if let Requester::Node(node, _) = requester {
                     self.push_targets.insert(*session, PushTarget { node, sent: 0, heartbeat: now });
                 }
             }
-            (Form::Heartbeat(session, seen), Ok(CoordinationAnswer::Alive { events })) => {
+            (Form::Heartbeat(session, seen), Ok(CoordinationResponse::Alive { events })) => {
                 env.sometimes("the answer to a heartbeat repeated watch events", !events.is_empty());
                 if let Requester::Node(node, _) = requester {
                     let sent = events.last().map_or(seen, |event| event.number);
@@ -405,7 +408,7 @@ impl Ensemble {
         }
     }
 
-    fn on_end(&mut self, ended: &Ended, out: &mut Effects<Self>) {
+    fn on_end(&mut self, ended: &EndedSession, out: &mut Effects<Self>) {
         self.tracker.ended(ended);
         self.remembered.remove(&ended.session);
         let cause = if ended.is_expired { "its time-out expired" } else { "its client closed it" };
@@ -499,14 +502,14 @@ fn answer_all(done: Vec<Done>, out: &mut Effects<Ensemble>) {
     }
 }
 
-fn answer(requester: Requester, result: Result<Answer, Refusal>, out: &mut Effects<Ensemble>) {
+fn answer(requester: Requester, result: Result<ServiceResponse, ErrorReply>, out: &mut Effects<Ensemble>) {
     match requester {
         Requester::Client(ticket) => out.reply(ticket, result),
         Requester::Relay(node, id) => out.send(node, Message::Relayed { id, result }),
         Requester::Node(node, id) => {
             let result = result.and_then(|answer| match answer {
-                Answer::Coordination(answer) => Ok(answer),
-                _ => Err(Refusal::new(ErrorCode::Crash, "unexpected type of answer")),
+                ServiceResponse::Coordination(answer) => Ok(answer),
+                _ => Err(ErrorReply::new(ErrorCode::Crash, "unexpected type of answer")),
             });
             out.send(node, Message::Answer { id, result });
         }

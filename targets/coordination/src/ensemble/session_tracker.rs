@@ -15,7 +15,7 @@ use ordalia_vocabulary::coordination::{SessionNumber, Zxid};
 
 use crate::Tree;
 use crate::bugs::{Bug, Bugs};
-use crate::tree::{Ended, MAX_OUTBOX};
+use crate::tree::{EndedSession, MAX_OUTBOX};
 
 /// The time after which the end of a session is proposed again if it was not committed.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
@@ -83,7 +83,7 @@ impl SessionTracker {
     }
 
     /// Records that a session has ended.
-    pub fn ended(&mut self, ended: &Ended) {
+    pub fn ended(&mut self, ended: &EndedSession) {
         self.last_heartbeat.remove(&ended.session);
         self.proposed.remove(&ended.session);
     }

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_node::{ErrorCode, Refusal, Time};
-use ordalia_vocabulary::coordination::{Change, CoordinationAnswer, Event, SessionNumber, Zxid};
+use ordalia_node::{ErrorCode, ErrorReply, Time};
+use ordalia_vocabulary::coordination::{Change, CoordinationResponse, Event, SessionNumber, Zxid};
 
 use super::Requester;
 use crate::tree::{Changes, expired, path};
-use crate::{Answer, Tree};
+use crate::{ServiceResponse, Tree};
 
 /// The maximum number of waiting requests; any more receive an immediate response.
 const MAX_WAITING: usize = 4096;
@@ -39,7 +39,7 @@ pub(super) struct Waiting {
 }
 
 /// A completed request.
-pub(super) type Done = (Requester, Result<Answer, Refusal>);
+pub(super) type Done = (Requester, Result<ServiceResponse, ErrorReply>);
 
 impl Waiting {
     pub fn is_empty(&self) -> bool {
@@ -72,7 +72,7 @@ impl Waiting {
         self.take(|waiter| (waiter.until <= now).then(|| timeout_answer(&waiter.awaited)))
     }
 
-    fn take(&mut self, result: impl Fn(&Waiter) -> Option<Result<Answer, Refusal>>) -> Vec<Done> {
+    fn take(&mut self, result: impl Fn(&Waiter) -> Option<Result<ServiceResponse, ErrorReply>>) -> Vec<Done> {
         let mut done = Vec::new();
         self.waiters.retain(|_, waiter| match result(waiter) {
             Some(result) => {
@@ -85,16 +85,16 @@ impl Waiting {
     }
 }
 
-fn alive(events: Vec<Event>) -> Answer {
-    Answer::Coordination(CoordinationAnswer::Alive { events })
+fn alive(events: Vec<Event>) -> ServiceResponse {
+    ServiceResponse::Coordination(CoordinationResponse::Alive { events })
 }
 
 /// Returns the response from the applied state, if it is already available.
-fn ready_answer(awaited: &Awaited, tree: &Tree) -> Option<Result<Answer, Refusal>> {
+fn ready_answer(awaited: &Awaited, tree: &Tree) -> Option<Result<ServiceResponse, ErrorReply>> {
     match awaited {
         Awaited::Zxid(zxid) => {
-            let synced = CoordinationAnswer::Synced { zxid: tree.zxid() };
-            (tree.zxid() >= *zxid).then_some(Ok(Answer::Coordination(synced)))
+            let synced = CoordinationResponse::Synced { zxid: tree.zxid() };
+            (tree.zxid() >= *zxid).then_some(Ok(ServiceResponse::Coordination(synced)))
         }
         Awaited::Event(session, after) => match tree.events_after(*session, *after) {
             Some(events) => (!events.is_empty()).then(|| Ok(alive(events))),
@@ -106,17 +106,17 @@ fn ready_answer(awaited: &Awaited, tree: &Tree) -> Option<Result<Answer, Refusal
 }
 
 /// Returns the response to send on timeout.
-fn timeout_answer(awaited: &Awaited) -> Result<Answer, Refusal> {
+fn timeout_answer(awaited: &Awaited) -> Result<ServiceResponse, ErrorReply> {
     match awaited {
         Awaited::Zxid(_) => {
-            Err(Refusal::new(ErrorCode::TemporarilyUnavailable, "this node lags behind the leader"))
+            Err(ErrorReply::new(ErrorCode::TemporarilyUnavailable, "this node lags behind the leader"))
         }
         Awaited::Event(..) | Awaited::Change(_) => Ok(alive(Vec::new())),
     }
 }
 
 /// The first change of a path or of its children.
-fn changed(watched: &str, changes: &Changes, tree: &Tree) -> Option<Answer> {
+fn changed(watched: &str, changes: &Changes, tree: &Tree) -> Option<ServiceResponse> {
     let event =
         |zxid, what, version| alive(vec![Event { number: 1, zxid, path: watched.to_owned(), what, version }]);
     for (zxid, touched) in &changes.touched {

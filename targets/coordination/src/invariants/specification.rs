@@ -10,7 +10,7 @@ use ordalia_node::ErrorCode::{
 use ordalia_node::Value;
 use ordalia_raft::StateMachine;
 use ordalia_vocabulary::coordination::{
-    Change, CoordinationAnswer as Answer, CreateMode, Event, SessionNumber, Stat, WatchMode, WriteOp, Zxid,
+    Change, CoordinationResponse as Answer, CreateMode, Event, SessionNumber, Stat, WatchMode, WriteOp, Zxid,
 };
 use serde::Serialize;
 

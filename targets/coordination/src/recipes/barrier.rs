@@ -1,14 +1,14 @@
 //! A barrier: clients wait until a node is created or removed.
 
-use ordalia_node::Refusal;
-use ordalia_vocabulary::coordination::{CoordinationAnswer, Stat, WatchMode};
+use ordalia_node::ErrorReply;
+use ordalia_vocabulary::coordination::{CoordinationResponse, Stat, WatchMode};
 
 use super::{View, WatchedNode, unexpected};
 use crate::client::{Session, SessionEvent};
 
 /// The condition under which a barrier is open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Opens {
+pub enum OpenCondition {
     /// The barrier is open while its node does not exist, as in ZooKeeper's recipe.
     WhenAbsent,
     /// The barrier is open while its node exists.
@@ -21,7 +21,7 @@ pub enum BarrierOutcome {
     /// The barrier is open. The stat of its node is included if the node exists.
     Open(Option<Stat>),
     /// The read failed, and the wait has ended.
-    Failed(Refusal),
+    Failed(ErrorReply),
 }
 
 /// Waits at a barrier, which is represented by a tree node.
@@ -35,25 +35,25 @@ pub enum BarrierOutcome {
 #[derive(Debug)]
 pub struct Barrier {
     node: Option<WatchedNode>,
-    opens: Opens,
+    opens: OpenCondition,
 }
 
 impl Barrier {
     /// Starts waiting at the barrier at `path`.
-    pub fn wait(path: impl Into<String>, opens: Opens, session: &mut Session) -> Self {
+    pub fn wait(path: impl Into<String>, opens: OpenCondition, session: &mut Session) -> Self {
         Self { node: Some(WatchedNode::new(path, View::Existence, WatchMode::Once, session)), opens }
     }
 
     /// Processes a session event. Returns the outcome exactly once.
     pub fn on(&mut self, event: &SessionEvent, session: &mut Session) -> Option<BarrierOutcome> {
         let outcome = match (self.node.as_mut()?.on(event, session)?, self.opens) {
-            (Ok(CoordinationAnswer::Existence { stat: None }), Opens::WhenAbsent) => {
+            (Ok(CoordinationResponse::Existence { stat: None }), OpenCondition::WhenAbsent) => {
                 BarrierOutcome::Open(None)
             }
-            (Ok(CoordinationAnswer::Existence { stat: Some(stat) }), Opens::WhenPresent) => {
+            (Ok(CoordinationResponse::Existence { stat: Some(stat) }), OpenCondition::WhenPresent) => {
                 BarrierOutcome::Open(Some(stat))
             }
-            (Ok(CoordinationAnswer::Existence { .. }), _) => return None,
+            (Ok(CoordinationResponse::Existence { .. }), _) => return None,
             (Ok(answer), _) => BarrierOutcome::Failed(unexpected(&answer)),
             (Err(refusal), _) => BarrierOutcome::Failed(refusal),
         };

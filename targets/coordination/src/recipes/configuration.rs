@@ -3,7 +3,7 @@
 use std::fmt;
 
 use ordalia_node::{BoxError, Value};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, Stat, WatchMode};
+use ordalia_vocabulary::coordination::{CoordinationResponse, Stat, WatchMode};
 
 use super::{View, WatchedNode};
 use crate::client::{Session, SessionEvent};
@@ -67,7 +67,7 @@ impl<T> Configuration<T> {
 
     /// Processes a session event. Call [`renew`](Self::renew) after the session ends.
     pub fn on(&mut self, event: &SessionEvent, session: &mut Session) -> Option<ConfigurationOutcome> {
-        let Ok(CoordinationAnswer::Got { value, stat }) = self.node.on(event, session)? else {
+        let Ok(CoordinationResponse::Got { value, stat }) = self.node.on(event, session)? else {
             return None;
         };
         // Unlike the version, the zxid of the last change also increases if the node was removed and created again.

@@ -2,12 +2,12 @@
 //!
 //! Each contender watches only its predecessor, so a removal wakes one client (no herd effect).
 
-use ordalia_node::{ErrorCode, Refusal, Value};
+use ordalia_node::{ErrorCode, ErrorReply, Value};
 use ordalia_vocabulary::coordination::{
-    Change, CoordinationAnswer, CoordinationRequest, CreateMode, Stat, WatchMode, Zxid,
+    Change, CoordinationRequest, CoordinationResponse, CreateMode, Stat, WatchMode, Zxid,
 };
 
-use super::{Creation, View, WatchedNode, unexpected};
+use super::{CreateWithParents, View, WatchedNode, unexpected};
 use crate::client::{CallId, Session, SessionEvent};
 
 /// The outcome for a contender.
@@ -20,12 +20,12 @@ pub(super) enum ContenderOutcome {
     /// Another client removed the contender's node.
     Lost,
     /// A step failed.
-    Failed(Refusal),
+    Failed(ErrorReply),
 }
 
 #[derive(Debug)]
 enum Step {
-    Creating(Creation),
+    Creating(CreateWithParents),
     /// Listing the contenders to find the predecessor.
     Listing(CallId),
     /// The list did not include the own node: the list is stale, or the node was removed. This checks which.
@@ -54,7 +54,7 @@ impl Contender {
     pub fn join(directory: impl Into<String>, value: Value, session: &mut Session) -> Self {
         let directory = directory.into();
         let path = format!("{directory}/{PREFIX}");
-        let creation = Creation::new(path, value, CreateMode::EphemeralSequential, session);
+        let creation = CreateWithParents::new(path, value, CreateMode::EphemeralSequential, session);
         Self { directory, node: None, step: Step::Creating(creation), is_leaving: false }
     }
 
@@ -126,7 +126,7 @@ impl Contender {
 
     fn on_created(
         &mut self,
-        result: Result<(String, Stat), Refusal>,
+        result: Result<(String, Stat), ErrorReply>,
         session: &mut Session,
     ) -> Option<ContenderOutcome> {
         match result {
@@ -152,11 +152,11 @@ impl Contender {
     /// exist.
     fn on_list(
         &mut self,
-        result: &Result<CoordinationAnswer, Refusal>,
+        result: &Result<CoordinationResponse, ErrorReply>,
         session: &mut Session,
     ) -> Option<ContenderOutcome> {
         let names = match result {
-            Ok(CoordinationAnswer::Listing { names, .. }) => names,
+            Ok(CoordinationResponse::Listing { names, .. }) => names,
             Ok(answer) => return Some(ContenderOutcome::Failed(unexpected(answer))),
             // A stale response from before the parent node was created.
             Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist => &Vec::new(),
@@ -190,15 +190,15 @@ impl Contender {
 
     fn on_found(
         &mut self,
-        result: &Result<CoordinationAnswer, Refusal>,
+        result: &Result<CoordinationResponse, ErrorReply>,
         session: &mut Session,
     ) -> Option<ContenderOutcome> {
         match result {
-            Ok(CoordinationAnswer::Existence { stat: Some(_) }) => {
+            Ok(CoordinationResponse::Existence { stat: Some(_) }) => {
                 self.list(session);
                 None
             }
-            Ok(CoordinationAnswer::Existence { stat: None }) => Some(ContenderOutcome::Lost),
+            Ok(CoordinationResponse::Existence { stat: None }) => Some(ContenderOutcome::Lost),
             Ok(answer) => Some(ContenderOutcome::Failed(unexpected(answer))),
             Err(refusal) => Some(ContenderOutcome::Failed(refusal.clone())),
         }
@@ -208,12 +208,12 @@ impl Contender {
     /// listed again once it is gone.
     fn on_predecessor(
         &mut self,
-        result: &Result<CoordinationAnswer, Refusal>,
+        result: &Result<CoordinationResponse, ErrorReply>,
         session: &mut Session,
     ) -> Option<ContenderOutcome> {
         match result {
-            Ok(CoordinationAnswer::Existence { stat: Some(_) }) => None,
-            Ok(CoordinationAnswer::Existence { stat: None }) => {
+            Ok(CoordinationResponse::Existence { stat: Some(_) }) => None,
+            Ok(CoordinationResponse::Existence { stat: None }) => {
                 if let (Step::Waiting(predecessor), Some(session_number)) = (&self.step, session.number()) {
                     // This watch can never fire, and the number of watches is limited.
                     let path = predecessor.path().to_owned();

@@ -1,9 +1,9 @@
 //! A shared counter.
 
-use ordalia_node::{ErrorCode, Refusal, Value};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode, Stat};
+use ordalia_node::{ErrorCode, ErrorReply, Value};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, CreateMode, Stat};
 
-use super::{Creation, unexpected};
+use super::{CreateWithParents, unexpected};
 use crate::client::{CallId, Session, SessionEvent};
 
 /// The outcome of one addition.
@@ -18,13 +18,13 @@ pub enum CounterOutcome {
     },
     /// A step failed. A definite error means that nothing was added, because the value is not an integer, the
     /// sum overflows, or the session has ended.
-    Failed(Refusal),
+    Failed(ErrorReply),
 }
 
 #[derive(Debug)]
 enum Step {
     Reading(CallId),
-    Creating(Creation),
+    Creating(CreateWithParents),
     Setting(CallId, i64),
     Done,
 }
@@ -64,7 +64,7 @@ impl Counter {
                 Err(refusal) => self.on_refusal(&refusal, session),
             },
             Step::Setting(call, value) => match event.answer_to(Some(*call))? {
-                Ok(CoordinationAnswer::SetDone { stat }) => {
+                Ok(CoordinationResponse::SetDone { stat }) => {
                     Some(CounterOutcome::Added { value: *value, stat: *stat })
                 }
                 Ok(answer) => Some(CounterOutcome::Failed(unexpected(answer))),
@@ -78,16 +78,17 @@ impl Counter {
 
     fn on_read(
         &mut self,
-        result: &Result<CoordinationAnswer, Refusal>,
+        result: &Result<CoordinationResponse, ErrorReply>,
         session: &mut Session,
     ) -> Option<CounterOutcome> {
         match result {
-            Ok(CoordinationAnswer::Got { value, stat }) => self.set(value, stat.version, session),
+            Ok(CoordinationResponse::Got { value, stat }) => self.set(value, stat.version, session),
             Ok(answer) => Some(CounterOutcome::Failed(unexpected(answer))),
             Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist => {
                 let path = self.path.as_str();
                 let value = Value::from(self.delta);
-                self.step = Step::Creating(Creation::new(path, value, CreateMode::Persistent, session));
+                self.step =
+                    Step::Creating(CreateWithParents::new(path, value, CreateMode::Persistent, session));
                 None
             }
             Err(refusal) => Some(CounterOutcome::Failed(refusal.clone())),
@@ -99,7 +100,7 @@ impl Counter {
         let Some(sum) = sum else {
             let text =
                 format!("{}: expected an integer whose sum does not overflow, found {value}", self.path);
-            return Some(CounterOutcome::Failed(Refusal::new(ErrorCode::PreconditionFailed, text)));
+            return Some(CounterOutcome::Failed(ErrorReply::new(ErrorCode::PreconditionFailed, text)));
         };
         let call = session.ask(CoordinationRequest::Set {
             path: self.path.clone(),
@@ -113,7 +114,7 @@ impl Counter {
     }
 
     /// A concurrent set, creation or removal is not a failure: the addition starts again.
-    fn on_refusal(&mut self, refusal: &Refusal, session: &mut Session) -> Option<CounterOutcome> {
+    fn on_refusal(&mut self, refusal: &ErrorReply, session: &mut Session) -> Option<CounterOutcome> {
         match refusal.code {
             ErrorCode::PreconditionFailed | ErrorCode::KeyAlreadyExists | ErrorCode::KeyDoesNotExist => {
                 self.read(session);

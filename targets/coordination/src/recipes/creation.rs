@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
-use ordalia_node::{ErrorCode, Refusal, Value};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode, Stat};
+use ordalia_node::{ErrorCode, ErrorReply, Value};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, CreateMode, Stat};
 
 use super::unexpected;
 use crate::client::{CallId, Session, SessionEvent};
@@ -14,7 +14,7 @@ use crate::client::{CallId, Session, SessionEvent};
 /// created in order as persistent nodes, and the creation is then retried. The parents remain even if the
 /// creation ultimately fails.
 #[derive(Debug)]
-pub struct Creation {
+pub struct CreateWithParents {
     path: String,
     value: Value,
     mode: CreateMode,
@@ -23,7 +23,7 @@ pub struct Creation {
     call: Option<CallId>,
 }
 
-impl Creation {
+impl CreateWithParents {
     /// Starts creating a node.
     pub fn new(path: impl Into<String>, value: Value, mode: CreateMode, session: &mut Session) -> Self {
         let mut creation = Self { path: path.into(), value, mode, parents: VecDeque::new(), call: None };
@@ -36,15 +36,15 @@ impl Creation {
         &mut self,
         event: &SessionEvent,
         session: &mut Session,
-    ) -> Option<Result<(String, Stat), Refusal>> {
+    ) -> Option<Result<(String, Stat), ErrorReply>> {
         let result = event.answer_to(self.call)?;
         self.call = None;
         let is_parent = self.parents.pop_front().is_some();
         match result {
-            Ok(CoordinationAnswer::Created { path, stat }) if !is_parent => {
+            Ok(CoordinationResponse::Created { path, stat }) if !is_parent => {
                 return Some(Ok((path.clone(), *stat)));
             }
-            Ok(CoordinationAnswer::Created { .. }) => {}
+            Ok(CoordinationResponse::Created { .. }) => {}
             Ok(answer) => return Some(Err(unexpected(answer))),
             Err(refusal) if is_parent && refusal.code == ErrorCode::KeyAlreadyExists => {}
             // A parent may have been removed meanwhile; then all parents are created again.

@@ -1,9 +1,9 @@
 //! A double barrier: clients start and end a computation together.
 
-use ordalia_node::{ErrorCode, Refusal, Value};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode, WatchMode};
+use ordalia_node::{ErrorCode, ErrorReply, Value};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, CreateMode, WatchMode};
 
-use super::{Barrier, BarrierOutcome, Creation, Opens, View, WatchedNode, unexpected};
+use super::{Barrier, BarrierOutcome, CreateWithParents, OpenCondition, View, WatchedNode, unexpected};
 use crate::client::{CallId, Session, SessionEvent};
 
 /// The outcome of entering or leaving.
@@ -14,12 +14,12 @@ pub enum DoubleBarrierOutcome {
     /// All clients that entered have left, or their sessions have ended.
     Left,
     /// A step failed.
-    Failed(Refusal),
+    Failed(ErrorReply),
 }
 
 #[derive(Debug)]
 enum Step {
-    Creating(Creation),
+    Creating(CreateWithParents),
     /// Waiting until enough clients have come, or until another client has created `ready`.
     Waiting {
         others: Option<WatchedNode>,
@@ -64,8 +64,12 @@ impl DoubleBarrier {
     ) -> Self {
         let directory = directory.into();
         let name = name.into();
-        let creation =
-            Creation::new(format!("{directory}/{name}"), Value::Null, CreateMode::Ephemeral, session);
+        let creation = CreateWithParents::new(
+            format!("{directory}/{name}"),
+            Value::Null,
+            CreateMode::Ephemeral,
+            session,
+        );
         Self { directory, name, size, step: Step::Creating(creation) }
     }
 
@@ -98,7 +102,7 @@ impl DoubleBarrier {
         if let Err(refusal) = creation.on(event, session)? {
             return Some(DoubleBarrierOutcome::Failed(refusal));
         }
-        let ready = Barrier::wait(self.ready(), Opens::WhenPresent, session);
+        let ready = Barrier::wait(self.ready(), OpenCondition::WhenPresent, session);
         let others =
             Some(WatchedNode::new(self.directory.as_str(), View::Children, WatchMode::Once, session));
         self.step = Step::Waiting { others, ready, call: None };
@@ -168,9 +172,9 @@ fn listed(
     node: &mut Option<WatchedNode>,
     event: &SessionEvent,
     session: &mut Session,
-) -> Option<Result<Vec<String>, Refusal>> {
+) -> Option<Result<Vec<String>, ErrorReply>> {
     Some(match node.as_mut()?.on(event, session)? {
-        Ok(CoordinationAnswer::Listing { names, .. }) => Ok(names),
+        Ok(CoordinationResponse::Listing { names, .. }) => Ok(names),
         Ok(answer) => Err(unexpected(&answer)),
         Err(refusal) => Err(refusal),
     })

@@ -1,6 +1,6 @@
 //! Leader election.
 
-use ordalia_node::{Refusal, Value};
+use ordalia_node::{ErrorReply, Value};
 use ordalia_vocabulary::coordination::Zxid;
 
 use super::contender::{Contender, ContenderOutcome};
@@ -19,7 +19,7 @@ pub enum ElectionOutcome {
     /// Another client removed the candidate's node, so it is no longer the leader or a candidate.
     Lost,
     /// A step failed. The candidate's node, if it exists, is removed with the session.
-    Failed(Refusal),
+    Failed(ErrorReply),
 }
 
 /// A candidate in a leader election. Each candidate creates an ephemeral sequential node under the election's

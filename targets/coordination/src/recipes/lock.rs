@@ -1,6 +1,6 @@
 //! A lock with a fencing token.
 
-use ordalia_node::{Refusal, Value};
+use ordalia_node::{ErrorReply, Value};
 use ordalia_vocabulary::coordination::Zxid;
 
 use super::contender::{Contender, ContenderOutcome};
@@ -19,7 +19,7 @@ pub enum LockOutcome {
     /// Another client removed the node, so this client no longer holds or awaits the lock.
     Lost,
     /// A step failed. The node, if it exists, is removed with the session.
-    Failed(Refusal),
+    Failed(ErrorReply),
 }
 
 /// A distributed lock. Each client creates an ephemeral sequential node under the lock's node, and the lowest

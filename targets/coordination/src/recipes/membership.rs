@@ -1,9 +1,9 @@
 //! Group membership.
 
-use ordalia_node::{ErrorCode, Refusal, Value};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode, WatchMode};
+use ordalia_node::{ErrorCode, ErrorReply, Value};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, CreateMode, WatchMode};
 
-use super::{Creation, View, WatchedNode, unexpected};
+use super::{CreateWithParents, View, WatchedNode, unexpected};
 use crate::client::{CallId, Session, SessionEvent};
 
 /// The outcome of joining or leaving.
@@ -14,12 +14,12 @@ pub enum MembershipOutcome {
     /// The member is not in the group.
     Left,
     /// A step failed. The member's node, if it exists, is removed with the session.
-    Failed(Refusal),
+    Failed(ErrorReply),
 }
 
 #[derive(Debug)]
 enum Step {
-    Creating(Creation),
+    Creating(CreateWithParents),
     /// The name is in use: by this session, or by an earlier session that has not ended yet.
     NameInUse(WatchedNode),
     Joined,
@@ -47,7 +47,7 @@ impl Membership {
     /// Joins the group under the node `directory`. `value` is the value of the member's node.
     pub fn join(directory: &str, name: &str, value: Value, session: &mut Session) -> Self {
         let path = format!("{directory}/{name}");
-        let creation = Creation::new(path.as_str(), value.clone(), CreateMode::Ephemeral, session);
+        let creation = CreateWithParents::new(path.as_str(), value.clone(), CreateMode::Ephemeral, session);
         Self { path, value, step: Step::Creating(creation), is_leaving: false }
     }
 
@@ -116,19 +116,20 @@ impl Membership {
 
     fn on_owner(
         &mut self,
-        result: Result<CoordinationAnswer, Refusal>,
+        result: Result<CoordinationResponse, ErrorReply>,
         session: &mut Session,
     ) -> Option<MembershipOutcome> {
         match result {
-            Ok(CoordinationAnswer::Existence { stat: Some(stat) }) if stat.owner == session.number() => {
+            Ok(CoordinationResponse::Existence { stat: Some(stat) }) if stat.owner == session.number() => {
                 self.on_joined(session)
             }
-            Ok(CoordinationAnswer::Existence { .. }) if self.is_leaving => Some(MembershipOutcome::Left),
-            Ok(CoordinationAnswer::Existence { stat: Some(_) }) => None,
-            Ok(CoordinationAnswer::Existence { stat: None }) => {
+            Ok(CoordinationResponse::Existence { .. }) if self.is_leaving => Some(MembershipOutcome::Left),
+            Ok(CoordinationResponse::Existence { stat: Some(_) }) => None,
+            Ok(CoordinationResponse::Existence { stat: None }) => {
                 let path = self.path.as_str();
                 let value = self.value.clone();
-                self.step = Step::Creating(Creation::new(path, value, CreateMode::Ephemeral, session));
+                self.step =
+                    Step::Creating(CreateWithParents::new(path, value, CreateMode::Ephemeral, session));
                 None
             }
             Ok(answer) => Some(MembershipOutcome::Failed(unexpected(&answer))),
@@ -177,9 +178,9 @@ impl Members {
         &mut self,
         event: &SessionEvent,
         session: &mut Session,
-    ) -> Option<Result<Vec<String>, Refusal>> {
+    ) -> Option<Result<Vec<String>, ErrorReply>> {
         let names = match self.node.on(event, session)? {
-            Ok(CoordinationAnswer::Listing { names, .. }) => names,
+            Ok(CoordinationResponse::Listing { names, .. }) => names,
             Ok(answer) => return Some(Err(unexpected(&answer))),
             Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist => Vec::new(),
             Err(refusal) => return Some(Err(refusal)),

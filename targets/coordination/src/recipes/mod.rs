@@ -37,20 +37,20 @@ mod membership;
 mod queue;
 mod watched_node;
 
-pub use barrier::{Barrier, BarrierOutcome, Opens};
+pub use barrier::{Barrier, BarrierOutcome, OpenCondition};
 pub use configuration::{Configuration, ConfigurationOutcome};
 pub use counter::{Counter, CounterOutcome};
-pub use creation::Creation;
+pub use creation::CreateWithParents;
 pub use double_barrier::{DoubleBarrier, DoubleBarrierOutcome};
 pub use election::{Election, ElectionOutcome};
 pub use lock::{Lock, LockOutcome};
 pub use membership::{Members, Membership, MembershipOutcome};
-use ordalia_node::{ErrorCode, Refusal};
-use ordalia_vocabulary::coordination::CoordinationAnswer;
+use ordalia_node::{ErrorCode, ErrorReply};
+use ordalia_vocabulary::coordination::CoordinationResponse;
 pub use queue::{Dequeue, DequeueOutcome, Enqueue, EnqueueOutcome};
 pub use watched_node::{View, WatchedNode};
 
 /// Returns the error for a response of the wrong type. The request is indeterminate.
-fn unexpected(answer: &CoordinationAnswer) -> Refusal {
-    Refusal::new(ErrorCode::Crash, format!("unexpected answer: {answer:?}"))
+fn unexpected(answer: &CoordinationResponse) -> ErrorReply {
+    ErrorReply::new(ErrorCode::Crash, format!("unexpected answer: {answer:?}"))
 }

@@ -2,10 +2,10 @@
 
 use std::collections::VecDeque;
 
-use ordalia_node::{ErrorCode, Refusal, Value};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode};
+use ordalia_node::{ErrorCode, ErrorReply, Value};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, CreateMode};
 
-use super::{Creation, unexpected};
+use super::{CreateWithParents, unexpected};
 use crate::client::{CallId, Session, SessionEvent};
 
 const PREFIX: &str = "q-";
@@ -19,7 +19,7 @@ pub enum EnqueueOutcome {
         path: String,
     },
     /// The append failed. Unless the error is definite, the element may still have been appended.
-    Failed(Refusal),
+    Failed(ErrorReply),
 }
 
 /// Appends one element to a queue, as a persistent sequential node under the queue's node.
@@ -27,14 +27,14 @@ pub enum EnqueueOutcome {
 /// Guarantees: the element is appended once, behind every element whose append had already completed.
 #[derive(Debug)]
 pub struct Enqueue {
-    creation: Creation,
+    creation: CreateWithParents,
 }
 
 impl Enqueue {
     /// Starts appending an element.
     pub fn new(directory: &str, value: Value, session: &mut Session) -> Self {
         let path = format!("{directory}/{PREFIX}");
-        Self { creation: Creation::new(path, value, CreateMode::Sequential, session) }
+        Self { creation: CreateWithParents::new(path, value, CreateMode::Sequential, session) }
     }
 
     /// Processes a session event. Returns the outcome exactly once.
@@ -54,7 +54,7 @@ pub enum DequeueOutcome {
     /// The queue is empty.
     Empty,
     /// A step failed. Unless the error is definite, an element may have been removed and lost.
-    Failed(Refusal),
+    Failed(ErrorReply),
 }
 
 #[derive(Debug)]
@@ -97,7 +97,7 @@ impl Dequeue {
                 self.on_list(result, session)
             }
             Step::Reading(call) => match event.answer_to(Some(*call))? {
-                Ok(CoordinationAnswer::Got { value, stat }) => {
+                Ok(CoordinationResponse::Got { value, stat }) => {
                     self.remove(value, stat.version, session);
                     None
                 }
@@ -116,11 +116,11 @@ impl Dequeue {
 
     fn on_list(
         &mut self,
-        result: &Result<CoordinationAnswer, Refusal>,
+        result: &Result<CoordinationResponse, ErrorReply>,
         session: &mut Session,
     ) -> Option<DequeueOutcome> {
         let names = match result {
-            Ok(CoordinationAnswer::Listing { names, .. }) => names,
+            Ok(CoordinationResponse::Listing { names, .. }) => names,
             Ok(answer) => return Some(DequeueOutcome::Failed(unexpected(answer))),
             Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist => return Some(DequeueOutcome::Empty),
             Err(refusal) => return Some(DequeueOutcome::Failed(refusal.clone())),
@@ -137,7 +137,7 @@ impl Dequeue {
     }
 
     /// Handles a refusal. If another client removed or changed the element first, the dequeue tries again.
-    fn on_refusal(&mut self, refusal: &Refusal, session: &mut Session) -> Option<DequeueOutcome> {
+    fn on_refusal(&mut self, refusal: &ErrorReply, session: &mut Session) -> Option<DequeueOutcome> {
         match refusal.code {
             ErrorCode::KeyDoesNotExist => {
                 self.names.pop_front();

@@ -1,7 +1,7 @@
 //! A watched node, which is read again after each change.
 
-use ordalia_node::{ErrorCode, Refusal};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, WatchMode};
+use ordalia_node::{ErrorCode, ErrorReply};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, WatchMode};
 
 use crate::client::{CallId, Session, SessionEvent};
 
@@ -53,7 +53,7 @@ impl WatchedNode {
         &mut self,
         event: &SessionEvent,
         session: &mut Session,
-    ) -> Option<Result<CoordinationAnswer, Refusal>> {
+    ) -> Option<Result<CoordinationResponse, ErrorReply>> {
         match event {
             SessionEvent::Watch(event) if event.path != self.path => return None,
             SessionEvent::Watch(_) | SessionEvent::Resumed => {
@@ -69,7 +69,7 @@ impl WatchedNode {
         self.call = None;
         let was_waiting = std::mem::take(&mut self.is_waiting);
         let is_absent = matches!(&result, Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist);
-        let is_there = matches!(&result, Ok(CoordinationAnswer::Existence { stat: Some(_) }));
+        let is_there = matches!(&result, Ok(CoordinationResponse::Existence { stat: Some(_) }));
         if is_absent {
             // The failed read has set no watch.
             self.ask(View::Existence, session);

@@ -1,14 +1,14 @@
 //! The commands and queries of the tree. Field names are short on the wire, because most bytes sent and stored are
 //! commands.
 
-use ordalia_node::{Refusal, Value};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, SessionNumber, WatchMode, WriteOp, Zxid};
+use ordalia_node::{ErrorReply, Value};
+use ordalia_vocabulary::coordination::{CoordinationResponse, SessionNumber, WatchMode, WriteOp, Zxid};
 use serde::{Deserialize, Serialize};
 
 use crate::bugs::Bugs;
 
 /// The response to a command or a query.
-pub type Reply = Result<CoordinationAnswer, Refusal>;
+pub type Reply = Result<CoordinationResponse, ErrorReply>;
 
 /// A command, which changes the state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

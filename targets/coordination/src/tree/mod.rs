@@ -21,15 +21,15 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use command::{Action, Command, Query, Reply, View, Writer};
-pub use nodes::Touched;
+pub use nodes::NodeChange;
 use nodes::{Edits, Nodes};
-use ordalia_node::{ErrorCode, Refusal, Value};
+use ordalia_node::{ErrorCode, ErrorReply, Value};
 use ordalia_raft::StateMachine;
 use ordalia_vocabulary::coordination::{
-    Change, CoordinationAnswer, CreateMode, Event, SessionNumber, WatchMode, WriteOp, Zxid,
+    Change, CoordinationResponse, CreateMode, Event, SessionNumber, WatchMode, WriteOp, Zxid,
 };
 pub(crate) use sessions::MAX_OUTBOX;
-pub use sessions::{Changes, Ended, TIMEOUTS_MS};
+pub use sessions::{Changes, EndedSession, TIMEOUTS_MS};
 use sessions::{LastWrite, MAX_SESSIONS, MAX_WATCHES, Session};
 pub use snapshot::Snapshot;
 use watches::Watches;
@@ -63,12 +63,12 @@ impl PartialEq for Tree {
     }
 }
 
-pub(crate) fn refuse<T>(code: ErrorCode, text: impl Into<String>) -> Result<T, Refusal> {
-    Err(Refusal::new(code, text))
+pub(crate) fn refuse<T>(code: ErrorCode, text: impl Into<String>) -> Result<T, ErrorReply> {
+    Err(ErrorReply::new(code, text))
 }
 
-pub(crate) fn expired(session: SessionNumber) -> Refusal {
-    Refusal::new(ErrorCode::SessionExpired, format!("session {session} is unknown or has ended"))
+pub(crate) fn expired(session: SessionNumber) -> ErrorReply {
+    ErrorReply::new(ErrorCode::SessionExpired, format!("session {session} is unknown or has ended"))
 }
 
 impl Tree {
@@ -136,7 +136,7 @@ impl Tree {
             Action::Acknowledge(session, number) => {
                 let Some(session) = self.sessions.get_mut(session) else { return Err(expired(*session)) };
                 session.acknowledge(*number);
-                Ok(CoordinationAnswer::Alive { events: Vec::new() })
+                Ok(CoordinationResponse::Alive { events: Vec::new() })
             }
             Action::Write(op, writer) => {
                 self.once(*writer, |tree, edits| tree.write(op, writer.session, edits))
@@ -153,7 +153,7 @@ impl Tree {
                 let Some(state) = self.sessions.get_mut(session) else { return Err(expired(*session)) };
                 state.watched.remove(path);
                 self.watches.remove(*session, path);
-                Ok(CoordinationAnswer::Unwatched)
+                Ok(CoordinationResponse::Unwatched)
             }
         }
     }
@@ -169,7 +169,7 @@ impl Tree {
         self.zxid = self.zxid.saturating_add(1);
         self.sessions.insert(self.zxid, Session::new(timeout_ms));
         self.changes.opened.push(self.zxid);
-        Ok(CoordinationAnswer::SessionOpened { session: self.zxid })
+        Ok(CoordinationResponse::SessionOpened { session: self.zxid })
     }
 
     /// Ends a session. `leader_since` is only given if the leader expires it.
@@ -198,9 +198,9 @@ impl Tree {
         self.zxid = self.zxid.saturating_add(1);
         let zxid = self.zxid;
         let is_expired = leader_since.is_some();
-        self.changes.ended.push(Ended { session, zxid, last_event: ended.last_event, is_expired });
+        self.changes.ended.push(EndedSession { session, zxid, last_event: ended.last_event, is_expired });
         self.settle(edits);
-        Ok(CoordinationAnswer::SessionClosed)
+        Ok(CoordinationResponse::SessionClosed)
     }
 
     /// Executes a session's write once, however often it is proposed.
@@ -266,15 +266,15 @@ impl Tree {
             WriteOp::Create { path, value, mode, .. } => self.create(path, value, *mode, session, edits),
             WriteOp::Set { path, value, version } => {
                 let stat = self.nodes.set(path, value, *version, zxid, edits)?;
-                Ok(CoordinationAnswer::SetDone { stat })
+                Ok(CoordinationResponse::SetDone { stat })
             }
             WriteOp::Remove { path, version } => {
                 self.nodes.remove(path, *version, edits)?;
-                Ok(CoordinationAnswer::Removed)
+                Ok(CoordinationResponse::Removed)
             }
             WriteOp::Check { path, version } => {
                 self.nodes.check(path, *version)?;
-                Ok(CoordinationAnswer::Checked)
+                Ok(CoordinationResponse::Checked)
             }
         }
     }
@@ -297,7 +297,7 @@ impl Tree {
         let zxid = self.next_zxid();
         let path = self.nodes.create(path, value, mode, session, zxid, edits)?;
         let stat = self.nodes.find(&path)?.stat;
-        Ok(CoordinationAnswer::Created { path, stat })
+        Ok(CoordinationResponse::Created { path, stat })
     }
 
     fn multi(&mut self, ops: &[WriteOp], session: Option<SessionNumber>, edits: &mut Edits) -> Reply {
@@ -306,7 +306,7 @@ impl Tree {
             let result = match op {
                 WriteOp::Set { path, value, .. } if self.bugs.has(Bug::VersionIgnored) => {
                     let stat = self.nodes.set(path, value, None, self.next_zxid(), edits);
-                    stat.map(|stat| CoordinationAnswer::SetDone { stat })
+                    stat.map(|stat| CoordinationResponse::SetDone { stat })
                 }
                 _ => self.write(op, session, edits),
             };
@@ -316,17 +316,17 @@ impl Tree {
             }
             results.push(result.map_err(|refusal| {
                 let text = format!("operation {index} of the multi: {}", refusal.text);
-                Refusal::new(refusal.code, text)
+                ErrorReply::new(refusal.code, text)
             })?);
         }
-        Ok(CoordinationAnswer::MultiDone { results })
+        Ok(CoordinationResponse::MultiDone { results })
     }
 
     fn put(&mut self, path: &str, value: &Value, edits: &mut Edits) -> Reply {
         path::check(path)?;
         if self.nodes.get(path).is_some() {
             let stat = self.nodes.set(path, value, None, self.next_zxid(), edits)?;
-            return Ok(CoordinationAnswer::SetDone { stat });
+            return Ok(CoordinationResponse::SetDone { stat });
         }
         let zxid = self.next_zxid();
         for above in path::down_to(path).filter(|above| *above != path) {
@@ -335,7 +335,7 @@ impl Tree {
             }
         }
         self.nodes.create(path, value, CreateMode::Persistent, None, zxid, edits)?;
-        Ok(CoordinationAnswer::SetDone { stat: self.nodes.find(path)?.stat })
+        Ok(CoordinationResponse::SetDone { stat: self.nodes.find(path)?.stat })
     }
 
     fn swap(&mut self, path: &str, from: &Value, to: &Value, create: bool, edits: &mut Edits) -> Reply {
@@ -413,22 +413,22 @@ impl Tree {
             return refuse(ErrorCode::TemporarilyUnavailable, text);
         }
         let events = self.events_after(session, seen).ok_or_else(|| expired(session))?;
-        Ok(CoordinationAnswer::Alive { events })
+        Ok(CoordinationResponse::Alive { events })
     }
 }
 
 fn read(nodes: &Nodes, view: View, path: &str) -> Reply {
     if view == View::Existence {
         path::check(path)?;
-        return Ok(CoordinationAnswer::Existence { stat: nodes.get(path).map(|node| node.stat) });
+        return Ok(CoordinationResponse::Existence { stat: nodes.get(path).map(|node| node.stat) });
     }
     let node = nodes.find(path)?;
     Ok(match view {
         View::Children => {
             let names = node.children.iter().cloned().collect();
-            CoordinationAnswer::Listing { names, stat: node.stat }
+            CoordinationResponse::Listing { names, stat: node.stat }
         }
-        _ => CoordinationAnswer::Got { value: node.value.clone(), stat: node.stat },
+        _ => CoordinationResponse::Got { value: node.value.clone(), stat: node.stat },
     })
 }
 
@@ -453,7 +453,7 @@ impl StateMachine for Tree {
         match query {
             Query::Read(view, path) => read(&self.nodes, *view, path),
             Query::Heartbeat(session, seen) => self.heartbeat(*session, *seen),
-            Query::Zxid => Ok(CoordinationAnswer::Synced { zxid: self.zxid }),
+            Query::Zxid => Ok(CoordinationResponse::Synced { zxid: self.zxid }),
         }
     }
 

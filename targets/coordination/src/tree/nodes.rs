@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_node::{ErrorCode, Refusal, Value};
+use ordalia_node::{ErrorCode, ErrorReply, Value};
 use ordalia_vocabulary::coordination::{Change, CreateMode, SessionNumber, Stat, Zxid};
 
 use super::path;
@@ -28,7 +28,7 @@ impl Node {
 
 /// A change to one node, used to fire watches and update the sessions that own ephemeral nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Touched {
+pub struct NodeChange {
     /// The path of the node.
     pub path: String,
     /// The change: created, changed or removed.
@@ -44,7 +44,7 @@ pub struct Touched {
 /// The edits of one command so far.
 #[derive(Debug, Default)]
 pub(crate) struct Edits {
-    pub touched: Vec<Touched>,
+    pub touched: Vec<NodeChange>,
     undo: Vec<Undo>,
 }
 
@@ -68,11 +68,11 @@ impl Default for Nodes {
     }
 }
 
-fn absent<T>(path: &str) -> Result<T, Refusal> {
+fn absent<T>(path: &str) -> Result<T, ErrorReply> {
     refuse(ErrorCode::KeyDoesNotExist, format!("there is no node {path}"))
 }
 
-fn compare(path: &str, expected: Option<u64>, found: u64) -> Result<(), Refusal> {
+fn compare(path: &str, expected: Option<u64>, found: u64) -> Result<(), ErrorReply> {
     match expected {
         Some(expected) if expected != found => {
             let text = format!("{path}: expected version {expected}, found {found}");
@@ -96,7 +96,7 @@ impl Nodes {
     }
 
     /// Returns the node at `path`.
-    pub fn find(&self, path: &str) -> Result<&Node, Refusal> {
+    pub fn find(&self, path: &str) -> Result<&Node, ErrorReply> {
         path::check(path)?;
         self.map.get(path).map_or_else(|| absent(path), Ok)
     }
@@ -127,7 +127,7 @@ impl Nodes {
         owner: Option<SessionNumber>,
         zxid: Zxid,
         edits: &mut Edits,
-    ) -> Result<String, Refusal> {
+    ) -> Result<String, ErrorReply> {
         let (path, number) = match mode.is_sequential() {
             true => self.numbered(path)?,
             false => (path.to_owned(), None),
@@ -154,13 +154,13 @@ impl Nodes {
         let owner = if mode.is_ephemeral() { owner } else { None };
         self.map.insert(path.clone(), Node::new(value.clone(), zxid, owner));
         let created =
-            Touched { path: path.clone(), what: Change::Created, version: Some(0), siblings, owner };
+            NodeChange { path: path.clone(), what: Change::Created, version: Some(0), siblings, owner };
         edits.touched.push(created);
         Ok(path)
     }
 
     /// The path of the next sequential node with this prefix, and its number.
-    fn numbered(&self, beginning: &str) -> Result<(String, Option<u64>), Refusal> {
+    fn numbered(&self, beginning: &str) -> Result<(String, Option<u64>), ErrorReply> {
         let above = path::split(beginning).map_or("/", |(parent, _)| parent);
         let Some(parent) = self.map.get(above) else { return absent(above) };
         let free = (parent.next_sequence..=u64::MAX)
@@ -185,7 +185,7 @@ impl Nodes {
         version: Option<u64>,
         zxid: Zxid,
         edits: &mut Edits,
-    ) -> Result<Stat, Refusal> {
+    ) -> Result<Stat, ErrorReply> {
         path::check(path)?;
         let Some(node) = self.map.get_mut(path) else { return absent(path) };
         compare(path, version, node.stat.version)?;
@@ -194,7 +194,7 @@ impl Nodes {
         edits.undo.push(Undo::Set { path: path.to_owned(), value, stat });
         node.stat.version = stat.version.saturating_add(1);
         node.stat.modified = zxid;
-        edits.touched.push(Touched {
+        edits.touched.push(NodeChange {
             path: path.to_owned(),
             what: Change::Changed,
             version: Some(node.stat.version),
@@ -204,7 +204,7 @@ impl Nodes {
         Ok(node.stat)
     }
 
-    pub fn remove(&mut self, path: &str, version: Option<u64>, edits: &mut Edits) -> Result<(), Refusal> {
+    pub fn remove(&mut self, path: &str, version: Option<u64>, edits: &mut Edits) -> Result<(), ErrorReply> {
         let node = self.find(path)?;
         compare(path, version, node.stat.version)?;
         let Some((above, name)) = path::split(path) else {
@@ -223,11 +223,11 @@ impl Nodes {
         let owner = node.stat.owner;
         edits.undo.push(Undo::Remove { path: path.to_owned(), node: Box::new(node), siblings: before });
         let path = path.to_owned();
-        edits.touched.push(Touched { path, what: Change::Removed, version: None, siblings, owner });
+        edits.touched.push(NodeChange { path, what: Change::Removed, version: None, siblings, owner });
         Ok(())
     }
 
-    pub fn check(&self, path: &str, version: Option<u64>) -> Result<(), Refusal> {
+    pub fn check(&self, path: &str, version: Option<u64>) -> Result<(), ErrorReply> {
         compare(path, version, self.find(path)?.stat.version)
     }
 

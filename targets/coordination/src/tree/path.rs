@@ -1,6 +1,6 @@
 //! Paths: `/` and `/a/b`.
 
-use ordalia_node::{ErrorCode, Refusal};
+use ordalia_node::{ErrorCode, ErrorReply};
 
 /// The maximum path length in bytes.
 pub const MAX_PATH_BYTES: usize = 4096;
@@ -11,11 +11,11 @@ pub const MAX_COMPONENT_BYTES: usize = 255;
 ///
 /// # Errors
 /// Fails if the path is invalid. The message describes what was expected.
-pub fn check(path: &str) -> Result<(), Refusal> {
+pub fn check(path: &str) -> Result<(), ErrorReply> {
     let wrong = |expected: &str| {
         let found: String = path.chars().take(80).collect();
         let text = format!("path: expected {expected}, found {found:?}");
-        Err(Refusal::new(ErrorCode::MalformedRequest, text))
+        Err(ErrorReply::new(ErrorCode::MalformedRequest, text))
     };
     if path.len() > MAX_PATH_BYTES {
         return wrong("at most 4096 bytes");

@@ -74,9 +74,9 @@ pub struct Changes {
     /// The sessions that were opened.
     pub opened: Vec<SessionNumber>,
     /// The sessions that ended.
-    pub ended: Vec<Ended>,
+    pub ended: Vec<EndedSession>,
     /// The nodes that changed, each with its zxid.
-    pub touched: Vec<(u64, super::Touched)>,
+    pub touched: Vec<(u64, super::NodeChange)>,
     /// The whole state was replaced by a snapshot, so anything may have changed.
     pub replaced: bool,
     /// The coverage points that were reached, which the tree cannot report itself.
@@ -100,7 +100,7 @@ impl Changes {
 
 /// The end of a session.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Ended {
+pub struct EndedSession {
     /// The session that ended.
     pub session: SessionNumber,
     /// The zxid of the session's end.

@@ -9,10 +9,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ordalia_coordination::{Answer, Request};
-use ordalia_node::{Body, ErrorCode, Key, NodeId, Refusal, Ticket, Time, Value};
+use ordalia_coordination::{Request, ServiceResponse};
+use ordalia_node::{Body, ErrorCode, ErrorReply, Key, NodeId, Ticket, Time, Value};
 use ordalia_tiers::second_tier;
-use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest as Ask};
+use ordalia_vocabulary::recipes::{RecipeRequest as Ask, RecipeResponse};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
@@ -142,7 +142,7 @@ impl Trial {
         }
     }
 
-    fn on_reply(&mut self, at: Time, ticket: Ticket, result: Result<Answer, Refusal>) {
+    fn on_reply(&mut self, at: Time, ticket: Ticket, result: Result<ServiceResponse, ErrorReply>) {
         let index =
             self.clients.iter().position(|client| client.open.as_ref().is_some_and(|(of, ..)| *of == ticket));
         let client = &mut self.clients[index.unwrap()];
@@ -150,24 +150,24 @@ impl Trial {
         assert!(at.since(since) < MAX_WAIT, "{request:?}");
         let outcomes = &mut self.outcomes;
         match result {
-            Ok(Answer::Recipe(answer)) => {
+            Ok(ServiceResponse::Recipe(answer)) => {
                 *outcomes.oks.entry(Body::new(&request).kind().to_owned()).or_default() += 1;
                 match (answer, request) {
-                    (RecipeAnswer::Acquired { token }, _) => {
+                    (RecipeResponse::Acquired { token }, _) => {
                         client.token = Some(token);
                         outcomes.tokens.push(token);
                     }
-                    (RecipeAnswer::Elected { epoch }, _) => {
+                    (RecipeResponse::Elected { epoch }, _) => {
                         client.is_leading = true;
                         outcomes.epochs.push(epoch);
                     }
-                    (RecipeAnswer::Released, _) => client.token = None,
-                    (RecipeAnswer::Resigned, _) => client.is_leading = false,
-                    (RecipeAnswer::Added { value }, _) => outcomes.added.push(value),
-                    (RecipeAnswer::Enqueued, Ask::Enqueue { value, .. }) => {
+                    (RecipeResponse::Released, _) => client.token = None,
+                    (RecipeResponse::Resigned, _) => client.is_leading = false,
+                    (RecipeResponse::Added { value }, _) => outcomes.added.push(value),
+                    (RecipeResponse::Enqueued, Ask::Enqueue { value, .. }) => {
                         outcomes.enqueued.extend(value.as_i64());
                     }
-                    (RecipeAnswer::Dequeued { value }, _) => outcomes.dequeued.extend(value.as_i64()),
+                    (RecipeResponse::Dequeued { value }, _) => outcomes.dequeued.extend(value.as_i64()),
                     _ => {}
                 }
             }
@@ -189,7 +189,7 @@ impl Trial {
     }
 
     /// Sends a request and waits for the answer.
-    fn call(&mut self, index: usize, request: &Ask) -> Result<RecipeAnswer, Refusal> {
+    fn call(&mut self, index: usize, request: &Ask) -> Result<RecipeResponse, ErrorReply> {
         self.ask(index, request.clone());
         let ticket = Ticket(self.last);
         loop {
@@ -200,7 +200,7 @@ impl Trial {
                 {
                     self.clients[index].open = None;
                     return result.map(|answer| match answer {
-                        Answer::Recipe(answer) => answer,
+                        ServiceResponse::Recipe(answer) => answer,
                         other => panic!("{other:?}"),
                     });
                 }
@@ -212,7 +212,7 @@ impl Trial {
         let mut rest = Vec::new();
         loop {
             match self.call(0, &Ask::Dequeue { key: key() }) {
-                Ok(RecipeAnswer::Dequeued { value }) => rest.extend(value.as_i64()),
+                Ok(RecipeResponse::Dequeued { value }) => rest.extend(value.as_i64()),
                 Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist => return rest,
                 other => panic!("{other:?}"),
             }
@@ -249,7 +249,7 @@ fn trial(seed: u64) -> Outcomes {
     let total = trial.call(0, &Ask::Total { key: key() });
     let known = trial.outcomes.added.len();
     let unknown = trial.outcomes.maybe_added;
-    let Ok(RecipeAnswer::TotalIs { value }) = total else { panic!("seed {seed}: {total:?}") };
+    let Ok(RecipeResponse::TotalIs { value }) = total else { panic!("seed {seed}: {total:?}") };
     let value = usize::try_from(value).unwrap();
     assert!((known..=known + unknown).contains(&value), "seed {seed}: {value} of {known} and {unknown}");
 
@@ -298,7 +298,7 @@ fn owners_get_the_lock_one_after_the_other() {
     for round in 0..6 {
         let key = key();
         let owner = format!("c{}", round % 4);
-        let Ok(RecipeAnswer::Acquired { token }) =
+        let Ok(RecipeResponse::Acquired { token }) =
             trial.call(round % 4, &Ask::Acquire { key: key.clone(), owner: owner.clone() })
         else {
             panic!("round {round}");
@@ -310,7 +310,7 @@ fn owners_get_the_lock_one_after_the_other() {
         assert_eq!(refusal.code, ErrorCode::TemporarilyUnavailable, "round {round}");
         let wrong = Ask::Release { key: key.clone(), owner: owner.clone(), token: token + 1 };
         assert_eq!(trial.call(round % 4, &wrong).unwrap_err().code, ErrorCode::PreconditionFailed);
-        assert_eq!(trial.call(round % 4, &Ask::Release { key, owner, token }), Ok(RecipeAnswer::Released));
+        assert_eq!(trial.call(round % 4, &Ask::Release { key, owner, token }), Ok(RecipeResponse::Released));
     }
 }
 
@@ -321,22 +321,22 @@ fn owners_see_the_leader_the_members_and_the_changes() {
         trial.step();
     }
     let owner = "a".to_owned();
-    let Ok(RecipeAnswer::Elected { epoch }) =
+    let Ok(RecipeResponse::Elected { epoch }) =
         trial.call(0, &Ask::Campaign { key: key(), owner: owner.clone() })
     else {
         panic!("not elected");
     };
     let leader = Some(ordalia_vocabulary::recipes::Leadership { owner: owner.clone(), epoch });
-    assert_eq!(trial.call(1, &Ask::Leader { key: key() }), Ok(RecipeAnswer::Leads { leader }));
+    assert_eq!(trial.call(1, &Ask::Leader { key: key() }), Ok(RecipeResponse::Leads { leader }));
     let held = trial.call(0, &Ask::Hold { key: key(), owner: owner.clone() });
-    assert!(matches!(held, Ok(RecipeAnswer::Held { .. })), "{held:?}");
-    let holding = Ok(RecipeAnswer::Holding { owners: vec![owner.clone()] });
+    assert!(matches!(held, Ok(RecipeResponse::Held { .. })), "{held:?}");
+    let holding = Ok(RecipeResponse::Holding { owners: vec![owner.clone()] });
     assert_eq!(trial.call(1, &Ask::Holders { key: key() }), holding);
-    assert_eq!(trial.call(1, &Ask::Join { key: key(), owner: owner.clone() }), Ok(RecipeAnswer::Joined));
-    let members = Ok(RecipeAnswer::MembersAre { owners: vec![owner.clone()] });
+    assert_eq!(trial.call(1, &Ask::Join { key: key(), owner: owner.clone() }), Ok(RecipeResponse::Joined));
+    let members = Ok(RecipeResponse::MembersAre { owners: vec![owner.clone()] });
     assert_eq!(trial.call(0, &Ask::Members { key: key() }), members);
     let log = Ask::WatchLog { key: key(), owner: owner.clone() };
-    assert_eq!(trial.call(0, &log), Ok(RecipeAnswer::Seen { versions: vec![] }));
+    assert_eq!(trial.call(0, &log), Ok(RecipeResponse::Seen { versions: vec![] }));
     for value in 0..3 {
         let path = "/w/k".to_owned();
         let value = Value::from(value);
@@ -345,11 +345,11 @@ fn owners_see_the_leader_the_members_and_the_changes() {
         trial.network.run(Duration::from_millis(50));
     }
     trial.network.run(Duration::from_secs(1));
-    assert_eq!(trial.call(0, &log), Ok(RecipeAnswer::Seen { versions: vec![0, 1, 2] }));
+    assert_eq!(trial.call(0, &log), Ok(RecipeResponse::Seen { versions: vec![0, 1, 2] }));
     // An idle owner loses its resources.
     trial.network.run(Duration::from_secs(5));
-    assert_eq!(trial.call(1, &Ask::Holders { key: key() }), Ok(RecipeAnswer::Holding { owners: vec![] }));
-    assert_eq!(trial.call(1, &Ask::Leader { key: key() }), Ok(RecipeAnswer::Leads { leader: None }));
+    assert_eq!(trial.call(1, &Ask::Holders { key: key() }), Ok(RecipeResponse::Holding { owners: vec![] }));
+    assert_eq!(trial.call(1, &Ask::Leader { key: key() }), Ok(RecipeResponse::Leads { leader: None }));
 }
 
 /// A client may change its agent, so an agent's memory can be stale.
@@ -362,11 +362,11 @@ fn an_owner_can_join_through_one_agent_and_leave_through_another() {
     let owner = || "a".to_owned();
     let join = Ask::Join { key: key(), owner: owner() };
     let leave = Ask::Leave { key: key(), owner: owner() };
-    let members = |owners: &[String]| Ok(RecipeAnswer::MembersAre { owners: owners.to_vec() });
+    let members = |owners: &[String]| Ok(RecipeResponse::MembersAre { owners: owners.to_vec() });
     for round in 0..2 {
-        assert_eq!(trial.call(1, &join), Ok(RecipeAnswer::Joined), "round {round}");
+        assert_eq!(trial.call(1, &join), Ok(RecipeResponse::Joined), "round {round}");
         assert_eq!(trial.call(0, &Ask::Members { key: key() }), members(&[owner()]), "round {round}");
-        assert_eq!(trial.call(0, &leave), Ok(RecipeAnswer::Left), "round {round}");
+        assert_eq!(trial.call(0, &leave), Ok(RecipeResponse::Left), "round {round}");
         assert_eq!(trial.call(1, &Ask::Members { key: key() }), members(&[]), "round {round}");
     }
 }
@@ -378,7 +378,7 @@ fn isolated_after(
     earlier: &Ask,
     request: &Ask,
     took_effect: impl Fn(&mut Trial) -> bool,
-) -> (bool, Result<Answer, Refusal>) {
+) -> (bool, Result<ServiceResponse, ErrorReply>) {
     let mut trial = Trial::new(1);
     for _ in 0..50 {
         trial.step();
@@ -416,18 +416,18 @@ fn writes_of_an_isolated_agent_have_an_unknown_outcome() {
     let other = || Key::new("other");
     let cases: [(Ask, Ask, Check); 4] = [
         (Ask::Add { key: key(), delta: 0 }, Ask::Add { key: key(), delta: 1 }, |trial| {
-            matches!(trial.call(1, &Ask::Total { key: key() }), Ok(RecipeAnswer::TotalIs { value: 1 }))
+            matches!(trial.call(1, &Ask::Total { key: key() }), Ok(RecipeResponse::TotalIs { value: 1 }))
         }),
         (Ask::Dequeue { key: key() }, Ask::Enqueue { key: key(), value: Value::from(5) }, |trial| {
-            matches!(trial.call(1, &Ask::Dequeue { key: key() }), Ok(RecipeAnswer::Dequeued { .. }))
+            matches!(trial.call(1, &Ask::Dequeue { key: key() }), Ok(RecipeResponse::Dequeued { .. }))
         }),
         (Ask::Hold { key: other(), owner: owner() }, Ask::Hold { key: key(), owner: owner() }, |trial| {
             let answer = trial.call(1, &Ask::Holders { key: key() });
-            matches!(answer, Ok(RecipeAnswer::Holding { owners }) if !owners.is_empty())
+            matches!(answer, Ok(RecipeResponse::Holding { owners }) if !owners.is_empty())
         }),
         (Ask::Join { key: other(), owner: owner() }, Ask::Join { key: key(), owner: owner() }, |trial| {
             let answer = trial.call(1, &Ask::Members { key: key() });
-            matches!(answer, Ok(RecipeAnswer::MembersAre { owners }) if !owners.is_empty())
+            matches!(answer, Ok(RecipeResponse::MembersAre { owners }) if !owners.is_empty())
         }),
     ];
     for (earlier, request, took_effect) in cases {

@@ -3,9 +3,10 @@
 
 use std::time::Duration;
 
-use ordalia_coordination::{Answer, Coordination, Message, Request, Timer, ensemble};
+use ordalia_coordination::{Coordination, Message, Request, ServiceResponse, Timer, ensemble};
 use ordalia_node::{
-    Effect, Effects, Env, ErrorCode, Input, Node, NodeConfig, NodeId, Recovered, Refusal, Ticket, Time,
+    Effect, Effects, Env, ErrorCode, ErrorReply, Input, Node, NodeConfig, NodeId, RecoveredState, Ticket,
+    Time,
 };
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -30,7 +31,7 @@ impl Victim {
             options: [("snapshot-every".to_owned(), "7".to_owned())].into(),
             bugs: [].into(),
         };
-        let node = Coordination::start(&config, Recovered::default(), &mut env, &mut out).unwrap();
+        let node = Coordination::start(&config, RecoveredState::default(), &mut env, &mut out).unwrap();
         let mut victim = Self { node, env, out, now: Time::ZERO, tickets: 0 };
         victim.out.drain();
         for _ in 0..2 {
@@ -56,7 +57,7 @@ impl Victim {
     }
 
     /// Sends a client's request; returns the answer if it comes at once. Invalid JSON requests are ignored.
-    fn ask(&mut self, body: &Value) -> Option<Result<Answer, Refusal>> {
+    fn ask(&mut self, body: &Value) -> Option<Result<ServiceResponse, ErrorReply>> {
         let request = serde_json::from_str::<Request>(&body.to_string()).ok()?;
         self.tickets += 1;
         let ticket = Ticket(self.tickets);

@@ -2,10 +2,10 @@
 
 use ordalia_coordination::{Coordination, Ensemble};
 use ordalia_node::NodeId;
-use ordalia_sim::testing::{Observed, TestCluster};
+use ordalia_sim::testing::{ObservedEvent, TestCluster};
 
 pub type Network = TestCluster<Coordination>;
-pub type Observation = Observed<Coordination>;
+pub type Observation = ObservedEvent<Coordination>;
 
 /// The member of the ensemble at this node, if it runs.
 pub fn member(network: &Network, id: NodeId) -> Option<&Ensemble> {

@@ -4,7 +4,7 @@
 use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_coordination::Coordination;
 use ordalia_nemesis::Schedule;
-use ordalia_sim::{SimSettings, Watch, simulate};
+use ordalia_sim::{RecordingOptions, SimSettings, simulate};
 use ordalia_store::plan::{Concurrency, Rate};
 use ordalia_tiers::nightly;
 
@@ -16,7 +16,7 @@ fn judge(workload: &str, seed: u64, bugs: &[&str], invariants: bool) -> TestVerd
     settings.plan.rate = Some(Rate(Some(300.0)));
     settings.plan.bugs = bugs.iter().map(|bug| (*bug).to_owned()).collect();
     let workload = (ordalia_workloads::find(workload).unwrap().make)(&settings.workload());
-    let run = simulate::<Coordination>(&settings, workload.as_ref(), Watch::default());
+    let run = simulate::<Coordination>(&settings, workload.as_ref(), RecordingOptions::default());
     run.judge(&settings, workload.as_ref(), &Budget::default()).unwrap()
 }
 

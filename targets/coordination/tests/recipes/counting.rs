@@ -4,7 +4,7 @@ use ordalia_coordination::client::{CallId, Session, SessionEvent};
 use ordalia_coordination::recipes::{Configuration, ConfigurationOutcome, Counter, CounterOutcome};
 use ordalia_coordination::tree::command::View;
 use ordalia_node::{BoxError, Time, Value};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse};
 use serde_json::json;
 
 use super::with_seeds;
@@ -48,7 +48,7 @@ fn no_addition_is_lost_or_made_twice() {
         || (0..4).map(adder).collect(),
         |world| {
             world.run(|_| {});
-            let Ok(CoordinationAnswer::Got { value, .. }) = world.read(View::Data, "/counters/x") else {
+            let Ok(CoordinationResponse::Got { value, .. }) = world.read(View::Data, "/counters/x") else {
                 panic!("seed {}: there is no counter", world.seed);
             };
             let total = value.as_i64().unwrap();

@@ -6,7 +6,7 @@ use ordalia_coordination::recipes::{
 };
 use ordalia_coordination::tree::command::View;
 use ordalia_node::{Time, Value};
-use ordalia_vocabulary::coordination::CoordinationAnswer;
+use ordalia_vocabulary::coordination::CoordinationResponse;
 
 use super::with_seeds;
 use super::world::{Actor, Faults, World, at};
@@ -166,7 +166,7 @@ fn members_are_listed_and_finally_seen_by_all() {
                     let Member { name, membership, .. } = &client.actor;
                     if membership.as_ref().is_some_and(Membership::is_joined) {
                         let found = world.read(View::Existence, &format!("/group/{name}"));
-                        let Ok(CoordinationAnswer::Existence { stat: Some(stat) }) = found else {
+                        let Ok(CoordinationResponse::Existence { stat: Some(stat) }) = found else {
                             panic!("seed {}: {name} is not listed", world.seed);
                         };
                         let number = client.session.number();

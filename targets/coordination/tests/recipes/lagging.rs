@@ -4,7 +4,7 @@ use ordalia_coordination::Message;
 use ordalia_coordination::client::{Session, SessionSettings};
 use ordalia_coordination::recipes::{Election, ElectionOutcome, Lock, LockOutcome};
 use ordalia_node::{NodeId, Value};
-use ordalia_vocabulary::coordination::{CoordinationAnswer as Answer, CoordinationRequest as Ask, Stat};
+use ordalia_vocabulary::coordination::{CoordinationRequest as Ask, CoordinationResponse as Answer, Stat};
 
 use super::world::{TIMEOUT, at};
 

@@ -6,7 +6,7 @@ use ordalia_coordination::client::{Session, SessionEvent};
 use ordalia_coordination::recipes::{Dequeue, DequeueOutcome, Enqueue, EnqueueOutcome};
 use ordalia_coordination::tree::command::View;
 use ordalia_node::{Time, Value};
-use ordalia_vocabulary::coordination::CoordinationAnswer;
+use ordalia_vocabulary::coordination::CoordinationResponse;
 
 use super::with_seeds;
 use super::world::Actor;
@@ -78,12 +78,12 @@ fn each_element_is_taken_once_and_none_is_lost() {
             for element in world.clients.iter().flat_map(|client| &client.actor.taken) {
                 *seen.entry(*element).or_default() += 1;
             }
-            let Ok(CoordinationAnswer::Listing { names, .. }) = world.read(View::Children, "/queues/x")
+            let Ok(CoordinationResponse::Listing { names, .. }) = world.read(View::Children, "/queues/x")
             else {
                 panic!("seed {}: there is no queue", world.seed);
             };
             for name in &names {
-                if let Ok(CoordinationAnswer::Got { value, .. }) =
+                if let Ok(CoordinationResponse::Got { value, .. }) =
                     world.read(View::Data, &format!("/queues/x/{name}"))
                 {
                     *seen.entry(value.as_i64().unwrap()).or_default() += 1;

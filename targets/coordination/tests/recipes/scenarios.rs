@@ -17,7 +17,7 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use ordalia_coordination::client::{Session, SessionEvent};
-use ordalia_coordination::recipes::{Barrier, Creation, DoubleBarrier, Election, Opens};
+use ordalia_coordination::recipes::{Barrier, CreateWithParents, DoubleBarrier, Election, OpenCondition};
 use ordalia_node::{NodeId, Time, Value};
 use ordalia_sim::testing::golden;
 use ordalia_vocabulary::coordination::{CoordinationRequest as Ask, CreateMode, Event, WatchMode};
@@ -30,7 +30,7 @@ struct Player {
     election: Option<Election>,
     barrier: Option<Barrier>,
     double: Option<DoubleBarrier>,
-    creation: Option<Creation>,
+    creation: Option<CreateWithParents>,
     outcomes: Vec<String>,
 }
 
@@ -155,7 +155,8 @@ impl TestDriver {
                 world.isolate(position(who), until);
             }
             [who, "waits", "until", path, ref state @ ..] => {
-                let opens = if *state == ["exists"] { Opens::WhenPresent } else { Opens::WhenAbsent };
+                let opens =
+                    if *state == ["exists"] { OpenCondition::WhenPresent } else { OpenCondition::WhenAbsent };
                 self.with_client(who, |player, session| {
                     player.barrier = Some(Barrier::wait(path, opens, session))
                 });
@@ -176,7 +177,8 @@ impl TestDriver {
             }
             ["leaves"] => player.double.as_mut().unwrap().leave(session),
             ["creates", path] => {
-                player.creation = Some(Creation::new(*path, Value::Null, CreateMode::Persistent, session));
+                player.creation =
+                    Some(CreateWithParents::new(*path, Value::Null, CreateMode::Persistent, session));
             }
             ["removes", path] => {
                 let path = (*path).to_owned();

@@ -2,11 +2,11 @@
 
 use ordalia_coordination::client::{Session, SessionEvent};
 use ordalia_coordination::recipes::{
-    Barrier, BarrierOutcome, Creation, DoubleBarrier, DoubleBarrierOutcome, Opens,
+    Barrier, BarrierOutcome, CreateWithParents, DoubleBarrier, DoubleBarrierOutcome, OpenCondition,
 };
 use ordalia_coordination::tree::command::View;
 use ordalia_node::{Time, Value};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CreateMode};
+use ordalia_vocabulary::coordination::{CoordinationResponse, CreateMode};
 
 use super::with_seeds;
 use super::world::{Actor, World, at};
@@ -18,7 +18,7 @@ const RELEASED: &str = "/rounds/1/released";
 struct Waiter {
     is_opener: bool,
     ticks: usize,
-    creation: Option<Creation>,
+    creation: Option<CreateWithParents>,
     barrier: Option<Barrier>,
     has_passed: bool,
 }
@@ -26,7 +26,8 @@ struct Waiter {
 impl Actor for Waiter {
     fn begin(&mut self, session: &mut Session) {
         self.creation = None;
-        self.barrier = (!self.has_passed).then(|| Barrier::wait(RELEASED, Opens::WhenPresent, session));
+        self.barrier =
+            (!self.has_passed).then(|| Barrier::wait(RELEASED, OpenCondition::WhenPresent, session));
     }
 
     fn on(&mut self, event: &SessionEvent, session: &mut Session, _: Time) {
@@ -43,7 +44,8 @@ impl Actor for Waiter {
     fn tick(&mut self, session: &mut Session, _: Time) {
         self.ticks += 1;
         if self.is_opener && self.ticks >= 20 && self.creation.is_none() {
-            self.creation = Some(Creation::new(RELEASED, Value::Null, CreateMode::Persistent, session));
+            self.creation =
+                Some(CreateWithParents::new(RELEASED, Value::Null, CreateMode::Persistent, session));
         }
     }
 
@@ -60,7 +62,7 @@ fn clients_pass_a_barrier_only_after_it_opens() {
             world.run(|world| {
                 let is_open = matches!(
                     world.read(View::Existence, RELEASED),
-                    Ok(CoordinationAnswer::Existence { stat: Some(_) })
+                    Ok(CoordinationResponse::Existence { stat: Some(_) })
                 );
                 let passed = world.clients.iter().find(|client| client.actor.has_passed);
                 assert!(is_open || passed.is_none(), "seed {}: {passed:?} passed", world.seed);
@@ -118,7 +120,7 @@ impl Actor for Guest {
 
 fn names(world: &World<Guest>) -> Vec<String> {
     match world.read(View::Children, "/party") {
-        Ok(CoordinationAnswer::Listing { names, .. }) => {
+        Ok(CoordinationResponse::Listing { names, .. }) => {
             names.into_iter().filter(|name| name != "ready").collect()
         }
         _ => Vec::new(),

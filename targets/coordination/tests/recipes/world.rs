@@ -9,7 +9,7 @@ use ordalia_coordination::client::{Session, SessionEvent, SessionSettings};
 use ordalia_coordination::ensemble::{self, Ensemble};
 use ordalia_coordination::tree::command::{Query, Reply, View};
 use ordalia_coordination::{Message, Tree};
-use ordalia_node::{Effect, Effects, Env, ErrorCode, NodeId, Recovered, Refusal, Time};
+use ordalia_node::{Effect, Effects, Env, ErrorCode, ErrorReply, NodeId, RecoveredState, Time};
 use ordalia_raft::StateMachine;
 use ordalia_vocabulary::coordination::CoordinationRequest;
 use rand::{RngExt, SeedableRng};
@@ -127,8 +127,14 @@ impl<A: Actor> World<A> {
         let mut env = Env::new(seed);
         let mut out = Effects::new();
         let settings = ensemble::Settings::default();
-        let ensemble =
-            Ensemble::start(NodeId::new(1), Vec::new(), &settings, Recovered::default(), &mut env, &mut out);
+        let ensemble = Ensemble::start(
+            NodeId::new(1),
+            Vec::new(),
+            &settings,
+            RecoveredState::default(),
+            &mut env,
+            &mut out,
+        );
         let mut world = Self {
             seed,
             now: Time::ZERO,
@@ -336,7 +342,7 @@ impl<A: Actor> World<A> {
             return;
         }
         if let (Message::Ask { id, .. }, true) = (message, is_faulty && self.chance(self.faults.refusal)) {
-            let result = Err(Refusal::new(ErrorCode::TemporarilyUnavailable, "no leader is known"));
+            let result = Err(ErrorReply::new(ErrorCode::TemporarilyUnavailable, "no leader is known"));
             self.deliver_to_client(index, member, Message::Answer { id: *id, result });
             // The request itself may still arrive.
             if self.chance(500) {

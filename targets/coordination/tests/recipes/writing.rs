@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ordalia_coordination::client::{CallId, Session, SessionEvent};
 use ordalia_coordination::tree::command::View;
 use ordalia_node::{Time, Value};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, CreateMode};
 
 use super::with_seeds;
 use super::world::{Actor, World};
@@ -62,11 +62,11 @@ impl Actor for Writer {
 
 /// The written values, in order.
 fn written(world: &World<Writer>) -> Vec<String> {
-    let Ok(CoordinationAnswer::Listing { names, .. }) = world.read(View::Children, "/") else {
+    let Ok(CoordinationResponse::Listing { names, .. }) = world.read(View::Children, "/") else {
         return Vec::new();
     };
     let value = |name: &String| match world.read(View::Data, &format!("/{name}")) {
-        Ok(CoordinationAnswer::Got { value, .. }) => value.as_str().unwrap_or_default().to_owned(),
+        Ok(CoordinationResponse::Got { value, .. }) => value.as_str().unwrap_or_default().to_owned(),
         other => panic!("{other:?}"),
     };
     names.iter().map(value).collect()

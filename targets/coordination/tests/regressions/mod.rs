@@ -5,7 +5,7 @@ use ordalia_checker::{Budget, Verdict};
 use ordalia_coordination::Coordination;
 use ordalia_generator::WorkloadInfo;
 use ordalia_sim::testing::regression;
-use ordalia_sim::{SimSettings, Watch, simulate};
+use ordalia_sim::{RecordingOptions, SimSettings, simulate};
 use ordalia_tiers::second_tier;
 use serde_json::Value;
 
@@ -23,7 +23,7 @@ fn check(bug: &str, invariant: &str) {
     let violated = (settings.seed..).take(20).find_map(|seed| {
         let settings = SimSettings { seed, ..settings.clone() };
         let workload = (info.make)(&settings.workload());
-        let run = simulate::<Coordination>(&settings, workload.as_ref(), Watch::default());
+        let run = simulate::<Coordination>(&settings, workload.as_ref(), RecordingOptions::default());
         run.info.findings.first().map(|finding| finding.property.clone())
     });
     assert_eq!(violated.as_deref(), Some(invariant));
@@ -46,7 +46,7 @@ fn assert_valid(name: &str) {
 
 fn assert_valid_with(settings: &SimSettings, info: &WorkloadInfo) {
     let workload = (info.make)(&settings.workload());
-    let run = simulate::<Coordination>(settings, workload.as_ref(), Watch::default());
+    let run = simulate::<Coordination>(settings, workload.as_ref(), RecordingOptions::default());
     let verdict = run.judge(settings, workload.as_ref(), &Budget::default()).unwrap();
     assert_eq!(verdict.valid, Verdict::Valid, "{verdict:#?}");
 }

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use ordalia_coordination::{Answer, Message, Request};
-use ordalia_node::{NodeId, Refusal, Ticket, Time, Value};
+use ordalia_coordination::{Message, Request, ServiceResponse};
+use ordalia_node::{ErrorReply, NodeId, Ticket, Time, Value};
 use ordalia_vocabulary::coordination::{
-    CoordinationAnswer, CoordinationRequest as Ask, CreateMode, SessionNumber, WatchMode, WriteOp,
+    CoordinationRequest as Ask, CoordinationResponse, CreateMode, SessionNumber, WatchMode, WriteOp,
 };
 use ordalia_vocabulary::kv::KvRequest;
 
@@ -255,7 +255,7 @@ impl TestDriver {
             Message::Answer { id, result } => {
                 let about = self.requests.remove(&id).unwrap_or_default();
                 self.take(name, &result);
-                let shown = show::result(&result.map(Answer::Coordination));
+                let shown = show::result(&result.map(ServiceResponse::Coordination));
                 // Answers to heartbeats without events are not shown.
                 if !about.is_empty() {
                     self.print(&format!("{time} {from} answers {client} {about}: {shown}"));
@@ -276,11 +276,11 @@ impl TestDriver {
         }
     }
 
-    fn take(&mut self, name: NodeId, result: &Result<CoordinationAnswer, Refusal>) {
+    fn take(&mut self, name: NodeId, result: &Result<CoordinationResponse, ErrorReply>) {
         let state = self.clients.get_mut(&name).unwrap();
         match result {
-            Ok(CoordinationAnswer::SessionOpened { session }) => state.session = *session,
-            Ok(CoordinationAnswer::Alive { events }) => {
+            Ok(CoordinationResponse::SessionOpened { session }) => state.session = *session,
+            Ok(CoordinationResponse::Alive { events }) => {
                 state.seen = state.seen.max(events.last().map_or(0, |event| event.number));
             }
             Err(refusal) if refusal.code.number() == 1001 => state.heartbeats = None,

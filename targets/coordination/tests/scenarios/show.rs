@@ -1,8 +1,8 @@
 //! Answers and events as text.
 
-use ordalia_coordination::Answer;
-use ordalia_node::Refusal;
-use ordalia_vocabulary::coordination::{Change, CoordinationAnswer, Event};
+use ordalia_coordination::ServiceResponse;
+use ordalia_node::ErrorReply;
+use ordalia_vocabulary::coordination::{Change, CoordinationResponse, Event};
 
 pub fn events(events: &[Event]) -> String {
     let one = |event: &Event| {
@@ -19,8 +19,8 @@ pub fn events(events: &[Event]) -> String {
     events.iter().map(one).collect::<Vec<_>>().join(", ")
 }
 
-pub fn answer(answer: &CoordinationAnswer) -> String {
-    use CoordinationAnswer as A;
+pub fn answer(answer: &CoordinationResponse) -> String {
+    use CoordinationResponse as A;
     match answer {
         A::SessionOpened { session } => format!("session {session}"),
         A::SessionClosed => "closed".into(),
@@ -42,9 +42,9 @@ pub fn answer(answer: &CoordinationAnswer) -> String {
     }
 }
 
-pub fn result(result: &Result<Answer, Refusal>) -> String {
+pub fn result(result: &Result<ServiceResponse, ErrorReply>) -> String {
     match result {
-        Ok(Answer::Coordination(answer)) => self::answer(answer),
+        Ok(ServiceResponse::Coordination(answer)) => self::answer(answer),
         Ok(other) => format!("{other:?}"),
         Err(refusal) => refusal.to_string(),
     }

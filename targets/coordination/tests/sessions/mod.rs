@@ -10,11 +10,11 @@ use std::time::Duration;
 
 use ordalia_coordination::tree::command::{Query, View};
 use ordalia_coordination::{Message, Request};
-use ordalia_node::{NodeId, Refusal, Ticket, Time, Value};
+use ordalia_node::{ErrorReply, NodeId, Ticket, Time, Value};
 use ordalia_raft::StateMachine;
 use ordalia_tiers::second_tier;
 use ordalia_vocabulary::coordination::{
-    Change, CoordinationAnswer, CoordinationRequest as Ask, Event, SessionNumber, WatchMode,
+    Change, CoordinationRequest as Ask, CoordinationResponse, Event, SessionNumber, WatchMode,
 };
 use ordalia_vocabulary::kv::KvRequest;
 use rand::{RngExt, SeedableRng};
@@ -160,16 +160,16 @@ impl Trial {
         }
     }
 
-    fn on_answer(&mut self, id: u64, result: Result<CoordinationAnswer, Refusal>) {
+    fn on_answer(&mut self, id: u64, result: Result<CoordinationResponse, ErrorReply>) {
         let Some((sent, session)) = self.requests.remove(&id) else { return };
         let state = self.sessions.entry(session).or_default();
         match result {
-            Ok(CoordinationAnswer::SessionOpened { session }) => {
+            Ok(CoordinationResponse::SessionOpened { session }) => {
                 self.sessions.entry(session).or_default();
                 self.current.get_or_insert(session);
             }
-            Ok(CoordinationAnswer::Existence { .. }) => state.is_watching = true,
-            Ok(CoordinationAnswer::Alive { events }) => {
+            Ok(CoordinationResponse::Existence { .. }) => state.is_watching = true,
+            Ok(CoordinationResponse::Alive { events }) => {
                 state.confirmed = state.confirmed.max(Some(sent));
                 self.accept_events(session, &events);
             }
@@ -208,7 +208,7 @@ impl Trial {
         let session = self.current.filter(|session| self.sessions[session].ended.is_none())?;
         let last = self.sessions[&session].events.last()?.version?;
         let query = Query::Read(View::Existence, PATH.to_owned());
-        let Ok(CoordinationAnswer::Existence { stat: Some(stat) }) = leader.tree().query(&query) else {
+        let Ok(CoordinationResponse::Existence { stat: Some(stat) }) = leader.tree().query(&query) else {
             return None;
         };
         (last != stat.version).then(|| {

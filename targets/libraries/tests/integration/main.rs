@@ -4,7 +4,7 @@
 
 use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_libraries::OmniPaxos;
-use ordalia_sim::{SimSettings, Watch, simulate};
+use ordalia_sim::{RecordingOptions, SimSettings, simulate};
 use serde_json::Value;
 
 /// Runs a stored test of `omnipaxos` with this value of the option `rejoin`.
@@ -15,7 +15,7 @@ fn judge(stored: &str, rejoin: &str) -> TestVerdict {
 
     let info = ordalia_workloads::find(stored["workload"].as_str().unwrap()).unwrap();
     let workload = (info.make)(&settings.workload());
-    let run = simulate::<OmniPaxos>(&settings, workload.as_ref(), Watch::default());
+    let run = simulate::<OmniPaxos>(&settings, workload.as_ref(), RecordingOptions::default());
     run.judge(&settings, workload.as_ref(), &Budget::default()).unwrap()
 }
 

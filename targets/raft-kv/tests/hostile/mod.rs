@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia_node::{Effects, Env, Input, Key, Node, NodeConfig, NodeId, Recovered, Ticket, Time};
+use ordalia_node::{Effects, Env, Input, Key, Node, NodeConfig, NodeId, RecoveredState, Ticket, Time};
 use ordalia_raft::Timer;
 use ordalia_raft_kv::{RaftKv, Request};
 use ordalia_vocabulary::kv::KvRequest;
@@ -114,7 +114,7 @@ impl Victim {
             options: [("snapshot-every".to_owned(), "3".to_owned())].into(),
             bugs: [].into(),
         };
-        let node = RaftKv::start(&config, Recovered::default(), &mut env, &mut out).unwrap();
+        let node = RaftKv::start(&config, RecoveredState::default(), &mut env, &mut out).unwrap();
         Self { node, env, out, now: Time::ZERO }
     }
 

@@ -3,12 +3,12 @@
 
 use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_nemesis::{
-    Disk, DiskFault, Fault, FaultKind, Membership, Pause, Profile, Schedule, Subject, Targets, TimedFault,
-    generate_for,
+    ClusterUnderTest, Disk, DiskFault, Fault, FaultKind, Membership, Pause, Profile, Schedule, Targets,
+    TimedFault, generate_for,
 };
 use ordalia_node::{FaultModel, Node, NodeId};
 use ordalia_raft_kv::RaftKv;
-use ordalia_sim::{SimRun, SimSettings, Watch, simulate};
+use ordalia_sim::{RecordingOptions, SimRun, SimSettings, simulate};
 use ordalia_tiers::second_tier;
 
 /// What is checked, in addition to the history.
@@ -27,10 +27,10 @@ fn run(seed: u64, faults: &str, bugs: &[&str], checked: Checked) -> (SimRun, Tes
         [("election-timeout-ms", "100"), ("snapshot-every", "40"), ("reads", reads), ("rules", rules)];
     let options = options.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
     let FaultModel { triggers, election_timeout, .. } = RaftKv::fault_model(&options);
-    let subject = Subject {
+    let subject = ClusterUnderTest {
         triggers: triggers.iter().map(|trigger| trigger.name.to_owned()).collect(),
         election_timeout,
-        ..Subject::new(5)
+        ..ClusterUnderTest::new(5)
     };
     let schedule = generate_for(seed, &subject, 3_000, &profile);
     let invariants = checked != Checked::HistoryOnly;
@@ -43,7 +43,7 @@ fn run(seed: u64, faults: &str, bugs: &[&str], checked: Checked) -> (SimRun, Tes
 
 fn judged(settings: &SimSettings) -> (SimRun, TestVerdict) {
     let workload = (ordalia_workloads::find("register").unwrap().make)(&settings.workload());
-    let run = simulate::<RaftKv>(settings, workload.as_ref(), Watch::default());
+    let run = simulate::<RaftKv>(settings, workload.as_ref(), RecordingOptions::default());
     let verdict = run.clone().judge(settings, workload.as_ref(), &Budget::default()).unwrap();
     (run, verdict)
 }

@@ -8,10 +8,10 @@ mod targeted_reads;
 
 use ordalia_checker::{Budget, Verdict};
 use ordalia_generator::Workload;
-use ordalia_nemesis::{Profile, Subject, generate_for};
+use ordalia_nemesis::{ClusterUnderTest, Profile, generate_for};
 use ordalia_node::{FaultModel, Node};
 use ordalia_raft_kv::RaftKv;
-use ordalia_sim::{SimRun, SimSettings, Watch, simulate};
+use ordalia_sim::{RecordingOptions, SimRun, SimSettings, simulate};
 use ordalia_tiers::{nightly, second_tier};
 
 /// Runs the test with this seed. Some of its faults happen during elections.
@@ -27,17 +27,17 @@ fn run(
         [("election-timeout-ms", "100"), ("snapshot-every", "40"), ("reads", reads), ("rules", rules)];
     let options = options.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
     let FaultModel { triggers, election_timeout, .. } = RaftKv::fault_model(&options);
-    let subject = Subject {
+    let subject = ClusterUnderTest {
         triggers: triggers.iter().map(|trigger| trigger.name.to_owned()).collect(),
         election_timeout,
-        ..Subject::new(5)
+        ..ClusterUnderTest::new(5)
     };
     let mut settings =
         SimSettings { seed, ..SimSettings::under(generate_for(seed, &subject, 3_000, &profile)) };
     settings.plan.options = options;
     settings.plan.bugs = bugs.iter().map(|bug| (*bug).to_owned()).collect();
     let workload = (ordalia_workloads::find(workload).unwrap().make)(&settings.workload());
-    let run = simulate::<RaftKv>(&settings, workload.as_ref(), Watch::default());
+    let run = simulate::<RaftKv>(&settings, workload.as_ref(), RecordingOptions::default());
     (run, settings, workload)
 }
 

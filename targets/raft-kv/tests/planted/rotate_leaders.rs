@@ -6,7 +6,7 @@ use ordalia_checker::{Budget, Verdict};
 use ordalia_nemesis::{Disk, DiskFault, Schedule, Targets, TimedFault};
 use ordalia_node::NodeId;
 use ordalia_raft_kv::RaftKv;
-use ordalia_sim::{SimSettings, Watch, simulate};
+use ordalia_sim::{RecordingOptions, SimSettings, simulate};
 use ordalia_store::plan::Rate;
 
 /// The number of nodes that have led, and the number of events of the history.
@@ -15,7 +15,11 @@ fn leaders_and_events(nodes: u16, rotate_leaders: bool) -> (usize, usize) {
     settings.plan.rotate_leaders = rotate_leaders;
     settings.plan.rate = Some(Rate(Some(50.0)));
     let workload = (ordalia_workloads::find("register").unwrap().make)(&settings.workload());
-    let run = simulate::<RaftKv>(&settings, workload.as_ref(), Watch { status: true, ..Watch::default() });
+    let run = simulate::<RaftKv>(
+        &settings,
+        workload.as_ref(),
+        RecordingOptions { status: true, ..RecordingOptions::default() },
+    );
     let leaders =
         run.status.iter().filter(|sample| sample.status.as_ref().is_some_and(|status| status.is_leader()));
     let history = ordalia_checker::History::new(run.events.clone()).unwrap();
@@ -46,5 +50,8 @@ fn three_of_four_nodes_are_not_asked_to_replace_their_leader() {
     settings.plan.rotate_leaders = true;
     settings.plan.rate = Some(Rate(Some(100.0)));
     let workload = (ordalia_workloads::find("register").unwrap().make)(&settings.workload());
-    assert_eq!(simulate::<RaftKv>(&settings, workload.as_ref(), Watch::default()).info.ended_early, None);
+    assert_eq!(
+        simulate::<RaftKv>(&settings, workload.as_ref(), RecordingOptions::default()).info.ended_early,
+        None
+    );
 }

@@ -14,15 +14,15 @@ mod show;
 
 use std::time::Duration;
 
-use ordalia_node::{Key, Node, NodeId, Reconfigure, Refusal, Value};
+use ordalia_node::{ErrorReply, Key, Node, NodeId, ReconfigureRequest, Value};
 use ordalia_raft::Timer;
-use ordalia_raft_kv::{Answer, RaftKv, Request};
-use ordalia_sim::testing::{Dialect, ScriptedCluster, golden, play};
+use ordalia_raft_kv::{RaftKv, RaftKvResponse, Request};
+use ordalia_sim::testing::{ScriptDialect, ScriptedCluster, golden, play};
 use ordalia_vocabulary::kv::KvRequest;
 
 struct Kv;
 
-impl Dialect for Kv {
+impl ScriptDialect for Kv {
     type Node = RaftKv;
 
     fn command(driver: &mut ScriptedCluster<Self>, words: &[&str]) -> bool {
@@ -42,7 +42,7 @@ impl Dialect for Kv {
             ["members", id, number, ref members @ ..] => {
                 let number = number.parse().unwrap();
                 let members = members.iter().copied().map(node).collect();
-                driver.ask(node(id), Request::Reconfigure(Reconfigure { number, members }));
+                driver.ask(node(id), Request::Reconfigure(ReconfigureRequest { number, members }));
                 return true;
             }
             ["write", id, name, to] => (id, KvRequest::Write { key: key(name), value: value(to) }),
@@ -64,7 +64,7 @@ impl Dialect for Kv {
         Some(show::message(message))
     }
 
-    fn reply(result: &Result<Answer, Refusal>) -> String {
+    fn reply(result: &Result<RaftKvResponse, ErrorReply>) -> String {
         show::result(result)
     }
 

@@ -1,9 +1,9 @@
 //! Messages, results and nodes as text.
 
-use ordalia_node::{NodeId, Refusal};
+use ordalia_node::{ErrorReply, NodeId};
 use ordalia_raft::Raft;
 use ordalia_raft::message::{AppendResult, Entry, Message, Op, Outcome};
-use ordalia_raft_kv::Answer;
+use ordalia_raft_kv::RaftKvResponse;
 use ordalia_raft_kv::kv::{Command, Kv, Query};
 
 pub fn command(command: &Command) -> String {
@@ -98,13 +98,13 @@ pub fn message(message: &Message<Kv>) -> String {
     }
 }
 
-pub fn result(result: &Result<Answer, Refusal>) -> String {
+pub fn result(result: &Result<RaftKvResponse, ErrorReply>) -> String {
     match result {
-        Ok(Answer::Kv(answer)) => format!("{answer:?}"),
-        Ok(Answer::Leader(answer)) => format!("{answer:?}"),
-        Ok(Answer::Scan(answer)) => format!("{answer:?}"),
-        Ok(Answer::Txn(answer)) => format!("{answer:?}"),
-        Ok(Answer::Reconfigure(answer)) => format!("{answer:?}"),
+        Ok(RaftKvResponse::Kv(answer)) => format!("{answer:?}"),
+        Ok(RaftKvResponse::Leader(answer)) => format!("{answer:?}"),
+        Ok(RaftKvResponse::Scan(answer)) => format!("{answer:?}"),
+        Ok(RaftKvResponse::Txn(answer)) => format!("{answer:?}"),
+        Ok(RaftKvResponse::Reconfigure(answer)) => format!("{answer:?}"),
         Err(refusal) => refusal.to_string(),
     }
 }

@@ -146,7 +146,7 @@ pub(super) fn check_answers<S: StateMachine>(step: &Step<'_, S>) -> Result<(), V
 mod tests {
     use std::time::Duration;
 
-    use ordalia_node::{Effects, Env, Reconfigure, Recovered, Ticket};
+    use ordalia_node::{Effects, Env, ReconfigureRequest, RecoveredState, Ticket};
 
     use super::super::Monitor;
     use super::*;
@@ -167,7 +167,7 @@ mod tests {
             let mut env = Env::new(1);
             let mut out = Effects::new();
             let nodes = NodeId::all(3);
-            let disk = Recovered::default();
+            let disk = RecoveredState::default();
             let mut cx = Cx::new(&mut env, &mut out);
             let raft =
                 Raft::start(nodes[0], nodes[1..].to_vec(), Settings::default(), disk, &mut cx).unwrap();
@@ -204,7 +204,8 @@ mod tests {
         }
 
         fn request(&mut self, number: u64, members: &[u16]) {
-            let request = Reconfigure { number, members: members.iter().copied().map(NodeId::new).collect() };
+            let request =
+                ReconfigureRequest { number, members: members.iter().copied().map(NodeId::new).collect() };
             self.step(Work::Event(Event::Request(Ticket(number), Op::Reconfigure(request)))).unwrap();
         }
 

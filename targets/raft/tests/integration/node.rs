@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::convert::identity;
 
 use ordalia_node::{
-    Effects, Env, Input, Key, Node, NodeConfig, NodeInfo, Recovered, Refusal, StartError, Status, Ticket,
+    Effects, Env, ErrorReply, Input, Key, Node, NodeConfig, NodeInfo, RecoveredState, StartError, Status,
+    Ticket,
 };
 use ordalia_raft::message::{self, Op, Outcome};
 use ordalia_raft::{Cx, Event, Raft, Record, StateMachine, bugs, options};
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use serde::{Deserialize, Serialize};
 
 /// Counts the commands for each key.
@@ -93,7 +94,7 @@ impl Node for Wrapping {
     type Record = Record<Key>;
     type Timer = Timer;
     type Request = KvRequest;
-    type Reply = KvAnswer;
+    type Reply = KvResponse;
 
     const INFO: NodeInfo = NodeInfo {
         name: "wrapping",
@@ -105,7 +106,7 @@ impl Node for Wrapping {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<Record<Key>>,
+        disk: RecoveredState<Record<Key>>,
         env: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -146,11 +147,11 @@ impl Node for Wrapping {
     }
 }
 
-fn reply(out: &mut Effects<Wrapping>, ticket: Ticket, result: Result<Outcome<u64>, Refusal>) {
+fn reply(out: &mut Effects<Wrapping>, ticket: Ticket, result: Result<Outcome<u64>, ErrorReply>) {
     let result = result.and_then(|outcome| match outcome {
-        Outcome::Response(count) => Ok(KvAnswer::ReadOk { value: count.into() }),
+        Outcome::Response(count) => Ok(KvResponse::ReadOk { value: count.into() }),
         Outcome::Reconfigured => unreachable!("this node requests no membership change"),
-        Outcome::Transferring => Ok(KvAnswer::TransferOk),
+        Outcome::Transferring => Ok(KvResponse::TransferOk),
         Outcome::Refused(refusal) => Err(refusal),
     });
     out.reply(ticket, result);

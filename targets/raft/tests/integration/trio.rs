@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use ordalia_node::{Key, NodeId, Ticket, Value};
-use ordalia_sim::testing::{Observed, TestCluster};
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_sim::testing::{ObservedEvent, TestCluster};
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 
 use crate::node::{Timer, Wrapping};
 
@@ -85,7 +85,7 @@ impl Trio {
     fn settle(&mut self) {
         self.cluster.deliver_all();
         for (_, observed) in self.cluster.take_observed() {
-            if let Observed::Reply { result: Ok(KvAnswer::ReadOk { value }), .. } = observed {
+            if let ObservedEvent::Reply { result: Ok(KvResponse::ReadOk { value }), .. } = observed {
                 self.answers.push(value);
             }
         }

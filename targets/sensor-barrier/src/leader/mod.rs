@@ -14,8 +14,8 @@ use std::collections::BTreeSet;
 use mean::Mean;
 use ordalia_coordination::client::{CallId, SessionEvent};
 use ordalia_coordination::recipes::Members;
-use ordalia_node::{ErrorCode, HttpCallError, NodeEventKind, Refusal, Value};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode, WriteOp};
+use ordalia_node::{ErrorCode, ErrorReply, HttpCallError, NodeEventKind, Value};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, CreateMode, WriteOp};
 use posting::{Posted, Posting};
 use round::Round;
 use serde_json::json;
@@ -257,8 +257,8 @@ impl Leader {
 
     /// Registers this leader in `/leader`. The write raises the version of that node, so all later writes of earlier
     /// leaders fail.
-    fn on_leader(&mut self, result: &Result<CoordinationAnswer, Refusal>, cx: &mut Cx<'_>) {
-        let Ok(CoordinationAnswer::Got { stat, .. }) = result else { return self.step = Step::Deposed };
+    fn on_leader(&mut self, result: &Result<CoordinationResponse, ErrorReply>, cx: &mut Cx<'_>) {
+        let Ok(CoordinationResponse::Got { stat, .. }) = result else { return self.step = Step::Deposed };
         let ops = vec![
             // While this node exists, no other candidate is elected.
             WriteOp::Check { path: self.candidate.clone(), version: None },
@@ -272,7 +272,12 @@ impl Leader {
         self.step = Step::Registering(call, stat.version);
     }
 
-    fn on_registered(&mut self, version: u64, result: &Result<CoordinationAnswer, Refusal>, cx: &mut Cx<'_>) {
+    fn on_registered(
+        &mut self,
+        version: u64,
+        result: &Result<CoordinationResponse, ErrorReply>,
+        cx: &mut Cx<'_>,
+    ) {
         match result {
             Ok(_) => {
                 self.version = version.saturating_add(1);
@@ -288,9 +293,9 @@ impl Leader {
         }
     }
 
-    fn on_current(&mut self, result: &Result<CoordinationAnswer, Refusal>, cx: &mut Cx<'_>) {
+    fn on_current(&mut self, result: &Result<CoordinationResponse, ErrorReply>, cx: &mut Cx<'_>) {
         match result {
-            Ok(CoordinationAnswer::Got { value, .. }) => match value.as_u64() {
+            Ok(CoordinationResponse::Got { value, .. }) => match value.as_u64() {
                 Some(number) => self.step = Step::ReadingRound(number, get(paths::round(number), cx)),
                 None => self.step = Step::Deposed,
             },
@@ -319,8 +324,10 @@ impl Leader {
         self.step = Step::OpeningFirst(call, expected);
     }
 
-    fn on_round(&mut self, number: u64, result: &Result<CoordinationAnswer, Refusal>, cx: &mut Cx<'_>) {
-        let Ok(CoordinationAnswer::Got { value, .. }) = result else { return self.on_unexpected(result, cx) };
+    fn on_round(&mut self, number: u64, result: &Result<CoordinationResponse, ErrorReply>, cx: &mut Cx<'_>) {
+        let Ok(CoordinationResponse::Got { value, .. }) = result else {
+            return self.on_unexpected(result, cx);
+        };
         let expected = value.get("expected").and_then(Value::as_array).into_iter().flatten();
         let expected: Vec<String> = expected.filter_map(|name| Some(name.as_str()?.to_owned())).collect();
         self.round = Round::new(number, expected, self.round.leftovers(), cx.session);
@@ -330,21 +337,21 @@ impl Leader {
     fn on_mean(
         &mut self,
         number: u64,
-        result: &Result<CoordinationAnswer, Refusal>,
+        result: &Result<CoordinationResponse, ErrorReply>,
         posts: &mut u64,
         cx: &mut Cx<'_>,
     ) {
         match result {
             // A mean is already stored. It is unknown whether it was also posted, so the same mean is posted again. The
             // API records it only once.
-            Ok(CoordinationAnswer::Got { value, .. }) if !cx.has(Bug::MeanAnew) => {
+            Ok(CoordinationResponse::Got { value, .. }) if !cx.has(Bug::MeanAnew) => {
                 match Mean::read(number, value) {
                     Some(mean) if cx.has(Bug::SkipRepost) => self.release(mean, cx),
                     Some(mean) => self.post(mean, posts, cx),
                     None => self.step = Step::Deposed,
                 }
             }
-            Ok(CoordinationAnswer::Got { .. }) => self.begin_gathering(cx),
+            Ok(CoordinationResponse::Got { .. }) => self.begin_gathering(cx),
             Err(refusal) if refusal.code == ErrorCode::KeyDoesNotExist => self.begin_gathering(cx),
             _ => self.on_unexpected(result, cx),
         }
@@ -384,7 +391,7 @@ impl Leader {
     fn on_stored(
         &mut self,
         mean: Mean,
-        result: &Result<CoordinationAnswer, Refusal>,
+        result: &Result<CoordinationResponse, ErrorReply>,
         posts: &mut u64,
         cx: &mut Cx<'_>,
     ) {
@@ -436,7 +443,7 @@ impl Leader {
         &mut self,
         mean: &Mean,
         expected: Vec<String>,
-        result: &Result<CoordinationAnswer, Refusal>,
+        result: &Result<CoordinationResponse, ErrorReply>,
         cx: &mut Cx<'_>,
     ) {
         let value = self.release_value(mean, &mean.expected, cx);
@@ -456,7 +463,7 @@ impl Leader {
 
     /// Handles a failed request. If a node unexpectedly exists or is missing, the leader reads the current round again.
     /// Any other error ends the leadership.
-    fn on_refusal(&mut self, refusal: &Refusal, cx: &mut Cx<'_>) {
+    fn on_refusal(&mut self, refusal: &ErrorReply, cx: &mut Cx<'_>) {
         self.step = match refusal.code {
             ErrorCode::KeyAlreadyExists | ErrorCode::KeyDoesNotExist => read_current(cx),
             // A planted defect: waits for another session and continues there.
@@ -466,7 +473,7 @@ impl Leader {
     }
 
     /// Handles an unexpected read response, which can occur if there is a new leader.
-    fn on_unexpected(&mut self, result: &Result<CoordinationAnswer, Refusal>, cx: &mut Cx<'_>) {
+    fn on_unexpected(&mut self, result: &Result<CoordinationResponse, ErrorReply>, cx: &mut Cx<'_>) {
         match result {
             Err(refusal) => self.on_refusal(refusal, cx),
             Ok(_) => self.step = Step::Deposed,

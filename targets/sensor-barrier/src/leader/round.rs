@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use ordalia_coordination::client::{CallId, Session, SessionEvent};
 use ordalia_coordination::recipes::{View, WatchedNode};
-use ordalia_node::Refusal;
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, WatchMode};
+use ordalia_node::ErrorReply;
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, WatchMode};
 
 use super::mean::{Mean, tenths};
 use crate::bugs::{Bug, Bugs};
@@ -46,7 +46,7 @@ impl Round {
     /// Processes a session event. Returns true if there is a new measurement.
     pub fn on(&mut self, event: &SessionEvent, session: &mut Session) -> bool {
         // The listing only has the names of the measurements, so each new value is read with a call of its own.
-        if let Some(Ok(CoordinationAnswer::Listing { names, .. })) =
+        if let Some(Ok(CoordinationResponse::Listing { names, .. })) =
             self.names_node.as_mut().and_then(|names_node| names_node.on(event, session))
         {
             self.read_new(&names, session);
@@ -70,9 +70,9 @@ impl Round {
     }
 
     /// Stores a measurement. If its node was removed meanwhile, it is ignored; a new node appears in the list again.
-    fn take(&mut self, name: String, result: &Result<CoordinationAnswer, Refusal>) -> bool {
+    fn take(&mut self, name: String, result: &Result<CoordinationResponse, ErrorReply>) -> bool {
         match result {
-            Ok(CoordinationAnswer::Got { value, .. }) => match tenths(value) {
+            Ok(CoordinationResponse::Got { value, .. }) => match tenths(value) {
                 Some(value) => self.values.insert(name, value).is_none(),
                 None => false,
             },

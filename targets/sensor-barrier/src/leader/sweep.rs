@@ -5,7 +5,7 @@
 //! tried again after the next release.
 
 use ordalia_coordination::client::{CallId, SessionEvent};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, WriteOp};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, WriteOp};
 
 use crate::paths;
 use crate::sensor::Cx;
@@ -45,7 +45,7 @@ impl Sweep {
         if let Some(result) = event.answer_to(self.listing) {
             // The rounds are listed. Queue those that are old enough.
             self.listing = None;
-            let Ok(CoordinationAnswer::Listing { names, .. }) = result else { return };
+            let Ok(CoordinationResponse::Listing { names, .. }) = result else { return };
             let numbers = names.iter().filter_map(|name| name.parse::<u64>().ok());
             self.due = numbers.filter(|number| *number <= self.limit).collect();
             self.due.sort_unstable_by(|a, b| b.cmp(a));
@@ -56,7 +56,7 @@ impl Sweep {
             // The children of a round are listed, so they can be removed.
             self.looking = None;
             match result {
-                Ok(CoordinationAnswer::Listing { names, .. }) => self.remove(round, names, cx),
+                Ok(CoordinationResponse::Listing { names, .. }) => self.remove(round, names, cx),
                 _ => self.next(cx),
             }
         } else if let Some((call, round, has_more_children)) = self.removing

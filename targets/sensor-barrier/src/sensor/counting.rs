@@ -7,8 +7,8 @@
 use std::time::Duration;
 
 use ordalia_coordination::client::{CallId, SessionEvent};
-use ordalia_node::{ErrorCode, NodeEventKind, Refusal, Value};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode, WriteOp};
+use ordalia_node::{ErrorCode, ErrorReply, NodeEventKind, Value};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, CreateMode, WriteOp};
 use rand::RngExt;
 use serde_json::json;
 
@@ -70,7 +70,7 @@ impl Counting {
         match self.step {
             Step::Pausing => None,
             Step::Reading(call) => match event.answer_to(Some(call))? {
-                Ok(CoordinationAnswer::Got { value, stat }) => self.add(value, stat.version, cx),
+                Ok(CoordinationResponse::Got { value, stat }) => self.add(value, stat.version, cx),
                 Ok(_) => self.end(NodeEventKind::Fail, "crash", "unexpected answer", Counted::Settled, cx),
                 // Nothing was written in this attempt; if the session has ended, the next session counts the pass.
                 Err(refusal) => {
@@ -116,7 +116,7 @@ impl Counting {
         None
     }
 
-    fn on_refusal(&mut self, refusal: &Refusal, cx: &mut Cx<'_>) -> Option<Counted> {
+    fn on_refusal(&mut self, refusal: &ErrorReply, cx: &mut Cx<'_>) -> Option<Counted> {
         let code = refusal.code.name();
         let text = refusal.text.as_str();
         match refusal.code {

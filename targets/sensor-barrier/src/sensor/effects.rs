@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 
 use ordalia_coordination::Message;
-use ordalia_node::{Effects, Emits};
+use ordalia_node::{EffectTypes, Effects};
 
 /// The slot of a sensor's own round.
 pub(crate) const ROUND: u16 = 0;
@@ -29,7 +29,7 @@ pub enum Timer {
 #[derive(Debug)]
 pub struct SensorEffects;
 
-impl Emits for SensorEffects {
+impl EffectTypes for SensorEffects {
     type Message = Message;
     type Record = Infallible;
     type Timer = Timer;

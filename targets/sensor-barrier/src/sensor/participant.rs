@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use ordalia_coordination::client::{CallId, Session, SessionEvent};
-use ordalia_coordination::recipes::{Barrier, BarrierOutcome, Opens, View, WatchedNode};
-use ordalia_node::{Env, ErrorCode, NodeEventKind, Refusal, Time, Value};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode, WatchMode};
+use ordalia_coordination::recipes::{Barrier, BarrierOutcome, OpenCondition, View, WatchedNode};
+use ordalia_node::{Env, ErrorCode, ErrorReply, NodeEventKind, Time, Value};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, CreateMode, WatchMode};
 use rand::RngExt;
 use serde_json::json;
 
@@ -104,7 +104,7 @@ impl Participant {
     /// Processes a session event.
     pub fn on(&mut self, event: &SessionEvent, is_member: bool, cx: &mut Cx<'_>) {
         // The node does not exist until the first round is opened.
-        if let Some(Ok(CoordinationAnswer::Got { value, .. })) = self.current.on(event, cx.session) {
+        if let Some(Ok(CoordinationResponse::Got { value, .. })) = self.current.on(event, cx.session) {
             self.round = value.as_u64().or(self.round);
         }
         if event.is_end() {
@@ -169,10 +169,10 @@ impl Participant {
         }
     }
 
-    fn on_read(&mut self, round: u64, result: &Result<CoordinationAnswer, Refusal>, cx: &mut Cx<'_>) {
+    fn on_read(&mut self, round: u64, result: &Result<CoordinationResponse, ErrorReply>, cx: &mut Cx<'_>) {
         self.step = Step::Idle;
         match result {
-            Ok(CoordinationAnswer::Got { value, .. }) if is_expected(value, cx.name) => {
+            Ok(CoordinationResponse::Got { value, .. }) if is_expected(value, cx.name) => {
                 self.measure(round, cx);
             }
             // The sensor came too late, or the round was removed.
@@ -213,7 +213,7 @@ impl Participant {
         self.step = Step::Writing { round, tenths, call };
     }
 
-    fn on_written(&mut self, result: &Result<CoordinationAnswer, Refusal>, cx: &mut Cx<'_>) {
+    fn on_written(&mut self, result: &Result<CoordinationResponse, ErrorReply>, cx: &mut Cx<'_>) {
         let Step::Writing { round, tenths, .. } = self.step else { return };
         let value = json!({"sensor": cx.name, "round": round, "value": reading(tenths)});
         self.step = Step::Idle;
@@ -233,7 +233,7 @@ impl Participant {
 
     fn wait(&mut self, round: u64, cx: &mut Cx<'_>) {
         cx.record(ROUND, NodeEventKind::Invoke, "wait", json!({"sensor": cx.name, "round": round}));
-        let barrier = Barrier::wait(paths::released(round), Opens::WhenPresent, cx.session);
+        let barrier = Barrier::wait(paths::released(round), OpenCondition::WhenPresent, cx.session);
         self.step = Step::Waiting { round, barrier, since: cx.env.now() };
         if cx.has(Bug::BarrierTimeout) {
             cx.set_timer(Timer::BarrierTimeout, cx.settings.session_timeout);
@@ -259,13 +259,13 @@ impl Participant {
         self.step = Step::Counting(Counting::begin(round, cx));
     }
 
-    fn on_wait_failed(&mut self, refusal: &Refusal, cx: &mut Cx<'_>) {
+    fn on_wait_failed(&mut self, refusal: &ErrorReply, cx: &mut Cx<'_>) {
         let Step::Waiting { round, .. } = self.step else { return };
         match refusal.code {
             ErrorCode::SessionExpired => self.interrupt(cx),
             // No other error is expected here, so wait at the barrier again.
             _ => {
-                let barrier = Barrier::wait(paths::released(round), Opens::WhenPresent, cx.session);
+                let barrier = Barrier::wait(paths::released(round), OpenCondition::WhenPresent, cx.session);
                 self.step = Step::Waiting { round, barrier, since: cx.env.now() };
             }
         }
@@ -335,6 +335,6 @@ fn is_expected(round: &Value, name: &str) -> bool {
 }
 
 /// The kind of node event for a failed operation: definite or unknown.
-pub(crate) fn kind(refusal: &Refusal) -> NodeEventKind {
+pub(crate) fn kind(refusal: &ErrorReply) -> NodeEventKind {
     if refusal.code.is_definite() { NodeEventKind::Fail } else { NodeEventKind::Info }
 }

@@ -22,7 +22,9 @@ fn rounds_of(sensors: u16, for_ms: u64, period_ms: u64, least: usize) {
     let full = sizes.iter().filter(|(_, size)| *size == usize::from(sensors)).count();
     assert!(full >= least, "{full} rounds with all sensors; passes by round: {sizes:?}");
     let history = History::new(events).unwrap();
-    for property in [&checkers::BarrierSafety as &dyn Checker, &checkers::OneLeader, &checkers::Means] {
+    for property in
+        [&checkers::BarrierSafety as &dyn Checker, &checkers::SingleLeaderChecker, &checkers::MeansChecker]
+    {
         let judgement = property.check(&history, &Budget::default());
         assert_eq!(judgement.valid, Verdict::Valid, "{}: {judgement:?}", property.name());
     }

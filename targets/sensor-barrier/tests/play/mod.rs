@@ -9,7 +9,7 @@ use ordalia_history::Event;
 use ordalia_nemesis::Schedule;
 use ordalia_node::{Body, Value};
 use ordalia_sensor_barrier::SensorBarrier;
-use ordalia_sim::{Environment, Latency, SimSettings, Watch, simulate};
+use ordalia_sim::{Environment, Latency, RecordingOptions, SimSettings, simulate};
 use ordalia_store::plan::Concurrency;
 use ordalia_vocabulary::coordination::CoordinationRequest;
 use serde_json::json;
@@ -41,7 +41,7 @@ impl Play {
 
     /// Runs it and returns the history.
     pub fn run(&self) -> Vec<Event> {
-        simulate::<SensorBarrier>(&self.settings(), self, Watch::default()).events
+        simulate::<SensorBarrier>(&self.settings(), self, RecordingOptions::default()).events
     }
 
     fn settings(&self) -> SimSettings {
@@ -94,8 +94,8 @@ impl Workload for Play {
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
         match reply {
-            Reply::Answer(_) => Completion::ok(op.value.clone()),
-            reply => Completion::unanswered(op, reply),
+            Reply::Response(_) => Completion::ok(op.value.clone()),
+            reply => Completion::without_response(op, reply),
         }
     }
 

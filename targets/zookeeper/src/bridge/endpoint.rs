@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use ordalia_coordination::Message;
 use ordalia_node::wire::{ReplyBody, RequestBody, StatusBody};
-use ordalia_node::{Body, ErrorCode, NodeId, Refusal, Value};
-use ordalia_runner::placement::Listeners;
+use ordalia_node::{Body, ErrorCode, ErrorReply, NodeId, Value};
+use ordalia_runner::placement::ListenerLookup;
 use ordalia_runner::target::TargetError;
 use ordalia_vocabulary::coordination::CoordinationRequest;
 use serde::Deserialize;
@@ -40,7 +40,7 @@ pub(super) struct Endpoint {
     pub peers: BTreeMap<NodeId, Arc<PeerLink>>,
     pub token: String,
     pub hub: Arc<Hub>,
-    pub listeners: Listeners,
+    pub listeners: ListenerLookup,
 }
 
 /// A line with an unparsed body.
@@ -136,7 +136,7 @@ impl Endpoint {
         }
         let refusal = match serde_json::from_value::<RequestBody>(body) {
             _ if !dest.is_empty() && dest != self.me.to_string() => {
-                Refusal::new(ErrorCode::NodeNotFound, format!("this is {}, not {dest}", self.me))
+                ErrorReply::new(ErrorCode::NodeNotFound, format!("this is {}, not {dest}", self.me))
             }
             Ok(RequestBody { request, .. }) => match read(&request) {
                 Ok(request) => {
@@ -145,7 +145,7 @@ impl Endpoint {
                 }
                 Err(refusal) => refusal,
             },
-            Err(error) => Refusal::new(ErrorCode::MalformedRequest, error.to_string()),
+            Err(error) => ErrorReply::new(ErrorCode::MalformedRequest, error.to_string()),
         };
         client.write(self.me, ReplyBody::new(msg_id, Err(refusal)));
     }
@@ -163,17 +163,17 @@ impl Endpoint {
             (status, _) => {
                 let text =
                     status.err().map_or_else(|| "no process listens".to_owned(), |why| why.to_string());
-                let refusal = Refusal::new(ErrorCode::TemporarilyUnavailable, text);
+                let refusal = ErrorReply::new(ErrorCode::TemporarilyUnavailable, text);
                 client.write(self.me, ReplyBody::new(client.msg_id, Err(refusal)));
             }
         }
     }
 }
 
-fn read(request: &Body) -> Result<CoordinationRequest, Refusal> {
+fn read(request: &Body) -> Result<CoordinationRequest, ErrorReply> {
     if !CoordinationRequest::TYPES.contains(&request.kind()) {
         let text = "the bridge to ZooKeeper supports only coordination requests";
-        return Err(Refusal::new(ErrorCode::NotSupported, text));
+        return Err(ErrorReply::new(ErrorCode::NotSupported, text));
     }
-    request.read().map_err(|error| Refusal::new(ErrorCode::MalformedRequest, error.to_string()))
+    request.read().map_err(|error| ErrorReply::new(ErrorCode::MalformedRequest, error.to_string()))
 }

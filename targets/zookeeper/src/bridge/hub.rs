@@ -5,7 +5,7 @@ use std::net::SocketAddrV4;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use ordalia_coordination::tree::TIMEOUTS_MS;
-use ordalia_node::{ErrorCode, NodeId, Refusal};
+use ordalia_node::{ErrorCode, ErrorReply, NodeId};
 use ordalia_vocabulary::coordination::{CoordinationRequest, SessionNumber};
 use tokio::sync::{Semaphore, mpsc};
 
@@ -113,6 +113,6 @@ impl Hub {
     }
 }
 
-pub(super) fn unknown(number: SessionNumber) -> Refusal {
-    Refusal::new(ErrorCode::SessionExpired, format!("session {number} is unknown or has ended"))
+pub(super) fn unknown(number: SessionNumber) -> ErrorReply {
+    ErrorReply::new(ErrorCode::SessionExpired, format!("session {number} is unknown or has ended"))
 }

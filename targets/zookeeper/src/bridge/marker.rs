@@ -8,7 +8,7 @@
 
 use ordalia_coordination::tree::path;
 use ordalia_node::ErrorCode;
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CreateMode, WriteOp};
+use ordalia_vocabulary::coordination::{CoordinationResponse, CreateMode, WriteOp};
 
 use super::protocol::{NodeStat, Op, Outcome, Part, Write};
 use super::terms::{BridgeResult, HIDDEN, WriteRequest, created, refuse, stat, zxid};
@@ -165,7 +165,11 @@ impl Marker {
 }
 
 /// The result of a write that was carried out by the given transaction; `None` if it is no longer known.
-async fn result(op: &WriteOp, done: i64, zk: &mut ZkSession) -> Result<Option<CoordinationAnswer>, ZkError> {
+async fn result(
+    op: &WriteOp,
+    done: i64,
+    zk: &mut ZkSession,
+) -> Result<Option<CoordinationResponse>, ZkError> {
     Ok(match op {
         WriteOp::Create { path, mode, .. } => {
             let path = match mode.is_sequential() {
@@ -179,13 +183,13 @@ async fn result(op: &WriteOp, done: i64, zk: &mut ZkSession) -> Result<Option<Co
             let found = exists(path.clone(), zk).await?;
             found.and_then(|found| stat_after(found, *version, done))
         }
-        WriteOp::Remove { .. } => Some(CoordinationAnswer::Removed),
-        WriteOp::Check { .. } => Some(CoordinationAnswer::Checked),
+        WriteOp::Remove { .. } => Some(CoordinationResponse::Removed),
+        WriteOp::Check { .. } => Some(CoordinationResponse::Checked),
     })
 }
 
 /// Reconstructs the stat of a node right after the given transaction from its current stat.
-fn stat_after(now: NodeStat, expected: Option<u64>, done: i64) -> Option<CoordinationAnswer> {
+fn stat_after(now: NodeStat, expected: Option<u64>, done: i64) -> Option<CoordinationResponse> {
     let mut then = stat(&now);
     if now.mzxid != done {
         // The node was set again later. Its version is still known if the write named the expected version, and the
@@ -196,7 +200,7 @@ fn stat_after(now: NodeStat, expected: Option<u64>, done: i64) -> Option<Coordin
         then.version = expected?.saturating_add(1);
         then.modified = zxid(done);
     }
-    Some(CoordinationAnswer::SetDone { stat: then })
+    Some(CoordinationResponse::SetDone { stat: then })
 }
 
 /// The sequential node that the transaction created; `None` if it no longer exists.
@@ -249,8 +253,8 @@ mod tests {
     #[test]
     fn the_result_of_a_set_is_reconstructed_only_if_it_is_certain() {
         let now = |czxid, mzxid, version| NodeStat { czxid, mzxid, version, cversion: 0, owner: 0 };
-        let version = |answer: Option<CoordinationAnswer>| match answer {
-            Some(CoordinationAnswer::SetDone { stat }) => Some((stat.version, stat.modified)),
+        let version = |answer: Option<CoordinationResponse>| match answer {
+            Some(CoordinationResponse::SetDone { stat }) => Some((stat.version, stat.modified)),
             _ => None,
         };
         // The node was not changed since; it was changed, and the write had an expected version; it had none; the node

@@ -46,7 +46,7 @@ use endpoint::Endpoint;
 use hub::Hub;
 use ordalia_node::NodeId;
 use ordalia_node::wire::peer_head;
-use ordalia_runner::placement::Listeners;
+use ordalia_runner::placement::ListenerLookup;
 use peers::PeerLink;
 use shared_session::SharedSession;
 use socket2::{Domain, Protocol, Socket, Type};
@@ -59,7 +59,7 @@ const BACKLOG: i32 = 256;
 
 /// The addresses of a server and its endpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct EndpointPlace {
+pub struct EndpointConfig {
     /// The server's node ID.
     pub node: NodeId,
     /// The address that the endpoint listens on; its port is reserved.
@@ -83,7 +83,7 @@ impl Bridge {
     ///
     /// # Errors
     /// Fails if an address cannot be listened on, or if no thread can be started.
-    pub fn start(places: &[EndpointPlace], sync_reads: bool) -> io::Result<Self> {
+    pub fn start(places: &[EndpointConfig], sync_reads: bool) -> io::Result<Self> {
         let places = places.to_vec();
         let (running, stopped) = oneshot::channel();
         let (report, started) = std::sync::mpsc::channel();
@@ -103,7 +103,7 @@ impl Bridge {
 }
 
 /// Starts the endpoints in a new runtime.
-fn open(places: &[EndpointPlace], sync_reads: bool) -> io::Result<Runtime> {
+fn open(places: &[EndpointConfig], sync_reads: bool) -> io::Result<Runtime> {
     let runtime = Builder::new_current_thread().enable_all().build()?;
     let entered = runtime.enter();
     let mut shared = BTreeMap::new();
@@ -123,7 +123,7 @@ fn open(places: &[EndpointPlace], sync_reads: bool) -> io::Result<Runtime> {
             peers: peers.collect(),
             token: place.token.clone(),
             hub: Arc::clone(&hub),
-            listeners: Listeners::default(),
+            listeners: ListenerLookup::default(),
         };
         tokio::spawn(Arc::new(endpoint).serve(listener));
     }
@@ -132,7 +132,7 @@ fn open(places: &[EndpointPlace], sync_reads: bool) -> io::Result<Runtime> {
 }
 
 /// Starts a link, which reconnects by itself.
-fn link(place: &EndpointPlace, peer: NodeId, address: SocketAddr) -> Arc<PeerLink> {
+fn link(place: &EndpointConfig, peer: NodeId, address: SocketAddr) -> Arc<PeerLink> {
     let (link, waiting) = PeerLink::new(peer_head(place.node, peer, &place.token));
     let link = Arc::new(link);
     let kept = Arc::clone(&link);

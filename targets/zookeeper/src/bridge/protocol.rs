@@ -3,7 +3,7 @@
 //! Opcodes and formats come from `ZooDefs.OpCode` and `zookeeper.jute` in ZooKeeper 3.8. The register client
 //! defines its own five requests; the ones here support watches, ephemeral nodes and transactions.
 
-use ordalia_external::zookeeper::jute::{Malformed, Reader, Writer};
+use ordalia_external::zookeeper::jute::{MalformedMessage, Reader, Writer};
 use ordalia_vocabulary::coordination::CreateMode;
 
 use ordalia_external::zookeeper::Code;
@@ -101,7 +101,7 @@ impl Op {
         found == if *self == Op::Ping { PING } else { xid }
     }
 
-    fn outcome(&self, mut reader: Reader<'_>) -> Result<Outcome, Malformed> {
+    fn outcome(&self, mut reader: Reader<'_>) -> Result<Outcome, MalformedMessage> {
         Ok(match self {
             Op::Exists { .. } => Outcome::Stat(NodeStat::read(&mut reader)?),
             Op::Get { .. } => {
@@ -157,7 +157,7 @@ pub(super) struct NodeStat {
 }
 
 impl NodeStat {
-    fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+    fn read(reader: &mut Reader<'_>) -> Result<Self, MalformedMessage> {
         let czxid = reader.long()?;
         let mzxid = reader.long()?;
         let _created_ms = reader.long()?;
@@ -232,7 +232,7 @@ pub(super) enum Message {
 }
 
 impl Message {
-    pub fn read(frame: &[u8]) -> Result<Self, Malformed> {
+    pub fn read(frame: &[u8]) -> Result<Self, MalformedMessage> {
         let mut reader = Reader(frame);
         let xid = reader.int()?;
         let _zxid = reader.long()?;
@@ -255,13 +255,13 @@ impl Message {
 }
 
 /// Parses the reply to a request with this number.
-pub(super) fn reply(op: &Op, xid: i32, frame: &[u8]) -> Result<Reply, Malformed> {
+pub(super) fn reply(op: &Op, xid: i32, frame: &[u8]) -> Result<Reply, MalformedMessage> {
     let mut reader = Reader(frame);
     let found = reader.int()?;
     let zxid = reader.long()?;
     let code = reader.int()?;
     if !op.is_answered_by(found, xid) {
-        return Err(Malformed);
+        return Err(MalformedMessage);
     }
     let outcome = if code == 0 { op.outcome(reader)? } else { Outcome::Refused(Code(code)) };
     Ok(Reply { zxid, outcome })
@@ -269,7 +269,7 @@ pub(super) fn reply(op: &Op, xid: i32, frame: &[u8]) -> Result<Reply, Malformed>
 
 /// The results of a transaction. If it was refused, each write has a code: 0 before the refused write, the error of
 /// the refused write, and -2 after it.
-fn parts(reader: &mut Reader<'_>, expected: usize) -> Result<Outcome, Malformed> {
+fn parts(reader: &mut Reader<'_>, expected: usize) -> Result<Outcome, MalformedMessage> {
     const AFTER_ERROR: i32 = -2;
     let mut parts = Vec::new();
     let mut refused = None;
@@ -291,15 +291,15 @@ fn parts(reader: &mut Reader<'_>, expected: usize) -> Result<Outcome, Malformed>
                 }
                 Part::Done
             }
-            _ => return Err(Malformed),
+            _ => return Err(MalformedMessage),
         });
         if parts.len() > expected {
-            return Err(Malformed);
+            return Err(MalformedMessage);
         }
     }
     match refused {
         Some(refused) => Ok(refused),
         None if parts.len() == expected => Ok(Outcome::Parts(parts)),
-        None => Err(Malformed),
+        None => Err(MalformedMessage),
     }
 }

@@ -12,7 +12,7 @@ use std::time::Duration;
 use ordalia_coordination::Message;
 use ordalia_node::{ErrorCode, NodeId};
 use ordalia_vocabulary::coordination::{
-    Change, CoordinationAnswer, CoordinationRequest, Event, SessionNumber, WatchMode,
+    Change, CoordinationRequest, CoordinationResponse, Event, SessionNumber, WatchMode,
 };
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
@@ -68,7 +68,7 @@ pub(super) async fn open(
             let (sender, requests) = mpsc::channel(WAITING);
             let number = session.number;
             hub.add(number, sender);
-            request.requester.answer(Ok(CoordinationAnswer::SessionOpened { session: number }));
+            request.requester.answer(Ok(CoordinationResponse::SessionOpened { session: number }));
             Some((session, requests))
         }
         // If ZooKeeper has opened a session, it expires.
@@ -181,8 +181,8 @@ impl Session {
     }
 
     async fn try_serve(&mut self, request: &BridgeRequest) -> Result<BridgeResult, ZkError> {
-        use CoordinationAnswer as Answer;
         use CoordinationRequest as Ask;
+        use CoordinationResponse as Answer;
         if let Some(read) = ReadRequest::new(&request.body) {
             return match read {
                 Ok(read) => self.read(&read, request.requester.member).await,

@@ -4,7 +4,7 @@ use std::net::SocketAddrV4;
 use std::time::Duration;
 
 use ordalia_node::ErrorCode;
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
@@ -81,7 +81,7 @@ impl SharedSession {
             Some(Err(refusal)) => Ok(Err(refusal)),
             None if *request == CoordinationRequest::Sync {} => {
                 let reply = self.connected().await?.call_one(Op::Sync).await?;
-                Ok(Ok(CoordinationAnswer::Synced { zxid: terms::zxid(reply.zxid) }))
+                Ok(Ok(CoordinationResponse::Synced { zxid: terms::zxid(reply.zxid) }))
             }
             None => {
                 Ok(refuse(ErrorCode::NotSupported, "the bridge to ZooKeeper does not support this request"))

@@ -4,9 +4,9 @@
 //! clients.
 
 use ordalia_coordination::tree::path;
-use ordalia_node::{ErrorCode, Refusal, Value};
+use ordalia_node::{ErrorCode, ErrorReply, Value};
 use ordalia_vocabulary::coordination::{
-    CoordinationAnswer, CoordinationRequest, SessionNumber, Stat, WatchMode, WriteOp,
+    CoordinationRequest, CoordinationResponse, SessionNumber, Stat, WatchMode, WriteOp,
 };
 
 use super::protocol::{NodeStat, Op, Outcome, Part, Write};
@@ -20,10 +20,10 @@ pub(super) const HIDDEN: &str = "/ordalia";
 const OWN: &str = "/zookeeper";
 
 /// A reply or a refusal.
-pub(super) type BridgeResult = Result<CoordinationAnswer, Refusal>;
+pub(super) type BridgeResult = Result<CoordinationResponse, ErrorReply>;
 
-pub(super) fn refuse<T>(code: ErrorCode, text: impl Into<String>) -> Result<T, Refusal> {
-    Err(Refusal::new(code, text))
+pub(super) fn refuse<T>(code: ErrorCode, text: impl Into<String>) -> Result<T, ErrorReply> {
+    Err(ErrorReply::new(code, text))
 }
 
 /// The number of a session, as clients see it.
@@ -48,7 +48,7 @@ pub(super) fn stat(stat: &NodeStat) -> Stat {
 }
 
 /// Converts an error of ZooKeeper. Unknown errors are indefinite.
-pub(super) fn refusal(code: Code, path: &str) -> Refusal {
+pub(super) fn refusal(code: Code, path: &str) -> ErrorReply {
     let (own, text) = match code {
         Code::NO_NODE => (ErrorCode::KeyDoesNotExist, "there is no such node, or no parent"),
         Code::NODE_EXISTS => (ErrorCode::KeyAlreadyExists, "the node exists"),
@@ -58,21 +58,21 @@ pub(super) fn refusal(code: Code, path: &str) -> Refusal {
         Code(-8) => (ErrorCode::MalformedRequest, "ZooKeeper refused the arguments"),
         _ => (ErrorCode::Crash, "ZooKeeper's error"),
     };
-    Refusal::new(own, format!("{path}: {text} ({})", code.0))
+    ErrorReply::new(own, format!("{path}: {text} ({})", code.0))
 }
 
 /// The refusal for a request without a reply from ZooKeeper. The client of a session then tries the next member.
-pub(super) fn unanswered(error: &ZkError) -> Refusal {
+pub(super) fn unanswered(error: &ZkError) -> ErrorReply {
     let code = match error {
         ZkError::Unreachable(_) => ErrorCode::TemporarilyUnavailable,
         ZkError::Lost(_) => ErrorCode::Timeout,
         ZkError::Ended => ErrorCode::SessionExpired,
     };
-    Refusal::new(code, error.to_string())
+    ErrorReply::new(code, error.to_string())
 }
 
 /// Checks that a path is valid and not hidden.
-fn check(text: &str) -> Result<(), Refusal> {
+fn check(text: &str) -> Result<(), ErrorReply> {
     path::check(text)?;
     let is_at = |directory: &str| {
         text.strip_prefix(directory).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
@@ -93,7 +93,7 @@ pub(super) struct ReadRequest {
 
 impl ReadRequest {
     /// Converts a request, if it is a read.
-    pub fn new(request: &CoordinationRequest) -> Option<Result<Self, Refusal>> {
+    pub fn new(request: &CoordinationRequest) -> Option<Result<Self, ErrorReply>> {
         use CoordinationRequest as Ask;
         let (path, view, watch) = match request {
             Ask::Get { path, watch, .. } => (path, View::Data, *watch),
@@ -117,7 +117,7 @@ impl ReadRequest {
     }
 
     pub fn answer(&self, outcome: Outcome) -> BridgeResult {
-        use CoordinationAnswer as Answer;
+        use CoordinationResponse as Answer;
         match outcome {
             Outcome::Data(data, found) => {
                 Ok(Answer::Got { value: value(&self.path, &data)?, stat: stat(&found) })
@@ -139,11 +139,11 @@ impl ReadRequest {
     }
 }
 
-fn value(path: &str, data: &[u8]) -> Result<Value, Refusal> {
+fn value(path: &str, data: &[u8]) -> Result<Value, ErrorReply> {
     if data.is_empty() {
         return Ok(Value::Null);
     }
-    let text = |_| Refusal::new(ErrorCode::NotSupported, format!("the data of {path} is not JSON"));
+    let text = |_| ErrorReply::new(ErrorCode::NotSupported, format!("the data of {path} is not JSON"));
     serde_json::from_slice(data).map_err(text)
 }
 
@@ -158,7 +158,7 @@ pub(super) struct WriteRequest {
 
 impl WriteRequest {
     /// Converts a request, if it is a write.
-    pub fn new(request: &CoordinationRequest) -> Option<Result<Self, Refusal>> {
+    pub fn new(request: &CoordinationRequest) -> Option<Result<Self, ErrorReply>> {
         use CoordinationRequest as Ask;
         let (ops, seq, session, is_multi) = match request.clone() {
             Ask::Create { path, value, mode, session, seq } => {
@@ -177,7 +177,7 @@ impl WriteRequest {
         Some(Self { ops, seq, is_multi }.checked(session))
     }
 
-    fn checked(self, session: Option<SessionNumber>) -> Result<Self, Refusal> {
+    fn checked(self, session: Option<SessionNumber>) -> Result<Self, ErrorReply> {
         if self.seq.is_some() && session.is_none() {
             return refuse(ErrorCode::MalformedRequest, "seq: expected a session");
         }
@@ -198,7 +198,7 @@ impl WriteRequest {
     }
 
     /// Builds the ZooKeeper transaction, placing the writes in `ahead` before the request's own.
-    pub fn op(&self, ahead: Vec<Write>) -> Result<Op, Refusal> {
+    pub fn op(&self, ahead: Vec<Write>) -> Result<Op, ErrorReply> {
         let mut writes = ahead;
         writes.extend(self.ops.iter().cloned().map(write));
         let op = Op::Multi(writes);
@@ -212,44 +212,44 @@ impl WriteRequest {
     }
 
     /// Builds the reply from the results of all writes.
-    pub fn answer(&self, mut results: Vec<CoordinationAnswer>) -> BridgeResult {
+    pub fn answer(&self, mut results: Vec<CoordinationResponse>) -> BridgeResult {
         match (self.is_multi, results.len()) {
-            (true, _) => Ok(CoordinationAnswer::MultiDone { results }),
+            (true, _) => Ok(CoordinationResponse::MultiDone { results }),
             (false, 1) => Ok(results.remove(0)),
             _ => refuse(ErrorCode::Crash, "the reply does not match the request"),
         }
     }
 
     /// Derives each write's result from the results of this session's transaction `done`.
-    pub fn results(&self, parts: &[Part], done: i64, session: i64) -> Vec<CoordinationAnswer> {
+    pub fn results(&self, parts: &[Part], done: i64, session: i64) -> Vec<CoordinationResponse> {
         let result = |(op, part): (&WriteOp, &Part)| match (op, part) {
             (WriteOp::Create { mode, .. }, Part::Path(path)) => {
                 created(path.clone(), done, mode.is_ephemeral().then_some(session))
             }
-            (_, Part::Stat(found)) => CoordinationAnswer::SetDone { stat: stat(found) },
-            (WriteOp::Remove { .. }, _) => CoordinationAnswer::Removed,
-            _ => CoordinationAnswer::Checked,
+            (_, Part::Stat(found)) => CoordinationResponse::SetDone { stat: stat(found) },
+            (WriteOp::Remove { .. }, _) => CoordinationResponse::Removed,
+            _ => CoordinationResponse::Checked,
         };
         self.ops.iter().zip(parts).map(result).collect()
     }
 
     /// Returns the error to report when the write at `index` is rejected.
-    pub fn refused(&self, index: usize, code: Code) -> Refusal {
+    pub fn refused(&self, index: usize, code: Code) -> ErrorReply {
         let path = self.ops.get(index).map_or("", |op| match op {
             WriteOp::Create { path, .. }
             | WriteOp::Set { path, .. }
             | WriteOp::Remove { path, .. }
             | WriteOp::Check { path, .. } => path.as_str(),
         });
-        let Refusal { code, text } = refusal(code, path);
-        Refusal::new(code, if self.is_multi { format!("write {index}: {text}") } else { text })
+        let ErrorReply { code, text } = refusal(code, path);
+        ErrorReply::new(code, if self.is_multi { format!("write {index}: {text}") } else { text })
     }
 }
 
 /// The result of creating a node in the transaction `done`.
-pub(super) fn created(path: String, done: i64, owner: Option<i64>) -> CoordinationAnswer {
+pub(super) fn created(path: String, done: i64, owner: Option<i64>) -> CoordinationResponse {
     let found = NodeStat { czxid: done, mzxid: done, version: 0, cversion: 0, owner: owner.unwrap_or(0) };
-    CoordinationAnswer::Created { path, stat: stat(&found) }
+    CoordinationResponse::Created { path, stat: stat(&found) }
 }
 
 fn write(op: WriteOp) -> Write {

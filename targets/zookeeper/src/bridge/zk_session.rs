@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use std::net::SocketAddrV4;
 use std::time::Duration;
 
-use ordalia_external::zookeeper::jute::{Malformed, Reader, Writer};
+use ordalia_external::zookeeper::jute::{MalformedMessage, Reader, Writer};
 use thiserror::Error;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -43,8 +43,8 @@ pub(super) enum ZkError {
     Ended,
 }
 
-impl From<Malformed> for ZkError {
-    fn from(malformed: Malformed) -> Self {
+impl From<MalformedMessage> for ZkError {
+    fn from(malformed: MalformedMessage) -> Self {
         Self::Lost(malformed.to_string())
     }
 }
@@ -133,7 +133,7 @@ impl ZkSession {
     }
 
     fn on_welcome(&mut self, welcome: &[u8]) -> Result<(), ZkError> {
-        let malformed_welcome = |malformed: Malformed| ZkError::Unreachable(malformed.to_string());
+        let malformed_welcome = |malformed: MalformedMessage| ZkError::Unreachable(malformed.to_string());
         let mut reader = Reader(welcome);
         let _protocol = reader.int().map_err(malformed_welcome)?;
         let granted_ms = reader.int().map_err(malformed_welcome)?;
@@ -183,7 +183,7 @@ impl ZkSession {
     /// Like [`call`](Self::call), for one request.
     pub async fn call_one(&mut self, op: Op) -> Result<Reply, ZkError> {
         let replies = self.call(&[op]).await?;
-        replies.into_iter().next().ok_or_else(|| Malformed.into())
+        replies.into_iter().next().ok_or_else(|| MalformedMessage.into())
     }
 
     async fn reply(
@@ -233,7 +233,7 @@ impl ZkSession {
                 Some(Ok(Message::Watch(event))) => return event,
                 Some(Ok(Message::Other)) => {}
                 // The connection was closed, or there is a reply without a request.
-                None | Some(Ok(Message::Reply { .. }) | Err(Malformed)) => self.connection = None,
+                None | Some(Ok(Message::Reply { .. }) | Err(MalformedMessage)) => self.connection = None,
             }
         }
     }
@@ -251,7 +251,7 @@ async fn read(mut stream: OwnedReadHalf, messages: mpsc::Sender<Vec<u8>>) {
 async fn read_frame(stream: &mut OwnedReadHalf) -> std::io::Result<Vec<u8>> {
     let length = stream.read_u32().await? as usize;
     if length > MAX_MESSAGE {
-        return Err(std::io::Error::other(Malformed));
+        return Err(std::io::Error::other(MalformedMessage));
     }
     let mut frame = vec![0; length];
     stream.read_exact(&mut frame).await?;

@@ -19,8 +19,8 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::wording::{OfKey, by_key, describe, key_prefix, wrong};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, View, message};
+use ordalia_checker::wording::{KeyOperations, by_key, describe, key_prefix, wrong};
+use ordalia_checker::{Budget, Checker, Findings, HistoryView, Judgement, Message, message};
 use ordalia_history::{Operation, Outcome};
 
 /// Checks the results of leader queries.
@@ -58,7 +58,7 @@ impl Checker for Leadership {
         "leadership"
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["stale", "vacated", "too-early", "another"]);
         let mut readings = 0usize;
         let mut proved = 0usize;
@@ -79,7 +79,7 @@ impl Checker for Leadership {
     }
 }
 
-fn ok<'a>(of: &OfKey<'a>, f: &'static str) -> impl Iterator<Item = &'a Operation> {
+fn ok<'a>(of: &KeyOperations<'a>, f: &'static str) -> impl Iterator<Item = &'a Operation> {
     of.operations
         .iter()
         .copied()
@@ -87,7 +87,7 @@ fn ok<'a>(of: &OfKey<'a>, f: &'static str) -> impl Iterator<Item = &'a Operation
 }
 
 impl<'a> Record<'a> {
-    fn new(of: &OfKey<'a>) -> Self {
+    fn new(of: &KeyOperations<'a>) -> Self {
         let mut terms: Vec<Term<'a>> = ok(of, "campaign")
             .filter_map(|elected| Some(Term { epoch: epoch(elected)?, elected, resigned: None }))
             .collect();
@@ -113,7 +113,7 @@ impl<'a> Record<'a> {
         Self { terms, by_epoch, known }
     }
 
-    fn judge(&self, of: &OfKey<'_>, reading: &Operation, findings: &mut Findings) {
+    fn judge(&self, of: &KeyOperations<'_>, reading: &Operation, findings: &mut Findings) {
         let named = epoch(reading);
         let say = |rest: Message| message!("{}{} {}", key_prefix(of.key), wrong(reading), rest);
         let begun = self.known.partition_point(|(end, ..)| *end < reading.invoke_index);

@@ -16,7 +16,7 @@ use ordalia_generator::generators::ClientGenerator;
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Value};
 use ordalia_node::Body;
-use ordalia_vocabulary::recipes::{Leadership, RecipeAnswer, RecipeRequest};
+use ordalia_vocabulary::recipes::{Leadership, RecipeRequest, RecipeResponse};
 use rand::RngExt;
 use serde_json::json;
 
@@ -111,15 +111,15 @@ impl Workload for Election {
     }
 
     fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {
-        use RecipeAnswer::{Elected, Leads, Resigned};
-        match (op.f, reply.answer()) {
+        use RecipeResponse::{Elected, Leads, Resigned};
+        match (op.f, reply.response()) {
             ("campaign", Some(Elected { epoch })) => Completion::ok(json!([epoch, request.get("owner")])),
             ("resign", Some(Resigned)) => Completion::ok(op.value.clone()),
             ("leader", Some(Leads { leader })) => Completion::ok(
                 leader.map_or(Value::Null, |Leadership { owner, epoch }| json!([epoch, owner])),
             ),
             ("leader", _) => Completion::unread(op, reply),
-            _ => Completion::unanswered(op, reply),
+            _ => Completion::without_response(op, reply),
         }
     }
 

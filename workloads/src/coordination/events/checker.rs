@@ -24,7 +24,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_checker::wording::{describe, wrong};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, View, message, wording};
+use ordalia_checker::{Budget, Checker, Findings, HistoryView, Judgement, message, wording};
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_vocabulary::coordination::{Change, Event};
 
@@ -73,7 +73,7 @@ impl Checker for Events {
         "events"
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["renumbered", "out-of-order", "skipped", "lost", "unwatched"]);
         let writes = writes(&seen.operations);
         let mut sessions: BTreeMap<u64, Session<'_>> = BTreeMap::new();

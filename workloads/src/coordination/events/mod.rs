@@ -17,7 +17,7 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSett
 use ordalia_history::{Event, EventType, Value};
 use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode, WatchMode};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, CreateMode, WatchMode};
 use serde_json::json;
 
 use crate::shared::keys::{Draws, Keys};
@@ -181,10 +181,10 @@ impl Workload for Events {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        use CoordinationAnswer::{
+        use CoordinationResponse::{
             Alive, Created, Existence, Removed, SessionClosed, SessionOpened, SetDone, Unwatched,
         };
-        match (op.f, reply.answer()) {
+        match (op.f, reply.response()) {
             ("open", Some(SessionOpened { session })) => Completion::ok(session.into()),
             ("watch" | WATCH_ONCE, Some(Existence { stat })) => {
                 Completion::ok(json!(stat.map(|stat| stat.version)))
@@ -196,7 +196,7 @@ impl Workload for Events {
             ("remove", Some(Removed)) | ("unwatch", Some(Unwatched)) | ("close", Some(SessionClosed)) => {
                 Completion::ok(op.value.clone())
             }
-            _ => Completion::unanswered(op, reply),
+            _ => Completion::without_response(op, reply),
         }
     }
 

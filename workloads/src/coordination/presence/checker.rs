@@ -14,8 +14,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ordalia_checker::wording::{OfKey, at, by_key, key_prefix, wrong};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
+use ordalia_checker::wording::{KeyOperations, at, by_key, key_prefix, wrong};
+use ordalia_checker::{
+    Budget, Checker, CheckerScope, Findings, HistoryView, Judgement, Message, message, wording,
+};
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, Value, fault_windows, nanos};
 
 use crate::shared::operations::{ended, number, quiet, seconds, succeeded_ns, text};
@@ -184,11 +186,11 @@ impl Checker for Presence {
         self.name
     }
 
-    fn scope(&self) -> Scope {
-        Scope::Everyone
+    fn scope(&self) -> CheckerScope {
+        CheckerScope::Everyone
     }
 
-    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut findings = Findings::new(&["missing", "lingering", "made-up"]);
         let faults = fault_windows(seen.events);
         let sessions = Sessions::new(&seen.operations, self.enter, &faults);
@@ -231,7 +233,7 @@ impl Checker for Presence {
 
 impl Presence {
     /// The successful lists of a key, in order of invocation.
-    fn observations<'a>(&self, of: &OfKey<'a>, findings: &mut Findings) -> Vec<Observation<'a>> {
+    fn observations<'a>(&self, of: &KeyOperations<'a>, findings: &mut Findings) -> Vec<Observation<'a>> {
         let mut observations = Vec::new();
         let lists = of.operations.iter().copied();
         for list in lists.filter(|operation| operation.f == self.list && operation.outcome == Outcome::Ok) {

@@ -15,12 +15,12 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSett
 use ordalia_history::{Event, Value};
 use ordalia_judge::Stats;
 use ordalia_node::Body;
-use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
+use ordalia_vocabulary::recipes::{RecipeRequest, RecipeResponse};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
-use crate::sensors::checkers::SessionsKept;
+use crate::sensors::checkers::SessionExpiryChecker;
 use crate::shared::keys::{key, keyed, owner, rng};
 use crate::shared::settings::{has_elements, request_key, with_general};
 
@@ -141,16 +141,16 @@ impl Workload for Presence {
     }
 
     fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {
-        use RecipeAnswer::{Held, Holding, Joined, Left, MembersAre};
+        use RecipeResponse::{Held, Holding, Joined, Left, MembersAre};
         let owner = request.get("owner");
-        let completion = match (op.f, reply.answer()) {
+        let completion = match (op.f, reply.response()) {
             ("hold", Some(Held { session })) => Completion::ok(json!({"owner": owner, "session": session})),
             ("join", Some(Joined)) | ("leave", Some(Left)) => Completion::ok(json!({"owner": owner})),
             ("holders", Some(Holding { owners })) | ("members", Some(MembersAre { owners })) => {
                 Completion::ok(json!(owners))
             }
             ("holders" | "members", _) => Completion::unread(op, reply),
-            _ => Completion::unanswered(op, reply),
+            _ => Completion::without_response(op, reply),
         };
         // A failed operation also belongs to its owner.
         if completion.error.is_some()
@@ -171,6 +171,6 @@ impl Workload for Presence {
         let stats = Stats::default()
             .expecting(expected)
             .observing(&["hold", "join", "leave"], |operation| has_elements(&operation.output));
-        with_general(vec![property, Box::new(SessionsKept::default())], stats)
+        with_general(vec![property, Box::new(SessionExpiryChecker::default())], stats)
     }
 }

@@ -9,11 +9,11 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use ordalia_checker::{Checker, ClaimInfo};
 use ordalia_generator::generators::ClientGenerator;
-use ordalia_generator::{Backlog, Completion, Generator, Op, Reply, Workload, WorkloadSettings};
+use ordalia_generator::{Completion, FinalReadBacklog, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, OpError, Value};
 use ordalia_judge::Stats;
-use ordalia_node::{Body, ErrorCode, Refusal};
-use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
+use ordalia_node::{Body, ErrorCode, ErrorReply};
+use ordalia_vocabulary::recipes::{RecipeRequest, RecipeResponse};
 use undelivered::Undelivered;
 
 use crate::shared::claims;
@@ -75,9 +75,9 @@ impl Workload for Queue {
     }
 
     /// A queue is drained until it is empty, and again later if it still owes a value.
-    fn backlog(&self, dequeue: &Op, result: &Value) -> Backlog {
+    fn backlog(&self, dequeue: &Op, result: &Value) -> FinalReadBacklog {
         let next = (!result.is_null()).then(|| dequeue.clone());
-        Backlog { next, ..Backlog::missing(self.undelivered().overdue(dequeue)) }
+        FinalReadBacklog { next, ..FinalReadBacklog::missing(self.undelivered().overdue(dequeue)) }
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
@@ -91,13 +91,13 @@ impl Workload for Queue {
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
         let is_lost = matches!(reply, Reply::Lost(_));
-        let completion = match (op.f, reply.answer(), reply) {
-            ("enqueue", Some(RecipeAnswer::Enqueued), _) => Completion::ok(op.value.clone()),
-            ("dequeue", Some(RecipeAnswer::Dequeued { value }), _) => Completion::ok(value),
-            ("dequeue", _, Reply::Refused(Refusal { code: ErrorCode::KeyDoesNotExist, text })) => {
+        let completion = match (op.f, reply.response(), reply) {
+            ("enqueue", Some(RecipeResponse::Enqueued), _) => Completion::ok(op.value.clone()),
+            ("dequeue", Some(RecipeResponse::Dequeued { value }), _) => Completion::ok(value),
+            ("dequeue", _, Reply::Refused(ErrorReply { code: ErrorCode::KeyDoesNotExist, text })) => {
                 Completion::fail(Value::Null, OpError::with_text(EMPTY, text))
             }
-            (.., reply) => Completion::unanswered(op, reply),
+            (.., reply) => Completion::without_response(op, reply),
         };
         self.undelivered().note(op, &completion, is_lost);
         completion

@@ -1,6 +1,6 @@
 //! The final phase of `queue`, against a broker that hides a message.
 
-use ordalia_generator::{Convergence, Interpreter, Poll};
+use ordalia_generator::{ConvergenceReads, Interpreter, InterpreterAction};
 use ordalia_node::Group;
 
 use super::*;
@@ -13,7 +13,7 @@ fn complete(queue: &Queue, op: &Op, reply: Reply) -> Completion {
 }
 
 fn dequeued() -> Reply {
-    Reply::Answer(Body::new(&RecipeAnswer::Dequeued { value: "a".into() }))
+    Reply::Response(Body::new(&RecipeResponse::Dequeued { value: "a".into() }))
 }
 
 fn new_queue() -> Queue {
@@ -23,7 +23,7 @@ fn new_queue() -> Queue {
 /// Acknowledges the value `a` on the first queue.
 fn acknowledge(queue: &Queue) {
     let enqueue = Op { f: "enqueue", key: Some(key(0)), value: "a".into() };
-    complete(queue, &enqueue, Reply::Answer(Body::new(&RecipeAnswer::Enqueued)));
+    complete(queue, &enqueue, Reply::Response(Body::new(&RecipeResponse::Enqueued)));
 }
 
 fn is_awaited(queue: &Queue) -> bool {
@@ -37,23 +37,24 @@ fn drain_hidden(visible_ns: u64) -> (u64, bool) {
     acknowledge(&queue);
     let mut interpreter = Interpreter::new(1);
     let reads =
-        Convergence::new(&queue, queue.final_reads(1), &Group::all_electing(1), |_| true, 1, LIMIT_NS);
+        ConvergenceReads::new(&queue, queue.final_reads(1), &Group::all_electing(1), |_| true, 1, LIMIT_NS);
     interpreter.begin_final_reads(reads.unwrap(), 0);
     let mut now_ns = 0;
     let mut last_ns = 0;
     let mut is_delivered = false;
     loop {
         match interpreter.poll(now_ns) {
-            Poll::Invoke(invocation) => {
+            InterpreterAction::Invoke(invocation) => {
                 let is_due = invocation.op.key == Some(key(0)) && now_ns >= visible_ns && !is_delivered;
-                let empty = Reply::Refused(Refusal { code: ErrorCode::KeyDoesNotExist, text: String::new() });
+                let empty =
+                    Reply::Refused(ErrorReply { code: ErrorCode::KeyDoesNotExist, text: String::new() });
                 let completion = complete(&queue, &invocation.op, if is_due { dequeued() } else { empty });
                 assert!(interpreter.complete(now_ns, invocation.thread, completion).is_some());
                 is_delivered |= is_due;
                 last_ns = now_ns;
             }
-            Poll::Wait { until } => now_ns = until.unwrap(),
-            Poll::Finished => return (last_ns, is_delivered),
+            InterpreterAction::Wait { until } => now_ns = until.unwrap(),
+            InterpreterAction::Finished => return (last_ns, is_delivered),
         }
     }
 }
@@ -98,7 +99,7 @@ fn a_value_is_still_waited_for_after_an_error_response() {
     complete(
         &queue,
         &keyed("dequeue", 0),
-        Reply::Refused(Refusal { code: ErrorCode::Crash, text: String::new() }),
+        Reply::Refused(ErrorReply { code: ErrorCode::Crash, text: String::new() }),
     );
     assert!(is_awaited(&queue));
 }

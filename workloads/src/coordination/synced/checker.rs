@@ -16,7 +16,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_checker::wording::{by_key, key_prefix, wrong};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, View, message};
+use ordalia_checker::{Budget, Checker, Findings, HistoryView, Judgement, message};
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, Value, fault_windows};
 
 use crate::shared::operations::{begun, ended};
@@ -33,7 +33,7 @@ impl Checker for Synced {
         "synced"
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["stale"]);
         let faults = fault_windows(seen.events);
         let before = before(&seen.operations);

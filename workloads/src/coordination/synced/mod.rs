@@ -14,8 +14,8 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSett
 use ordalia_history::{Event, EventType, Value};
 use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse};
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
@@ -103,18 +103,18 @@ impl Workload for Synced {
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
-        use CoordinationAnswer::{Got, SetDone, Synced};
-        if op.f == "transfer" && reply.answer() == Some(KvAnswer::TransferOk) {
+        use CoordinationResponse::{Got, SetDone, Synced};
+        if op.f == "transfer" && reply.response() == Some(KvResponse::TransferOk) {
             return Completion::ok(Value::Null);
         }
-        match (op.f, reply.answer()) {
+        match (op.f, reply.response()) {
             ("write", Some(SetDone { stat })) => Completion::ok(stat.version.into()),
             ("sync", Some(Synced { zxid })) => Completion::ok(zxid.into()),
             ("read", Some(Got { value, stat })) => Completion::ok(vec![value, stat.version.into()].into()),
             // A key that was never written does not exist: its value is null.
             ("read", _) if reply.refusal() == Some(ErrorCode::KeyDoesNotExist) => Completion::ok(Value::Null),
             ("sync" | "read", _) => Completion::unread(op, reply),
-            _ => Completion::unanswered(op, reply),
+            _ => Completion::without_response(op, reply),
         }
     }
 

@@ -20,8 +20,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_checker::wording::{OfKey, by_key, describe, key_prefix, listed, wrong};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
+use ordalia_checker::wording::{KeyOperations, by_key, describe, key_prefix, listed, wrong};
+use ordalia_checker::{
+    Budget, Checker, CheckerScope, Findings, HistoryView, Judgement, Message, message, wording,
+};
 use ordalia_history::{FaultWindow, Operation, Outcome, Value, fault_windows, nanos};
 
 use crate::shared::operations::{ended, quiet, seconds, text};
@@ -55,11 +57,11 @@ impl Checker for Watch {
         "watch-log"
     }
 
-    fn scope(&self) -> Scope {
-        Scope::Everyone
+    fn scope(&self) -> CheckerScope {
+        CheckerScope::Everyone
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["out-of-order", "rewritten", "lost"]);
         let faults = fault_windows(seen.events);
         let mut sessions = Sessions::new();
@@ -88,7 +90,7 @@ impl Checker for Watch {
     }
 }
 
-fn logs_of<'a>(of: &OfKey<'a>, findings: &mut Findings) -> Vec<Log<'a>> {
+fn logs_of<'a>(of: &KeyOperations<'a>, findings: &mut Findings) -> Vec<Log<'a>> {
     let mut logs = Vec::new();
     for operation in &of.operations {
         if operation.f != "watch_log" || operation.outcome != Outcome::Ok {
@@ -129,7 +131,7 @@ impl Watch {
     /// Checks the logs of a key, and returns how many writes they had to contain.
     fn check_key(
         &self,
-        of: &OfKey<'_>,
+        of: &KeyOperations<'_>,
         logs: &[Log<'_>],
         sessions: &Sessions<'_>,
         faults: &[FaultWindow],
@@ -194,7 +196,7 @@ impl Watch {
 
     fn check_complete(
         &self,
-        of: &OfKey<'_>,
+        of: &KeyOperations<'_>,
         (first, log): (&Log<'_>, &Log<'_>),
         writes: &[(&Operation, u64)],
         faults: &[FaultWindow],

@@ -7,18 +7,18 @@
 
 mod checker;
 
-use ordalia_checker::{Budget, Checker, CheckerInfo, Findings, Judgement, Scope, View};
+use ordalia_checker::{Budget, Checker, CheckerInfo, CheckerScope, Findings, HistoryView, Judgement};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
 use ordalia_history::Event;
 use ordalia_history::verdict::Finding;
 use ordalia_judge::Stats;
 use ordalia_node::Body;
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
-use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse};
+use ordalia_vocabulary::recipes::{RecipeRequest, RecipeResponse};
 use serde_json::json;
 
-use crate::sensors::checkers::SessionsKept;
+use crate::sensors::checkers::SessionExpiryChecker;
 use crate::shared::keys::{Draws, Keys, key, keyed, owner};
 use crate::shared::settings::{has_elements, key_text, request_key, with_general};
 
@@ -54,7 +54,7 @@ impl Watch {
 /// `sessions-kept`, for systems with sessions. An installed system's watches need no session, and its nodes
 /// record no events. In both cases, `watch-log` provides the evidence that watches work.
 #[derive(Default)]
-struct AnySessionsKept(SessionsKept);
+struct AnySessionsKept(SessionExpiryChecker);
 
 impl Checker for AnySessionsKept {
     fn name(&self) -> &str {
@@ -65,11 +65,11 @@ impl Checker for AnySessionsKept {
         self.0.is_about_time(finding)
     }
 
-    fn scope(&self) -> Scope {
+    fn scope(&self) -> CheckerScope {
         self.0.scope()
     }
 
-    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
         if seen.operations.iter().any(|operation| operation.f == "session") {
             return self.0.judge(seen, budget);
         }
@@ -133,16 +133,16 @@ impl Workload for Watch {
 
     fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {
         if op.f == "write" {
-            return match reply.answer() {
-                Some(CoordinationAnswer::SetDone { stat }) => Completion::ok(stat.version.into()),
-                _ => Completion::unanswered(op, reply),
+            return match reply.response() {
+                Some(CoordinationResponse::SetDone { stat }) => Completion::ok(stat.version.into()),
+                _ => Completion::without_response(op, reply),
             };
         }
-        match reply.answer() {
-            Some(RecipeAnswer::Seen { versions }) => {
+        match reply.response() {
+            Some(RecipeResponse::Seen { versions }) => {
                 Completion::ok(json!({"owner": request.get("owner"), "versions": versions}))
             }
-            _ => Completion::unanswered(op, reply),
+            _ => Completion::without_response(op, reply),
         }
     }
 
@@ -164,7 +164,7 @@ mod tests {
     fn a_system_without_sessions_has_none_to_keep() {
         let history = History::new(Vec::new()).unwrap();
         let verdict = |checker: &dyn Checker| checker.check(&history, &Budget::default()).valid;
-        assert_eq!(verdict(&SessionsKept::default()), Verdict::Unknown);
+        assert_eq!(verdict(&SessionExpiryChecker::default()), Verdict::Unknown);
         assert_eq!(verdict(&AnySessionsKept::default()), Verdict::Valid);
     }
 }

@@ -24,7 +24,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_checker::wording::{events, node, wrong};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
+use ordalia_checker::{Budget, Checker, CheckerScope, Findings, HistoryView, Judgement, Message, message};
 use ordalia_history::{Operation, Outcome, Value};
 
 use super::attendance::Attendance;
@@ -40,11 +40,11 @@ impl Checker for BarrierSafety {
         "barrier-safety"
     }
 
-    fn scope(&self) -> Scope {
-        Scope::Everyone
+    fn scope(&self) -> CheckerScope {
+        CheckerScope::Everyone
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["early-pass", "early-start", "unpassed", "left-out"]);
         let node_events = NodeEvents::new(&seen.operations);
         check_passes(&node_events, &mut findings);

@@ -27,7 +27,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ordalia_checker::wording::{at, expected, found, node, wrong};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View, message};
+use ordalia_checker::{Budget, Checker, CheckerScope, Findings, HistoryView, Judgement, message};
 use ordalia_history::{FaultWindow, Operation, Outcome, Value, fault_windows, nanos};
 
 use super::node_events::{NodeEvents, in_round, sensor};
@@ -133,11 +133,11 @@ impl Checker for Configuration {
         "configuration"
     }
 
-    fn scope(&self) -> Scope {
-        Scope::Everyone
+    fn scope(&self) -> CheckerScope {
+        CheckerScope::Everyone
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["late", "malformed", "other-value", "went-back"]);
         let node_events = NodeEvents::new(&seen.operations);
         let known = Configurations::new(&seen.operations);

@@ -14,7 +14,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_checker::models::{Counter, VersionedRegister};
-use ordalia_checker::{Budget, Checker, Inputs, Judgement, Scope, Verdict, View};
+use ordalia_checker::{Budget, Checker, CheckerInputs, CheckerScope, HistoryView, Judgement, Verdict};
 use ordalia_history::{Operation, Outcome, Process, Value};
 
 use crate::shared::operations::number;
@@ -31,15 +31,15 @@ impl Checker for LinearizableCounter {
         "counter-linearizable"
     }
 
-    fn scope(&self) -> Scope {
-        Scope::Everyone
+    fn scope(&self) -> CheckerScope {
+        CheckerScope::Everyone
     }
 
-    fn inputs(&self) -> Inputs {
-        Inputs { budget: true, ..Inputs::default() }
+    fn inputs(&self) -> CheckerInputs {
+        CheckerInputs { budget: true, ..CheckerInputs::default() }
     }
 
-    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
         let mut operations = Vec::new();
         for operation in seen.operations.iter() {
             match operation.f.as_str() {
@@ -50,7 +50,7 @@ impl Checker for LinearizableCounter {
         }
         // The sensors have counted before the history begins. `passes-counted` judges the initial value.
         let initial = operations.iter().filter_map(value_before).min().unwrap_or(0);
-        let view = View { events: seen.events, operations: operations.into() };
+        let view = HistoryView { events: seen.events, operations: operations.into() };
         Counter::new(initial).checker().judge(&view, budget)
     }
 }
@@ -88,11 +88,11 @@ impl Checker for LinearizableConfiguration {
         "configuration-linearizable"
     }
 
-    fn inputs(&self) -> Inputs {
-        Inputs { budget: true, ..Inputs::default() }
+    fn inputs(&self) -> CheckerInputs {
+        CheckerInputs { budget: true, ..CheckerInputs::default() }
     }
 
-    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
         let mut settings: BTreeMap<&str, Vec<Operation>> = BTreeMap::new();
         for operation in seen.operations.iter() {
             let f = match operation.f.as_str() {
@@ -113,7 +113,7 @@ impl Checker for LinearizableConfiguration {
         // Each setting has its own initial value, so each needs its own model.
         for operations in settings.into_values() {
             let checker = VersionedRegister { initial: initial_value(&operations) }.checker();
-            let view = View { events: seen.events, operations: operations.into() };
+            let view = HistoryView { events: seen.events, operations: operations.into() };
             for finding in checker.judge(&view, budget).findings {
                 judgement.add(finding);
             }

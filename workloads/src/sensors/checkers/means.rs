@@ -23,7 +23,9 @@
 use std::collections::BTreeMap;
 
 use ordalia_checker::wording::{events, expected, found, listed, show, wrong};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
+use ordalia_checker::{
+    Budget, Checker, CheckerScope, Findings, HistoryView, Judgement, Message, message, wording,
+};
 use ordalia_history::{Operation, Outcome, Value};
 
 use super::node_events::{Location, NodeEvents, location, name};
@@ -34,21 +36,21 @@ const TOLERANCE: f64 = 1e-9;
 
 /// Checks the means that the sink recorded.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Means;
+pub struct MeansChecker;
 
 /// The measurements that did not fail, by round and sensor.
 type Measured<'a> = BTreeMap<(u64, &'a str), Vec<&'a Operation>>;
 
-impl Checker for Means {
+impl Checker for MeansChecker {
     fn name(&self) -> &str {
         "means"
     }
 
-    fn scope(&self) -> Scope {
-        Scope::Everyone
+    fn scope(&self) -> CheckerScope {
+        CheckerScope::Everyone
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&[
             "wrong-mean",
             "wrong-value",

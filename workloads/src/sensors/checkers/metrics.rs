@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use ordalia_history::Outcome;
-use ordalia_history::verdict::{Measured, Metric, Unit, quantile};
+use ordalia_history::verdict::{Metric, MetricInputs, Unit, quantile};
 
 use crate::shared::operations::number;
 
 /// The rounds and the waits that began during the load.
-pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
+pub(super) fn metrics(run: &MetricInputs<'_>) -> Vec<Metric> {
     let mut rounds = BTreeSet::new();
     let mut waits_ns = Vec::new();
     for wait in run.load("wait").filter(|wait| wait.outcome == Outcome::Ok) {

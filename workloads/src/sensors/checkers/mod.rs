@@ -18,12 +18,12 @@ mod sessions_kept;
 pub use barrier_safety::BarrierSafety;
 pub use configuration::Configuration;
 pub use linearizable::{LinearizableConfiguration, LinearizableCounter};
-pub use means::Means;
-pub use one_leader::OneLeader;
+pub use means::MeansChecker;
+pub use one_leader::SingleLeaderChecker;
 use ordalia_checker::CheckerInfo;
-pub use passes_counted::PassesCounted;
+pub use passes_counted::PassCountChecker;
 pub use progress::Progress;
-pub use sessions_kept::SessionsKept;
+pub use sessions_kept::SessionExpiryChecker;
 
 /// The checkers by name. Workloads of the coordination service use `sessions-kept` too.
 pub(crate) static ALL: &[CheckerInfo] = &[
@@ -36,17 +36,17 @@ pub(crate) static ALL: &[CheckerInfo] = &[
     CheckerInfo {
         name: "one-leader",
         about: "each epoch has one leader, and a deposed leader never acts after its successor has",
-        make: |_| Box::new(OneLeader),
+        make: |_| Box::new(SingleLeaderChecker),
     },
     CheckerInfo {
         name: "means",
         about: "each round records one mean, computed from exactly that round's measurements",
-        make: |_| Box::new(Means),
+        make: |_| Box::new(MeansChecker),
     },
     CheckerInfo {
         name: "passes-counted",
         about: "the shared counter equals the number of times that sensors have passed the barrier",
-        make: |initial| Box::new(PassesCounted { initial: initial.as_u64() }),
+        make: |initial| Box::new(PassCountChecker { initial: initial.as_u64() }),
     },
     CheckerInfo {
         name: "configuration",
@@ -72,6 +72,6 @@ pub(crate) static ALL: &[CheckerInfo] = &[
     CheckerInfo {
         name: "sessions-kept",
         about: "sessions do not expire in the absence of faults",
-        make: |_| Box::new(SessionsKept::default()),
+        make: |_| Box::new(SessionExpiryChecker::default()),
     },
 ];

@@ -17,7 +17,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_checker::wording::wrong;
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
+use ordalia_checker::{Budget, Checker, CheckerScope, Findings, HistoryView, Judgement, Message, message};
 use ordalia_history::{FaultEffect, Operation, Outcome, fault_windows};
 
 use super::node_events::{Location, NodeEvents, in_round, location, name, sensor};
@@ -25,18 +25,18 @@ use crate::shared::operations::{begun, ended, number};
 
 /// Checks that there is one leader at a time.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct OneLeader;
+pub struct SingleLeaderChecker;
 
-impl Checker for OneLeader {
+impl Checker for SingleLeaderChecker {
     fn name(&self) -> &str {
         "one-leader"
     }
 
-    fn scope(&self) -> Scope {
-        Scope::Everyone
+    fn scope(&self) -> CheckerScope {
+        CheckerScope::Everyone
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["shared-epoch", "stale-release", "stale-post"]);
         let node_events = NodeEvents::new(&seen.operations);
 

@@ -22,7 +22,9 @@
 use std::collections::{BTreeMap, HashMap};
 
 use ordalia_checker::wording::wrong;
-use ordalia_checker::{Budget, Checker, Findings, Inputs, Judgement, Message, Scope, View, message, wording};
+use ordalia_checker::{
+    Budget, Checker, CheckerInputs, CheckerScope, Findings, HistoryView, Judgement, Message, message, wording,
+};
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, fault_windows};
 
 use super::node_events::{Location, NodeEvents, Step, location, name, sensor};
@@ -30,7 +32,7 @@ use crate::shared::operations::{begun, ended, number};
 
 /// Checks the counter.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct PassesCounted {
+pub struct PassCountChecker {
     /// The initial value of the counter; `None` to derive it from the history.
     pub initial: Option<u64>,
 }
@@ -57,20 +59,20 @@ struct Observation<'a> {
     max_passes: i128,
 }
 
-impl Checker for PassesCounted {
+impl Checker for PassCountChecker {
     fn name(&self) -> &str {
         "passes-counted"
     }
 
-    fn scope(&self) -> Scope {
-        Scope::Everyone
+    fn scope(&self) -> CheckerScope {
+        CheckerScope::Everyone
     }
 
-    fn inputs(&self) -> Inputs {
-        Inputs { initial: self.initial.map(Into::into), ..Inputs::default() }
+    fn inputs(&self) -> CheckerInputs {
+        CheckerInputs { initial: self.initial.map(Into::into), ..CheckerInputs::default() }
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["miscounted", "same-total", "counted-twice", "uncounted"]);
         let node_events = NodeEvents::new(&seen.operations);
         let passes = passes(&node_events, &mut findings);
@@ -166,7 +168,7 @@ fn is_counted_before(increment: &Operation, passes: &Passes<'_>) -> bool {
     pass.and_then(|pass| pass.known_ns).is_some_and(|known| known < increment.invoked_ns)
 }
 
-impl PassesCounted {
+impl PassCountChecker {
     /// Checks that all observations agree on some initial value of the counter.
     fn check_observations(
         &self,

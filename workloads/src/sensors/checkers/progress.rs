@@ -16,8 +16,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_checker::wording::{at, listed, node};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
-use ordalia_history::verdict::{Measured, Metric};
+use ordalia_checker::{Budget, Checker, CheckerScope, Findings, HistoryView, Judgement, Message, message};
+use ordalia_history::verdict::{Metric, MetricInputs};
 use ordalia_history::{Operation, Outcome, fault_windows, nanos};
 
 use super::node_events::{Location, NodeEvents, Step};
@@ -50,7 +50,7 @@ impl Checker for Progress {
         "progress"
     }
 
-    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
+    fn metrics(&self, run: &MetricInputs<'_>) -> Vec<Metric> {
         super::metrics::metrics(run)
     }
 
@@ -58,11 +58,11 @@ impl Checker for Progress {
         true
     }
 
-    fn scope(&self) -> Scope {
-        Scope::Everyone
+    fn scope(&self) -> CheckerScope {
+        CheckerScope::Everyone
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["stuck"]);
         let reached = reached(&seen.operations);
 

@@ -19,7 +19,7 @@
 
 use std::time::Duration;
 
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
+use ordalia_checker::{Budget, Checker, CheckerScope, Findings, HistoryView, Judgement, Message, message};
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, fault_windows, nanos};
 
 use super::node_events::{Location, NodeEvents, in_round, sensor};
@@ -27,19 +27,19 @@ use crate::shared::operations::{begun, end_ns, number, quiet, quiet_until, secon
 
 /// Checks that sessions expire only because of faults.
 #[derive(Clone, Copy, Debug)]
-pub struct SessionsKept {
+pub struct SessionExpiryChecker {
     /// The session timeout.
     pub timeout: Duration,
 }
 
-impl Default for SessionsKept {
+impl Default for SessionExpiryChecker {
     /// Assumes a session timeout of two seconds.
     fn default() -> Self {
         Self { timeout: Duration::from_secs(2) }
     }
 }
 
-impl Checker for SessionsKept {
+impl Checker for SessionExpiryChecker {
     fn name(&self) -> &str {
         "sessions-kept"
     }
@@ -48,11 +48,11 @@ impl Checker for SessionsKept {
         finding.kind == "lost"
     }
 
-    fn scope(&self) -> Scope {
-        Scope::Everyone
+    fn scope(&self) -> CheckerScope {
+        CheckerScope::Everyone
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["lost", "early"]);
         let faults = fault_windows(seen.events);
         let timeout = nanos(self.timeout);

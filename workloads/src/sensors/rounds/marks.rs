@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_history::verdict::details::Locations;
+use ordalia_history::verdict::details::ViolationLocations;
 use ordalia_history::verdict::{TestVerdict, Verdict};
 use serde_json::Value;
 
@@ -24,14 +24,14 @@ pub(crate) struct Mark {
 }
 
 impl Marks {
-    /// The marks of all invalid judgements. Each of their [`Locations`] has the form `{round, sensor?}`.
+    /// The marks of all invalid judgements. Each of their [`ViolationLocations`] has the form `{round, sensor?}`.
     pub(crate) fn new(verdict: &TestVerdict) -> Self {
         let mut marks = Self::default();
         for (name, judgement) in &verdict.checkers {
             if judgement.valid != Verdict::Invalid {
                 continue;
             }
-            let Some(Locations { locations }) = judgement.get() else { continue };
+            let Some(ViolationLocations { locations }) = judgement.get() else { continue };
             for location in locations.iter().take(MAX) {
                 marks.add(name, location.get("round").and_then(Value::as_u64), location.get("sensor"));
             }

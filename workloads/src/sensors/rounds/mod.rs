@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 
 pub(crate) use marks::Marks;
 pub(crate) use means::{Agreement, Compared};
-use ordalia_report::{Drawn, ReportError, Run, Section};
+use ordalia_report::{RenderedSection, ReportError, Run, Section};
 pub(crate) use scene::{Lane, Scene};
 pub(crate) use sensor_log::{Absence, AbsenceKind, Leadership};
 pub(crate) use view::{View, views};
@@ -25,13 +25,13 @@ pub(crate) use view::{View, views};
 /// The section is drawn if the history has measurements.
 pub(crate) const SECTION: Section = Section { id: "rounds", heading: "Rounds", draw: render };
 
-fn render(run: &Run<'_>) -> Result<Option<Drawn>, ReportError> {
+fn render(run: &Run<'_>) -> Result<Option<RenderedSection>, ReportError> {
     if !run.has("measure") {
         return Ok(None);
     }
     let rounds = reading::read(run.operations(), run.verdict, run.end_ns);
     let plots = picture::render(run, &rounds)?;
-    Ok(Some(Drawn { body: page::body(&rounds, &plots), plots }))
+    Ok(Some(RenderedSection { body: page::body(&rounds, &plots), plots }))
 }
 
 /// All rounds of a run.

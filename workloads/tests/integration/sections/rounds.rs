@@ -129,7 +129,7 @@ fn only_violations_in_the_details_are_marked() {
 fn findings_of_a_checker_are_marked() {
     let events = synthetic::five();
     let history = History::new(events.clone()).unwrap();
-    let means = checkers::Means.check(&history, &Budget::default());
+    let means = checkers::MeansChecker.check(&history, &Budget::default());
     assert_eq!(means.valid, Verdict::Invalid, "{:?}", means.reasons());
     let verdict = TestVerdict::compose([("means".to_owned(), means)].into());
     let (page, marked, _) = drawn(&events, Some(&verdict));

@@ -55,7 +55,7 @@ pub enum Change {
 /// A response from a coordination service.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum CoordinationAnswer {
+pub enum CoordinationResponse {
     /// The session was opened.
     SessionOpened {
         /// The number of the new session.
@@ -105,7 +105,7 @@ pub enum CoordinationAnswer {
     /// All writes were applied.
     MultiDone {
         /// The response to each write.
-        results: Vec<CoordinationAnswer>,
+        results: Vec<CoordinationResponse>,
     },
     /// A check within a `multi` succeeded.
     Checked,

@@ -5,7 +5,7 @@
 
 mod answers;
 
-pub use answers::{Change, CoordinationAnswer, Event, Stat};
+pub use answers::{Change, CoordinationResponse, Event, Stat};
 use ordalia_node::Value;
 use serde::{Deserialize, Serialize};
 

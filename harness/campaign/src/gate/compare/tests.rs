@@ -85,7 +85,7 @@ fn an_unchanged_system_passes_without_reruns() {
 fn a_new_violation_fails_even_if_only_one_run_has_it() {
     let once = |seed, round| finding_if(seed == 2 && round == 0, seed, Verdict::Invalid);
     let (report, reruns) = gate_on(None, Mode::Real, &correct, &once);
-    let [Concern::NewFinding { finding, runs: 4, .. }] = &report.concerns[..] else { panic!("{report:?}") };
+    let [GateIssue::NewFinding { finding, runs: 4, .. }] = &report.concerns[..] else { panic!("{report:?}") };
     assert_eq!((report.verdict(), finding.first.seed, reruns.len()), (Verdict::Invalid, 2, 0));
 }
 
@@ -107,7 +107,7 @@ fn a_new_kind_of_a_known_violation_fails() {
         run
     };
     let report = gate(Mode::Sim, &losing(4), &now);
-    let [Concern::NewFinding { finding, kind: Some(kind), .. }] = &report.concerns[..] else {
+    let [GateIssue::NewFinding { finding, kind: Some(kind), .. }] = &report.concerns[..] else {
         panic!("{report:?}")
     };
     assert_eq!((kind.as_str(), finding.first.seed), ("lost-write", 2));
@@ -126,7 +126,7 @@ fn a_pass_names_the_findings_that_it_accepts_and_their_vanished_kinds() {
 fn a_known_violation_must_be_found_again() {
     for (mode, failing) in [(Mode::Sim, 4), (Mode::Real, 1)] {
         let report = gate(mode, &losing(failing), &correct);
-        assert!(matches!(&report.concerns[..], [Concern::MissingFinding { .. }]), "{report:?}");
+        assert!(matches!(&report.concerns[..], [GateIssue::MissingFinding { .. }]), "{report:?}");
     }
 }
 
@@ -140,7 +140,7 @@ fn a_rare_violation_may_stay_away_by_chance() {
 #[test]
 fn a_known_violation_that_spreads_to_one_more_seed_fails() {
     let (report, reruns) = gate_on(None, Mode::Real, &losing(1), &losing(2));
-    let [Concern::Spread { finding, .. }] = &report.concerns[..] else { panic!("{report:?}") };
+    let [GateIssue::Spread { finding, .. }] = &report.concerns[..] else { panic!("{report:?}") };
     assert_eq!((report.verdict(), finding.first.seed), (Verdict::Invalid, 1));
     assert_eq!(reruns, [[1]; CONFIRMATIONS - 1]);
 }
@@ -156,7 +156,7 @@ fn an_occasional_violation_that_comes_in_every_run_fails() {
     let occasional = |seed, round| finding_if(round == 0, seed, Verdict::Invalid);
     let report = gate(Mode::Real, &occasional, &losing(4));
     assert!(
-        matches!(&report.concerns[..], [Concern::MoreFrequent { is_significant: true, .. }]),
+        matches!(&report.concerns[..], [GateIssue::MoreFrequent { is_significant: true, .. }]),
         "{report:?}"
     );
 }
@@ -205,7 +205,7 @@ fn a_seed_that_stays_unknown_blocks_the_gate() {
     let now = |seed, _| finding_if(seed == 2, seed, Verdict::Unknown);
     for mode in Mode::ALL {
         let report = gate(mode, &correct, &now);
-        assert!(matches!(&report.concerns[..], [Concern::NewFinding { .. }]), "{report:?}");
+        assert!(matches!(&report.concerns[..], [GateIssue::NewFinding { .. }]), "{report:?}");
         assert_eq!(report.verdict(), Verdict::Unknown);
     }
 }
@@ -241,7 +241,7 @@ fn a_thin_run_is_shown_but_does_not_block_a_covered_cell() {
 fn an_unmet_requirement_blocks_the_gate_however_often_its_seeds_are_rerun() {
     for mode in Mode::ALL {
         let report = gate(mode, &correct, &thin);
-        let [Concern::NotCovered { unmet, .. }] = &report.concerns[..] else { panic!("{report:?}") };
+        let [GateIssue::NotCovered { unmet, .. }] = &report.concerns[..] else { panic!("{report:?}") };
         assert!(report.verdict() == Verdict::Unknown && unmet[0].contains("cas"), "{unmet:?}");
     }
 }
@@ -266,7 +266,7 @@ fn one_slow_seed(seed: u64, _: usize) -> Run {
 fn a_metric_that_is_worse_in_every_run_of_one_seed_fails() {
     let (report, reruns) = gate_on(None, Mode::Real, &correct, &one_slow_seed);
     assert!(
-        matches!(report.concerns[..], [Concern::Worse { seed: Some(2), repeat: Some(_), .. }]),
+        matches!(report.concerns[..], [GateIssue::Worse { seed: Some(2), repeat: Some(_), .. }]),
         "{report:?}"
     );
     assert_eq!(reruns, [[2]; CONFIRMATIONS - 1]);
@@ -282,7 +282,7 @@ fn one_good_rerun_clears_a_metric() {
 fn a_changed_seed_that_could_not_be_rerun_is_unknown() {
     let report =
         compare(&round(Mode::Real, &SEEDS, &one_slow_seed, 0), &[], &record(Mode::Real, &correct), None);
-    assert!(matches!(report.concerns[..], [Concern::Unconfirmed(_)]), "{report:?}");
+    assert!(matches!(report.concerns[..], [GateIssue::Unconfirmed(_)]), "{report:?}");
     assert_eq!(report.verdict(), Verdict::Unknown);
 }
 

@@ -3,7 +3,7 @@
 use super::*;
 use crate::gate::fixtures::new_violation;
 use crate::gate::metric::Metric;
-use crate::gate::noise::Worsening;
+use crate::gate::noise::MetricRegression;
 
 #[test]
 fn the_summary_says_what_is_wrong_where_and_how_to_repeat_it() {
@@ -15,10 +15,10 @@ fn the_summary_says_what_is_wrong_where_and_how_to_repeat_it() {
         ..GateReport::default()
     };
     found.concerns.push(new_violation("sim raft-kv · register", "linearizable", "key k9: <b>stale</b> read"));
-    let worsening = Worsening { before: 0.95, now: 0.8, allowed: 0.03 };
+    let worsening = MetricRegression { before: 0.95, now: 0.8, allowed: 0.03 };
     let cell = "real raft-kv".to_owned();
     let metric = Metric::Answered;
-    found.concerns.push(Concern::Worse {
+    found.concerns.push(GateIssue::Worse {
         cell,
         metric,
         seed: None,
@@ -62,7 +62,7 @@ fn a_finding_in_several_cells_of_a_target_is_said_once() {
 #[test]
 fn a_test_that_has_no_report_links_to_its_directory() {
     let mut concern = new_violation("real kv", "harness", "n1 did not start");
-    let Concern::NewFinding { finding, .. } = &mut concern else { panic!("{concern:?}") };
+    let GateIssue::NewFinding { finding, .. } = &mut concern else { panic!("{concern:?}") };
     finding.first.directory = Some("kv/7".to_owned());
     let report = GateReport { concerns: vec![concern], results: "results".into(), ..GateReport::default() };
     let text = markdown(&report);

@@ -17,7 +17,7 @@ impl Normal {
     }
 
     /// Three seeds with different means, each repeated.
-    fn seeds(&mut self, repetitions: usize, factor: f64, deviation: f64) -> BySeed {
+    fn seeds(&mut self, repetitions: usize, factor: f64, deviation: f64) -> ValuesBySeed {
         let means = [60.0, 80.0, 100.0].into_iter().zip(0..);
         means
             .map(|(mean, seed)| {
@@ -26,12 +26,12 @@ impl Normal {
             .collect()
     }
 
-    fn sample(&mut self, size: u64, mean: f64, deviation: f64) -> BySeed {
+    fn sample(&mut self, size: u64, mean: f64, deviation: f64) -> ValuesBySeed {
         (0..size).map(|seed| (seed, vec![self.draw(mean, deviation)])).collect()
     }
 }
 
-fn limits(metric: Metric, baseline: BySeed) -> SeedLimits {
+fn limits(metric: Metric, baseline: ValuesBySeed) -> SeedLimits {
     SeedLimits::new(metric, &CellBaseline { metrics: [(metric, baseline)].into(), ..CellBaseline::default() })
         .unwrap()
 }
@@ -62,8 +62,9 @@ fn other_random_numbers_in_simulated_runs_pass_and_a_worse_median_fails() {
         let baseline = normal.sample(30, 1000.0, 300.0);
         let same = normal.sample(30, 1000.0, 300.0);
         let worse = normal.sample(30, 1600.0, 300.0);
-        alarms += usize::from(simulated(Metric::RecoveryMs, &baseline, &same) != Change::Noise);
-        found += usize::from(matches!(simulated(Metric::RecoveryMs, &baseline, &worse), Change::Worse(_)));
+        alarms += usize::from(simulated(Metric::RecoveryMs, &baseline, &same) != MetricChange::Noise);
+        found +=
+            usize::from(matches!(simulated(Metric::RecoveryMs, &baseline, &worse), MetricChange::Worse(_)));
     }
     assert_eq!(alarms, 0);
     assert!(found >= 5, "{found} of 6 found");
@@ -71,37 +72,40 @@ fn other_random_numbers_in_simulated_runs_pass_and_a_worse_median_fails() {
 
 #[test]
 fn improvements_and_small_changes_pass() {
-    let exact = |value: f64| -> BySeed { (0..10).map(|seed| (seed, vec![value; 5])).collect() };
+    let exact = |value: f64| -> ValuesBySeed { (0..10).map(|seed| (seed, vec![value; 5])).collect() };
     assert_eq!(limits(Metric::P99Ms, exact(10.0)).exceeded(0, 14.0, Conditions::Same), None);
     assert_eq!(limits(Metric::P99Ms, exact(10.0)).exceeded(0, 1.0, Conditions::Same), None);
-    assert_eq!(simulated(Metric::Answered, &exact(0.9), &exact(0.99)), Change::Noise);
-    assert_eq!(simulated(Metric::Answered, &exact(0.99), &exact(0.975)), Change::Noise);
+    assert_eq!(simulated(Metric::Answered, &exact(0.9), &exact(0.99)), MetricChange::Noise);
+    assert_eq!(simulated(Metric::Answered, &exact(0.99), &exact(0.975)), MetricChange::Noise);
     let change = simulated(Metric::Answered, &exact(0.99), &exact(0.9));
-    assert!(matches!(change, Change::Worse(Worsening { before, now, .. }) if before == 0.99 && now == 0.9));
+    assert!(
+        matches!(change, MetricChange::Worse(MetricRegression { before, now, .. }) if before == 0.99 && now == 0.9)
+    );
 }
 
 #[test]
 fn the_unanswered_share_may_grow_by_a_quarter() {
-    let limits = limits(Metric::Answered, BySeed::from([(1, vec![0.8; 3])]));
+    let limits = limits(Metric::Answered, ValuesBySeed::from([(1, vec![0.8; 3])]));
     assert!(limits.exceeded(1, 0.76, Conditions::Same).is_none());
     assert!(limits.exceeded(1, 0.74, Conditions::Same).is_some());
 }
 
 #[test]
 fn under_other_conditions_a_seed_may_lose_at_most_half_of_its_responses() {
-    let limits = limits(Metric::Answered, BySeed::from([(7, vec![0.4; 3])]));
+    let limits = limits(Metric::Answered, ValuesBySeed::from([(7, vec![0.4; 3])]));
     assert!(limits.exceeded(7, 0.21, Conditions::Different).is_none());
     assert!(limits.exceeded(7, 0.19, Conditions::Different).is_some());
 }
 
 #[test]
 fn a_jump_that_another_seed_has_in_the_baseline_is_noise() {
-    let limits = limits(Metric::P99Ms, BySeed::from([(7, vec![10.0; 3]), (8, vec![10.0, 800.0, 10.0])]));
+    let limits =
+        limits(Metric::P99Ms, ValuesBySeed::from([(7, vec![10.0; 3]), (8, vec![10.0, 800.0, 10.0])]));
     assert_eq!(limits.exceeded(7, 800.0, Conditions::Same), None);
 }
 
 #[test]
 fn too_few_simulated_seeds_are_reported() {
-    let exact = |count: u64| -> BySeed { (0..count).map(|seed| (seed, vec![1.0])).collect() };
-    assert!(matches!(simulated(Metric::P99Ms, &exact(7), &exact(9)), Change::Unknown(_)));
+    let exact = |count: u64| -> ValuesBySeed { (0..count).map(|seed| (seed, vec![1.0])).collect() };
+    assert!(matches!(simulated(Metric::P99Ms, &exact(7), &exact(9)), MetricChange::Unknown(_)));
 }

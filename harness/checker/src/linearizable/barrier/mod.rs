@@ -32,10 +32,10 @@ use serde_json::json;
 
 use super::model_info::{ModelError, ModelInfo};
 use super::{
-    BudgetTracker, Examination, Limit, LinearizabilityChecker, Progress, UnknownAlgorithm, Unsupported,
-    Values,
+    BudgetTracker, Limit, LinearizabilityAnalysis, LinearizabilityChecker, Progress, UnknownAlgorithm,
+    UnsupportedOperation, ValueInterner,
 };
-use crate::{Budget, Checker, History, Judgement, View, clients};
+use crate::{Budget, Checker, History, HistoryView, Judgement, clients};
 
 /// The entry of the model `barrier` in the list of models.
 pub(crate) const INFO: ModelInfo = ModelInfo {
@@ -87,9 +87,13 @@ impl Barrier {
     }
 
     /// Parses an operation; `None` if it has no effect.
-    fn visit(&self, operation: &Operation, values: &mut Values) -> Result<Option<Visit>, Unsupported> {
+    fn visit(
+        &self,
+        operation: &Operation,
+        values: &mut ValueInterner,
+    ) -> Result<Option<Visit>, UnsupportedOperation> {
         let unsupported = |expected: &str, found| {
-            Err(Unsupported {
+            Err(UnsupportedOperation {
                 event: operation.invoke_index,
                 model: NAME,
                 expected: expected.to_owned(),
@@ -132,8 +136,8 @@ impl Barrier {
     fn partition(
         &self,
         operations: &[Operation],
-        values: &mut Values,
-    ) -> Result<Vec<KeyVisits>, Unsupported> {
+        values: &mut ValueInterner,
+    ) -> Result<Vec<KeyVisits>, UnsupportedOperation> {
         let mut at_key: HashMap<Option<&Value>, usize> = HashMap::new();
         let mut keys: Vec<KeyVisits> = Vec::new();
         for (at, operation) in clients(operations) {
@@ -154,7 +158,7 @@ impl Checker for Barrier {
         "linearizable"
     }
 
-    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
         self.examine_all(&seen.operations, budget, &Arc::default()).judgement
     }
 
@@ -169,12 +173,12 @@ impl Barrier {
         operations: &[Operation],
         budget: &Budget,
         progress: &Arc<Progress>,
-    ) -> Examination {
+    ) -> LinearizabilityAnalysis {
         let tracker = BudgetTracker::with_progress(budget, Arc::clone(progress));
         let mut reservation = tracker.reservation();
         let bytes = operations.len().saturating_mul(BYTES_PER_OPERATION);
         let affordable: Result<(), Limit> = tracker.check_time().and_then(|()| reservation.charge(bytes));
-        let mut values = Values::default();
+        let mut values = ValueInterner::default();
         match self.partition(operations, &mut values) {
             Err(unsupported) => report::unsupported(&unsupported),
             Ok(keys) => {
@@ -198,11 +202,11 @@ impl LinearizabilityChecker for Barrier {
         operations: Operations<'_>,
         budget: &Budget,
         progress: &Arc<Progress>,
-    ) -> Examination {
+    ) -> LinearizabilityAnalysis {
         self.examine_all(&operations.listed(), budget, progress)
     }
 
-    fn fits(&self, operations: Operations<'_>) -> Result<(), Unsupported> {
-        self.partition(&operations.listed(), &mut Values::default()).map(drop)
+    fn fits(&self, operations: Operations<'_>) -> Result<(), UnsupportedOperation> {
+        self.partition(&operations.listed(), &mut ValueInterner::default()).map(drop)
     }
 }

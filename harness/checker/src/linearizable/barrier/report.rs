@@ -6,7 +6,9 @@ use ordalia_history::{Operation, Value};
 use serde_json::json;
 
 use super::super::judgement::also_failing;
-use super::super::{Examination, Failure, KeyExamination, Limit, Unsupported, ValueId, Values};
+use super::super::{
+    Failure, KeyAnalysis, Limit, LinearizabilityAnalysis, UnsupportedOperation, ValueId, ValueInterner,
+};
 use super::generation::{Generation, KeyVisits, TooEarly, Why};
 use crate::wording::{describe, key_prefix, wrong};
 use crate::{Judgement, Message, Verdict, message};
@@ -26,14 +28,14 @@ const MAX_PREFIX: usize = 200;
 const MIN_MARGIN_NS: u64 = 1_000_000;
 
 /// The verdict on a history that the model does not support.
-pub(super) fn unsupported(unsupported: &Unsupported) -> Examination {
+pub(super) fn unsupported(unsupported: &UnsupportedOperation) -> LinearizabilityAnalysis {
     let mut judgement = begun();
     judgement.add(unsupported.finding());
-    Examination { judgement, keys: Vec::new() }
+    LinearizabilityAnalysis { judgement, keys: Vec::new() }
 }
 
 /// The verdict if the budget does not suffice for one pass.
-pub(super) fn exhausted(keys: &[KeyVisits], limit: Limit) -> Examination {
+pub(super) fn exhausted(keys: &[KeyVisits], limit: Limit) -> LinearizabilityAnalysis {
     let mut judgement = begun();
     let total: usize = keys.iter().map(|key| key.completed).sum();
     let reason = format!("undecided: {limit} after 0 of {total} operations were linearized");
@@ -49,7 +51,7 @@ pub(super) fn exhausted(keys: &[KeyVisits], limit: Limit) -> Examination {
     let names: Vec<&Option<Value>> = keys.iter().take(MAX_KEYS).map(|key| &key.key).collect();
     judgement.detail("unknown_keys", names);
     let unknown = |key: &KeyVisits| examined(key, Verdict::Unknown, Vec::new());
-    Examination { judgement, keys: keys.iter().map(unknown).collect() }
+    LinearizabilityAnalysis { judgement, keys: keys.iter().map(unknown).collect() }
 }
 
 fn begun() -> Judgement {
@@ -59,19 +61,19 @@ fn begun() -> Judgement {
     judgement
 }
 
-fn examined(key: &KeyVisits, verdict: Verdict, order: Vec<usize>) -> KeyExamination {
-    KeyExamination { key: key.key.clone(), verdict, algorithm: NAME, order, stuck: None, failure: None }
+fn examined(key: &KeyVisits, verdict: Verdict, order: Vec<usize>) -> KeyAnalysis {
+    KeyAnalysis { key: key.key.clone(), verdict, algorithm: NAME, order, stuck: None, failure: None }
 }
 
 /// The context of a verdict.
 pub(super) struct Report<'a> {
     pub(super) operations: &'a [Operation],
-    pub(super) values: &'a Values,
+    pub(super) values: &'a ValueInterner,
     pub(super) parties: Option<u64>,
 }
 
 impl Report<'_> {
-    pub(super) fn examine(&self, keys: &[KeyVisits]) -> Examination {
+    pub(super) fn examine(&self, keys: &[KeyVisits]) -> LinearizabilityAnalysis {
         let mut judgement = begun();
         let (completed, crashed) =
             keys.iter().fold((0, 0), |sum, key| (sum.0 + key.completed, sum.1 + key.crashed));
@@ -80,7 +82,7 @@ impl Report<'_> {
         if observed == 0 {
             judgement.unknown("nothing", "nothing was observed: no party passed the barrier");
         }
-        let keys: Vec<KeyExamination> = keys.iter().map(|key| self.key(key)).collect();
+        let keys: Vec<KeyAnalysis> = keys.iter().map(|key| self.key(key)).collect();
         self.conclude(&keys, &mut judgement);
         judgement.set(&OperationCount { operations: (completed + crashed) as u64 });
         judgement.set(&KeyCounts {
@@ -92,10 +94,10 @@ impl Report<'_> {
             ..KeyCounts::default()
         });
         judgement.detail("unknown_keys", json!([]));
-        Examination { judgement, keys }
+        LinearizabilityAnalysis { judgement, keys }
     }
 
-    fn key(&self, key: &KeyVisits) -> KeyExamination {
+    fn key(&self, key: &KeyVisits) -> KeyAnalysis {
         let early = key.generations.iter().filter_map(|(number, generation)| {
             generation.too_early(self.parties).map(|early| (*number, generation, early))
         });
@@ -107,7 +109,7 @@ impl Report<'_> {
         let order = order.into_iter().map(|(.., operation)| operation).collect();
         match early {
             None => examined(key, Verdict::Valid, order),
-            Some((number, generation, early)) => KeyExamination {
+            Some((number, generation, early)) => KeyAnalysis {
                 stuck: Some(early.passage),
                 failure: Some(self.failure(&key.key, number, generation, early)),
                 ..examined(key, Verdict::Invalid, order)
@@ -183,10 +185,9 @@ impl Report<'_> {
     }
 
     /// Explains the first failure in time, and lists the others.
-    fn conclude(&self, keys: &[KeyExamination], judgement: &mut Judgement) {
-        let complete =
-            |key: &KeyExamination| key.stuck.and_then(|stuck| self.operations[stuck].complete_index);
-        let mut failing: Vec<&KeyExamination> = keys.iter().filter(|key| key.stuck.is_some()).collect();
+    fn conclude(&self, keys: &[KeyAnalysis], judgement: &mut Judgement) {
+        let complete = |key: &KeyAnalysis| key.stuck.and_then(|stuck| self.operations[stuck].complete_index);
+        let mut failing: Vec<&KeyAnalysis> = keys.iter().filter(|key| key.stuck.is_some()).collect();
         failing.sort_by_key(|key| complete(key));
         let names = failing.iter().take(MAX_KEYS).map(|key| key.key.clone()).collect();
         if let Some((first, others)) = failing.split_first() {
@@ -198,7 +199,7 @@ impl Report<'_> {
     }
 
     /// The details of one failure.
-    fn describe(&self, key: &KeyExamination, failing_keys: Vec<Option<Value>>, judgement: &mut Judgement) {
+    fn describe(&self, key: &KeyAnalysis, failing_keys: Vec<Option<Value>>, judgement: &mut Judgement) {
         let (Some(stuck), Some(failure)) = (key.stuck, &key.failure) else { return };
         let operations = self.operations;
         let last = &key.order[key.order.len().saturating_sub(MAX_PREFIX)..];

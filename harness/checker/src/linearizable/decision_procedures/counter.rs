@@ -18,19 +18,24 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task};
+use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, ObjectHistory};
 use crate::models::{Counter, CounterOp};
 
 /// The `counter` decision procedure, for counters.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct CounterRules;
+pub struct CounterProcedure;
 
-impl DecisionProcedure<Counter> for CounterRules {
+impl DecisionProcedure<Counter> for CounterProcedure {
     fn name(&self) -> &'static str {
         "counter"
     }
 
-    fn decide(&self, _: &Counter, task: &Task<Counter>, tracker: &BudgetTracker) -> Result<Decision, Limit> {
+    fn decide(
+        &self,
+        _: &Counter,
+        task: &ObjectHistory<Counter>,
+        tracker: &BudgetTracker,
+    ) -> Result<Decision, Limit> {
         tracker.check_time()?;
         let mut reservation = tracker.reservation();
         reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;
@@ -71,7 +76,7 @@ struct Loose {
 
 /// The fixed positions, and the increments between them.
 struct Positions<'a> {
-    task: &'a Task<Counter>,
+    task: &'a ObjectHistory<Counter>,
     /// The calls with a fixed position, sorted by position.
     fixed: Vec<Fixed>,
     /// The increments without a result, sorted by invocation.
@@ -90,7 +95,7 @@ fn delta(op: &CounterOp) -> i128 {
 
 /// The size of a step: the size of all increments if it is the same, and otherwise 1 with their sign. The
 /// latter needs a result for each increment.
-fn step_size(task: &Task<Counter>) -> Result<i128, Decision> {
+fn step_size(task: &ObjectHistory<Counter>) -> Result<i128, Decision> {
     let mut deltas = task.calls.iter().map(|call| delta(&call.op)).filter(|delta| *delta != 0);
     let Some(first) = deltas.next() else { return Ok(1) };
     if deltas.all(|delta| delta == first) {
@@ -111,7 +116,7 @@ impl<'a> Positions<'a> {
     ///
     /// # Errors
     /// Fails if the algorithm cannot decide the history, or if a value is impossible.
-    fn new(task: &'a Task<Counter>) -> Result<Self, Decision> {
+    fn new(task: &'a ObjectHistory<Counter>) -> Result<Self, Decision> {
         let step = step_size(task)?;
         let mut positions = Self { task, fixed: Vec::new(), loose: Vec::new(), idle: Vec::new() };
         for (at, call) in task.calls.iter().enumerate() {

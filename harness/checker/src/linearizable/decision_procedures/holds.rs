@@ -7,14 +7,15 @@
 //! only observations could follow.
 
 use super::super::{
-    BudgetTracker, Call, Decision, DecisionProcedure, Dependency, Limit, MemoryReservation, Task, ValueId,
+    BudgetTracker, Call, Decision, DecisionProcedure, Dependency, Limit, MemoryReservation, ObjectHistory,
+    ValueId,
 };
 use crate::linearizable::Model;
-use crate::models::{Fence, FencedLock, FencedLockOp, ValueToken};
+use crate::models::{FencedLock, FencedLockOp, FencedLockState, FencingToken};
 
 /// The `holds` decision procedure, for fenced locks.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Holds;
+pub struct FencedLockProcedure;
 
 /// Stands for a missing call.
 const NONE: u32 = u32::MAX;
@@ -51,7 +52,7 @@ impl From<Limit> for Stop {
     }
 }
 
-impl DecisionProcedure<FencedLock> for Holds {
+impl DecisionProcedure<FencedLock> for FencedLockProcedure {
     fn name(&self) -> &'static str {
         "holds"
     }
@@ -59,7 +60,7 @@ impl DecisionProcedure<FencedLock> for Holds {
     fn decide(
         &self,
         model: &FencedLock,
-        task: &Task<FencedLock>,
+        task: &ObjectHistory<FencedLock>,
         tracker: &BudgetTracker,
     ) -> Result<Decision, Limit> {
         let mut reservation = tracker.reservation();
@@ -82,12 +83,12 @@ impl DecisionProcedure<FencedLock> for Holds {
 /// # Errors
 /// Fails if the history is illegal, if this procedure cannot decide it, or if the time or the memory runs out.
 fn arrange(
-    task: &Task<FencedLock>,
+    task: &ObjectHistory<FencedLock>,
     tracker: &BudgetTracker,
     reservation: &mut MemoryReservation<'_>,
 ) -> Result<Vec<usize>, Stop> {
     let calls = &task.calls;
-    if task.init != Fence::default() {
+    if task.init != FencedLockState::default() {
         return Err(Stop::Abstain("the lock is not in its initial state"));
     }
     if calls.len() >= NONE as usize {
@@ -158,7 +159,7 @@ impl Gathered {
     }
 
     /// Ends the current hold of the process.
-    fn release(&mut self, at: u32, hold: u32, token: Option<ValueToken>, calls: &[Call<FencedLockOp>]) {
+    fn release(&mut self, at: u32, hold: u32, token: Option<FencingToken>, calls: &[Call<FencedLockOp>]) {
         let named = |hold: &Hold| token.is_none_or(|token| token.number == hold.token);
         let involved = match self.holds.get_mut(hold as usize) {
             Some(hold) if hold.release == NONE && named(hold) => {

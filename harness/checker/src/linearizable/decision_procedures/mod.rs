@@ -8,10 +8,10 @@ mod set;
 mod versions;
 mod zones;
 
-pub use buffers::{BagRules, QueueRules, StackRules};
-pub use counter::CounterRules;
-pub use holds::Holds;
-pub use rising::{RevisionOrder, TokenOrder};
-pub use set::SetRules;
-pub use versions::VersionRules;
-pub use zones::Zones;
+pub use buffers::{BagProcedure, QueueProcedure, StackProcedure};
+pub use counter::CounterProcedure;
+pub use holds::FencedLockProcedure;
+pub use rising::{LeaseProcedure, RevisionProcedure};
+pub use set::SetProcedure;
+pub use versions::VersionedRegisterProcedure;
+pub use zones::RegisterProcedure;

@@ -8,19 +8,19 @@
 //! legal if and only if no call completes before the invocation of a call that is earlier in the arrangement.
 //! Sorting by the latest such invocation gives the order.
 
-use crate::linearizable::{BudgetTracker, Call, Decision, DecisionProcedure, Limit, Task, ValueId};
-use crate::models::{Elements, Set, SetOp};
+use crate::linearizable::{BudgetTracker, Call, Decision, DecisionProcedure, Limit, ObjectHistory, ValueId};
+use crate::models::{Set, SetElements, SetOp};
 
 /// The `set` decision procedure, for sets.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct SetRules;
+pub struct SetProcedure;
 
-impl DecisionProcedure<Set> for SetRules {
+impl DecisionProcedure<Set> for SetProcedure {
     fn name(&self) -> &'static str {
         "set"
     }
 
-    fn decide(&self, _: &Set, task: &Task<Set>, tracker: &BudgetTracker) -> Result<Decision, Limit> {
+    fn decide(&self, _: &Set, task: &ObjectHistory<Set>, tracker: &BudgetTracker) -> Result<Decision, Limit> {
         tracker.check_time()?;
         let mut reservation = tracker.reservation();
         let numbers = numbers(task);
@@ -41,7 +41,7 @@ impl DecisionProcedure<Set> for SetRules {
 const BYTES_PER_CALL: usize = size_of::<(u64, u64, usize)>() + size_of::<usize>();
 
 /// One more than the largest number of an element.
-fn numbers(task: &Task<Set>) -> usize {
+fn numbers(task: &ObjectHistory<Set>) -> usize {
     let highest_element = |op: &SetOp| match op {
         SetOp::Add(element) | SetOp::Remove(element) | SetOp::Contains(element, _) => Some(*element),
         SetOp::Read(elements) => elements.list().last().copied(),
@@ -69,10 +69,10 @@ struct Element {
 }
 
 struct Arrangement<'a> {
-    task: &'a Task<Set>,
+    task: &'a ObjectHistory<Set>,
     elements: Vec<Element>,
     /// One read for each distinct result, sorted by size.
-    kinds: Vec<(&'a Elements, usize)>,
+    kinds: Vec<(&'a SetElements, usize)>,
     /// For each level, the latest invocation of everything before it.
     ahead: Vec<Bound>,
     /// For each distinct read, the latest invocation of everything that must come before it.
@@ -84,7 +84,7 @@ impl<'a> Arrangement<'a> {
     ///
     /// # Errors
     /// Fails if no legal arrangement exists.
-    fn new(task: &'a Task<Set>, numbers: usize) -> Result<Self, Decision> {
+    fn new(task: &'a ObjectHistory<Set>, numbers: usize) -> Result<Self, Decision> {
         let reads = reads(task);
         let none = Element { initial: false, add: None, found: false, level: usize::MAX, missed: (0, None) };
         let mut arrangement = Self {
@@ -132,7 +132,7 @@ impl<'a> Arrangement<'a> {
     }
 
     /// Collects the distinct reads, and for each element the first one that shows it.
-    fn sort_kinds(&mut self, reads: &[(&'a Elements, usize)]) -> Result<(), Decision> {
+    fn sort_kinds(&mut self, reads: &[(&'a SetElements, usize)]) -> Result<(), Decision> {
         for (elements, call) in reads {
             match self.kinds.last() {
                 Some((last, _)) if last == elements => continue,
@@ -150,7 +150,7 @@ impl<'a> Arrangement<'a> {
     }
 
     /// Records the elements that a read shows first.
-    fn show(&mut self, elements: &Elements, call: usize) -> Result<(), Decision> {
+    fn show(&mut self, elements: &SetElements, call: usize) -> Result<(), Decision> {
         let level = self.kinds.len();
         let mut initial = 0;
         for element in elements.list() {
@@ -184,7 +184,7 @@ impl<'a> Arrangement<'a> {
     }
 
     /// Computes the bounds: the latest invocation of everything before each level and each distinct read.
-    fn bound(&mut self, reads: &[(&Elements, usize)]) {
+    fn bound(&mut self, reads: &[(&SetElements, usize)]) {
         let levels = self.kinds.len();
         let mut adds: Vec<Bound> = vec![(0, None); levels];
         for (at, call) in self.task.calls.iter().enumerate() {
@@ -291,7 +291,7 @@ impl<'a> Arrangement<'a> {
 }
 
 /// The completed reads of the whole set, sorted by size. In a legal history equal reads are adjacent.
-fn reads(task: &Task<Set>) -> Vec<(&Elements, usize)> {
+fn reads(task: &ObjectHistory<Set>) -> Vec<(&SetElements, usize)> {
     let completed = task.calls.iter().enumerate().filter(|(_, call)| call.complete.is_some());
     let read = |(at, call): (usize, &'_ Call<SetOp>)| match call.op {
         SetOp::Read(_) => Some(at),
@@ -302,13 +302,13 @@ fn reads(task: &Task<Set>) -> Vec<(&Elements, usize)> {
         SetOp::Read(elements) => Some((elements, at)),
         _ => None,
     };
-    let mut reads: Vec<(&Elements, usize)> = positions.into_iter().filter_map(elements).collect();
+    let mut reads: Vec<(&SetElements, usize)> = positions.into_iter().filter_map(elements).collect();
     reads.sort_by_key(|(elements, _)| elements.list().len());
     reads
 }
 
 /// Whether the first set is a subset of the second.
-fn is_part(part: &Elements, whole: &Elements) -> bool {
+fn is_part(part: &SetElements, whole: &SetElements) -> bool {
     let mut rest = whole.list().iter();
     part.list().iter().all(|element| rest.any(|found| found == element))
 }

@@ -68,32 +68,44 @@ use numbers::Numbers;
 use objects::Numbered;
 use search::{Outcome, Search, Stop};
 
-use super::{Algorithm, Allowance, BudgetTracker, Effort, Finding, Limit, Model, Reached, Task};
+use super::{
+    Algorithm, BudgetTracker, Limit, LinearizationResult, Model, ObjectHistory, SearchPosition, StepBudget,
+    StepCounter,
+};
 
 /// The `frontier` algorithm, which tracks all reachable configurations event by event (Lowe's just-in-time
 /// linearization).
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Frontier;
+pub struct FrontierSearch;
 
 /// The beam width of each pass: the maximum number of configurations that are kept from event to event.
 const WIDTHS: [usize; 4] = [8, 64, 1024, usize::MAX];
 
-impl<M: Model> Algorithm<M> for Frontier {
+impl<M: Model> Algorithm<M> for FrontierSearch {
     fn name(&self) -> &'static str {
         "frontier"
     }
 
-    fn search(&self, model: &M, task: &Task<M>, tracker: &BudgetTracker) -> Finding<M::State> {
-        Self::within(model, task, &Effort::new(tracker, Allowance::UNLIMITED))
+    fn search(
+        &self,
+        model: &M,
+        task: &ObjectHistory<M>,
+        tracker: &BudgetTracker,
+    ) -> LinearizationResult<M::State> {
+        Self::within(model, task, &StepCounter::new(tracker, StepBudget::UNLIMITED))
     }
 }
 
-impl Frontier {
+impl FrontierSearch {
     /// Searches until the steps run out.
-    pub(super) fn within<M: Model>(model: &M, task: &Task<M>, effort: &Effort<'_>) -> Finding<M::State> {
+    pub(super) fn within<M: Model>(
+        model: &M,
+        task: &ObjectHistory<M>,
+        effort: &StepCounter<'_>,
+    ) -> LinearizationResult<M::State> {
         if task.calls.len() >= u32::MAX as usize / 2 {
             let limit = Limit::NotApplicable("there are more than 2³¹ operations");
-            return Finding::Exhausted { limit, placed: 0, at: None };
+            return LinearizationResult::Exhausted { limit, placed: 0, at: None };
         }
 
         // Begin with the smallest bit mask for the slots and the narrowest beam, because they are the fastest. A pass that
@@ -104,13 +116,13 @@ impl Frontier {
         loop {
             let Some(pass) = passes.get(mask_index) else {
                 let limit = Limit::NotApplicable("more than 4096 operations are concurrent");
-                return Finding::Exhausted { limit, placed: 0, at: None };
+                return LinearizationResult::Exhausted { limit, placed: 0, at: None };
             };
             let mut numbers = Numbers::new(model, task, effort.tracker());
             let (found, (placed, at)) = pass(&mut numbers, effort, WIDTHS[width_index]);
             match found.and_then(|outcome| Ok(numbers.finding(outcome)?)) {
                 Ok(finding) => return finding,
-                Err(Stop::Exhausted(limit)) => return Finding::Exhausted { limit, placed, at },
+                Err(Stop::Exhausted(limit)) => return LinearizationResult::Exhausted { limit, placed, at },
                 Err(Stop::TooNarrow) => mask_index += 1,
                 Err(Stop::Cut) => width_index = (width_index + 1).min(WIDTHS.len() - 1),
             }
@@ -121,9 +133,9 @@ impl Frontier {
 /// Runs one pass. Returns its result and its progress: the number of completed calls that were placed, and the event reached.
 fn pass<K: Mask>(
     history: &mut dyn Numbered,
-    effort: &Effort<'_>,
+    effort: &StepCounter<'_>,
     width: usize,
-) -> (Result<Outcome, Stop>, (usize, Option<Reached>)) {
+) -> (Result<Outcome, Stop>, (usize, Option<SearchPosition>)) {
     let mut search = match Search::<K>::begin(history, effort, width) {
         Ok(search) => search,
         Err(limit) => return (Err(limit.into()), (0, None)),

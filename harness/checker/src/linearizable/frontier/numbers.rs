@@ -9,12 +9,12 @@ use super::objects::{Interval, Numbered};
 use super::replay::Replay;
 use super::search::Outcome;
 use crate::linearizable::wgl::Mix;
-use crate::linearizable::{BudgetTracker, Counterexample, Finding, Limit, Model, Task};
+use crate::linearizable::{BudgetTracker, Counterexample, Limit, LinearizationResult, Model, ObjectHistory};
 
 /// A task with the states that were reached and the classes of identical operations, both numbered.
 pub(super) struct Numbers<'a, M: Model> {
     model: &'a M,
-    task: &'a Task<M>,
+    task: &'a ObjectHistory<M>,
     tracker: &'a BudgetTracker,
     states: BudgetedVec<'a, M::State>,
     state_index: Index<'a>,
@@ -25,7 +25,7 @@ pub(super) struct Numbers<'a, M: Model> {
 
 impl<'a, M: Model> Numbers<'a, M> {
     /// Creates a numbering without any states or classes.
-    pub(super) fn new(model: &'a M, task: &'a Task<M>, tracker: &'a BudgetTracker) -> Self {
+    pub(super) fn new(model: &'a M, task: &'a ObjectHistory<M>, tracker: &'a BudgetTracker) -> Self {
         Self {
             model,
             task,
@@ -56,12 +56,12 @@ impl<'a, M: Model> Numbers<'a, M> {
     ///
     /// # Errors
     /// Fails if the memory budget runs out.
-    pub(super) fn finding(&self, outcome: Outcome) -> Result<Finding<M::State>, Limit> {
+    pub(super) fn finding(&self, outcome: Outcome) -> Result<LinearizationResult<M::State>, Limit> {
         let Self { model, task, tracker, .. } = *self;
         match outcome {
             Outcome::Legal { mutators } => {
                 let order = Replay { model, task, mutators }.order(tracker, &|_| true)?;
-                Ok(Finding::Linearizable { order })
+                Ok(LinearizationResult::Linearizable { order })
             }
             Outcome::Illegal { mutators, observations, stuck, states } => {
                 let end = task.calls[stuck].complete.map(|end| end.max(task.calls[stuck].invoke));
@@ -70,7 +70,12 @@ impl<'a, M: Model> Numbers<'a, M> {
                 let observed = |call: usize| before(call) || observations.contains(&(call as u32));
                 let prefix = Replay { model, task, mutators }.order(tracker, &observed)?;
                 let states = states.into_iter().map(|state| self.states[state as usize].clone()).collect();
-                Ok(Finding::NotLinearizable(Counterexample { prefix, stuck, states, has_all_states: true }))
+                Ok(LinearizationResult::NotLinearizable(Counterexample {
+                    prefix,
+                    stuck,
+                    states,
+                    has_all_states: true,
+                }))
             }
         }
     }

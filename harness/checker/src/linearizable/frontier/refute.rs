@@ -13,7 +13,7 @@ use super::layer::Configuration;
 use super::mask::Mask;
 use super::objects::Objects;
 use super::search::{Search, Stop};
-use crate::linearizable::{Effort, Limit};
+use crate::linearizable::{Limit, StepCounter};
 
 /// The maximum number of states for which a refutation is tried.
 const MAX_STATES: usize = 64;
@@ -36,7 +36,7 @@ pub(super) fn states(objects: &mut Objects<'_>) -> Result<Option<Vec<u32>>, Limi
 /// before the call `start`. False if this is not known.
 pub(super) fn refutes<K: Mask>(
     objects: &Objects<'_>,
-    effort: &Effort<'_>,
+    effort: &StepCounter<'_>,
     states: &[u32],
     start: usize,
     stuck: usize,

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 
 use super::budgeted_vec::BudgetedVec;
-use crate::linearizable::{BudgetTracker, Limit, Model, Task};
+use crate::linearizable::{BudgetTracker, Limit, Model, ObjectHistory};
 
 /// Marks a call that is not in the order.
 const OUT: u32 = u32::MAX;
@@ -17,7 +17,7 @@ const OUT: u32 = u32::MAX;
 /// later observations. `observed` says which completed observations are in the order.
 pub(super) struct Replay<'a, M: Model> {
     pub(super) model: &'a M,
-    pub(super) task: &'a Task<M>,
+    pub(super) task: &'a ObjectHistory<M>,
     pub(super) mutators: Vec<u32>,
 }
 

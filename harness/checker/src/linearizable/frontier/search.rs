@@ -12,7 +12,7 @@ use super::objects::{Numbered, Objects};
 use super::pending::Pending;
 use super::refute::{refutes, states};
 use super::steps::Steps;
-use crate::linearizable::{BudgetTracker, Counterexample, Effort, Limit, Reached};
+use crate::linearizable::{BudgetTracker, Counterexample, Limit, SearchPosition, StepCounter};
 
 /// Why a pass ended without a result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,7 +70,7 @@ const MAX_REFUTATIONS: u32 = 64;
 /// One pass over a history.
 pub(super) struct Search<'a, K> {
     tracker: &'a BudgetTracker,
-    effort: &'a Effort<'a>,
+    effort: &'a StepCounter<'a>,
     pub(super) events: Events,
     pub(super) objects: Objects<'a>,
     pub(super) pending: Pending<'a, K>,
@@ -105,7 +105,7 @@ impl<'a, K: Mask> Search<'a, K> {
     /// Starts before the first event, with the given beam width.
     pub(super) fn begin(
         history: &'a mut dyn Numbered,
-        effort: &'a Effort<'a>,
+        effort: &'a StepCounter<'a>,
         width: usize,
     ) -> Result<Self, Limit> {
         let tracker = effort.tracker();
@@ -229,11 +229,11 @@ impl<'a, K: Mask> Search<'a, K> {
     }
 
     /// The completed calls that were placed, and the current event.
-    pub(super) fn reached(&self) -> (usize, Reached) {
+    pub(super) fn reached(&self) -> (usize, SearchPosition) {
         let placed =
             self.frontier.iter().map(|configuration| configuration.placed.count()).max().unwrap_or(0);
         let configurations = self.frontier.len().max(self.layer.len());
-        (self.passed as usize + placed, Reached { event: self.event, configurations })
+        (self.passed as usize + placed, SearchPosition { event: self.event, configurations })
     }
 
     /// Counts the steps since the last call.

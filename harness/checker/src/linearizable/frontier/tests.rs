@@ -13,7 +13,8 @@ use super::refute::refutes;
 use super::search::{Search, Stop};
 use crate::Budget;
 use crate::linearizable::{
-    Algorithm, Allowance, BudgetTracker, Call, Effort, Finding, Model, Task, ValueId, Values, Wgl,
+    Algorithm, BudgetTracker, Call, LinearizationResult, Model, ObjectHistory, StepBudget, StepCounter,
+    ValueId, ValueInterner, Wgl,
 };
 use crate::models::{Register, RegisterOp};
 
@@ -23,8 +24,8 @@ fn tracker() -> BudgetTracker {
 
 /// Random operations of clients on a register. `flips` observations have a wrong value. One operation in
 /// eight crashes.
-fn history(rng: &mut ChaCha8Rng, clients: usize, count: usize, flips: usize) -> Task<Register> {
-    let mut values = Values::default();
+fn history(rng: &mut ChaCha8Rng, clients: usize, count: usize, flips: usize) -> ObjectHistory<Register> {
+    let mut values = ValueInterner::default();
     let v: Vec<ValueId> = (0..4).map(|value| values.intern(&Value::from(value))).collect();
     let mut calls = Vec::new();
     let mut open = Vec::new();
@@ -63,15 +64,15 @@ fn history(rng: &mut ChaCha8Rng, clients: usize, count: usize, flips: usize) -> 
             *value = v[rng.random_range(0..4)];
         }
     }
-    Task { init: ValueId::NIL, calls }
+    ObjectHistory { init: ValueId::NIL, calls }
 }
 
 /// The verdict of one pass with that beam width; `None` if it dropped too much.
-fn verdict<K: Mask>(task: &Task<Register>, width: usize, stuck: Option<usize>) -> Option<bool> {
+fn verdict<K: Mask>(task: &ObjectHistory<Register>, width: usize, stuck: Option<usize>) -> Option<bool> {
     let model = Register::with_cas(Value::Null);
     let tracker = tracker();
     let mut numbers = Numbers::new(&model, task, &tracker);
-    let effort = Effort::new(&tracker, Allowance::UNLIMITED);
+    let effort = StepCounter::new(&tracker, StepBudget::UNLIMITED);
     let found = Search::<K>::begin(&mut numbers, &effort, width).unwrap().run();
     confirm(&model, task, found.map(|outcome| numbers.finding(outcome).unwrap()), stuck)
 }
@@ -80,18 +81,18 @@ fn verdict<K: Mask>(task: &Task<Register>, width: usize, stuck: Option<usize>) -
 /// dropped too much.
 fn confirm(
     model: &Register,
-    task: &Task<Register>,
-    found: Result<Finding<ValueId>, Stop>,
+    task: &ObjectHistory<Register>,
+    found: Result<LinearizationResult<ValueId>, Stop>,
     stuck: Option<usize>,
 ) -> Option<bool> {
     match found {
-        Ok(Finding::Linearizable { order }) => {
+        Ok(LinearizationResult::Linearizable { order }) => {
             let step = |state: ValueId, call: &usize| model.step(&state, &task.calls[*call].op);
             assert!(order.iter().try_fold(task.init, step).is_some());
             assert!((0..task.calls.len()).all(|at| task.calls[at].complete.is_none() || order.contains(&at)));
             Some(true)
         }
-        Ok(Finding::NotLinearizable(counterexample)) => {
+        Ok(LinearizationResult::NotLinearizable(counterexample)) => {
             assert_eq!(Some(counterexample.stuck), stuck, "{:#?}", task.calls);
             Some(false)
         }
@@ -109,9 +110,9 @@ fn every_beam_width_agrees_with_the_depth_first_search() {
     for round in 0..400 {
         let task = history(&mut rng, 2 + round % 6, 30 + round % 50, round % 5);
         let stuck = match Wgl.search(&model, &task, &tracker()) {
-            Finding::Linearizable { .. } => None,
-            Finding::NotLinearizable(counterexample) => Some(counterexample.stuck),
-            Finding::Exhausted { limit, .. } => panic!("{limit}"),
+            LinearizationResult::Linearizable { .. } => None,
+            LinearizationResult::NotLinearizable(counterexample) => Some(counterexample.stuck),
+            LinearizationResult::Exhausted { limit, .. } => panic!("{limit}"),
         };
         let legal = stuck.is_none();
         verdicts[usize::from(legal)] += 1;
@@ -130,15 +131,15 @@ fn every_beam_width_agrees_with_the_depth_first_search() {
 #[test]
 fn a_wider_mask_is_used_if_there_are_too_few_slots() {
     let read = |at| Call { op: RegisterOp::Read(ValueId::NIL), invoke: at, complete: Some(1_000 + at) };
-    let task = Task { init: ValueId::NIL, calls: (0..65).map(read).collect() };
+    let task = ObjectHistory { init: ValueId::NIL, calls: (0..65).map(read).collect() };
     let model = Register::new(Value::Null);
     let tracker = tracker();
     let mut numbers = Numbers::new(&model, &task, &tracker);
-    let effort = Effort::new(&tracker, Allowance::UNLIMITED);
+    let effort = StepCounter::new(&tracker, StepBudget::UNLIMITED);
     let mut narrow = Search::<u64>::begin(&mut numbers, &effort, 1).unwrap();
     assert_eq!(narrow.run(), Err(Stop::TooNarrow));
-    let found = super::Frontier.search(&model, &task, &tracker);
-    assert_eq!(found, Finding::Linearizable { order: (0..65).collect() });
+    let found = super::FrontierSearch.search(&model, &task, &tracker);
+    assert_eq!(found, LinearizationResult::Linearizable { order: (0..65).collect() });
 }
 
 #[test]
@@ -156,7 +157,7 @@ fn a_pass_that_goes_back_still_decides_correctly() {
             task.calls[late].op = RegisterOp::Read(ValueId::new(9));
         }
         let mut numbers = Numbers::new(&model, &task, &tracker);
-        let effort = Effort::new(&tracker, Allowance::UNLIMITED);
+        let effort = StepCounter::new(&tracker, StepBudget::UNLIMITED);
         let mut search = Search::<u64>::begin(&mut numbers, &effort, 1).unwrap();
         let found = search.run();
         let worst = search.worst;
@@ -181,7 +182,7 @@ fn only_completions_that_cannot_be_passed_are_refuted() {
     for round in 0..200 {
         let task = history(&mut rng, 2 + round % 5, 24, round % 3);
         let stuck = match Wgl.search(&model, &task, &tracker) {
-            Finding::NotLinearizable(counterexample) => Some(counterexample.stuck),
+            LinearizationResult::NotLinearizable(counterexample) => Some(counterexample.stuck),
             _ => None,
         };
         let mut numbers = Numbers::new(&model, &task, &tracker);
@@ -194,7 +195,7 @@ fn only_completions_that_cannot_be_passed_are_refuted() {
             for start in (0..=at).step_by(3) {
                 let found = refutes::<u64>(
                     &objects,
-                    &Effort::new(&tracker, Allowance::UNLIMITED),
+                    &StepCounter::new(&tracker, StepBudget::UNLIMITED),
                     &states,
                     start,
                     at,
@@ -217,7 +218,7 @@ fn dropped_configurations_do_not_make_a_history_illegal() {
     let write = call(RegisterOp::Write(one), 0, 9);
     let cas = call(RegisterOp::Cas(nil, one), 1, 8);
     let read = call(RegisterOp::Read(one), 2, 3);
-    let task = Task { init: nil, calls: vec![write, cas, read] };
+    let task = ObjectHistory { init: nil, calls: vec![write, cas, read] };
     assert_eq!(verdict::<u64>(&task, 1, None), None);
     assert_eq!(verdict::<u64>(&task, 2, None), Some(true));
 }

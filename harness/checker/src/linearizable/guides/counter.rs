@@ -4,8 +4,8 @@
 //! what an earlier result has shown and all that began after it and have completed. The decreases are at most those that have
 //! begun. A result below these two is a contradiction. With the signs exchanged, the same gives the upper bound.
 
-use super::{Guide, Guided, reserve};
-use crate::linearizable::{BudgetTracker, Call, Effort, Limit, MemoryReservation, Task};
+use super::{HeuristicResult, SearchHeuristic, reserve};
+use crate::linearizable::{BudgetTracker, Call, Limit, MemoryReservation, ObjectHistory, StepCounter};
 use crate::models::{Counter, CounterOp};
 
 /// The maximum number of floors to keep. Keeping fewer weakens the bound, but it remains sound.
@@ -13,9 +13,9 @@ const MAX_FLOORS: usize = 64;
 
 /// The guide for a counter. It has only conditions.
 pub(crate) fn counter_guide(
-    task: &Task<Counter>,
+    task: &ObjectHistory<Counter>,
     reservation: &mut MemoryReservation<'_>,
-) -> Result<Box<dyn Guide>, Limit> {
+) -> Result<Box<dyn SearchHeuristic>, Limit> {
     reserve(task.calls.len(), reservation)?;
     Ok(Box::new(Bounds { initial: task.init, calls: task.calls.clone() }))
 }
@@ -110,14 +110,14 @@ impl Bounds {
     }
 }
 
-impl Guide for Bounds {
+impl SearchHeuristic for Bounds {
     fn contradiction(&self, tracker: &BudgetTracker) -> Result<Option<u64>, Limit> {
         tracker.check_time()?;
         let events = self.events();
         Ok([1, -1].into_iter().filter_map(|sign| self.first_too_low(&events, sign)).min())
     }
 
-    fn search(&self, _: &Effort<'_>) -> Result<Guided, Limit> {
+    fn search(&self, _: &StepCounter<'_>) -> Result<HeuristicResult, Limit> {
         Err(Limit::NotApplicable("there is no guided search for counters"))
     }
 }

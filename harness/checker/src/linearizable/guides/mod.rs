@@ -18,11 +18,11 @@ pub(crate) use multi_register::multi_register_guide;
 pub(crate) use ordered_map::ordered_map_guide;
 pub(crate) use queue::queue_guide;
 
-use super::{BudgetTracker, Effort, Limit};
+use super::{BudgetTracker, Limit, StepCounter};
 
 /// Model-specific necessary conditions and a guided search, prepared for one history. See
 /// [`Model::guide`](super::Model::guide).
-pub trait Guide {
+pub trait SearchHeuristic {
     /// Checks necessary conditions for linearizability in roughly linear time. If a condition is violated,
     /// returns the index of an event near the failure.
     ///
@@ -35,12 +35,12 @@ pub trait Guide {
     /// # Errors
     /// Fails if the step limit is reached or the budget runs out. Returns [`Limit::NotApplicable`] if the
     /// search gives up.
-    fn search(&self, effort: &Effort<'_>) -> Result<Guided, Limit>;
+    fn search(&self, effort: &StepCounter<'_>) -> Result<HeuristicResult, Limit>;
 }
 
-/// The result of a [`Guide`]'s search.
+/// The result of a [`SearchHeuristic`]'s search.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Guided {
+pub enum HeuristicResult {
     /// The history is linearizable.
     Legal {
         /// The positions of the calls, in a legal order. The order is validated against the model before it

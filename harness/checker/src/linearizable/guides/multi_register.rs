@@ -8,9 +8,10 @@
 
 use foldhash::HashMap;
 
-use super::{Guide, Guided, reserve};
+use super::{HeuristicResult, SearchHeuristic, reserve};
 use crate::linearizable::{
-    BudgetTracker, Call, Effort, Finding, Limit, MemoryReservation, Task, ValueId, Wgl,
+    BudgetTracker, Call, Limit, LinearizationResult, MemoryReservation, ObjectHistory, StepCounter, ValueId,
+    Wgl,
 };
 use crate::models::{MultiRegister, Transaction};
 
@@ -25,20 +26,20 @@ struct Uses {
 
 /// The history without the crashed transactions that cannot matter.
 struct Settled {
-    task: Task<MultiRegister>,
+    task: ObjectHistory<MultiRegister>,
     /// For each of its calls, the position in the whole history.
     positions: Vec<usize>,
 }
 
 /// The guide for several registers. It has only a search.
 pub(crate) fn multi_register_guide(
-    task: &Task<MultiRegister>,
+    task: &ObjectHistory<MultiRegister>,
     reservation: &mut MemoryReservation<'_>,
-) -> Result<Box<dyn Guide>, Limit> {
+) -> Result<Box<dyn SearchHeuristic>, Limit> {
     reserve(task.calls.iter().map(|call| call.op.len()).sum(), reservation)?;
     let uses = uses(task);
     let mut settled =
-        Settled { task: Task { init: task.init.clone(), calls: Vec::new() }, positions: Vec::new() };
+        Settled { task: ObjectHistory { init: task.init.clone(), calls: Vec::new() }, positions: Vec::new() };
     for (position, call) in task.calls.iter().enumerate() {
         let is_read = call.op.iter().any(|step| step.writes && uses[&step.pair].is_read);
         if call.complete.is_some() || is_read {
@@ -51,7 +52,7 @@ pub(crate) fn multi_register_guide(
 }
 
 /// The uses of each pair of a register and a value.
-fn uses(task: &Task<MultiRegister>) -> HashMap<ValueId, Uses> {
+fn uses(task: &ObjectHistory<MultiRegister>) -> HashMap<ValueId, Uses> {
     let mut uses_by_pair: HashMap<ValueId, Uses> = HashMap::default();
     for call in &task.calls {
         for step in call.op.iter() {
@@ -69,7 +70,7 @@ fn uses(task: &Task<MultiRegister>) -> HashMap<ValueId, Uses> {
 
 /// The event by which a crashed transaction must have taken effect, if a read shows that.
 fn deadline(
-    task: &Task<MultiRegister>,
+    task: &ObjectHistory<MultiRegister>,
     call: &Call<Transaction>,
     uses: &HashMap<ValueId, Uses>,
 ) -> Option<u64> {
@@ -85,21 +86,21 @@ fn deadline(
     deadline.filter(|deadline| *deadline > call.invoke)
 }
 
-impl Guide for Settled {
+impl SearchHeuristic for Settled {
     fn contradiction(&self, _: &BudgetTracker) -> Result<Option<u64>, Limit> {
         Ok(None)
     }
 
-    fn search(&self, effort: &Effort<'_>) -> Result<Guided, Limit> {
+    fn search(&self, effort: &StepCounter<'_>) -> Result<HeuristicResult, Limit> {
         // A step does not depend on the initial values of the model.
         match Wgl::within(&MultiRegister::default(), &self.task, effort) {
-            Finding::Linearizable { order } => {
-                Ok(Guided::Legal { order: order.into_iter().map(|call| self.positions[call]).collect() })
-            }
-            Finding::NotLinearizable(found) => {
-                Ok(Guided::Illegal { near: self.task.calls[found.stuck].complete.unwrap_or(u64::MAX) })
-            }
-            Finding::Exhausted { limit, .. } => Err(limit),
+            LinearizationResult::Linearizable { order } => Ok(HeuristicResult::Legal {
+                order: order.into_iter().map(|call| self.positions[call]).collect(),
+            }),
+            LinearizationResult::NotLinearizable(found) => Ok(HeuristicResult::Illegal {
+                near: self.task.calls[found.stuck].complete.unwrap_or(u64::MAX),
+            }),
+            LinearizationResult::Exhausted { limit, .. } => Err(limit),
         }
     }
 }

@@ -8,10 +8,10 @@ use std::sync::Arc;
 
 use foldhash::HashMap;
 
-use super::{Guide, multi_register_guide};
+use super::{SearchHeuristic, multi_register_guide};
 use crate::key_range::KeyIndex;
-use crate::linearizable::{Limit, MemoryReservation, Task, ValueId};
-use crate::models::{MapEntry, MapOp, MultiRegister, OrderedMap, Step, held};
+use crate::linearizable::{Limit, MemoryReservation, ObjectHistory, ValueId};
+use crate::models::{MapEntry, MapOp, MultiRegister, OrderedMap, RegisterAccess, held};
 
 /// The numbers of the registers, and of the pairs of a register and a value.
 struct Numbers<'a> {
@@ -21,7 +21,7 @@ struct Numbers<'a> {
 }
 
 impl<'a> Numbers<'a> {
-    fn new(task: &'a Task<OrderedMap>) -> Self {
+    fn new(task: &'a ObjectHistory<OrderedMap>) -> Self {
         let mut keys: Vec<&Arc<str>> = task.init.iter().map(|(key, _)| key).collect();
         for call in &task.calls {
             match &call.op {
@@ -38,19 +38,19 @@ impl<'a> Numbers<'a> {
         ValueId::new(self.keys.partition_point(|other| *other < key) as u32)
     }
 
-    fn step(&mut self, writes: bool, key: &Arc<str>, value: ValueId) -> Step {
+    fn step(&mut self, writes: bool, key: &Arc<str>, value: ValueId) -> RegisterAccess {
         let register = self.register(key);
         let next = ValueId::new(self.pairs.len() as u32);
         let pair = *self.pairs.entry((register, value)).or_insert(next);
-        Step { writes, register, value, pair }
+        RegisterAccess { writes, register, value, pair }
     }
 }
 
 /// The guide for an ordered map. It has only a search.
 pub(crate) fn ordered_map_guide(
-    task: &Task<OrderedMap>,
+    task: &ObjectHistory<OrderedMap>,
     reservation: &mut MemoryReservation<'_>,
-) -> Result<Box<dyn Guide>, Limit> {
+) -> Result<Box<dyn SearchHeuristic>, Limit> {
     let mut numbers = Numbers::new(task);
     let index = KeyIndex::new(numbers.keys.iter().map(|key| (Arc::clone(key), *key)));
     let mut calls = Vec::new();
@@ -72,5 +72,5 @@ pub(crate) fn ordered_map_guide(
     // The entries are sorted by their keys, so the registers are sorted by their numbers.
     let register = |(key, value): &MapEntry| (numbers.register(key), *value);
     let init = task.init.iter().map(register).collect();
-    multi_register_guide(&Task::<MultiRegister> { init, calls }, reservation)
+    multi_register_guide(&ObjectHistory::<MultiRegister> { init, calls }, reservation)
 }

@@ -3,7 +3,9 @@
 
 use ordalia_history::Value;
 use ordalia_history::verdict::details::{KeyCounts, OperationCount};
-use ordalia_history::verdict::{EvidenceFile, Examination, Failure, Finding, Reread, evidence};
+use ordalia_history::verdict::{
+    EvidenceFile, Failure, Finding, HistoryReloader, LinearizabilityAnalysis, evidence,
+};
 
 use super::{Key, Online, Stage};
 use crate::linearizable::judgement::{MAX_EXPLAINED, NOTHING, also_failing};
@@ -21,7 +23,7 @@ struct Sorted<'k, 'a> {
 }
 
 impl<'a> Online<'a> {
-    pub(super) fn conclude(&self, reread: &Reread<'_>) -> (Judgement, Vec<EvidenceFile>) {
+    pub(super) fn conclude(&self, reread: &HistoryReloader<'_>) -> (Judgement, Vec<EvidenceFile>) {
         let Sorted { reread: names, unexplained, counted } = self.sort_keys();
         // Without operations, the ordinary checker still names the model and the algorithm.
         let mut history =
@@ -78,7 +80,7 @@ impl<'a> Online<'a> {
 }
 
 /// Lists the keys that were not read again among those that also fail.
-fn list_failing(found: &mut Examination, history: &History, unexplained: &[Option<Value>]) {
+fn list_failing(found: &mut LinearizabilityAnalysis, history: &History, unexplained: &[Option<Value>]) {
     let failure = |at: Option<usize>| history.operations.get(at?)?.complete_index;
     let mut failing: Vec<_> =
         found.keys.iter().filter_map(|key| Some((failure(key.stuck)?, &key.key))).collect();

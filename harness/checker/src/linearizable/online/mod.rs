@@ -32,11 +32,11 @@ use std::time::Duration;
 
 use foldhash::HashMap;
 use object::{Object, Role};
-use ordalia_history::verdict::{EvidenceFile, Finding, OnlineChecker, OnlineStatus, Reread};
+use ordalia_history::verdict::{EvidenceFile, Finding, HistoryReloader, OnlineChecker, OnlineStatus};
 use ordalia_history::{Operation, Value};
 use window::{Context, Cut, Stop, Window};
 
-use super::{Algorithm, LinearizabilityChecker, Model, Values};
+use super::{Algorithm, LinearizabilityChecker, Model, ValueInterner};
 use crate::{Budget, Judgement};
 
 /// The usual number of completed operations at which a window is cut.
@@ -93,7 +93,7 @@ pub(super) struct Online<'a> {
     /// The completions since the last sweep.
     since_sweep: usize,
     /// The values of those completions, which only the parser needs.
-    scratch: Values,
+    scratch: ValueInterner,
     /// The first operation that the model does not support. With one, the history cannot be judged.
     unsupported: Option<Operation>,
     status: OnlineStatus,
@@ -130,7 +130,7 @@ impl<'a> Online<'a> {
             keys: Vec::new(),
             in_use: Vec::new(),
             since_sweep: 0,
-            scratch: Values::default(),
+            scratch: ValueInterner::default(),
             unsupported: None,
             status: OnlineStatus::default(),
         }
@@ -202,7 +202,7 @@ impl<'a> Online<'a> {
     /// Cuts the idle keys down to their last operations.
     fn sweep(&mut self) {
         self.since_sweep = 0;
-        self.scratch = Values::default();
+        self.scratch = ValueInterner::default();
         let held = |at: &usize| match &self.keys[*at].stage {
             Stage::Followed(window) => window.len(),
             _ => 0,
@@ -263,7 +263,7 @@ impl OnlineChecker for Online<'_> {
         self.status.clone()
     }
 
-    fn finish(mut self: Box<Self>, reread: &Reread<'_>) -> (Judgement, Vec<EvidenceFile>) {
+    fn finish(mut self: Box<Self>, reread: &HistoryReloader<'_>) -> (Judgement, Vec<EvidenceFile>) {
         self.check_changed();
         self.conclude(reread)
     }

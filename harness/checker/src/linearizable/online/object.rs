@@ -2,7 +2,9 @@
 
 use ordalia_history::{Operation, Value};
 
-use crate::linearizable::{Algorithm, BudgetTracker, Call, Finding, Model, Parsed, Task, Values};
+use crate::linearizable::{
+    Algorithm, BudgetTracker, Call, LinearizationResult, Model, ObjectHistory, ParsedOp, ValueInterner,
+};
 
 /// The maximum number of values that a state may require. They are renumbered for each search.
 const MAX_VALUES: usize = 1 << 16;
@@ -33,7 +35,7 @@ pub(super) enum Found {
 /// An object in one state.
 pub(super) trait Object<'a>: Send {
     /// What an operation is to the model; `None` if it is not supported.
-    fn role(&self, operation: &Operation, values: &mut Values) -> Option<Role>;
+    fn role(&self, operation: &Operation, values: &mut ValueInterner) -> Option<Role>;
 
     /// Whether the model takes two operations for the same, apart from their outcomes.
     fn are_same(&self, first: &Operation, second: &Operation) -> bool;
@@ -56,7 +58,7 @@ struct InState<'a, M: Model> {
     model: &'a M,
     algorithm: &'a dyn Algorithm<M>,
     state: M::State,
-    /// The values that the state refers to, as [`Values::into_list`] gives them.
+    /// The values that the state refers to, as [`ValueInterner::into_list`] gives them.
     values: Box<[Value]>,
 }
 
@@ -65,21 +67,21 @@ pub(super) fn initial<'a, M: Model>(
     model: &'a M,
     algorithm: &'a dyn Algorithm<M>,
 ) -> Box<dyn Object<'a> + 'a> {
-    let mut values = Values::default();
+    let mut values = ValueInterner::default();
     let state = model.init(&mut values);
     Box::new(InState { model, algorithm, state, values: values.into_list() })
 }
 
 impl<'a, M: Model> InState<'a, M> {
     /// The parsed operation; `None` if it is ignored or not supported.
-    fn op(&self, operation: &Operation, values: &mut Values) -> Option<M::Op> {
+    fn op(&self, operation: &Operation, values: &mut ValueInterner) -> Option<M::Op> {
         match self.model.parse(operation, values).ok()? {
-            Parsed::Required(op) | Parsed::Optional(op) => Some(op),
-            Parsed::Ignored => None,
+            ParsedOp::Required(op) | ParsedOp::Optional(op) => Some(op),
+            ParsedOp::Ignored => None,
         }
     }
 
-    fn with(&self, state: M::State, values: Values) -> Option<Box<dyn Object<'a> + 'a>> {
+    fn with(&self, state: M::State, values: ValueInterner) -> Option<Box<dyn Object<'a> + 'a>> {
         let model = self.model;
         let algorithm = self.algorithm;
         let values = values.into_list();
@@ -88,54 +90,59 @@ impl<'a, M: Model> InState<'a, M> {
 }
 
 impl<'a, M: Model> Object<'a> for InState<'a, M> {
-    fn role(&self, operation: &Operation, values: &mut Values) -> Option<Role> {
+    fn role(&self, operation: &Operation, values: &mut ValueInterner) -> Option<Role> {
         Some(match self.model.parse(operation, values).ok()? {
-            Parsed::Required(op) => Role::Required { observes: self.model.depends_on_state(&op) },
-            Parsed::Optional(_) => Role::Optional,
-            Parsed::Ignored => Role::Ignored,
+            ParsedOp::Required(op) => Role::Required { observes: self.model.depends_on_state(&op) },
+            ParsedOp::Optional(_) => Role::Optional,
+            ParsedOp::Ignored => Role::Ignored,
         })
     }
 
     fn are_same(&self, first: &Operation, second: &Operation) -> bool {
-        let values = &mut Values::default();
+        let values = &mut ValueInterner::default();
         self.op(first, values) == self.op(second, values)
     }
 
     fn search(&self, operations: &[(&Operation, Option<u64>)], tracker: &BudgetTracker) -> Found {
-        let mut values = Values::from_list(&self.values);
+        let mut values = ValueInterner::from_list(&self.values);
         let mut sources = Vec::new();
-        let mut task = Task { init: self.state.clone(), calls: Vec::with_capacity(operations.len()) };
+        let mut task =
+            ObjectHistory { init: self.state.clone(), calls: Vec::with_capacity(operations.len()) };
         for (source, &(operation, complete)) in operations.iter().enumerate() {
             match self.model.parse(operation, &mut values) {
-                Ok(Parsed::Required(op) | Parsed::Optional(op)) => {
+                Ok(ParsedOp::Required(op) | ParsedOp::Optional(op)) => {
                     task.calls.push(Call { op, invoke: operation.invoke_index, complete });
                     sources.push(source);
                 }
-                Ok(Parsed::Ignored) => {}
+                Ok(ParsedOp::Ignored) => {}
                 Err(_) => return Found::Unsupported,
             }
         }
         let step = |state, call: &usize| self.model.step(&state, &task.calls[*call].op);
         match self.algorithm.decide(self.model, &task, tracker).0 {
             // A decision procedure of a user may assume that every history begins in the initial state of the model.
-            Finding::Linearizable { order } if order.iter().try_fold(task.init.clone(), step).is_none() => {
+            LinearizationResult::Linearizable { order }
+                if order.iter().try_fold(task.init.clone(), step).is_none() =>
+            {
                 Found::Exhausted
             }
-            Finding::Linearizable { order } => {
+            LinearizationResult::Linearizable { order } => {
                 Found::Legal(order.iter().map(|call| sources[*call]).collect())
             }
-            Finding::NotLinearizable(counterexample) => Found::Illegal(sources[counterexample.stuck]),
-            Finding::Exhausted { .. } => Found::Exhausted,
+            LinearizationResult::NotLinearizable(counterexample) => {
+                Found::Illegal(sources[counterexample.stuck])
+            }
+            LinearizationResult::Exhausted { .. } => Found::Exhausted,
         }
     }
 
     fn after(&self, order: &[&Operation]) -> Option<Box<dyn Object<'a> + 'a>> {
         let mut state = self.state.clone();
-        let mut values = Values::from_list(&self.values);
+        let mut values = ValueInterner::from_list(&self.values);
         for operation in order {
             state = self.model.step(&state, &self.op(operation, &mut values)?)?;
         }
-        let mut kept = Values::default();
+        let mut kept = ValueInterner::default();
         match self.model.renumber(&state, &mut |old| kept.intern(values.value(old))) {
             Some(renumbered) => self.with(renumbered, kept),
             None => self.with(state, values),
@@ -143,13 +150,13 @@ impl<'a, M: Model> Object<'a> for InState<'a, M> {
     }
 
     fn after_anchor(&self, operation: &Operation) -> Option<Box<dyn Object<'a> + 'a>> {
-        let mut values = Values::default();
+        let mut values = ValueInterner::default();
         let state = self.model.state_after(&self.op(operation, &mut values)?)?;
         self.with(state, values)
     }
 
     fn claim(&self, operation: &Operation) -> String {
-        let mut values = Values::default();
+        let mut values = ValueInterner::default();
         self.op(operation, &mut values).map(|op| self.model.claim(&op, &values)).unwrap_or_default()
     }
 }

@@ -7,7 +7,7 @@
 
 use std::collections::HashSet;
 
-use super::super::{Finding, Model};
+use super::super::{LinearizationResult, Model};
 use super::Trial;
 
 /// The number of starting points that are tried, each twice as far back as the previous one.
@@ -18,7 +18,7 @@ const MAX_SHRUNK: usize = 400;
 
 /// A few pieces of a proof that fail alone; `None` if none are found.
 pub(super) fn illustrate<M: Model>(trial: &Trial<'_, M>, proof: &[usize]) -> Option<Vec<usize>> {
-    let Finding::NotLinearizable(counterexample) = trial.search(&trial.pieces.task(proof)) else {
+    let LinearizationResult::NotLinearizable(counterexample) = trial.search(&trial.pieces.task(proof)) else {
         return None;
     };
     let order: Vec<usize> =

@@ -33,7 +33,7 @@ use trial::Trial;
 
 use super::partition::sorted_by;
 use super::unreachable::unreachable;
-use super::{BudgetTracker, Core, KeyExamination, Model, Shrunk};
+use super::{BudgetTracker, FailingSubhistory, KeyAnalysis, Model, ShrunkHistory};
 use crate::Budget;
 
 /// The time limit for shrinking; the best result so far is used.
@@ -46,21 +46,21 @@ const READABLE: usize = 12;
 pub(super) fn shrink<M: Model>(
     model: &M,
     operations: &[Operation],
-    found: &KeyExamination,
+    found: &KeyAnalysis,
     budget: &Budget,
-) -> Option<Shrunk> {
+) -> Option<ShrunkHistory> {
     let stuck = found.stuck?;
     let whole = Pieces::from_model(model, operations, &found.key).ok()?;
     let tracker = BudgetTracker::new(&Budget { time: budget.time.min(TIME_LIMIT), ..*budget });
     if let Some(proof) = unexplained(model, &whole, found, &tracker) {
-        return Some(Shrunk { proof, illustration: None });
+        return Some(ShrunkHistory { proof, illustration: None });
     }
     let (pieces, until) = cut(model, whole, operations.get(stuck)?.complete_index, &tracker);
     let trial = Trial::new(model, &pieces, &tracker);
     let at = pieces.pieces.iter().position(|piece| piece.source == stuck);
     let at = at.unwrap_or(pieces.pieces.len().checked_sub(1)?);
     let kept = without_observations(&trial, without_groups(&trial, at), at);
-    let core = |kept: &[usize], sound| Core {
+    let core = |kept: &[usize], sound| FailingSubhistory {
         key: found.key.clone(),
         operations: kept.iter().map(|at| pieces.pieces[*at].source).collect(),
         open: pieces.forgotten(kept),
@@ -69,19 +69,19 @@ pub(super) fn shrink<M: Model>(
     };
     let illustration = if kept.len() > READABLE { illustrate(&trial, &kept) } else { None };
     let illustration = illustration.filter(|few| few.len() * 2 <= kept.len());
-    Some(Shrunk { proof: core(&kept, true), illustration: illustration.map(|few| core(&few, false)) })
+    Some(ShrunkHistory { proof: core(&kept, true), illustration: illustration.map(|few| core(&few, false)) })
 }
 
 /// The operation whose result no order explains, if there is one. It proves the failure alone.
 fn unexplained<M: Model>(
     model: &M,
     pieces: &Pieces<M>,
-    found: &KeyExamination,
+    found: &KeyAnalysis,
     tracker: &BudgetTracker,
-) -> Option<Core> {
+) -> Option<FailingSubhistory> {
     let all_pieces: Vec<usize> = (0..pieces.pieces.len()).collect();
     let piece = &pieces.pieces[unreachable(model, &pieces.task(&all_pieces), tracker).ok()??];
-    Some(Core {
+    Some(FailingSubhistory {
         key: found.key.clone(),
         operations: vec![piece.source],
         open: Vec::new(),

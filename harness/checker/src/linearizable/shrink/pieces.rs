@@ -3,7 +3,7 @@
 use ordalia_history::{Operation, Outcome, Value};
 
 use super::super::partition::sorted_by;
-use super::super::{Call, Dependency, Model, Parsed, Task, Unsupported, Values};
+use super::super::{Call, Dependency, Model, ObjectHistory, ParsedOp, UnsupportedOperation, ValueInterner};
 use crate::clients;
 
 /// The operations of one key.
@@ -37,8 +37,8 @@ impl<M: Model> Pieces<M> {
         model: &M,
         operations: &[Operation],
         key: &Option<Value>,
-    ) -> Result<Self, Unsupported> {
-        let mut values = Values::default();
+    ) -> Result<Self, UnsupportedOperation> {
+        let mut values = ValueInterner::default();
         let init = model.init(&mut values);
         let mut pieces = Vec::new();
         let of_key =
@@ -46,16 +46,16 @@ impl<M: Model> Pieces<M> {
         for source in sorted_by(of_key.collect(), &|source| operations[source].invoke_index) {
             let operation = &operations[source];
             let (op, complete) = match model.parse(operation, &mut values)? {
-                Parsed::Ignored => continue,
-                Parsed::Optional(op) => (op, None),
-                Parsed::Required(op) => (op, Some(operation.complete_index.unwrap_or(u64::MAX))),
+                ParsedOp::Ignored => continue,
+                ParsedOp::Optional(op) => (op, None),
+                ParsedOp::Required(op) => (op, Some(operation.complete_index.unwrap_or(u64::MAX))),
             };
             let observation = model.is_observation(&op);
             if observation && complete.is_none() {
                 continue;
             }
             let open = match model.parse(&unanswered(operation), &mut values) {
-                Ok(Parsed::Optional(op)) => Some(op),
+                Ok(ParsedOp::Optional(op)) => Some(op),
                 _ => None,
             };
             let dependency = model.dependency(&op);
@@ -85,9 +85,9 @@ impl<M: Model> Pieces<M> {
     }
 
     /// A history of some of the pieces.
-    pub(super) fn task(&self, kept: &[usize]) -> Task<M> {
+    pub(super) fn task(&self, kept: &[usize]) -> ObjectHistory<M> {
         let calls = kept.iter().map(|at| self.pieces[*at].call.clone()).collect();
-        Task { init: self.init.clone(), calls }
+        ObjectHistory { init: self.init.clone(), calls }
     }
 
     /// The positions of the kept pieces whose completion is ignored.

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use super::super::{Algorithm, Auto, BudgetTracker, Decision, Finding, Limit, Model, Task};
+use super::super::{
+    Algorithm, AutoAlgorithm, BudgetTracker, Decision, Limit, LinearizationResult, Model, ObjectHistory,
+};
 use super::{Piece, Pieces};
 
 /// The time limit of one test. A test that takes longer counts as not failing.
@@ -44,12 +46,12 @@ impl<'a, M: Model> Trial<'a, M> {
                 Ok(Decision::Abstain(_)) | Err(_) => {}
             }
         }
-        Ok(matches!(self.search(&task), Finding::NotLinearizable(_)))
+        Ok(matches!(self.search(&task), LinearizationResult::NotLinearizable(_)))
     }
 
     /// The result of a search.
-    pub(super) fn search(&self, task: &Task<M>) -> Finding<M::State> {
-        Auto.search(self.model, task, &self.slice())
+    pub(super) fn search(&self, task: &ObjectHistory<M>) -> LinearizationResult<M::State> {
+        AutoAlgorithm.search(self.model, task, &self.slice())
     }
 
     /// The calls that a polynomial algorithm names as the reason, as positions in `kept`.

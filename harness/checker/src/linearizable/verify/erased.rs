@@ -6,7 +6,9 @@ use std::rc::Rc;
 
 use ordalia_history::Operation;
 
-use crate::linearizable::{Dependency, Model, Parsed, Reachable, Unsupported, Values};
+use crate::linearizable::{
+    Dependency, Model, ParsedOp, ReachableResults, UnsupportedOperation, ValueInterner,
+};
 
 /// A state or an operation of some model. Only the model that created the value can use it.
 #[derive(Clone)]
@@ -55,16 +57,20 @@ impl Hash for Opaque {
 /// The methods of [`Model`] that the verifier uses.
 pub(super) trait ErasedModel {
     fn object(&self) -> &'static str;
-    fn init(&self, values: &mut Values) -> Opaque;
-    fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<Opaque>, Unsupported>;
+    fn init(&self, values: &mut ValueInterner) -> Opaque;
+    fn parse(
+        &self,
+        operation: &Operation,
+        values: &mut ValueInterner,
+    ) -> Result<ParsedOp<Opaque>, UnsupportedOperation>;
     fn step(&self, state: &Opaque, op: &Opaque) -> Option<Opaque>;
     fn heap_bytes(&self, state: &Opaque) -> usize;
     fn is_observation(&self, op: &Opaque) -> bool;
     fn depends_on_state(&self, op: &Opaque) -> bool;
     fn dependency(&self, op: &Opaque) -> Dependency;
-    fn reachable(&self, init: &Opaque) -> Option<Box<dyn Reachable<Opaque>>>;
-    fn show(&self, op: &Opaque, values: &Values) -> String;
-    fn show_state(&self, state: &Opaque, values: &Values) -> String;
+    fn reachable(&self, init: &Opaque) -> Option<Box<dyn ReachableResults<Opaque>>>;
+    fn show(&self, op: &Opaque, values: &ValueInterner) -> String;
+    fn show_state(&self, state: &Opaque, values: &ValueInterner) -> String;
 }
 
 impl<M: Model> ErasedModel for M {
@@ -72,15 +78,19 @@ impl<M: Model> ErasedModel for M {
         Model::object(self)
     }
 
-    fn init(&self, values: &mut Values) -> Opaque {
+    fn init(&self, values: &mut ValueInterner) -> Opaque {
         Opaque::new(Model::init(self, values))
     }
 
-    fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<Opaque>, Unsupported> {
+    fn parse(
+        &self,
+        operation: &Operation,
+        values: &mut ValueInterner,
+    ) -> Result<ParsedOp<Opaque>, UnsupportedOperation> {
         Ok(match Model::parse(self, operation, values)? {
-            Parsed::Required(op) => Parsed::Required(Opaque::new(op)),
-            Parsed::Optional(op) => Parsed::Optional(Opaque::new(op)),
-            Parsed::Ignored => Parsed::Ignored,
+            ParsedOp::Required(op) => ParsedOp::Required(Opaque::new(op)),
+            ParsedOp::Optional(op) => ParsedOp::Optional(Opaque::new(op)),
+            ParsedOp::Ignored => ParsedOp::Ignored,
         })
     }
 
@@ -104,23 +114,23 @@ impl<M: Model> ErasedModel for M {
         Model::dependency(self, op.get())
     }
 
-    fn reachable(&self, init: &Opaque) -> Option<Box<dyn Reachable<Opaque>>> {
+    fn reachable(&self, init: &Opaque) -> Option<Box<dyn ReachableResults<Opaque>>> {
         let typed = Model::reachable(self, init.get())?;
         Some(Box::new(ErasedReachable(typed)))
     }
 
-    fn show(&self, op: &Opaque, values: &Values) -> String {
+    fn show(&self, op: &Opaque, values: &ValueInterner) -> String {
         Model::show(self, op.get(), values)
     }
 
-    fn show_state(&self, state: &Opaque, values: &Values) -> String {
+    fn show_state(&self, state: &Opaque, values: &ValueInterner) -> String {
         Model::show_state(self, state.get(), values)
     }
 }
 
-struct ErasedReachable<Op>(Box<dyn Reachable<Op>>);
+struct ErasedReachable<Op>(Box<dyn ReachableResults<Op>>);
 
-impl<Op: Any> Reachable<Opaque> for ErasedReachable<Op> {
+impl<Op: Any> ReachableResults<Opaque> for ErasedReachable<Op> {
     fn allows(&self, op: &Opaque) -> bool {
         self.0.allows(op.get())
     }

@@ -20,8 +20,8 @@ use std::collections::{HashMap, HashSet};
 use erased::{ErasedModel, Opaque};
 use ordalia_history::{Operation, Outcome, Process, Value};
 
-use super::{Dependency, Model, Parsed, ValueId, Values};
-use crate::certificate::{Certificate, Fingerprint, Proved, Refusal, Violation};
+use super::{Dependency, Model, ParsedOp, ValueId, ValueInterner};
+use crate::certificate::{Certificate, Fingerprint, VerificationError, VerifiedVerdict, Violation};
 use crate::{History, clients};
 
 /// The most memory for the sets of operations and states at one event, in bytes. Beyond it the proof is too
@@ -31,8 +31,8 @@ const MAX_BYTES: usize = 1 << 28;
 /// The maximum total number of model steps. A proof that requires more is too large.
 const MAX_STEPS: u64 = 1 << 25;
 
-fn refuted<T>(reason: String) -> Result<T, Refusal> {
-    Err(Refusal::Refuted(reason))
+fn refuted<T>(reason: String) -> Result<T, VerificationError> {
+    Err(VerificationError::Refuted(reason))
 }
 
 /// An operation of the certificate.
@@ -48,7 +48,7 @@ pub(crate) fn verify<M: Model>(
     model: &M,
     history: &History,
     certificate: &Certificate,
-) -> Result<Proved, Refusal> {
+) -> Result<VerifiedVerdict, VerificationError> {
     verify_erased(model, history, certificate)
 }
 
@@ -56,7 +56,7 @@ fn verify_erased(
     model: &dyn ErasedModel,
     history: &History,
     certificate: &Certificate,
-) -> Result<Proved, Refusal> {
+) -> Result<VerifiedVerdict, VerificationError> {
     let found = Fingerprint::new(&history.operations);
     if found != certificate.history {
         let describe =
@@ -80,7 +80,7 @@ fn every_key(
     model: &dyn ErasedModel,
     history: &History,
     certificate: &Certificate,
-) -> Result<Proved, Refusal> {
+) -> Result<VerifiedVerdict, VerificationError> {
     let mut objects: HashMap<Option<&Value>, Vec<&Operation>> = HashMap::new();
     for (_, operation) in clients(&history.operations) {
         objects.entry(operation.key.as_ref()).or_default().push(operation);
@@ -106,7 +106,7 @@ fn every_key(
     if !observed {
         return refuted("no operation reveals the state of an object".into());
     }
-    Ok(Proved::Valid { keys, operations })
+    Ok(VerifiedVerdict::Valid { keys, operations })
 }
 
 /// Replays an order of the operations on one object. Returns whether a completed operation shows the state of
@@ -116,8 +116,8 @@ fn replayed(
     operations: &[&Operation],
     order: &[u64],
     object: &str,
-) -> Result<bool, Refusal> {
-    let mut values = Values::default();
+) -> Result<bool, VerificationError> {
+    let mut values = ValueInterner::default();
     let mut state = model.init(&mut values);
     let mut observed = false;
     let mut left: HashMap<u64, Used> = HashMap::new();
@@ -154,14 +154,18 @@ fn replayed(
 }
 
 /// Checks that the missing operations can be left out, and that the others have no legal order.
-fn violated(model: &dyn ErasedModel, history: &History, violation: &Violation) -> Result<Proved, Refusal> {
+fn violated(
+    model: &dyn ErasedModel,
+    history: &History,
+    violation: &Violation,
+) -> Result<VerifiedVerdict, VerificationError> {
     let until = violation.until.unwrap_or(u64::MAX);
     let mut kept = distinct(&violation.operations)?;
     let mut open = distinct(&violation.open)?;
     if unexplained(model, history, violation, until)? {
-        return Ok(Proved::Invalid { operations: kept.len() });
+        return Ok(VerifiedVerdict::Invalid { operations: kept.len() });
     }
-    let mut values = Values::default();
+    let mut values = ValueInterner::default();
     let init = model.init(&mut values);
 
     // Split the operations on the key into those that the certificate keeps and those that it leaves out.
@@ -207,7 +211,7 @@ fn violated(model: &dyn ErasedModel, history: &History, violation: &Violation) -
     if orderable(model, init, &uses)? {
         return refuted(format!("the {} operations can be ordered", uses.len()));
     }
-    Ok(Proved::Invalid { operations: uses.len() })
+    Ok(VerifiedVerdict::Invalid { operations: uses.len() })
 }
 
 /// Whether one of the given operations has a result that no order of the operations up to the last event
@@ -217,8 +221,8 @@ fn unexplained(
     history: &History,
     violation: &Violation,
     until: u64,
-) -> Result<bool, Refusal> {
-    let mut values = Values::default();
+) -> Result<bool, VerificationError> {
+    let mut values = ValueInterner::default();
     let Some(mut reachable) = model.reachable(&model.init(&mut values)) else { return Ok(false) };
     let mut waiting = Vec::new();
     for (_, operation) in clients(&history.operations).filter(|(_, operation)| operation.key == violation.key)
@@ -244,7 +248,7 @@ fn unexplained(
 
 /// Checks that the operations that are left out (`goes`) share no value with the operations that are kept (`stays`).
 /// `goes` has no observations. Each operation is given as the event of its invocation and its dependency.
-fn apart(stays: &[(u64, Dependency)], goes: &[(u64, Dependency)]) -> Result<(), Refusal> {
+fn apart(stays: &[(u64, Dependency)], goes: &[(u64, Dependency)]) -> Result<(), VerificationError> {
     let mut gone: HashMap<ValueId, u64> = HashMap::new();
     for (event, dependency) in goes {
         let Dependency::Values(values) = dependency else {
@@ -274,7 +278,7 @@ fn apart(stays: &[(u64, Dependency)], goes: &[(u64, Dependency)]) -> Result<(), 
     Ok(())
 }
 
-fn distinct(events: &[u64]) -> Result<HashSet<u64>, Refusal> {
+fn distinct(events: &[u64]) -> Result<HashSet<u64>, VerificationError> {
     let set: HashSet<u64> = events.iter().copied().collect();
     if set.len() < events.len() { refuted("an operation is listed twice".into()) } else { Ok(set) }
 }
@@ -283,34 +287,38 @@ fn distinct(events: &[u64]) -> Result<HashSet<u64>, Refusal> {
 fn used(
     model: &dyn ErasedModel,
     operation: &Operation,
-    values: &mut Values,
-) -> Result<Option<Used>, Refusal> {
+    values: &mut ValueInterner,
+) -> Result<Option<Used>, VerificationError> {
     let invoke = operation.invoke_index;
     Ok(match model.parse(operation, values)? {
-        Parsed::Required(op) => {
+        ParsedOp::Required(op) => {
             Some(Used { op, invoke, complete: Some(operation.complete_index.unwrap_or(u64::MAX)) })
         }
-        Parsed::Optional(op) => Some(Used { op, invoke, complete: None }),
-        Parsed::Ignored => None,
+        ParsedOp::Optional(op) => Some(Used { op, invoke, complete: None }),
+        ParsedOp::Ignored => None,
     })
 }
 
 /// Parses an operation as if its completion were unknown.
-fn forgotten(model: &dyn ErasedModel, operation: &Operation, values: &mut Values) -> Result<Used, Refusal> {
+fn forgotten(
+    model: &dyn ErasedModel,
+    operation: &Operation,
+    values: &mut ValueInterner,
+) -> Result<Used, VerificationError> {
     let invoke = operation.invoke_index;
     let mut open =
         Operation { outcome: Outcome::Info, output: Value::Null, error: None, ..operation.clone() };
     open.complete_index = None;
     open.completed_ns = None;
     match model.parse(&open, values)? {
-        Parsed::Optional(op) => Ok(Used { op, invoke, complete: None }),
+        ParsedOp::Optional(op) => Ok(Used { op, invoke, complete: None }),
         _ => refuted(format!("the completion of event {invoke} cannot be ignored")),
     }
 }
 
 /// Whether the operations have a legal order. At each completion, it tries every way in which that operation
 /// can have taken effect by then.
-fn orderable(model: &dyn ErasedModel, init: Opaque, uses: &[Used]) -> Result<bool, Refusal> {
+fn orderable(model: &dyn ErasedModel, init: Opaque, uses: &[Used]) -> Result<bool, VerificationError> {
     let invoked = uses.iter().enumerate().map(|(at, call)| (call.invoke, at, false));
     let completed = uses.iter().enumerate().filter_map(|(at, call)| Some((call.complete?, at, true)));
     let mut events: Vec<(u64, usize, bool)> = invoked.chain(completed).collect();
@@ -342,7 +350,7 @@ fn orderable(model: &dyn ErasedModel, init: Opaque, uses: &[Used]) -> Result<boo
             }
             if steps > MAX_STEPS || bytes > MAX_BYTES {
                 let what = if steps > MAX_STEPS { "model steps" } else { "cases to track" };
-                return Err(Refusal::TooLarge(what, event));
+                return Err(VerificationError::TooLarge(what, event));
             }
         }
         if reached.is_empty() {

@@ -36,7 +36,10 @@ pub(super) use seen::Mix;
 use seen::{Configuration, Seen};
 use timeline::{ENDS, Timeline};
 
-use super::{Algorithm, Allowance, BudgetTracker, Counterexample, Effort, Finding, Limit, Model, Task};
+use super::{
+    Algorithm, BudgetTracker, Counterexample, Limit, LinearizationResult, Model, ObjectHistory, StepBudget,
+    StepCounter,
+};
 
 /// The `wgl` algorithm: Wing and Gong's depth-first search with Lowe's configuration cache.
 #[derive(Clone, Copy, Debug, Default)]
@@ -47,33 +50,44 @@ impl<M: Model> Algorithm<M> for Wgl {
         "wgl"
     }
 
-    fn search(&self, model: &M, task: &Task<M>, tracker: &BudgetTracker) -> Finding<M::State> {
-        Self::within(model, task, &Effort::new(tracker, Allowance::UNLIMITED))
+    fn search(
+        &self,
+        model: &M,
+        task: &ObjectHistory<M>,
+        tracker: &BudgetTracker,
+    ) -> LinearizationResult<M::State> {
+        Self::within(model, task, &StepCounter::new(tracker, StepBudget::UNLIMITED))
     }
 }
 
 impl Wgl {
     /// Searches until the steps run out.
-    pub(super) fn within<M: Model>(model: &M, task: &Task<M>, effort: &Effort<'_>) -> Finding<M::State> {
+    pub(super) fn within<M: Model>(
+        model: &M,
+        task: &ObjectHistory<M>,
+        effort: &StepCounter<'_>,
+    ) -> LinearizationResult<M::State> {
         Self::with_horizon(model, task, effort, None)
     }
 
     /// Searches for an order in which each crashed call takes effect within `horizon` events of its invocation, or never.
     ///
-    /// With a horizon, [`Finding::NotLinearizable`] does not prove that the history is illegal.
+    /// With a horizon, [`LinearizationResult::NotLinearizable`] does not prove that the history is illegal.
     pub(super) fn with_horizon<M: Model>(
         model: &M,
-        task: &Task<M>,
-        effort: &Effort<'_>,
+        task: &ObjectHistory<M>,
+        effort: &StepCounter<'_>,
         horizon: Option<u32>,
-    ) -> Finding<M::State> {
+    ) -> LinearizationResult<M::State> {
         let mut search = match Search::begin(model, task, effort, horizon) {
             Ok(search) => search,
-            Err(limit) => return Finding::Exhausted { limit, placed: 0, at: None },
+            Err(limit) => return LinearizationResult::Exhausted { limit, placed: 0, at: None },
         };
         match search.run() {
             Ok(finding) => finding,
-            Err(limit) => Finding::Exhausted { limit, placed: search.deepest.completed, at: None },
+            Err(limit) => {
+                LinearizationResult::Exhausted { limit, placed: search.deepest.completed, at: None }
+            }
         }
     }
 }
@@ -137,8 +151,8 @@ struct Deepest<S> {
 /// The state of one depth-first search. The *rank* of a completed call is its position among the completed calls.
 struct Search<'a, M: Model> {
     model: &'a M,
-    task: &'a Task<M>,
-    effort: &'a Effort<'a>,
+    task: &'a ObjectHistory<M>,
+    effort: &'a StepCounter<'a>,
     /// The position in the task of each completed call, by rank.
     completed: Vec<usize>,
     /// Equal numbers for identical operations, by position in the task.
@@ -163,8 +177,8 @@ impl<'a, M: Model> Search<'a, M> {
     /// Prepares a search in which no call is placed yet.
     fn begin(
         model: &'a M,
-        task: &'a Task<M>,
-        effort: &'a Effort<'a>,
+        task: &'a ObjectHistory<M>,
+        effort: &'a StepCounter<'a>,
         horizon: Option<u32>,
     ) -> Result<Self, Limit> {
         effort.tracker().check_time()?;
@@ -220,7 +234,7 @@ impl<'a, M: Model> Search<'a, M> {
     }
 
     /// Searches until all completed calls are placed, or until no choice is left.
-    fn run(&mut self) -> Result<Finding<M::State>, Limit> {
+    fn run(&mut self) -> Result<LinearizationResult<M::State>, Limit> {
         loop {
             self.spend()?;
 
@@ -229,7 +243,7 @@ impl<'a, M: Model> Search<'a, M> {
             self.effort.reach(self.placed.count());
             if self.placed.is_full() {
                 let order = self.order.iter().map(|frame| frame.call).collect();
-                return Ok(Finding::Linearizable { order });
+                return Ok(LinearizationResult::Linearizable { order });
             }
             self.note_depth();
 
@@ -463,17 +477,17 @@ impl<'a, M: Model> Search<'a, M> {
     }
 
     /// Builds the failure from the furthest point that the search has reached.
-    fn counterexample(&mut self) -> Finding<M::State> {
+    fn counterexample(&mut self) -> LinearizationResult<M::State> {
         let (frontier, _) = self.deepest.depth;
         let stuck = self.completed[self.timeline.rank(frontier)];
         let prefix = std::mem::take(&mut self.deepest.prefix);
         let states = std::mem::take(&mut self.deepest.states);
-        Finding::NotLinearizable(Counterexample { prefix, stuck, states, has_all_states: true })
+        LinearizationResult::NotLinearizable(Counterexample { prefix, stuck, states, has_all_states: true })
     }
 }
 
 /// Returns a number for each call of the task. Calls with identical operations get the same number.
-fn identities<M: Model>(task: &Task<M>) -> Vec<u32> {
+fn identities<M: Model>(task: &ObjectHistory<M>) -> Vec<u32> {
     let mut known: HashMap<&M::Op, u32> = HashMap::new();
     let mut numbers = Vec::with_capacity(task.calls.len());
     for call in &task.calls {

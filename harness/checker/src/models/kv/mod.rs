@@ -21,17 +21,17 @@ mod text;
 use std::sync::Arc;
 
 use foldhash::HashSet;
-pub use op::{Datum, Held, KvOp};
+pub use op::{KvOp, KvState, KvValue};
 use ordalia_history::{Operation, Outcome, Value};
 use reachable::EverHeld;
-pub use text::Text;
+pub use text::PersistentString;
 
 use super::words::{is_contradicted, returned_false};
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, any, checker};
 use crate::linearizable::{
-    Dependency, Guide, Limit, Linearizable, MemoryReservation, Model, Parsed, Reachable, Task, Unsupported,
-    ValueId, Values, guides,
+    Dependency, Limit, Linearizable, MemoryReservation, Model, ObjectHistory, ParsedOp, ReachableResults,
+    SearchHeuristic, UnsupportedOperation, ValueId, ValueInterner, guides,
 };
 
 /// `kv` for the command line and for lists.
@@ -60,7 +60,7 @@ fn empty(initial: Option<&Value>) -> Value {
 pub struct Kv {
     initial: Value,
     /// In a [reduced](Model::reduced) model, the strings that matter to its history. All others are [`UNOBSERVED`].
-    observed: Option<Arc<HashSet<Text>>>,
+    observed: Option<Arc<HashSet<PersistentString>>>,
 }
 
 /// Stands for every string that no call observes, neither now nor after further appends. Without it, n concurrent appends
@@ -89,54 +89,58 @@ impl Kv {
         }
     }
 
-    fn datum(&self, value: &Value, values: &mut Values) -> Datum {
+    fn datum(&self, value: &Value, values: &mut ValueInterner) -> KvValue {
         let value = if value.is_null() { self.missing() } else { value };
         let id = values.intern(value);
         let held = match value {
-            Value::String(text) => Held::Text(Text::new(text)),
-            _ => Held::Other(id),
+            Value::String(text) => KvState::Text(PersistentString::new(text)),
+            _ => KvState::Other(id),
         };
-        Datum { id, held }
+        KvValue { id, held }
     }
 
     /// The state in which the key holds a value.
-    fn holding(&self, held: Held) -> Held {
+    fn holding(&self, held: KvState) -> KvState {
         match (&self.observed, &held) {
-            (Some(observed), Held::Text(text)) => {
-                observed.get(text).map_or(Held::Other(UNOBSERVED), |known| Held::Text(known.clone()))
+            (Some(observed), KvState::Text(text)) => {
+                observed.get(text).map_or(KvState::Other(UNOBSERVED), |known| KvState::Text(known.clone()))
             }
             _ => held,
         }
     }
 
-    fn unsupported(&self, operation: &Operation, expected: &str) -> Unsupported {
+    fn unsupported(&self, operation: &Operation, expected: &str) -> UnsupportedOperation {
         let found = match operation.f.as_str() {
             f @ ("append" | "cas") => format!("{f} with {}", operation.input),
             f => format!("{f:?}"),
         };
         let event = operation.invoke_index;
         let model = self.name();
-        Unsupported { event, model, expected: expected.to_owned(), found }
+        UnsupportedOperation { event, model, expected: expected.to_owned(), found }
     }
 
-    fn parse_cas(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<KvOp>, Unsupported> {
+    fn parse_cas(
+        &self,
+        operation: &Operation,
+        values: &mut ValueInterner,
+    ) -> Result<ParsedOp<KvOp>, UnsupportedOperation> {
         let Some([from, to]) = operation.input.as_array().map(Vec::as_slice) else {
             return Err(self.unsupported(operation, "cas with a value of the form [from, to]"));
         };
         let from = self.datum(from, values);
         let to = self.datum(to, values);
         Ok(match operation.outcome {
-            Outcome::Ok if returned_false(operation) => Parsed::Required(KvOp::Refused(from, to)),
-            Outcome::Ok => Parsed::Required(KvOp::Cas(from, to)),
-            Outcome::Info => Parsed::Optional(KvOp::Cas(from, to)),
+            Outcome::Ok if returned_false(operation) => ParsedOp::Required(KvOp::Refused(from, to)),
+            Outcome::Ok => ParsedOp::Required(KvOp::Cas(from, to)),
+            Outcome::Info => ParsedOp::Optional(KvOp::Cas(from, to)),
             // A missing key does not contradict a `from` that stands for a missing key.
             Outcome::Fail if found_nothing(operation) && from.id != values.intern(self.missing()) => {
-                Parsed::Required(KvOp::Missing(self.datum(&Value::Null, values)))
+                ParsedOp::Required(KvOp::Missing(self.datum(&Value::Null, values)))
             }
             Outcome::Fail if is_contradicted(operation) && !found_nothing(operation) => {
-                Parsed::Required(KvOp::Refused(from, to))
+                ParsedOp::Required(KvOp::Refused(from, to))
             }
-            Outcome::Fail => Parsed::Ignored,
+            Outcome::Fail => ParsedOp::Ignored,
         })
     }
 }
@@ -147,7 +151,7 @@ fn found_nothing(operation: &Operation) -> bool {
 }
 
 impl Model for Kv {
-    type State = Held;
+    type State = KvState;
     type Op = KvOp;
 
     fn name(&self) -> &'static str {
@@ -158,27 +162,32 @@ impl Model for Kv {
         "key"
     }
 
-    fn init(&self, values: &mut Values) -> Held {
+    fn init(&self, values: &mut ValueInterner) -> KvState {
         self.datum(&self.initial, values).held
     }
 
-    fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<KvOp>, Unsupported> {
+    fn parse(
+        &self,
+        operation: &Operation,
+        values: &mut ValueInterner,
+    ) -> Result<ParsedOp<KvOp>, UnsupportedOperation> {
         let outcome = operation.outcome;
-        let effect = |op| Parsed::update(op, outcome);
-        let missing = |values: &mut Values| Parsed::Required(KvOp::Missing(self.datum(&Value::Null, values)));
+        let effect = |op| ParsedOp::update(op, outcome);
+        let missing =
+            |values: &mut ValueInterner| ParsedOp::Required(KvOp::Missing(self.datum(&Value::Null, values)));
         Ok(match operation.f.as_str() {
             "get" | "read" if outcome == Outcome::Ok => {
-                Parsed::Required(KvOp::Get(self.datum(&operation.output, values)))
+                ParsedOp::Required(KvOp::Get(self.datum(&operation.output, values)))
             }
             "get" | "read" | "delete" if found_nothing(operation) => missing(values),
-            "get" | "read" => Parsed::Ignored,
-            "swap" if outcome == Outcome::Ok => Parsed::Required(KvOp::Cas(
+            "get" | "read" => ParsedOp::Ignored,
+            "swap" if outcome == Outcome::Ok => ParsedOp::Required(KvOp::Cas(
                 self.datum(&operation.output, values),
                 self.datum(&operation.input, values),
             )),
             "put" | "set" | "write" | "swap" => effect(KvOp::Put(self.datum(&operation.input, values))),
             "append" => match &operation.input {
-                Value::String(text) => effect(KvOp::Append(Text::new(text))),
+                Value::String(text) => effect(KvOp::Append(PersistentString::new(text))),
                 _ => return Err(self.unsupported(operation, "append with a string")),
             },
             "cas" => self.parse_cas(operation, values)?,
@@ -187,15 +196,15 @@ impl Model for Kv {
         })
     }
 
-    fn step(&self, state: &Held, op: &KvOp) -> Option<Held> {
+    fn step(&self, state: &KvState, op: &KvOp) -> Option<KvState> {
         match op {
             KvOp::Get(value) | KvOp::Missing(value) => (*state == value.held).then(|| state.clone()),
             KvOp::Put(value) | KvOp::Delete(value) => Some(self.holding(value.held.clone())),
             KvOp::Append(text) => match state {
-                Held::Text(before) => Some(self.holding(Held::Text(before.append(text)))),
-                Held::Other(ValueId::NIL) => Some(self.holding(Held::Text(text.clone()))),
-                Held::Other(UNOBSERVED) => Some(state.clone()),
-                Held::Other(_) => None,
+                KvState::Text(before) => Some(self.holding(KvState::Text(before.append(text)))),
+                KvState::Other(ValueId::NIL) => Some(self.holding(KvState::Text(text.clone()))),
+                KvState::Other(UNOBSERVED) => Some(state.clone()),
+                KvState::Other(_) => None,
             },
             KvOp::Cas(from, to) => (*state == from.held).then(|| self.holding(to.held.clone())),
             KvOp::Refused(from, _) => (*state != from.held).then(|| state.clone()),
@@ -203,10 +212,10 @@ impl Model for Kv {
     }
 
     /// Only the last piece of a string: the other pieces belong to earlier states.
-    fn heap_bytes(&self, state: &Held) -> usize {
+    fn heap_bytes(&self, state: &KvState) -> usize {
         match state {
-            Held::Text(_) => Text::PIECE_BYTES,
-            Held::Other(_) => 0,
+            KvState::Text(_) => PersistentString::PIECE_BYTES,
+            KvState::Other(_) => 0,
         }
     }
 
@@ -222,7 +231,7 @@ impl Model for Kv {
         !matches!(op, KvOp::Put(_) | KvOp::Append(_) | KvOp::Delete(_))
     }
 
-    fn reachable(&self, init: &Held) -> Option<Box<dyn Reachable<KvOp>>> {
+    fn reachable(&self, init: &KvState) -> Option<Box<dyn ReachableResults<KvOp>>> {
         Some(Box::new(EverHeld::from(init)))
     }
 
@@ -241,47 +250,47 @@ impl Model for Kv {
 
     fn guide(
         &self,
-        task: &Task<Self>,
+        task: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Box<dyn Guide>, Limit> {
+    ) -> Result<Box<dyn SearchHeuristic>, Limit> {
         guides::kv_guide(task, reservation)
     }
 
-    fn reduced(&self, task: &Task<Self>) -> Option<Self> {
+    fn reduced(&self, task: &ObjectHistory<Self>) -> Option<Self> {
         let observed = Some(Arc::new(guides::observed_strings(task)?));
         Some(Self { initial: self.initial.clone(), observed })
     }
 
-    fn observes(&self, op: &KvOp) -> Option<Held> {
+    fn observes(&self, op: &KvOp) -> Option<KvState> {
         match op {
             KvOp::Get(value) | KvOp::Missing(value) | KvOp::Cas(value, _) => Some(value.held.clone()),
             _ => None,
         }
     }
 
-    fn produces(&self, op: &KvOp) -> Option<Held> {
+    fn produces(&self, op: &KvOp) -> Option<KvState> {
         match op {
             KvOp::Put(value) | KvOp::Delete(value) | KvOp::Cas(_, value) => Some(value.held.clone()),
             _ => None,
         }
     }
 
-    fn renumber(&self, state: &Held, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<Held> {
+    fn renumber(&self, state: &KvState, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<KvState> {
         Some(match state {
-            Held::Text(text) => Held::Text(Text::new(&text.whole())),
-            Held::Other(value) => Held::Other(new(*value)),
+            KvState::Text(text) => KvState::Text(PersistentString::new(&text.whole())),
+            KvState::Other(value) => KvState::Other(new(*value)),
         })
     }
 
-    fn show_state(&self, state: &Held, values: &Values) -> String {
+    fn show_state(&self, state: &KvState, values: &ValueInterner) -> String {
         match state {
-            Held::Text(text) => show_text(text),
-            Held::Other(id) => values.text(*id),
+            KvState::Text(text) => show_text(text),
+            KvState::Other(id) => values.text(*id),
         }
     }
 
-    fn show(&self, op: &KvOp, values: &Values) -> String {
-        let text = |value: &Datum| self.show_state(&value.held, values);
+    fn show(&self, op: &KvOp, values: &ValueInterner) -> String {
+        let text = |value: &KvValue| self.show_state(&value.held, values);
         match op {
             KvOp::Get(value) => format!("get {}", text(value)),
             KvOp::Put(value) => format!("put {}", text(value)),
@@ -293,8 +302,8 @@ impl Model for Kv {
         }
     }
 
-    fn claim(&self, op: &KvOp, values: &Values) -> String {
-        let text = |value: &Datum| self.show_state(&value.held, values);
+    fn claim(&self, op: &KvOp, values: &ValueInterner) -> String {
+        let text = |value: &KvValue| self.show_state(&value.held, values);
         match op {
             KvOp::Get(value) => format!("returned {}", text(value)),
             KvOp::Put(value) => format!("put {}", text(value)),
@@ -306,7 +315,7 @@ impl Model for Kv {
         }
     }
 
-    fn legal(&self, state: &Held, op: &KvOp, values: &Values) -> String {
+    fn legal(&self, state: &KvState, op: &KvOp, values: &ValueInterner) -> String {
         let held = self.show_state(state, values);
         match op {
             KvOp::Get(_) | KvOp::Missing(_) => format!("get {held}"),
@@ -324,7 +333,7 @@ impl Model for Kv {
 }
 
 /// A string in quotes; of a long string only its end, where appends are visible.
-fn show_text(text: &Text) -> String {
+fn show_text(text: &PersistentString) -> String {
     let (end, whole) = text.end(SHOWN_BYTES);
     let quoted = Value::String(end).to_string();
     if whole { quoted } else { format!("…{quoted}") }

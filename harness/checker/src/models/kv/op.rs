@@ -1,27 +1,27 @@
 //! The state of a key, and the operations on it.
 
-use super::text::Text;
+use super::text::PersistentString;
 use crate::linearizable::ValueId;
 
 /// The state of a key.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Held {
+pub enum KvState {
     /// The key holds a string.
-    Text(Text),
+    Text(PersistentString),
     /// The key holds a value that is not a string; nil if the key is missing.
     Other(ValueId),
 }
 
 /// A history value and the state it represents.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Datum {
+pub struct KvValue {
     pub(super) id: ValueId,
-    pub(super) held: Held,
+    pub(super) held: KvState,
 }
 
-impl Datum {
+impl KvValue {
     /// The state that the value stands for.
-    pub(crate) fn held(&self) -> &Held {
+    pub(crate) fn held(&self) -> &KvState {
         &self.held
     }
 }
@@ -30,17 +30,17 @@ impl Datum {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum KvOp {
     /// The key held the given value.
-    Get(Datum),
+    Get(KvValue),
     /// The key was set to the given value.
-    Put(Datum),
+    Put(KvValue),
     /// The given string was appended to a key that held a string or was absent.
-    Append(Text),
+    Append(PersistentString),
     /// The key held the first value and was set to the second.
-    Cas(Datum, Datum),
+    Cas(KvValue, KvValue),
     /// A cas from the first value to the second was rejected, so the key did not hold the first value.
-    Refused(Datum, Datum),
+    Refused(KvValue, KvValue),
     /// The key was deleted and now reads as the given value.
-    Delete(Datum),
+    Delete(KvValue),
     /// An operation found the key absent. An absent key reads as the given value.
-    Missing(Datum),
+    Missing(KvValue),
 }

@@ -4,8 +4,8 @@
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
-use super::op::{Datum, Held, KvOp};
-use crate::linearizable::{Reachable, ValueId};
+use super::op::{KvOp, KvState, KvValue};
+use crate::linearizable::{ReachableResults, ValueId};
 use crate::models::value_set::ValueSet;
 
 /// The number of strings that are remembered: most reads extend one of the last ones.
@@ -43,25 +43,25 @@ impl Strings {
 
 impl EverHeld {
     /// For a key with this initial value.
-    pub(super) fn from(init: &Held) -> Self {
+    pub(super) fn from(init: &KvState) -> Self {
         let mut held = Self::default();
         match init {
-            Held::Text(text) => held.begins.add(text.whole()),
-            Held::Other(id) => held.whole.add(*id),
+            KvState::Text(text) => held.begins.add(text.whole()),
+            KvState::Other(id) => held.whole.add(*id),
         }
         held
     }
 
-    fn put(&mut self, value: &Datum) {
+    fn put(&mut self, value: &KvValue) {
         self.whole.add(value.id);
-        if let Held::Text(text) = &value.held {
+        if let KvState::Text(text) = &value.held {
             self.begins.add(text.whole());
         }
     }
 
-    fn has(&self, value: &Datum) -> bool {
+    fn has(&self, value: &KvValue) -> bool {
         self.whole.has(value.id)
-            || matches!(&value.held, Held::Text(text) if self.can_be_put_together(&text.whole()))
+            || matches!(&value.held, KvState::Text(text) if self.can_be_put_together(&text.whole()))
     }
 
     fn can_be_put_together(&self, text: &str) -> bool {
@@ -84,7 +84,7 @@ impl EverHeld {
     }
 }
 
-impl Reachable<KvOp> for EverHeld {
+impl ReachableResults<KvOp> for EverHeld {
     fn allows(&self, op: &KvOp) -> bool {
         match op {
             KvOp::Get(value) | KvOp::Cas(value, _) | KvOp::Missing(value) => self.has(value),
@@ -96,7 +96,7 @@ impl Reachable<KvOp> for EverHeld {
         match op {
             KvOp::Put(value) | KvOp::Delete(value) | KvOp::Cas(_, value) => self.put(value),
             KvOp::Append(text) => self.ends.add(text.whole()),
-            KvOp::Get(Datum { held: Held::Text(text), .. }) if !self.ends.texts.is_empty() => {
+            KvOp::Get(KvValue { held: KvState::Text(text), .. }) if !self.ends.texts.is_empty() => {
                 if self.recent.len() == RECENT {
                     self.recent.remove(0);
                 }

@@ -23,9 +23,9 @@ fn operation(f: &str, value: Value, outcome: Outcome, error: Option<&str>) -> Op
     }
 }
 
-fn parse(model: &Kv, values: &mut Values, f: &str, value: Value) -> KvOp {
+fn parse(model: &Kv, values: &mut ValueInterner, f: &str, value: Value) -> KvOp {
     match model.parse(&operation(f, value, Outcome::Ok, None), values) {
-        Ok(Parsed::Required(op)) => op,
+        Ok(ParsedOp::Required(op)) => op,
         other => panic!("{other:?}"),
     }
 }
@@ -33,7 +33,7 @@ fn parse(model: &Kv, values: &mut Values, f: &str, value: Value) -> KvOp {
 /// Whether these operations are legal in this order.
 fn legal(initial: Value, operations: &[(&str, Value)]) -> bool {
     let model = Kv::new(initial);
-    let mut values = Values::default();
+    let mut values = ValueInterner::default();
     let mut state = Some(model.init(&mut values));
     for (f, value) in operations {
         let op = parse(&model, &mut values, f, value.clone());
@@ -68,32 +68,32 @@ fn a_missing_key_reads_as_nil_or_as_the_empty_string() {
 #[test]
 fn failed_operations_are_observations_only_if_the_error_says_so() {
     let model = Kv::new(json!(null));
-    let mut values = Values::default();
+    let mut values = ValueInterner::default();
     let mut part = |f: &str, value: Value, error: &str| {
         model.parse(&operation(f, value, Outcome::Fail, Some(error)), &mut values).unwrap()
     };
     for f in ["get", "delete"] {
-        assert!(matches!(part(f, json!(null), "key-does-not-exist"), Parsed::Required(KvOp::Missing(_))));
-        assert_eq!(part(f, json!(null), "timeout"), Parsed::Ignored);
+        assert!(matches!(part(f, json!(null), "key-does-not-exist"), ParsedOp::Required(KvOp::Missing(_))));
+        assert_eq!(part(f, json!(null), "timeout"), ParsedOp::Ignored);
     }
     assert!(matches!(
         part("cas", json!(["a", "b"]), "key-does-not-exist"),
-        Parsed::Required(KvOp::Missing(_))
+        ParsedOp::Required(KvOp::Missing(_))
     ));
-    assert_eq!(part("cas", json!([null, "b"]), "key-does-not-exist"), Parsed::Ignored);
+    assert_eq!(part("cas", json!([null, "b"]), "key-does-not-exist"), ParsedOp::Ignored);
     assert!(matches!(
         part("cas", json!(["a", "b"]), "precondition-failed"),
-        Parsed::Required(KvOp::Refused(..))
+        ParsedOp::Required(KvOp::Refused(..))
     ));
-    assert_eq!(part("cas", json!(["a", "b"]), "abort"), Parsed::Ignored);
-    assert_eq!(part("put", json!("a"), "key-does-not-exist"), Parsed::Ignored);
-    assert_eq!(part("append", json!("a"), "precondition-failed"), Parsed::Ignored);
+    assert_eq!(part("cas", json!(["a", "b"]), "abort"), ParsedOp::Ignored);
+    assert_eq!(part("put", json!("a"), "key-does-not-exist"), ParsedOp::Ignored);
+    assert_eq!(part("append", json!("a"), "precondition-failed"), ParsedOp::Ignored);
 }
 
 #[test]
 fn errors_name_the_event_and_the_expected_value() {
     let model = Kv::new(json!(""));
-    let mut values = Values::default();
+    let mut values = ValueInterner::default();
     let mut error = |f: &str, value| {
         model.parse(&operation(f, value, Outcome::Ok, None), &mut values).unwrap_err().to_string()
     };
@@ -114,7 +114,7 @@ fn errors_name_the_event_and_the_expected_value() {
 #[test]
 fn long_values_are_shown_by_their_end() {
     let model = Kv::new(json!(""));
-    let mut values = Values::default();
+    let mut values = ValueInterner::default();
     let op = parse(&model, &mut values, "get", json!("x".repeat(70) + "y"));
     assert_eq!(model.claim(&op, &values), format!("returned …\"{}y\"", "x".repeat(59)));
 }

@@ -10,10 +10,10 @@ use std::sync::Arc;
 /// however they were built. Comparison stops at the first shared chunk, so its cost depends only on the parts
 /// that differ.
 #[derive(Clone)]
-pub struct Text(Arc<Piece>);
+pub struct PersistentString(Arc<Piece>);
 
 struct Piece {
-    before: Option<Text>,
+    before: Option<PersistentString>,
     own: Arc<str>,
     /// The length of the whole string in bytes.
     length: usize,
@@ -21,7 +21,7 @@ struct Piece {
     digest: Digest,
 }
 
-impl Text {
+impl PersistentString {
     /// The per-chunk memory overhead in bytes, excluding the text, which is shared with the operation.
     pub const PIECE_BYTES: usize = size_of::<Piece>() + 2 * size_of::<usize>();
 
@@ -108,7 +108,7 @@ struct Ending<'a> {
 }
 
 impl<'a> Ending<'a> {
-    fn new(text: &'a Text) -> Self {
+    fn new(text: &'a PersistentString) -> Self {
         Self { piece: &text.0, rest: text.0.own.as_bytes() }
     }
 
@@ -134,23 +134,23 @@ impl<'a> Ending<'a> {
     }
 }
 
-impl PartialEq for Text {
+impl PartialEq for PersistentString {
     fn eq(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.0, &other.0)
             || (self.0.length == other.0.length && self.0.digest == other.0.digest && self.same_bytes(other))
     }
 }
 
-impl Eq for Text {}
+impl Eq for PersistentString {}
 
-impl Hash for Text {
+impl Hash for PersistentString {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.0.length.hash(state);
         self.0.digest.value.hash(state);
     }
 }
 
-impl fmt::Debug for Text {
+impl fmt::Debug for PersistentString {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (end, whole) = self.end(64);
         write!(f, "{}{end:?}", if whole { "" } else { "…" })
@@ -161,7 +161,7 @@ impl fmt::Debug for Text {
 impl Drop for Piece {
     fn drop(&mut self) {
         let mut next = self.before.take();
-        while let Some(Text(piece)) = next {
+        while let Some(PersistentString(piece)) = next {
             next = Arc::into_inner(piece).and_then(|mut piece| piece.before.take());
         }
     }
@@ -212,14 +212,14 @@ mod tests {
     use super::*;
 
     /// All ways to build a string from pieces.
-    fn ways(text: &str) -> Vec<Text> {
+    fn ways(text: &str) -> Vec<PersistentString> {
         (0..1 << text.len().saturating_sub(1))
             .map(|cuts: u32| {
-                let mut built = Text::new("");
+                let mut built = PersistentString::new("");
                 let mut from = 0;
                 for at in 1..=text.len() {
                     if at == text.len() || cuts >> (at - 1) & 1 == 1 {
-                        built = built.append(&Text::new(&text[from..at]));
+                        built = built.append(&PersistentString::new(&text[from..at]));
                         from = at;
                     }
                 }
@@ -231,7 +231,7 @@ mod tests {
     #[test]
     fn strings_are_equal_if_their_bytes_are() {
         let texts = ["", "a", "b", "ab", "ba", "aab", "aba", "abab", "abba", "aaaa", "aaab"];
-        let all: Vec<(&str, Text)> =
+        let all: Vec<(&str, PersistentString)> =
             texts.iter().flat_map(|text| ways(text).into_iter().map(move |way| (*text, way))).collect();
         for (left, left_way) in &all {
             assert_eq!(left_way.end(100), ((*left).to_owned(), true));
@@ -241,33 +241,33 @@ mod tests {
                 assert_eq!(left == right, left.len() == right.len() && left_way.same_bytes(right_way));
             }
         }
-        let distinct: HashSet<Text> = all.into_iter().map(|(_, way)| way).collect();
+        let distinct: HashSet<PersistentString> = all.into_iter().map(|(_, way)| way).collect();
         assert_eq!(distinct.len(), texts.len());
     }
 
     #[test]
     fn a_string_of_several_pieces_can_be_appended() {
-        let ab = Text::new("a").append(&Text::new("b"));
-        assert_eq!(ab.append(&ab), Text::new("abab"));
+        let ab = PersistentString::new("a").append(&PersistentString::new("b"));
+        assert_eq!(ab.append(&ab), PersistentString::new("abab"));
     }
 
     #[test]
     fn long_chains_are_cheap() {
-        let piece = Text::new("x");
-        let mut texts = vec![Text::new("")];
+        let piece = PersistentString::new("x");
+        let mut texts = vec![PersistentString::new("")];
         for at in 0..200_000 {
             texts.push(texts[at].append(&piece));
         }
         let last = texts[200_000].clone();
         assert_eq!(texts[199_999].append(&piece), last);
-        assert_eq!(last, Text::new(&"x".repeat(200_000)));
+        assert_eq!(last, PersistentString::new(&"x".repeat(200_000)));
         drop(texts);
         assert_eq!(last.end(3), ("xxx".to_owned(), false));
     }
 
     #[test]
     fn the_end_of_a_string_is_cut_between_characters() {
-        assert_eq!(Text::new("aéé").end(3), ("é".to_owned(), false));
-        assert_eq!(format!("{:?}", Text::new(&"y".repeat(65))).chars().count(), 67);
+        assert_eq!(PersistentString::new("aéé").end(3), ("é".to_owned(), false));
+        assert_eq!(format!("{:?}", PersistentString::new(&"y".repeat(65))).chars().count(), 67);
     }
 }

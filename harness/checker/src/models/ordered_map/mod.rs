@@ -34,8 +34,8 @@ use serde_json::Map;
 use crate::Checker;
 use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
 use crate::linearizable::{
-    Call, Dependency, Guide, Limit, Linearizable, MemoryReservation, Model, Parsed, Reachable, Task,
-    Unsupported, ValueId, Values, guides,
+    Call, Dependency, Limit, Linearizable, MemoryReservation, Model, ObjectHistory, ParsedOp,
+    ReachableResults, SearchHeuristic, UnsupportedOperation, ValueId, ValueInterner, guides,
 };
 
 /// The entry of the model `ordered-map` in the list of models.
@@ -83,7 +83,7 @@ impl OrderedMap {
 }
 
 /// Entries as text: `{a=1 b=2}`.
-fn show_entries<'a>(mut entries: impl Iterator<Item = &'a MapEntry>, values: &Values) -> String {
+fn show_entries<'a>(mut entries: impl Iterator<Item = &'a MapEntry>, values: &ValueInterner) -> String {
     let mut shown = Vec::new();
     for (key, value) in entries.by_ref().take(SHOWN) {
         shown.push(format!("{key}={}", values.text(*value)));
@@ -95,7 +95,7 @@ fn show_entries<'a>(mut entries: impl Iterator<Item = &'a MapEntry>, values: &Va
 }
 
 /// An operation as text: `put a=1`.
-fn show(op: &MapOp, values: &Values) -> String {
+fn show(op: &MapOp, values: &ValueInterner) -> String {
     match op {
         MapOp::Put((key, ValueId::NIL)) => format!("delete {key}"),
         MapOp::Put((key, value)) => format!("put {key}={}", values.text(*value)),
@@ -107,7 +107,7 @@ fn show(op: &MapOp, values: &Values) -> String {
 /// The initial entries, and all that may have been written.
 struct EverWritten(HashSet<MapEntry>);
 
-impl Reachable<MapOp> for EverWritten {
+impl ReachableResults<MapOp> for EverWritten {
     fn allows(&self, op: &MapOp) -> bool {
         match op {
             MapOp::Put(_) | MapOp::Get((_, ValueId::NIL)) => true,
@@ -135,7 +135,7 @@ impl Model for OrderedMap {
         "map"
     }
 
-    fn init(&self, values: &mut Values) -> MapEntries {
+    fn init(&self, values: &mut ValueInterner) -> MapEntries {
         let mut entries: Vec<MapEntry> = Vec::new();
         for (key, value) in self.initial.iter().filter(|(_, value)| !value.is_null()) {
             entries.push((key.as_str().into(), values.intern(value)));
@@ -144,7 +144,11 @@ impl Model for OrderedMap {
         entries.into()
     }
 
-    fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<MapOp>, Unsupported> {
+    fn parse(
+        &self,
+        operation: &Operation,
+        values: &mut ValueInterner,
+    ) -> Result<ParsedOp<MapOp>, UnsupportedOperation> {
         op::parse(Self::NAME, operation, values)
     }
 
@@ -174,7 +178,7 @@ impl Model for OrderedMap {
         self.is_observation(op)
     }
 
-    fn reachable(&self, init: &MapEntries) -> Option<Box<dyn Reachable<MapOp>>> {
+    fn reachable(&self, init: &MapEntries) -> Option<Box<dyn ReachableResults<MapOp>>> {
         Some(Box::new(EverWritten(init.iter().cloned().collect())))
     }
 
@@ -191,9 +195,9 @@ impl Model for OrderedMap {
 
     fn guide(
         &self,
-        task: &Task<Self>,
+        task: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Box<dyn Guide>, Limit> {
+    ) -> Result<Box<dyn SearchHeuristic>, Limit> {
         guides::ordered_map_guide(task, reservation)
     }
 
@@ -201,19 +205,19 @@ impl Model for OrderedMap {
         Some(state.iter().map(|(key, value)| (Arc::clone(key), new(*value))).collect())
     }
 
-    fn why(&self, calls: &[Call<MapOp>], stuck: usize, values: &Values) -> Option<Message> {
+    fn why(&self, calls: &[Call<MapOp>], stuck: usize, values: &ValueInterner) -> Option<Message> {
         why::Context { initial: &self.initial, calls, stuck, values }.explain()
     }
 
-    fn show_state(&self, state: &MapEntries, values: &Values) -> String {
+    fn show_state(&self, state: &MapEntries, values: &ValueInterner) -> String {
         show_entries(state.iter(), values)
     }
 
-    fn show(&self, op: &MapOp, values: &Values) -> String {
+    fn show(&self, op: &MapOp, values: &ValueInterner) -> String {
         show(op, values)
     }
 
-    fn claim(&self, op: &MapOp, values: &Values) -> String {
+    fn claim(&self, op: &MapOp, values: &ValueInterner) -> String {
         match op {
             MapOp::Put((key, ValueId::NIL)) => format!("deleted key {key}"),
             MapOp::Put((key, value)) => format!("wrote {} to key {key}", values.text(*value)),
@@ -225,7 +229,7 @@ impl Model for OrderedMap {
         }
     }
 
-    fn legal(&self, state: &MapEntries, op: &MapOp, values: &Values) -> String {
+    fn legal(&self, state: &MapEntries, op: &MapOp, values: &ValueInterner) -> String {
         match op {
             MapOp::Put(_) => show(op, values),
             MapOp::Get((key, _)) => show(&MapOp::Get((Arc::clone(key), held(state, key))), values),

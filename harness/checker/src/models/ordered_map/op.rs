@@ -6,7 +6,7 @@ use ordalia_history::{Operation, Outcome, Value};
 
 use super::scan::Scan;
 use crate::key_range::key_text;
-use crate::linearizable::{Parsed, Unsupported, ValueId, Values};
+use crate::linearizable::{ParsedOp, UnsupportedOperation, ValueId, ValueInterner};
 use crate::models::words::ParseContext;
 
 /// The names of the operations.
@@ -49,8 +49,8 @@ pub(crate) fn held(entries: &[MapEntry], key: &str) -> ValueId {
 pub(super) fn parse(
     model: &'static str,
     operation: &Operation,
-    values: &mut Values,
-) -> Result<Parsed<MapOp>, Unsupported> {
+    values: &mut ValueInterner,
+) -> Result<ParsedOp<MapOp>, UnsupportedOperation> {
     let context = ParseContext { model, operation };
     let f = operation.f.as_str();
     let is_ok = operation.outcome == Outcome::Ok;
@@ -58,14 +58,14 @@ pub(super) fn parse(
         && operation.error.as_ref().is_some_and(|error| error.kind == "key-does-not-exist");
 
     if PUTS.contains(&f) {
-        return Ok(Parsed::update(MapOp::Put(written(&context, values)?), operation.outcome));
+        return Ok(ParsedOp::update(MapOp::Put(written(&context, values)?), operation.outcome));
     }
     if f == SCAN {
         // A scan without a result shows nothing.
         if !is_ok {
-            return Ok(Parsed::Ignored);
+            return Ok(ParsedOp::Ignored);
         }
-        return Ok(Parsed::Required(MapOp::Scan(Arc::new(Scan::parse(&context, values)?))));
+        return Ok(ParsedOp::Required(MapOp::Scan(Arc::new(Scan::parse(&context, values)?))));
     }
     if f != DELETE && !GETS.contains(&f) {
         return Err(context.name("get, put, delete or scan"));
@@ -73,14 +73,14 @@ pub(super) fn parse(
 
     let key = asked_key(&context)?;
     if found_missing {
-        Ok(Parsed::Required(MapOp::Get((key, ValueId::NIL))))
+        Ok(ParsedOp::Required(MapOp::Get((key, ValueId::NIL))))
     } else if f == DELETE {
-        Ok(Parsed::update(MapOp::Put((key, ValueId::NIL)), operation.outcome))
+        Ok(ParsedOp::update(MapOp::Put((key, ValueId::NIL)), operation.outcome))
     } else if is_ok {
         let value = values.intern(read_value(&context, &key)?);
-        Ok(Parsed::Required(MapOp::Get((key, value))))
+        Ok(ParsedOp::Required(MapOp::Get((key, value))))
     } else {
-        Ok(Parsed::Ignored)
+        Ok(ParsedOp::Ignored)
     }
 }
 
@@ -93,14 +93,14 @@ pub(super) fn pair(value: &Value) -> Option<(&Value, &Value)> {
 }
 
 /// The argument of a put.
-fn written(context: &ParseContext<'_>, values: &mut Values) -> Result<MapEntry, Unsupported> {
+fn written(context: &ParseContext<'_>, values: &mut ValueInterner) -> Result<MapEntry, UnsupportedOperation> {
     let wrong = || context.input("[key, value], with a string or an integer as the key");
     let (key, value) = pair(&context.operation.input).ok_or_else(wrong)?;
     Ok((key_text(key).ok_or_else(wrong)?, values.intern(value)))
 }
 
 /// The key of a get or a delete, which is invoked with the key or with `[key, nil]`.
-fn asked_key(context: &ParseContext<'_>) -> Result<Arc<str>, Unsupported> {
+fn asked_key(context: &ParseContext<'_>) -> Result<Arc<str>, UnsupportedOperation> {
     let Operation { f, input, output, .. } = context.operation;
     // A file with one record for each operation has the result of a get as its argument too.
     let is_copy_of_result = *f != DELETE && input == output;
@@ -112,7 +112,7 @@ fn asked_key(context: &ParseContext<'_>) -> Result<Arc<str>, Unsupported> {
 }
 
 /// The result of a get. One that is invoked with a pair completes with a pair.
-fn read_value<'a>(context: &ParseContext<'a>, key: &str) -> Result<&'a Value, Unsupported> {
+fn read_value<'a>(context: &ParseContext<'a>, key: &str) -> Result<&'a Value, UnsupportedOperation> {
     let operation = context.operation;
     if !operation.input.is_array() {
         return Ok(&operation.output);

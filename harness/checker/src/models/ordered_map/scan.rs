@@ -7,7 +7,7 @@ use ordalia_history::Value;
 
 use super::op::{MapEntry, pair};
 use crate::key_range::{Bound, KeyRange, key_text};
-use crate::linearizable::{Unsupported, ValueId, Values};
+use crate::linearizable::{UnsupportedOperation, ValueId, ValueInterner};
 use crate::models::words::ParseContext;
 
 /// A range scan and the rows it returned.
@@ -68,7 +68,10 @@ pub(super) fn arguments(input: &Value) -> Option<(KeyRange, Option<usize>)> {
 
 impl Scan {
     /// Parses a scan that was ok.
-    pub(super) fn parse(context: &ParseContext<'_>, values: &mut Values) -> Result<Self, Unsupported> {
+    pub(super) fn parse(
+        context: &ParseContext<'_>,
+        values: &mut ValueInterner,
+    ) -> Result<Self, UnsupportedOperation> {
         const ARGUMENT: &str = "[start, end] or [start, end, limit], where the bounds are both strings or both integers \
              and the limit is at least 1";
         const RESULT: &str = "an object mapping keys to values, or a list of [key, value]";
@@ -109,7 +112,7 @@ impl Scan {
 }
 
 /// The rows of a result in their order. Nil stands for none.
-fn rows(output: &Value, values: &mut Values) -> Option<Vec<MapEntry>> {
+fn rows(output: &Value, values: &mut ValueInterner) -> Option<Vec<MapEntry>> {
     let mut rows = Vec::new();
     match output {
         Value::Null => {}

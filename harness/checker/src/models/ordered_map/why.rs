@@ -12,14 +12,14 @@ use ordalia_history::verdict::{Message, message};
 use serde_json::Map;
 
 use super::{MapOp, show};
-use crate::linearizable::{Call, ValueId, Values};
+use crate::linearizable::{Call, ValueId, ValueInterner};
 
 /// A history, with the position of a call that cannot be placed.
 pub(super) struct Context<'a> {
     pub initial: &'a Map<String, Value>,
     pub calls: &'a [Call<MapOp>],
     pub stuck: usize,
-    pub values: &'a Values,
+    pub values: &'a ValueInterner,
 }
 
 /// The period in which a key can have had the value that the stuck call returned.

@@ -14,8 +14,9 @@ use super::words::{is_contradicted, returned_false};
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, any, checker};
 use crate::linearizable::{
-    DecisionProcedure, Dependency, Guide, Limit, Linearizable, MemoryReservation, Model, Parsed, Reachable,
-    Task, Unsupported, ValueId, Values, Zones, guides,
+    DecisionProcedure, Dependency, Limit, Linearizable, MemoryReservation, Model, ObjectHistory, ParsedOp,
+    ReachableResults, RegisterProcedure, SearchHeuristic, UnsupportedOperation, ValueId, ValueInterner,
+    guides,
 };
 
 /// `register` for the command line and for lists.
@@ -58,15 +59,15 @@ impl Register {
         Box::new(Linearizable::new(self))
     }
 
-    fn unsupported(&self, event: u64, expected: &str, found: String) -> Unsupported {
-        Unsupported { event, model: self.name(), expected: expected.to_owned(), found }
+    fn unsupported(&self, event: u64, expected: &str, found: String) -> UnsupportedOperation {
+        UnsupportedOperation { event, model: self.name(), expected: expected.to_owned(), found }
     }
 
     fn parse_cas(
         &self,
         operation: &Operation,
-        values: &mut Values,
-    ) -> Result<(ValueId, ValueId), Unsupported> {
+        values: &mut ValueInterner,
+    ) -> Result<(ValueId, ValueId), UnsupportedOperation> {
         match operation.input.as_array().map(Vec::as_slice) {
             Some([from, to]) => Ok((values.intern(from), values.intern(to))),
             _ => {
@@ -80,12 +81,12 @@ impl Register {
 
 /// What a failed cas shows: that the register did not hold `from`, if the error says so; otherwise nothing. A
 /// missing key reads as nil, so it does not contradict a `from` of nil.
-fn refused(operation: &Operation, from: ValueId, to: ValueId) -> Parsed<RegisterOp> {
+fn refused(operation: &Operation, from: ValueId, to: ValueId) -> ParsedOp<RegisterOp> {
     let absent = operation.has_error("key-does-not-exist");
     if !is_contradicted(operation) || (absent && from == ValueId::NIL) {
-        return Parsed::Ignored;
+        return ParsedOp::Ignored;
     }
-    Parsed::Required(RegisterOp::Refused(from, to))
+    ParsedOp::Required(RegisterOp::Refused(from, to))
 }
 
 impl Model for Register {
@@ -100,20 +101,24 @@ impl Model for Register {
         "register"
     }
 
-    fn init(&self, values: &mut Values) -> ValueId {
+    fn init(&self, values: &mut ValueInterner) -> ValueId {
         values.intern(&self.initial)
     }
 
-    fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<RegisterOp>, Unsupported> {
+    fn parse(
+        &self,
+        operation: &Operation,
+        values: &mut ValueInterner,
+    ) -> Result<ParsedOp<RegisterOp>, UnsupportedOperation> {
         let outcome = operation.outcome;
-        let effect = |op| Parsed::update(op, outcome);
+        let effect = |op| ParsedOp::update(op, outcome);
         match operation.f.as_str() {
             "read" if outcome == Outcome::Ok => {
-                Ok(Parsed::Required(RegisterOp::Read(values.intern(&operation.output))))
+                Ok(ParsedOp::Required(RegisterOp::Read(values.intern(&operation.output))))
             }
             // It changed nothing, and its result is unknown.
-            "read" => Ok(Parsed::Ignored),
-            "swap" if outcome == Outcome::Ok => Ok(Parsed::Required(RegisterOp::Cas(
+            "read" => Ok(ParsedOp::Ignored),
+            "swap" if outcome == Outcome::Ok => Ok(ParsedOp::Required(RegisterOp::Cas(
                 values.intern(&operation.output),
                 values.intern(&operation.input),
             ))),
@@ -122,7 +127,7 @@ impl Model for Register {
                 let (from, to) = self.parse_cas(operation, values)?;
                 match outcome {
                     Outcome::Fail => Ok(refused(operation, from, to)),
-                    _ if returned_false(operation) => Ok(Parsed::Required(RegisterOp::Refused(from, to))),
+                    _ if returned_false(operation) => Ok(ParsedOp::Required(RegisterOp::Refused(from, to))),
                     _ => Ok(effect(RegisterOp::Cas(from, to))),
                 }
             }
@@ -154,7 +159,7 @@ impl Model for Register {
         !matches!(op, RegisterOp::Write(_))
     }
 
-    fn reachable(&self, init: &ValueId) -> Option<Box<dyn Reachable<RegisterOp>>> {
+    fn reachable(&self, init: &ValueId) -> Option<Box<dyn ReachableResults<RegisterOp>>> {
         Some(Box::new(EverHeld {
             values: ValueSet::from_iter([*init]),
             found: |op: &RegisterOp, values| match *op {
@@ -178,14 +183,14 @@ impl Model for Register {
     }
 
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {
-        vec![Box::new(Zones)]
+        vec![Box::new(RegisterProcedure)]
     }
 
     fn guide(
         &self,
-        task: &Task<Self>,
+        task: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Box<dyn Guide>, Limit> {
+    ) -> Result<Box<dyn SearchHeuristic>, Limit> {
         guides::register_guide(task, reservation)
     }
 
@@ -203,7 +208,7 @@ impl Model for Register {
         }
     }
 
-    fn state_value(&self, state: &ValueId, values: &Values) -> Option<Value> {
+    fn state_value(&self, state: &ValueId, values: &ValueInterner) -> Option<Value> {
         Some(values.value(*state).clone())
     }
 
@@ -211,11 +216,11 @@ impl Model for Register {
         Some(new(*state))
     }
 
-    fn show_state(&self, state: &ValueId, values: &Values) -> String {
+    fn show_state(&self, state: &ValueId, values: &ValueInterner) -> String {
         values.text(*state)
     }
 
-    fn show(&self, op: &RegisterOp, values: &Values) -> String {
+    fn show(&self, op: &RegisterOp, values: &ValueInterner) -> String {
         match *op {
             RegisterOp::Read(value) => format!("read {}", values.text(value)),
             RegisterOp::Write(value) => format!("write {}", values.text(value)),
@@ -226,7 +231,7 @@ impl Model for Register {
         }
     }
 
-    fn claim(&self, op: &RegisterOp, values: &Values) -> String {
+    fn claim(&self, op: &RegisterOp, values: &ValueInterner) -> String {
         match *op {
             RegisterOp::Read(value) => format!("returned {}", values.text(value)),
             RegisterOp::Write(value) => format!("wrote {}", values.text(value)),
@@ -237,7 +242,7 @@ impl Model for Register {
         }
     }
 
-    fn legal(&self, state: &ValueId, op: &RegisterOp, values: &Values) -> String {
+    fn legal(&self, state: &ValueId, op: &RegisterOp, values: &ValueInterner) -> String {
         match *op {
             RegisterOp::Read(_) => format!("read {}", values.text(*state)),
             RegisterOp::Write(_) => self.show(op, values),
@@ -280,42 +285,42 @@ mod tests {
         }
     }
 
-    fn cas_failing_with(kind: &str, from: &Value) -> Parsed<RegisterOp> {
+    fn cas_failing_with(kind: &str, from: &Value) -> ParsedOp<RegisterOp> {
         let mut cas = operation("cas", json!([from, 2]), Value::Null, Outcome::Fail);
         cas.error = Some(OpError::new(kind));
-        Register::with_cas(Value::Null).parse(&cas, &mut Values::default()).unwrap()
+        Register::with_cas(Value::Null).parse(&cas, &mut ValueInterner::default()).unwrap()
     }
 
     #[test]
     fn crashed_reads_are_ignored_and_crashed_writes_are_optional() {
         let model = Register::new(Value::Null);
-        let mut values = Values::default();
+        let mut values = ValueInterner::default();
         let read = operation("read", Value::Null, Value::Null, Outcome::Info);
-        assert_eq!(model.parse(&read, &mut values), Ok(Parsed::Ignored));
+        assert_eq!(model.parse(&read, &mut values), Ok(ParsedOp::Ignored));
         let write = operation("write", json!(3), Value::Null, Outcome::Info);
         let three = values.intern(&json!(3));
-        assert_eq!(model.parse(&write, &mut values), Ok(Parsed::Optional(RegisterOp::Write(three))));
+        assert_eq!(model.parse(&write, &mut values), Ok(ParsedOp::Optional(RegisterOp::Write(three))));
         let failed = operation("write", json!(3), Value::Null, Outcome::Fail);
-        assert_eq!(model.parse(&failed, &mut values), Ok(Parsed::Ignored));
+        assert_eq!(model.parse(&failed, &mut values), Ok(ParsedOp::Ignored));
     }
 
     #[test]
     fn a_failed_cas_is_an_observation_only_if_it_was_refused() {
         assert!(matches!(
             cas_failing_with("precondition-failed", &json!(1)),
-            Parsed::Required(RegisterOp::Refused(..))
+            ParsedOp::Required(RegisterOp::Refused(..))
         ));
         assert!(matches!(
             cas_failing_with("key-does-not-exist", &json!(1)),
-            Parsed::Required(RegisterOp::Refused(..))
+            ParsedOp::Required(RegisterOp::Refused(..))
         ));
-        assert_eq!(cas_failing_with("key-does-not-exist", &Value::Null), Parsed::Ignored);
-        assert_eq!(cas_failing_with("abort", &json!(1)), Parsed::Ignored);
+        assert_eq!(cas_failing_with("key-does-not-exist", &Value::Null), ParsedOp::Ignored);
+        assert_eq!(cas_failing_with("abort", &json!(1)), ParsedOp::Ignored);
     }
 
     #[test]
     fn errors_name_the_event_and_the_expected_value() {
-        let mut values = Values::default();
+        let mut values = ValueInterner::default();
         let cas = operation("cas", json!([1]), Value::Null, Outcome::Ok);
         let error = Register::with_cas(Value::Null).parse(&cas, &mut values).unwrap_err();
         let text = "event 7: the cas-register model expected cas with a value of the form [from, to], found cas with [1]";

@@ -14,7 +14,7 @@
 
 mod op;
 
-pub use op::{Versioned, VersionedOp};
+pub use op::{VersionedOp, VersionedRegisterState};
 use ordalia_history::{Operation, Outcome, Value};
 
 use super::value_set::ValueSet;
@@ -22,7 +22,8 @@ use super::words::{ParseContext, returned_false};
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, any, checker, nothing};
 use crate::linearizable::{
-    DecisionProcedure, Linearizable, Model, Parsed, Reachable, Unsupported, ValueId, Values, VersionRules,
+    DecisionProcedure, Linearizable, Model, ParsedOp, ReachableResults, UnsupportedOperation, ValueId,
+    ValueInterner, VersionedRegisterProcedure,
 };
 
 /// The entry of the model `versioned-register` in the list of models.
@@ -75,18 +76,23 @@ impl VersionedRegister {
     }
 
     /// The state in which nothing was written yet.
-    fn missing(&self, values: &mut Values) -> Versioned {
+    fn missing(&self, values: &mut ValueInterner) -> VersionedRegisterState {
         if self.is_kv() { self.init(values) } else { None }
     }
 
     /// What a failed cas shows.
-    fn refused(&self, operation: &Operation, version: u64, values: &mut Values) -> Parsed<VersionedOp> {
+    fn refused(
+        &self,
+        operation: &Operation,
+        version: u64,
+        values: &mut ValueInterner,
+    ) -> ParsedOp<VersionedOp> {
         match operation.error.as_ref().map(|error| error.kind.as_str()) {
-            Some("precondition-failed") => Parsed::Required(VersionedOp::Refused(version)),
+            Some("precondition-failed") => ParsedOp::Required(VersionedOp::Refused(version)),
             // A put from the version 0 creates a missing key, so no state of the store allows this error.
-            Some("key-does-not-exist") if version == 0 => Parsed::Required(VersionedOp::Read(None)),
-            Some("key-does-not-exist") => Parsed::Required(VersionedOp::Read(self.missing(values))),
-            _ => Parsed::Ignored,
+            Some("key-does-not-exist") if version == 0 => ParsedOp::Required(VersionedOp::Read(None)),
+            Some("key-does-not-exist") => ParsedOp::Required(VersionedOp::Read(self.missing(values))),
+            _ => ParsedOp::Ignored,
         }
     }
 }
@@ -101,7 +107,7 @@ fn returned(operation: &Operation) -> Result<Option<u64>, ()> {
     }
 }
 
-fn found(output: &Value, values: &mut Values) -> Option<Versioned> {
+fn found(output: &Value, values: &mut ValueInterner) -> Option<VersionedRegisterState> {
     match output.as_array().map(Vec::as_slice) {
         None => output.is_null().then_some(None),
         Some([Value::Null, Value::Null]) => Some(None),
@@ -116,7 +122,7 @@ struct EverWritten {
     versions: u64,
 }
 
-impl Reachable<VersionedOp> for EverWritten {
+impl ReachableResults<VersionedOp> for EverWritten {
     fn allows(&self, op: &VersionedOp) -> bool {
         match *op {
             VersionedOp::Read(Some((value, version))) => self.values.has(value) && version < self.versions,
@@ -138,7 +144,7 @@ impl Reachable<VersionedOp> for EverWritten {
 }
 
 impl Model for VersionedRegister {
-    type State = Versioned;
+    type State = VersionedRegisterState;
     type Op = VersionedOp;
 
     fn name(&self) -> &'static str {
@@ -149,22 +155,26 @@ impl Model for VersionedRegister {
         "register"
     }
 
-    fn init(&self, values: &mut Values) -> Versioned {
+    fn init(&self, values: &mut ValueInterner) -> VersionedRegisterState {
         (!self.initial.is_null()).then(|| (values.intern(&self.initial), 0))
     }
 
-    fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<VersionedOp>, Unsupported> {
+    fn parse(
+        &self,
+        operation: &Operation,
+        values: &mut ValueInterner,
+    ) -> Result<ParsedOp<VersionedOp>, UnsupportedOperation> {
         let context = ParseContext { model: self.name(), operation };
         let outcome = operation.outcome;
-        let effect = |op| Parsed::update(op, outcome);
+        let effect = |op| ParsedOp::update(op, outcome);
         let version = || returned(operation).map_err(|()| context.output("a version"));
         match self.meaning(&operation.f) {
             "read" if outcome == Outcome::Ok => {
                 let found = found(&operation.output, values);
                 let found = found.ok_or_else(|| context.output("[value, version] or nil"))?;
-                Ok(Parsed::Required(VersionedOp::Read(found.or_else(|| self.missing(values)))))
+                Ok(ParsedOp::Required(VersionedOp::Read(found.or_else(|| self.missing(values)))))
             }
-            "read" => Ok(Parsed::Ignored),
+            "read" => Ok(ParsedOp::Ignored),
             "write" => Ok(effect(VersionedOp::Write(values.intern(&operation.input), version()?))),
             "cas" => {
                 let input = operation.input.as_array().map(Vec::as_slice);
@@ -176,9 +186,9 @@ impl Model for VersionedRegister {
                 match outcome {
                     Outcome::Fail => Ok(self.refused(operation, at, values)),
                     Outcome::Ok if operation.output == "maybe" => {
-                        Ok(Parsed::Required(VersionedOp::Attempt(at, values.intern(value))))
+                        Ok(ParsedOp::Required(VersionedOp::Attempt(at, values.intern(value))))
                     }
-                    _ if returned_false(operation) => Ok(Parsed::Required(VersionedOp::Refused(at))),
+                    _ if returned_false(operation) => Ok(ParsedOp::Required(VersionedOp::Refused(at))),
                     _ => Ok(effect(VersionedOp::Cas(at, values.intern(value), version()?))),
                 }
             }
@@ -187,7 +197,7 @@ impl Model for VersionedRegister {
         }
     }
 
-    fn step(&self, state: &Versioned, op: &VersionedOp) -> Option<Versioned> {
+    fn step(&self, state: &VersionedRegisterState, op: &VersionedOp) -> Option<VersionedRegisterState> {
         let next = state.map_or(Some(0), |(_, version)| version.checked_add(1));
         let held = state.map(|(_, version)| version);
         let fits = |returned: Option<u64>| returned.is_none_or(|returned| Some(returned) == next);
@@ -212,7 +222,7 @@ impl Model for VersionedRegister {
         !matches!(op, VersionedOp::Write(_, None))
     }
 
-    fn reachable(&self, init: &Versioned) -> Option<Box<dyn Reachable<VersionedOp>>> {
+    fn reachable(&self, init: &VersionedRegisterState) -> Option<Box<dyn ReachableResults<VersionedOp>>> {
         let values = ValueSet::from_iter(init.map(|(value, _)| value));
         Some(Box::new(EverWritten {
             values,
@@ -221,10 +231,10 @@ impl Model for VersionedRegister {
     }
 
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {
-        vec![Box::new(VersionRules)]
+        vec![Box::new(VersionedRegisterProcedure)]
     }
 
-    fn observes(&self, op: &VersionedOp) -> Option<Versioned> {
+    fn observes(&self, op: &VersionedOp) -> Option<VersionedRegisterState> {
         match *op {
             VersionedOp::Read(found) => Some(found),
             VersionedOp::Write(..)
@@ -234,7 +244,7 @@ impl Model for VersionedRegister {
         }
     }
 
-    fn produces(&self, op: &VersionedOp) -> Option<Versioned> {
+    fn produces(&self, op: &VersionedOp) -> Option<VersionedRegisterState> {
         match *op {
             VersionedOp::Write(value, Some(version)) => Some(Some((value, version))),
             VersionedOp::Cas(at, value, _) => Some(Some((value, at.checked_add(1)?))),
@@ -245,18 +255,22 @@ impl Model for VersionedRegister {
         }
     }
 
-    fn renumber(&self, state: &Versioned, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<Versioned> {
+    fn renumber(
+        &self,
+        state: &VersionedRegisterState,
+        new: &mut dyn FnMut(ValueId) -> ValueId,
+    ) -> Option<VersionedRegisterState> {
         Some(state.map(|(value, version)| (new(value), version)))
     }
 
-    fn show_state(&self, state: &Versioned, values: &Values) -> String {
+    fn show_state(&self, state: &VersionedRegisterState, values: &ValueInterner) -> String {
         match state {
             Some((value, version)) => format!("{} (version {version})", values.text(*value)),
             None => "nil".to_owned(),
         }
     }
 
-    fn show(&self, op: &VersionedOp, values: &Values) -> String {
+    fn show(&self, op: &VersionedOp, values: &ValueInterner) -> String {
         let made = |returned: Option<u64>| {
             returned.map_or(String::new(), |version| format!(" as version {version}"))
         };
@@ -273,7 +287,7 @@ impl Model for VersionedRegister {
         }
     }
 
-    fn claim(&self, op: &VersionedOp, values: &Values) -> String {
+    fn claim(&self, op: &VersionedOp, values: &ValueInterner) -> String {
         let made = |returned: Option<u64>| {
             returned.map_or(String::new(), |version| format!(" as version {version}"))
         };
@@ -290,7 +304,7 @@ impl Model for VersionedRegister {
         }
     }
 
-    fn legal(&self, state: &Versioned, op: &VersionedOp, values: &Values) -> String {
+    fn legal(&self, state: &VersionedRegisterState, op: &VersionedOp, values: &ValueInterner) -> String {
         let held = self.show_state(state, values);
         let next = state.map_or(Some(0), |(_, version)| version.checked_add(1));
         match *op {
@@ -313,7 +327,7 @@ mod tests {
     #[test]
     fn a_write_increments_the_version_and_a_cas_needs_the_current_one() {
         let model = VersionedRegister::default();
-        let mut values = Values::default();
+        let mut values = ValueInterner::default();
         let a = values.intern(&Value::from("a"));
         let b = values.intern(&Value::from("b"));
         let first = model.step(&None, &VersionedOp::Write(a, Some(0))).unwrap();

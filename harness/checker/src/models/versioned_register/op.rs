@@ -3,13 +3,13 @@
 use crate::linearizable::ValueId;
 
 /// The register's value and version, or `None` if it is empty.
-pub type Versioned = Option<(ValueId, u64)>;
+pub type VersionedRegisterState = Option<(ValueId, u64)>;
 
 /// An operation on a versioned register.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum VersionedOp {
     /// The register held this value and version.
-    Read(Versioned),
+    Read(VersionedRegisterState),
     /// The register was set to the given value. Includes the new version if one was returned.
     Write(ValueId, Option<u64>),
     /// The register had the expected version and was set to the given value. Includes the new version if one

@@ -29,7 +29,7 @@ use std::collections::BTreeMap;
 use logs::Logs;
 use transactions::Transactions;
 
-use crate::{Budget, Checker, Findings, Judgement, Message, View, message};
+use crate::{Budget, Checker, Findings, HistoryView, Judgement, Message, message};
 
 /// The violations that are always counted.
 const KINDS: &[&str] = &[
@@ -65,7 +65,7 @@ impl Checker for Kafka {
         finding.kind == "lost-write"
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::new(KINDS);
         // An operation that cannot be read may have sent or polled anything, so no other finding would be certain.
         let history = match Transactions::read(&seen.operations) {

@@ -14,10 +14,10 @@ use foldhash::HashMap;
 use ordalia_history::{Operation, Value};
 
 use super::floors::{Floors, Shown};
-use crate::linearizable::{Model, Parsed, Values};
+use crate::linearizable::{Model, ParsedOp, ValueInterner};
 use crate::models::{RevisionOp, RevisionRegister};
 use crate::wording::{key_prefix, wrong};
-use crate::{Budget, Checker, Findings, Judgement, View, message};
+use crate::{Budget, Checker, Findings, HistoryView, Judgement, message};
 
 /// Checks that revisions follow real-time order across all keys.
 #[derive(Clone, Copy, Debug, Default)]
@@ -63,7 +63,7 @@ impl Checker for GlobalRevision {
         true
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["stale-revision"]);
         let accesses = accesses(&seen.operations, &mut findings);
         let mut shown = Vec::new();
@@ -91,12 +91,12 @@ impl Checker for GlobalRevision {
 
 fn accesses<'a>(operations: &'a [Operation], findings: &mut Findings) -> Vec<(&'a Operation, Access)> {
     let model = RevisionRegister::default();
-    let mut values = Values::default();
+    let mut values = ValueInterner::default();
     let mut accesses = Vec::new();
     for operation in operations {
         match model.parse(operation, &mut values) {
-            Ok(Parsed::Required(op)) => accesses.extend(Access::new(op).map(|access| (operation, access))),
-            Ok(Parsed::Optional(_) | Parsed::Ignored) => {}
+            Ok(ParsedOp::Required(op)) => accesses.extend(Access::new(op).map(|access| (operation, access))),
+            Ok(ParsedOp::Optional(_) | ParsedOp::Ignored) => {}
             Err(unsupported) => findings.unknown("unsupported", || unsupported.finding().to_message()),
         }
     }

@@ -27,10 +27,10 @@ use ordalia_history::{Operation, Outcome, Value};
 use search::{Answer, Program, Search};
 
 use super::{Guarantee, SessionGuarantee};
-use crate::linearizable::{BudgetTracker, Model, Values};
+use crate::linearizable::{BudgetTracker, Model, ValueInterner};
 use crate::models::Register;
 use crate::wording::{describe, key_prefix, listed};
-use crate::{Budget, Checker, Inputs, Judgement, Message, Verdict, View, message};
+use crate::{Budget, Checker, CheckerInputs, HistoryView, Judgement, Message, Verdict, message};
 
 /// Checks sequential consistency against a model.
 pub struct Sequential<M: Model> {
@@ -53,7 +53,7 @@ impl<M: Model> Sequential<M> {
     }
 
     /// The first violation of a session guarantee, if any.
-    fn broken_session(&self, seen: &View<'_>, budget: &Budget) -> Option<Message> {
+    fn broken_session(&self, seen: &HistoryView<'_>, budget: &Budget) -> Option<Message> {
         let initial = self.sessions_of.as_ref()?;
         Guarantee::ALL.into_iter().find_map(|guarantee| {
             let checker = SessionGuarantee::new(guarantee).beginning_with(initial.clone());
@@ -69,13 +69,13 @@ impl<M: Model> Sequential<M> {
     }
 
     /// Whether the history is of registers, and is shown to be linearizable within half of the time.
-    fn is_linearizable(&self, seen: &View<'_>, budget: &Budget) -> bool {
+    fn is_linearizable(&self, seen: &HistoryView<'_>, budget: &Budget) -> bool {
         let Some(initial) = &self.sessions_of else { return false };
         let half = Budget { time: budget.time / 2, ..*budget };
         Register::with_cas(initial.clone()).checker().judge(seen, &half).valid == Verdict::Valid
     }
 
-    fn explain(&self, program: &Program<'_, M>, search: &Search<'_, M>, values: &Values) -> Message {
+    fn explain(&self, program: &Program<'_, M>, search: &Search<'_, M>, values: &ValueInterner) -> Message {
         let placed = search.deepest_placed();
         let total = program.required;
         let next = search.deepest();
@@ -99,14 +99,14 @@ impl<M: Model> Checker for Sequential<M> {
         "sequential"
     }
 
-    fn inputs(&self) -> Inputs {
-        Inputs { initial: self.sessions_of.clone(), budget: true, sessions: true }
+    fn inputs(&self) -> CheckerInputs {
+        CheckerInputs { initial: self.sessions_of.clone(), budget: true, sessions: true }
     }
 
-    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
         let mut judgement = Judgement::new(Verdict::Valid);
         judgement.set(&CheckedModel { model: self.model.name().to_owned(), object: None });
-        let mut values = Values::default();
+        let mut values = ValueInterner::default();
         let program = match Program::read(&self.model, &seen.operations, &mut values) {
             Ok(program) => program,
             Err(unsupported) => {

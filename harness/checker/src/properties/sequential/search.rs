@@ -4,7 +4,9 @@ use std::collections::{HashMap, HashSet};
 
 use ordalia_history::{Operation, Outcome, Process, Value};
 
-use crate::linearizable::{BudgetTracker, Limit, MemoryReservation, Model, Parsed, Unsupported, Values};
+use crate::linearizable::{
+    BudgetTracker, Limit, MemoryReservation, Model, ParsedOp, UnsupportedOperation, ValueInterner,
+};
 
 /// One operation of a session, parsed by the model.
 pub(super) struct Step<'a, M: Model> {
@@ -36,8 +38,8 @@ impl<'a, M: Model> Program<'a, M> {
     pub(super) fn read(
         model: &M,
         operations: &'a [Operation],
-        values: &mut Values,
-    ) -> Result<Self, Unsupported> {
+        values: &mut ValueInterner,
+    ) -> Result<Self, UnsupportedOperation> {
         let mut of_process: HashMap<Process, usize> = HashMap::new();
         let mut at_key: HashMap<Option<&Value>, usize> = HashMap::new();
         let mut program = Program { sessions: Vec::new(), initial: Vec::new(), required: 0, observed: 0 };
@@ -54,9 +56,9 @@ impl<'a, M: Model> Program<'a, M> {
                 program.initial.push(model.init(values));
             }
             let (op, required) = match model.parse(operation, values)? {
-                Parsed::Ignored => continue,
-                Parsed::Required(op) => (op, true),
-                Parsed::Optional(op) => (op, false),
+                ParsedOp::Ignored => continue,
+                ParsedOp::Required(op) => (op, true),
+                ParsedOp::Optional(op) => (op, false),
             };
             program.required += usize::from(required);
             program.observed += usize::from(required && model.depends_on_state(&op));

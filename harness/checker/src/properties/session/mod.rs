@@ -45,7 +45,7 @@ use order::judge;
 use traces::Traces;
 
 use crate::linearizable::BudgetTracker;
-use crate::{Budget, Checker, Findings, Inputs, Judgement, View};
+use crate::{Budget, Checker, CheckerInputs, Findings, HistoryView, Judgement};
 
 /// Checks a single session guarantee.
 #[derive(Clone, Debug)]
@@ -73,11 +73,11 @@ impl Checker for SessionGuarantee {
         self.guarantee.name()
     }
 
-    fn inputs(&self) -> Inputs {
-        Inputs { initial: Some(self.initial.clone()), budget: true, sessions: true }
+    fn inputs(&self) -> CheckerInputs {
+        CheckerInputs { initial: Some(self.initial.clone()), budget: true, sessions: true }
     }
 
-    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["broken"]);
         let traces = Traces::read(&seen.operations, &self.initial, &mut findings);
         let tracker = BudgetTracker::new(budget);

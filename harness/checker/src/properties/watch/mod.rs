@@ -34,7 +34,7 @@ use input::Input;
 use ordalia_history::Operation;
 use violations::Violations;
 
-use crate::{Budget, Checker, Findings, Judgement, View};
+use crate::{Budget, Checker, Findings, HistoryView, Judgement};
 
 /// The violations that are always counted.
 const KINDS: &[&str] = &[
@@ -59,7 +59,7 @@ impl Checker for Watch {
         "watch"
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut violations = Violations(Findings::new(KINDS));
         match Input::read(&seen.operations) {
             Ok(input) => check(&input, &mut violations),

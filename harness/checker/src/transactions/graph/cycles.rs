@@ -6,7 +6,7 @@
 use super::{Graph, Hop, Paths, View};
 use crate::transactions::edge_kind::Kind;
 use crate::transactions::finding::{EXAMPLES, Edge, Proof, Shape};
-use crate::transactions::{Base, Id, Level, NONE, Order};
+use crate::transactions::{BaseLevel, Id, Level, NONE, OrderConstraint};
 
 /// Limits on the edges visited and the cycles tried when looking for a cycle shorter than the first.
 const WORK: u64 = 2_000_000;
@@ -133,7 +133,7 @@ pub(crate) fn cycles(graph: &Graph) -> Vec<Proof> {
     let is_inside: Vec<bool> =
         (0..whole.view.vertices()).map(|node| whole.inner(node).next().is_some()).collect();
     let mut found: Vec<Proof> = Vec::new();
-    for order in [Order::Any, Order::Session, Order::RealTime] {
+    for order in [OrderConstraint::Any, OrderConstraint::Session, OrderConstraint::RealTime] {
         let worst = found.iter().map(|proof| proof.class().0).min();
         let tangle = |base| Tangle::new(graph, Level(base, order), |node| is_inside[node as usize]);
         let mut new = find_worse_cycles(tangle, worst);
@@ -154,16 +154,16 @@ pub(crate) fn cycles(graph: &Graph) -> Vec<Proof> {
 }
 
 /// Finds cycles of all shapes that are worse than the shape `known`.
-fn find_worse_cycles<'g>(tangle: impl Fn(Base) -> Tangle<'g>, known: Option<Shape>) -> Vec<Proof> {
-    let writes = tangle(Base::ReadUncommitted);
-    let dependencies = tangle(Base::ReadCommitted);
+fn find_worse_cycles<'g>(tangle: impl Fn(BaseLevel) -> Tangle<'g>, known: Option<Shape>) -> Vec<Proof> {
+    let writes = tangle(BaseLevel::ReadUncommitted);
+    let dependencies = tangle(BaseLevel::ReadCommitted);
     let mut found = writes.through(Kind::Ww, writes.edges(Kind::Ww), false);
     found.extend(dependencies.through(Kind::Wr, dependencies.edges(Kind::Wr), false));
     if known.is_some_and(|known| known <= Shape::Single) {
         return found;
     }
-    let snapshots = tangle(Base::SnapshotIsolation);
-    let serial = tangle(Base::Serializable);
+    let snapshots = tangle(BaseLevel::SnapshotIsolation);
+    let serial = tangle(BaseLevel::Serializable);
     found.extend(serial.through(Kind::Rw, dependencies.closed(snapshots.edges(Kind::Rw)).into_iter(), true));
     found.extend(snapshots.through(Kind::Rw, snapshots.edges(Kind::Rw), false));
     let needs_adjacent = |(from, to): &(Id, Id)| {

@@ -3,7 +3,7 @@
 use foldhash::HashMap;
 use ordalia_history::sessions::SessionTxn;
 use ordalia_history::verdict::text;
-use ordalia_history::{Event, EventType, MicroOp, MicroOps, MicroVerb, Operand, Outcome, Process, Value};
+use ordalia_history::{Event, EventType, MicroOp, MicroOpKind, MicroOps, Operand, Outcome, Process, Value};
 
 use super::error::{EventError, MAX_OPERATIONS};
 use super::rows::Rows;
@@ -160,7 +160,7 @@ impl Builder {
         self.begin(Process::Client(txn.session), outcome)?;
         self.tables.prefetch(txn.ops.iter().map(|op| (op.key, op.value.unwrap_or(0))));
         let ops = txn.ops.iter().map(|op| MicroOp {
-            verb: if op.is_write { MicroVerb::Write } else { MicroVerb::Read },
+            verb: if op.is_write { MicroOpKind::Write } else { MicroOpKind::Read },
             key: op.key,
             operand: op.value.map_or(Operand::Nil, Operand::Integer),
         });
@@ -169,7 +169,7 @@ impl Builder {
     }
 
     fn add_integers<'a>(&mut self, outcome: Outcome, ops: impl Iterator<Item = MicroOp<'a>>) {
-        for op in ops.filter(|op| op.verb != MicroVerb::Read || outcome == Outcome::Ok) {
+        for op in ops.filter(|op| op.verb != MicroOpKind::Read || outcome == Outcome::Ok) {
             self.tables.add_integers(op);
         }
         self.tables.history.ops.close();

@@ -19,7 +19,7 @@ pub(crate) use builder::INIT;
 pub use error::EventError;
 pub(crate) use flaw::Flaw;
 use flaw::UnknownSteps;
-use ordalia_history::{Event, Name, Numbering, Outcome, Process, Value};
+use ordalia_history::{Event, EventNumbering, Name, Outcome, Process, Value};
 pub(crate) use predicate::{Predicate, Query, Step};
 use serde_json::json;
 pub(crate) use timestamp::Timestamp;
@@ -73,7 +73,7 @@ pub struct Transactions {
     /// The name of the first ignored operation that may have written data.
     ignored_write: Option<Name>,
     /// The numbering used to name transactions.
-    pub numbering: Numbering,
+    pub numbering: EventNumbering,
     pub(crate) assumptions: Assumptions,
 }
 
@@ -190,7 +190,7 @@ impl Transactions {
             ignored: 0,
             ignored_read: None,
             ignored_write: None,
-            numbering: Numbering::default(),
+            numbering: EventNumbering::default(),
             assumptions: Assumptions::default(),
         }
     }

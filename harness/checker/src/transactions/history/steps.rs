@@ -2,7 +2,7 @@
 
 use foldhash::HashMap;
 use ordalia_history::verdict::text;
-use ordalia_history::{MicroOp, MicroOps, MicroVerb, Value};
+use ordalia_history::{MicroOp, MicroOpKind, MicroOps, Value};
 
 use super::EventError::{self, Malformed};
 
@@ -33,12 +33,12 @@ const VERBS: [(&str, Verb); 9] = [
     ("commit", Verb::Commit),
 ];
 
-impl From<MicroVerb> for Verb {
-    fn from(verb: MicroVerb) -> Self {
+impl From<MicroOpKind> for Verb {
+    fn from(verb: MicroOpKind) -> Self {
         match verb {
-            MicroVerb::Read => Self::Read,
-            MicroVerb::Write => Self::Write,
-            MicroVerb::Append => Self::Append,
+            MicroOpKind::Read => Self::Read,
+            MicroOpKind::Write => Self::Write,
+            MicroOpKind::Append => Self::Append,
         }
     }
 }
@@ -86,7 +86,7 @@ pub(super) fn answers(invoked: &MicroOps, completed: &MicroOps) -> bool {
     let is_same = |asked: MicroOp<'_>| {
         completed.next().is_some_and(|done| {
             (asked.verb, asked.key) == (done.verb, done.key)
-                && (asked.verb == MicroVerb::Read || asked.operand == done.operand)
+                && (asked.verb == MicroOpKind::Read || asked.operand == done.operand)
         })
     };
     invoked.iter().all(is_same) && completed.next().is_none()

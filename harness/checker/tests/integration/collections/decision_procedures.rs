@@ -5,10 +5,10 @@ use std::collections::HashSet;
 
 use ordalia_checker::Budget;
 use ordalia_checker::linearizable::{
-    BudgetTracker, Call, Decision, Dependency, Model, Task, ValueId, Values,
+    BudgetTracker, Call, Decision, Dependency, Model, ObjectHistory, ValueId, ValueInterner,
 };
 use ordalia_checker::models::{
-    Buffer, BufferOp, Counter, CounterOp, Discipline, FifoQueue, Set, Stack, UnorderedQueue,
+    Buffer, BufferOp, Counter, CounterOp, FifoQueue, QueueDiscipline, Set, Stack, UnorderedQueue,
 };
 use ordalia_tiers::second_tier;
 use rand::{RngExt, SeedableRng};
@@ -33,7 +33,7 @@ impl Tally {
 }
 
 /// Compares the polynomial algorithms of a model with brute force.
-fn confirm<M: Model>(model: &M, task: &Task<M>, tally: &mut Tally) {
+fn confirm<M: Model>(model: &M, task: &ObjectHistory<M>, tally: &mut Tally) {
     for procedure in model.decision_procedures() {
         let decision = procedure.decide(model, task, &BudgetTracker::new(&Budget::default())).unwrap();
         match decision {
@@ -58,9 +58,9 @@ fn confirm<M: Model>(model: &M, task: &Task<M>, tally: &mut Tally) {
 }
 
 /// A core is illegal alone, and all other calls can be left out.
-fn confirm_core<M: Model>(model: &M, task: &Task<M>, core: &[usize]) {
+fn confirm_core<M: Model>(model: &M, task: &ObjectHistory<M>, core: &[usize]) {
     let calls = core.iter().map(|call| task.calls[*call].clone()).collect();
-    let alone = Task { init: task.init.clone(), calls };
+    let alone = ObjectHistory { init: task.init.clone(), calls };
     assert!(!oracle(model, &alone), "a legal core {core:?}: {:#?}", task.calls);
     assert!(core.is_sorted_by(|a, b| a < b), "{core:?}");
     let left_out = |call: &usize| !core.contains(call) && !model.is_observation(&task.calls[*call].op);
@@ -88,7 +88,7 @@ fn random<W: World>(seed: u64, count: usize, shape: impl Fn(usize) -> Shape) -> 
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     let mut tally = Tally::default();
     for round in 0..count {
-        let mut task: Task<W> = simulate(&mut rng, shape(round));
+        let mut task: ObjectHistory<W> = simulate(&mut rng, shape(round));
         for _ in 0..round % 3 {
             mutate(&mut rng, &mut task);
         }
@@ -162,7 +162,7 @@ fn all_small_histories_of_queues_with_crashed_takes() {
     let v = values(2);
     let model = FifoQueue::new(Vec::new());
     let mut tally = Tally::default();
-    let init = model.init(&mut Values::default());
+    let init = model.init(&mut ValueInterner::default());
     for ops in [
         vec![Put(v[0]), Put(v[1]), Take(v[1]), TakeUnknown],
         vec![Put(v[0]), Put(v[1]), TakeUnknown, Empty],
@@ -180,7 +180,7 @@ fn all_small_histories_of_queues_with_crashed_takes() {
                     Take(_) | Empty => call.complete.is_some(),
                     Put(_) => true,
                 }) {
-                    confirm(&model, &Task { init: init.clone(), calls }, &mut tally);
+                    confirm(&model, &ObjectHistory { init: init.clone(), calls }, &mut tally);
                 }
             });
         });
@@ -189,14 +189,14 @@ fn all_small_histories_of_queues_with_crashed_takes() {
 }
 
 /// All histories with puts of 0, 1, … and takes of any of these values.
-fn all_of<D: Discipline>(puts: usize, takes: usize, empties: usize, tally: &mut Tally) {
+fn all_of<D: QueueDiscipline>(puts: usize, takes: usize, empties: usize, tally: &mut Tally) {
     let model = Buffer::<D>::new(Vec::new());
     let v = values(puts);
     let count = puts + takes + empties;
     let mut ops: Vec<BufferOp> = v.iter().map(|value| BufferOp::Put(*value)).collect();
     ops.extend(v.iter().take(takes).map(|value| BufferOp::Take(*value)));
     ops.extend(vec![BufferOp::Empty; empties]);
-    let init = model.init(&mut Values::default());
+    let init = model.init(&mut ValueInterner::default());
     shapes(count, &mut |spans| {
         // Crashes are tested elsewhere.
         if spans.iter().any(|span| span.1.is_none()) {
@@ -205,7 +205,7 @@ fn all_of<D: Discipline>(puts: usize, takes: usize, empties: usize, tally: &mut 
         permutations(&ops, &mut |ops| {
             let calls = spans.iter().zip(ops);
             let calls = calls.map(|(span, op)| Call { op: *op, invoke: span.0, complete: span.1 });
-            confirm(&model, &Task { init: init.clone(), calls: calls.collect() }, tally);
+            confirm(&model, &ObjectHistory { init: init.clone(), calls: calls.collect() }, tally);
         });
     });
 }
@@ -229,7 +229,7 @@ fn permutations(ops: &[BufferOp], visit: &mut impl FnMut(&[BufferOp])) {
     extend(&mut ops.to_vec(), &mut Vec::new(), visit);
 }
 
-fn all_small<D: Discipline>() {
+fn all_small<D: QueueDiscipline>() {
     let mut tally = Tally::default();
     all_of::<D>(2, 2, 0, &mut tally);
     all_of::<D>(1, 1, 1, &mut tally);
@@ -245,12 +245,12 @@ fn all_histories_of_two_values() {
 }
 
 /// Calls in random order with random intervals: more of them are almost legal than of the modified histories.
-fn scatter<D: Discipline>(
+fn scatter<D: QueueDiscipline>(
     rng: &mut ChaCha8Rng,
     count: usize,
     empties: usize,
     initial: usize,
-) -> Task<Buffer<D>> {
+) -> ObjectHistory<Buffer<D>> {
     let v = values(count);
     let mut ops: Vec<BufferOp> = Vec::new();
     for value in &v[initial..] {
@@ -286,10 +286,10 @@ fn scatter<D: Discipline>(
         if is_end { calls[at].complete = Some(time as u64) } else { calls[at].invoke = time as u64 }
     }
     let init = v[..initial].iter().fold(D::empty(), |state, value| D::put(&state, *value));
-    Task { init, calls }
+    ObjectHistory { init, calls }
 }
 
-fn scattered<D: Discipline>() {
+fn scattered<D: QueueDiscipline>() {
     let mut rng = ChaCha8Rng::seed_from_u64(23);
     let mut tally = Tally::default();
     for round in 0..1_500 {
@@ -323,7 +323,7 @@ fn the_core_of_a_counter_names_the_conflicting_read() {
         call(CounterOp::Read(1), 5, 6),
     ];
     let mut tally = Tally::default();
-    confirm(&Counter::new(0), &Task { init: 0, calls }, &mut tally);
+    confirm(&Counter::new(0), &ObjectHistory { init: 0, calls }, &mut tally);
     assert_eq!(tally.illegal, 1);
 }
 

@@ -1,6 +1,6 @@
 //! Tests the models with all searches.
 
-use ordalia_checker::linearizable::{Call, Task};
+use ordalia_checker::linearizable::{Call, ObjectHistory};
 use ordalia_checker::models::{BufferOp, UnorderedQueue};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -37,7 +37,7 @@ impl Tests for RandomOnes {
                 domain: round % 5,
                 crashes: if round % 2 == 0 { 0.0 } else { 0.25 },
             };
-            let mut task: Task<W> = simulate(&mut rng, shape);
+            let mut task: ObjectHistory<W> = simulate(&mut rng, shape);
             for _ in 0..round % 3 {
                 mutate(&mut rng, &mut task);
             }
@@ -53,7 +53,7 @@ fn random_histories_with_crashes_and_duplicates() {
 }
 
 /// The verdict of brute force if each crashed dequeue took one fixed value, for all choices of these values.
-fn by_choice(task: &Task<UnorderedQueue>, at: usize) -> bool {
+fn by_choice(task: &ObjectHistory<UnorderedQueue>, at: usize) -> bool {
     let model = UnorderedQueue::model();
     let unknown = |call: &Call<BufferOp>| call.op == BufferOp::TakeUnknown;
     let Some(next) = (at..task.calls.len()).find(|call| unknown(&task.calls[*call])) else {
@@ -73,7 +73,7 @@ fn unknown_removals_agree_with_trying_every_value() {
     let mut unknowns = 0;
     for round in 0..1_000 {
         let shape = Shape { clients: 3, count: 4 + round % 3, domain: round % 3, crashes: 0.4 };
-        let mut task: Task<UnorderedQueue> = simulate(&mut rng, shape);
+        let mut task: ObjectHistory<UnorderedQueue> = simulate(&mut rng, shape);
         if rng.random_bool(0.7) {
             mutate(&mut rng, &mut task);
         }
@@ -99,7 +99,7 @@ impl Tests for LongOnes {
         let mut rng = ChaCha8Rng::seed_from_u64(13);
         for round in 0..20 {
             let shape = Shape { clients: 1 + round % 4, count: 60, domain: round % 5, crashes: 0.0 };
-            let task: Task<W> = simulate(&mut rng, shape);
+            let task: ObjectHistory<W> = simulate(&mut rng, shape);
             for algorithm in crate::support::searches::<W>() {
                 crate::support::confirm(algorithm.as_ref(), &W::model(), &task, true);
             }

@@ -2,9 +2,10 @@
 
 use std::fmt::Debug;
 
-use ordalia_checker::linearizable::{Call, Model, Task, ValueId, Values};
+use ordalia_checker::linearizable::{Call, Model, ObjectHistory, ValueId, ValueInterner};
 use ordalia_checker::models::{
-    Buffer, BufferOp, Counter, CounterOp, Discipline, Elements, FifoQueue, Set, SetOp, Stack, UnorderedQueue,
+    Buffer, BufferOp, Counter, CounterOp, FifoQueue, QueueDiscipline, Set, SetElements, SetOp, Stack,
+    UnorderedQueue,
 };
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -12,7 +13,7 @@ use serde_json::json;
 
 /// The numbers of the values 0, 1, 2, …
 pub fn values(count: usize) -> Vec<ValueId> {
-    let mut values = Values::default();
+    let mut values = ValueInterner::default();
     (0..count).map(|value| values.intern(&json!(value))).collect()
 }
 
@@ -38,7 +39,7 @@ pub trait World: Model + Sized {
 
     /// The initial state.
     fn first() -> Self::State {
-        Self::model().init(&mut Values::default())
+        Self::model().init(&mut ValueInterner::default())
     }
 }
 
@@ -51,7 +52,7 @@ fn value(rng: &mut ChaCha8Rng, at: usize, domain: usize) -> ValueId {
     if domain == 0 { values[at] } else { values[rng.random_range(0..domain)] }
 }
 
-impl<D: Discipline> World for Buffer<D> {
+impl<D: QueueDiscipline> World for Buffer<D> {
     fn model() -> Self {
         Self::new(Vec::new())
     }
@@ -97,7 +98,7 @@ impl World for Set {
         let seen = value(rng, rng.clone().random_range(0..=at), domain);
         let removes = domain % 2 == 1;
         match rng.random_range(0..5) {
-            0 => SetOp::Read(Elements::new(Vec::new())),
+            0 => SetOp::Read(SetElements::new(Vec::new())),
             1 => SetOp::Contains(seen, true),
             2 if removes => SetOp::Remove(element),
             _ => SetOp::Add(element),
@@ -106,7 +107,7 @@ impl World for Set {
 
     fn perform(&self, _: &mut ChaCha8Rng, state: &Self::State, op: &SetOp) -> SetOp {
         match op {
-            SetOp::Read(_) => SetOp::Read(Elements::new(state.iter().collect())),
+            SetOp::Read(_) => SetOp::Read(SetElements::new(state.iter().collect())),
             SetOp::Contains(element, _) => SetOp::Contains(*element, state.count(*element) > 0),
             other => other.clone(),
         }
@@ -126,7 +127,7 @@ impl World for Set {
                 } else {
                     list.push(any(rng, values));
                 }
-                SetOp::Read(Elements::new(list))
+                SetOp::Read(SetElements::new(list))
             }
             other => other.clone(),
         }
@@ -134,7 +135,7 @@ impl World for Set {
 
     fn alphabet() -> Vec<SetOp> {
         let v = values(2);
-        let read = |elements: &[ValueId]| SetOp::Read(Elements::new(elements.to_vec()));
+        let read = |elements: &[ValueId]| SetOp::Read(SetElements::new(elements.to_vec()));
         vec![
             SetOp::Add(v[0]),
             SetOp::Add(v[1]),
@@ -216,7 +217,7 @@ pub struct Shape {
 }
 
 /// A legal history.
-pub fn simulate<W: World>(rng: &mut ChaCha8Rng, shape: Shape) -> Task<W> {
+pub fn simulate<W: World>(rng: &mut ChaCha8Rng, shape: Shape) -> ObjectHistory<W> {
     let model = W::model();
     let mut state = W::first();
     let mut calls: Vec<Call<W::Op>> = Vec::new();
@@ -259,11 +260,11 @@ pub fn simulate<W: World>(rng: &mut ChaCha8Rng, shape: Shape) -> Task<W> {
         }
     }
     let kept = calls.into_iter().enumerate().filter(|(at, _)| !silent.contains(at));
-    Task { init: W::first(), calls: kept.map(|(_, call)| call).collect() }
+    ObjectHistory { init: W::first(), calls: kept.map(|(_, call)| call).collect() }
 }
 
 /// Changes the result of one completed operation.
-pub fn mutate<W: World>(rng: &mut ChaCha8Rng, task: &mut Task<W>) {
+pub fn mutate<W: World>(rng: &mut ChaCha8Rng, task: &mut ObjectHistory<W>) {
     let completed: Vec<usize> =
         (0..task.calls.len()).filter(|call| task.calls[*call].complete.is_some()).collect();
     if completed.is_empty() {

@@ -9,11 +9,12 @@ use std::time::Duration;
 
 use ordalia_checker::Budget;
 use ordalia_checker::linearizable::{
-    Algorithm, Auto, BudgetTracker, Call, Finding, Frontier, Model, Task, Wgl,
+    Algorithm, AutoAlgorithm, BudgetTracker, Call, FrontierSearch, LinearizationResult, Model, ObjectHistory,
+    Wgl,
 };
 
 /// Whether real time and the model allow some order of all completed calls and some crashed ones.
-pub fn oracle<M: Model>(model: &M, task: &Task<M>) -> bool {
+pub fn oracle<M: Model>(model: &M, task: &ObjectHistory<M>) -> bool {
     fn extend<M: Model>(model: &M, calls: &[Call<M::Op>], placed: &mut Vec<bool>, state: &M::State) -> bool {
         if calls.iter().zip(&*placed).all(|(call, placed)| *placed || call.complete.is_none()) {
             return true;
@@ -36,7 +37,7 @@ pub fn oracle<M: Model>(model: &M, task: &Task<M>) -> bool {
 
 /// Replays an order. Each call must be legal and placed once, and must not come before a call that completed
 /// before its invocation. Returns the state after it.
-pub fn replay<M: Model>(model: &M, task: &Task<M>, order: &[usize]) -> M::State {
+pub fn replay<M: Model>(model: &M, task: &ObjectHistory<M>, order: &[usize]) -> M::State {
     let calls = &task.calls;
     let mut state = task.init.clone();
     let mut last_begun = 0;
@@ -53,18 +54,22 @@ pub fn replay<M: Model>(model: &M, task: &Task<M>, order: &[usize]) -> M::State 
 }
 
 /// Runs an algorithm with a large budget.
-pub fn search<M: Model>(algorithm: &dyn Algorithm<M>, model: &M, task: &Task<M>) -> Finding<M::State> {
+pub fn search<M: Model>(
+    algorithm: &dyn Algorithm<M>,
+    model: &M,
+    task: &ObjectHistory<M>,
+) -> LinearizationResult<M::State> {
     let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 1 << 28 });
     algorithm.search(model, task, &tracker)
 }
 
 /// The searches that decide all histories of all models.
 pub fn searches<M: Model>() -> Vec<Box<dyn Algorithm<M>>> {
-    vec![Box::new(Wgl), Box::new(Frontier), Box::new(Auto)]
+    vec![Box::new(Wgl), Box::new(FrontierSearch), Box::new(AutoAlgorithm)]
 }
 
 /// Compares all searches with brute force, and checks their proofs. Returns the verdict.
-pub fn compare<M: Model>(model: &M, task: &Task<M>) -> bool {
+pub fn compare<M: Model>(model: &M, task: &ObjectHistory<M>) -> bool {
     let expected = oracle(model, task);
     for algorithm in searches() {
         confirm(algorithm.as_ref(), model, task, expected);
@@ -73,23 +78,23 @@ pub fn compare<M: Model>(model: &M, task: &Task<M>) -> bool {
 }
 
 /// Compares one algorithm with the correct verdict, and checks its proof.
-pub fn confirm<M: Model>(algorithm: &dyn Algorithm<M>, model: &M, task: &Task<M>, expected: bool) {
+pub fn confirm<M: Model>(algorithm: &dyn Algorithm<M>, model: &M, task: &ObjectHistory<M>, expected: bool) {
     let calls = &task.calls;
     let name = algorithm.name();
     match search(algorithm, model, task) {
-        Finding::Linearizable { order } => {
+        LinearizationResult::Linearizable { order } => {
             assert!(expected, "{name}: wrongly legal: {calls:#?}");
             replay(model, task, &order);
             let missing = (0..calls.len()).filter(|call| !order.contains(call));
             assert!(missing.into_iter().all(|call| calls[call].complete.is_none()), "{name}: {calls:#?}");
         }
-        Finding::NotLinearizable(counterexample) => {
+        LinearizationResult::NotLinearizable(counterexample) => {
             assert!(!expected, "{name}: wrongly illegal: {calls:#?} {counterexample:?}");
             let stuck = &calls[counterexample.stuck];
             assert!(!counterexample.prefix.contains(&counterexample.stuck) && stuck.complete.is_some());
             assert!(counterexample.states.iter().all(|state| model.step(state, &stuck.op).is_none()));
         }
-        Finding::Exhausted { limit, .. } => panic!("{name}: {limit}: {calls:#?}"),
+        LinearizationResult::Exhausted { limit, .. } => panic!("{name}: {limit}: {calls:#?}"),
     }
 }
 
@@ -131,7 +136,7 @@ pub fn compare_all<M: Model>(model: &M, init: &M::State, alphabet: &[M::Op], cou
             let op = |at: usize| alphabet[choice / alphabet.len().pow(at as u32) % alphabet.len()].clone();
             let calls = spans.iter().enumerate();
             let calls = calls.map(|(at, span)| Call { op: op(at), invoke: span.0, complete: span.1 });
-            let task = Task { init: init.clone(), calls: calls.collect() };
+            let task = ObjectHistory { init: init.clone(), calls: calls.collect() };
             verdicts[usize::from(compare(model, &task))] += 1;
         }
     });

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use ordalia_checker::linearizable::{Call, Model, Parsed, Task, Values};
+use ordalia_checker::linearizable::{Call, Model, ObjectHistory, ParsedOp, ValueInterner};
 use ordalia_history::{OpError, Operation, Outcome};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -405,17 +405,17 @@ pub fn flip(rng: &mut ChaCha8Rng, operations: &mut [Operation], make: Maker, dom
 }
 
 /// The history, parsed by the model.
-pub fn task<M: Model>(model: &M, operations: &[Operation]) -> Task<M> {
-    let mut values = Values::default();
+pub fn task<M: Model>(model: &M, operations: &[Operation]) -> ObjectHistory<M> {
+    let mut values = ValueInterner::default();
     let init = model.init(&mut values);
     let mut calls = Vec::new();
     for operation in operations {
         let invoke = operation.invoke_index;
         match model.parse(operation, &mut values).unwrap_or_else(|unsupported| panic!("{unsupported}")) {
-            Parsed::Ignored => {}
-            Parsed::Optional(op) => calls.push(Call { op, invoke, complete: None }),
-            Parsed::Required(op) => calls.push(Call { op, invoke, complete: operation.complete_index }),
+            ParsedOp::Ignored => {}
+            ParsedOp::Optional(op) => calls.push(Call { op, invoke, complete: None }),
+            ParsedOp::Required(op) => calls.push(Call { op, invoke, complete: operation.complete_index }),
         }
     }
-    Task { init, calls }
+    ObjectHistory { init, calls }
 }

@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use ordalia::Error;
-use ordalia::shard::{Assignment, Published};
+use ordalia::shard::{Assignment, PublishedShard};
 use ordalia_campaign::junit::TestCase;
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{count, many, one_line};
 use ordalia_judge::BatchVerdict;
-pub use submit::{CarriedFile, Submitter};
+pub use submit::{BundledFile, Submitter};
 
 use crate::args::{BatchArgs, GateOutputArgs, OutputArgs};
 use crate::exit::Outcome;
@@ -60,13 +60,13 @@ pub fn write_file(path: &Path, text: &str) -> anyhow::Result<()> {
 
 /// How many parts a batch can be divided into.
 #[derive(Clone, Copy)]
-pub struct Size {
+pub struct BatchSize {
     pub count: u64,
     /// What is divided, in the singular.
     pub unit: &'static str,
 }
 
-impl Size {
+impl BatchSize {
     /// Checks that there are not more shards than parts.
     fn check(self, shards: u32) -> Result<(), Error> {
         if u64::from(shards) <= self.count {
@@ -80,7 +80,11 @@ impl Size {
 /// The shard that this process is to run, if it has `--shard`.
 ///
 /// A worker of a scheduler has the whole command line of its submitter, and ignores the flags that only the submitter needs.
-pub fn assignment(batch: &BatchArgs, outputs: &Outputs, size: Size) -> Result<Option<Assignment>, Error> {
+pub fn assignment(
+    batch: &BatchArgs,
+    outputs: &Outputs,
+    size: BatchSize,
+) -> Result<Option<Assignment>, Error> {
     let Some(shard) = batch.shard else { return Ok(None) };
     let is_submitted = batch.submission.is_some();
     let has_summary = outputs.json || outputs.junit.is_some() || outputs.gate != GateOutputArgs::default();
@@ -128,7 +132,7 @@ pub fn print_note(text: &str) {
 }
 
 /// Prints what a shard has found and where its result is, and returns the outcome of its worker.
-pub fn conclude_shard(assignment: &Assignment, published: &Published, unit: &str) -> Outcome {
+pub fn conclude_shard(assignment: &Assignment, published: &PublishedShard, unit: &str) -> Outcome {
     let with = |wanted| count(published.verdicts.iter().filter(|found| **found == wanted).count() as u64);
     let [valid, unknown, invalid] = [Verdict::Valid, Verdict::Unknown, Verdict::Invalid].map(with);
     let verdict = published.verdict;

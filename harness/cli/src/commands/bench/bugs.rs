@@ -4,7 +4,7 @@ use std::io::Write;
 
 use ordalia::Catalog;
 use ordalia::campaign::Campaign;
-use ordalia::planted_bugs::{Found, Measurement, PlantedBug, Row};
+use ordalia::planted_bugs::{BugDetection, DetectionBenchmark, DetectionSummary, PlantedBug};
 use ordalia_history::verdict::text::{count, many};
 use ordalia_store::plan::Mode;
 
@@ -18,7 +18,7 @@ use crate::view::waiting;
 
 /// Searches for every bug. The verdict is valid if each round has found each bug.
 pub fn bench(catalog: &Catalog, args: &BenchBugsArgs) -> Outcome {
-    let measurement = Measurement {
+    let measurement = DetectionBenchmark {
         catalog,
         bugs: PlantedBug::all(catalog, args.target.as_deref(), &args.bugs)?,
         plan: args.test.plan(Mode::Sim),
@@ -44,7 +44,7 @@ pub fn bench(catalog: &Catalog, args: &BenchBugsArgs) -> Outcome {
     Ok(Some(summary.verdict))
 }
 
-fn print(rows: &[Row], json: bool) -> anyhow::Result<()> {
+fn print(rows: &[DetectionSummary], json: bool) -> anyhow::Result<()> {
     let mut out = stdout();
     if json {
         return print_json(rows);
@@ -74,10 +74,11 @@ fn print(rows: &[Row], json: bool) -> anyhow::Result<()> {
 }
 
 /// One bug: the seeds that each round needed, their median, and how the first round found it.
-fn cells(row: &Row) -> [String; 6] {
-    let found: Vec<&Found> = row.rounds.iter().flatten().collect();
-    let text =
-        |found: &Option<Found>| found.as_ref().map_or("–".to_owned(), |found| found.seeds.to_string());
+fn cells(row: &DetectionSummary) -> [String; 6] {
+    let found: Vec<&BugDetection> = row.rounds.iter().flatten().collect();
+    let text = |found: &Option<BugDetection>| {
+        found.as_ref().map_or("–".to_owned(), |found| found.seeds.to_string())
+    };
     let seeds: Vec<String> = row.rounds.iter().map(text).collect();
     let by = found.first().map_or(String::new(), |found| {
         format!("{}: {} under {}", found.workload, found.checkers.join(", "), found.faults.join(", "))

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
-use ordalia_campaign::{Cell, Job, JobResult, Limits, Watcher};
+use ordalia_campaign::{CampaignObserver, Cell, Job, JobResult, Limits};
 use ordalia_checker::Verdict;
 use ordalia_store::plan::{Mode, span};
 
 use crate::streams::{lock, note};
-use crate::view::{Tally, View};
+use crate::view::{BatchProgress, View};
 
 /// The estimated time of a real test beyond its load, until the first test is done: start, heal, final phase, report.
 const REAL_EXTRA_MS: u64 = 5_000;
@@ -81,7 +81,7 @@ impl Display {
     }
 }
 
-impl Watcher for Display {
+impl CampaignObserver for Display {
     fn note(&self, text: &str) {
         note!("{text}");
     }
@@ -151,7 +151,7 @@ impl Watcher for Display {
 }
 
 impl State {
-    fn tally(&self) -> Tally {
+    fn tally(&self) -> BatchProgress {
         let left = self.sim.left_ms().zip(self.real.left_ms()).map(|(sim, real)| sim.saturating_add(real));
         let ms_to_deadline =
             self.deadline.map(|deadline| span::in_ms(deadline.saturating_duration_since(Instant::now())));
@@ -165,11 +165,11 @@ impl State {
         let now = if now.is_empty() { String::new() } else { format!(" · {}", now.join(", ")) };
         let Self { done, total, invalid, unknown, thin, .. } = self;
         let thin = if *thin > 0 { format!(", {thin} thin") } else { String::new() };
-        Tally {
+        BatchProgress {
             left,
             findings: self.findings.clone(),
             now: format!("{invalid} invalid, {unknown} unknown{thin}{now}"),
-            ..Tally::new(*done, *total, "run")
+            ..BatchProgress::new(*done, *total, "run")
         }
     }
 }

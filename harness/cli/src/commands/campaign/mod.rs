@@ -11,10 +11,10 @@ use ordalia::campaign::{Campaign, read};
 use ordalia::shard::{Assignment, Worker};
 use ordalia::{Catalog, Error};
 use ordalia_campaign::shard::Shards;
-use ordalia_campaign::{CampaignDirectory, CampaignSettings, Division, Limits, Plan, Summary};
+use ordalia_campaign::{CampaignDirectory, CampaignSettings, Limits, Plan, ShardAllocation, Summary};
 
 use crate::args::{BatchArgs, CampaignArgs, LimitArgs};
-use crate::commands::batch::{self, CarriedFile, Outputs, Size, Submitter, print_note};
+use crate::commands::batch::{self, BatchSize, BundledFile, Outputs, Submitter, print_note};
 use crate::commands::interrupt;
 use crate::exit::Outcome;
 use crate::view::waiting;
@@ -74,8 +74,8 @@ pub fn within(plan: &Plan, limits: &LimitArgs, budget: Option<Duration>) -> Limi
 }
 
 /// The file of a campaign, for workers that cannot read it. The name of the copy gives the campaign its default name.
-pub fn carried(file: &Path, plan: &Plan, text: &str) -> CarriedFile {
-    CarriedFile {
+pub fn carried(file: &Path, plan: &Plan, text: &str) -> BundledFile {
+    BundledFile {
         path: file.display().to_string(),
         name: format!("{}.toml", plan.name),
         text: text.to_owned(),
@@ -105,10 +105,10 @@ pub fn distribute(
     campaign: Campaign<'_>,
     args: &BatchArgs,
     outputs: &Outputs,
-    files: Vec<CarriedFile>,
+    files: Vec<BundledFile>,
 ) -> Outcome {
     expect_closed_ranges(campaign.plan, "shards")?;
-    let size = Size { count: campaign.plan.job_count(), unit: "run" };
+    let size = BatchSize { count: campaign.plan.job_count(), unit: "run" };
     if let Some(assignment) = batch::assignment(args, outputs, size)? {
         return run_shard(campaign, &assignment, outputs);
     }
@@ -124,7 +124,7 @@ pub fn distribute(
 }
 
 fn run_shard(mut campaign: Campaign<'_>, assignment: &Assignment, outputs: &Outputs) -> Outcome {
-    let division = Division::for_campaign(campaign.plan);
+    let division = ShardAllocation::for_campaign(campaign.plan);
     campaign.order.retain(|job| division.has(assignment.shard, *job));
     let worker = Worker::begin(assignment, campaign.definition(assignment.shard.count())?)?;
     let interrupted = interrupt::flag(INTERRUPTED)?;
@@ -139,7 +139,7 @@ pub fn merge(catalog: &Catalog, shards: &Shards, settings: &CampaignSettings, ou
         ordalia::campaign::merge(
             catalog,
             (shards, settings),
-            Division::for_campaign,
+            ShardAllocation::for_campaign,
             &outputs.results,
             &print_note,
         )

@@ -2,7 +2,7 @@
 
 use std::io::Write;
 
-use ordalia_campaign::{CampaignDirectory, CellSummary, Detection, DistinctFinding, Summary, Totals};
+use ordalia_campaign::{CampaignDirectory, CellSummary, DistinctFinding, FirstDetection, RunCounts, Summary};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{count, many, one_line};
 
@@ -15,7 +15,7 @@ pub fn print(directory: &CampaignDirectory, summary: &Summary, json: bool) -> an
     if json {
         return print_json(summary);
     }
-    let Totals { jobs, done, valid, thin, unknown, invalid } = summary.totals;
+    let RunCounts { jobs, done, valid, thin, unknown, invalid } = summary.totals;
     let thin = if thin > 0 { format!(", {} thin", count(thin)) } else { String::new() };
     let verdict = summary.verdict;
     let name = &summary.name;
@@ -112,7 +112,7 @@ fn detection(cell: &CellSummary) -> [String; 4] {
     let target = cell.cell.plan.target_words();
     let ran = cell.runs();
     match &cell.detection {
-        Some(Detection { checkers, runs, wall_ms, .. }) => {
+        Some(FirstDetection { checkers, runs, wall_ms, .. }) => {
             [target, checkers.join(", "), runs.to_string(), (wall_ms / 1000).to_string()]
         }
         None => [target, "missed".to_owned(), ran.to_string(), "–".to_owned()],

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 
-use ordalia::check::Outcomes;
+use ordalia::check::ClientOutcomeCounts;
 use ordalia_history::verdict::text::{abridge, count, many, one_line};
-use ordalia_history::{Dropped, NumberedBy, Recorded};
+use ordalia_history::{LoadedHistory, NumberingScheme, RecordDropReason};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -33,9 +33,9 @@ struct Account<'a> {
 }
 
 /// Prints the numbers of outcomes in one line. `checked` is the number of operations that the verdict mentions.
-pub fn print_outcomes(outcomes: Outcomes, checked: Option<u64>) -> anyhow::Result<()> {
+pub fn print_outcomes(outcomes: ClientOutcomeCounts, checked: Option<u64>) -> anyhow::Result<()> {
     let mut out = stdout();
-    let Outcomes { ok, fail, info, .. } = outcomes;
+    let ClientOutcomeCounts { ok, fail, info, .. } = outcomes;
     write!(
         out,
         "operations: {} ok, {} failed, {} with an unknown outcome",
@@ -56,29 +56,29 @@ pub fn print_outcomes(outcomes: Outcomes, checked: Option<u64>) -> anyhow::Resul
 }
 
 /// The name of a reason in JSON, and its words after a number of records.
-fn reason(why: Dropped) -> (&'static str, &'static str) {
+fn reason(why: RecordDropReason) -> (&'static str, &'static str) {
     match why {
-        Dropped::Torn => ("torn", "incomplete"),
-        Dropped::NoOperation => ("no_operation", "without an operation"),
-        Dropped::Nemesis => ("nemesis", "from the nemesis"),
-        Dropped::NoClient => ("no_client", "from nodes and services"),
-        Dropped::NoTransaction => ("no_transaction", "without a transaction"),
-        Dropped::OtherKey => ("other_key", "on other keys"),
-        Dropped::NilRead => ("nil_read", "with a read of nil"),
+        RecordDropReason::Torn => ("torn", "incomplete"),
+        RecordDropReason::NoOperation => ("no_operation", "without an operation"),
+        RecordDropReason::Nemesis => ("nemesis", "from the nemesis"),
+        RecordDropReason::NoClient => ("no_client", "from nodes and services"),
+        RecordDropReason::NoTransaction => ("no_transaction", "without a transaction"),
+        RecordDropReason::OtherKey => ("other_key", "on other keys"),
+        RecordDropReason::NilRead => ("nil_read", "with a read of nil"),
     }
 }
 
 /// The name of a numbering in JSON, and its words.
-fn numbering(by: NumberedBy) -> (&'static str, &'static str) {
+fn numbering(by: NumberingScheme) -> (&'static str, &'static str) {
     match by {
-        NumberedBy::Index => ("index", "their index"),
-        NumberedBy::Line => ("line", "their line number"),
-        NumberedBy::Position => ("position", "their zero-based position in the file"),
+        NumberingScheme::Index => ("index", "their index"),
+        NumberingScheme::Line => ("line", "their line number"),
+        NumberingScheme::Position => ("position", "their zero-based position in the file"),
     }
 }
 
 /// Prints a verdict as JSON, with the account as its member `input`.
-pub fn print_json(mut verdict: Value, source: &Recorded) -> anyhow::Result<()> {
+pub fn print_json(mut verdict: Value, source: &LoadedHistory) -> anyhow::Result<()> {
     let reading = &source.reading;
     verdict["input"] = serde_json::to_value(Account {
         records: reading.records,
@@ -95,7 +95,7 @@ pub fn print_json(mut verdict: Value, source: &Recorded) -> anyhow::Result<()> {
 }
 
 /// Prints the account as text.
-pub fn print(source: &Recorded) -> anyhow::Result<()> {
+pub fn print(source: &LoadedHistory) -> anyhow::Result<()> {
     let mut out = stdout();
     let reading = &source.reading;
     let reasons =

@@ -11,13 +11,15 @@ use std::path::Path;
 use std::sync::Arc;
 
 use ordalia::Catalog;
-use ordalia::check::{Check, Checked, LINEARIZABLE, Observer, Outcomes, Phase, Subject};
+use ordalia::check::{
+    Check, CheckedHistoryKind, ClientOutcomeCounts, HistoryCheckResult, LINEARIZABLE, Observer, Phase,
+};
 use ordalia_history::verdict::details::OperationCount;
 
 use crate::args::{CheckArgs, ImportArgs, VerifyArgs};
 use crate::exit::Outcome;
 use crate::streams::{note, stdout};
-use crate::view::Waiting;
+use crate::view::BusyIndicator;
 
 /// Shows the notes and the progress of a check on the standard error.
 struct Terminal {
@@ -31,8 +33,8 @@ impl Observer for Terminal {
 
     fn enter(&self, phase: Phase<'_>) -> Box<dyn Any> {
         match phase {
-            Phase::Reading => Box::new(Waiting::start("reading")),
-            Phase::Isolation => Box::new(Waiting::start("checking")),
+            Phase::Reading => Box::new(BusyIndicator::start("reading")),
+            Phase::Isolation => Box::new(BusyIndicator::start("checking")),
             Phase::Linearizability(progress) => {
                 Box::new(progress::Display::start(Arc::clone(progress), self.plain))
             }
@@ -68,15 +70,22 @@ pub fn check(catalog: &Catalog, args: CheckArgs) -> Outcome {
     let checked = check.run(catalog)?;
     let json = args.display.json;
     match checked.subject {
-        Subject::Objects(outcomes) => print_objects(&check, &checked, outcomes, json)?,
-        Subject::Transactions { .. } => transactions::print(&check, &checked, json)?,
-        Subject::Unsupported if json => writeln!(stdout(), "{:#}", serde_json::to_value(&checked.verdict)?)?,
-        Subject::Unsupported => output::print(&checked.verdict, &check)?,
+        CheckedHistoryKind::Objects(outcomes) => print_objects(&check, &checked, outcomes, json)?,
+        CheckedHistoryKind::Transactions { .. } => transactions::print(&check, &checked, json)?,
+        CheckedHistoryKind::Unsupported if json => {
+            writeln!(stdout(), "{:#}", serde_json::to_value(&checked.verdict)?)?
+        }
+        CheckedHistoryKind::Unsupported => output::print(&checked.verdict, &check)?,
     }
     Ok(Some(checked.verdict.valid))
 }
 
-fn print_objects(check: &Check, checked: &Checked, outcomes: Outcomes, json: bool) -> anyhow::Result<()> {
+fn print_objects(
+    check: &Check,
+    checked: &HistoryCheckResult,
+    outcomes: ClientOutcomeCounts,
+    json: bool,
+) -> anyhow::Result<()> {
     if json {
         let mut verdict = serde_json::to_value(&checked.verdict)?;
         verdict["outcomes"] = serde_json::to_value(outcomes)?;

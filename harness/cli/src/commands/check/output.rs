@@ -6,8 +6,8 @@ use std::io::Write as _;
 use ordalia::check::{Check, LINEARIZABLE, has_proofs};
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
 use ordalia_history::verdict::details::{
-    CheckTime, CheckedModel, FailureSurroundings, FirstFailure, KeyCounts, Mention, OperationCount,
-    OperationRef, OtherModels,
+    CheckTime, CheckedModel, CitedOperation, CompatibleModels, FirstFailure, FirstFailureContext, KeyCounts,
+    OperationCount, OperationRef,
 };
 use ordalia_history::verdict::text::{abridge, many, named_process, one_line};
 use ordalia_report::format::precise_time;
@@ -73,7 +73,7 @@ fn scope(judgement: &Judgement) -> String {
 /// The details of the first violation, one per line.
 fn violation(judgement: &Judgement) -> String {
     let Some(failure) = judgement.get::<FirstFailure>() else { return String::new() };
-    let around = judgement.get::<FailureSurroundings>();
+    let around = judgement.get::<FirstFailureContext>();
     let around = around.as_ref();
     let facts = [
         ("operation", operation(&failure, around)),
@@ -92,7 +92,7 @@ fn violation(judgement: &Judgement) -> String {
 }
 
 /// `read 3 by process 7 at n2, events 340–345, from 1.234567 s to 1.240001 s`
-fn operation(failure: &FirstFailure, around: Option<&FailureSurroundings>) -> String {
+fn operation(failure: &FirstFailure, around: Option<&FirstFailureContext>) -> String {
     let operation = &failure.operation;
     let shown = around.map_or(operation.f.as_str(), |around| around.shown.as_str());
     let mut text = format!("{} by {}", abridge(shown, MAX_VALUE), process(&operation.at));
@@ -110,7 +110,7 @@ fn operation(failure: &FirstFailure, around: Option<&FailureSurroundings>) -> St
 }
 
 /// `5, since write 5 by process 2 (events 320–322)`
-fn state(failure: &FirstFailure, around: Option<&FailureSurroundings>) -> String {
+fn state(failure: &FirstFailure, around: Option<&FirstFailureContext>) -> String {
     let states = shortened(&failure.states, " or ");
     match around.and_then(|around| around.since.as_ref()) {
         Some(since) => format!("{states}, since {}", mention(since)),
@@ -119,7 +119,7 @@ fn state(failure: &FirstFailure, around: Option<&FailureSurroundings>) -> String
 }
 
 /// The concurrent operations.
-fn concurrent(around: &FailureSurroundings) -> String {
+fn concurrent(around: &FirstFailureContext) -> String {
     let shown: Vec<String> = around.concurrent.iter().take(LISTED).map(mention).collect();
     let more = around.concurrent_count.saturating_sub(shown.len() as u64);
     let more = if more > 0 { format!("; and {more} more") } else { String::new() };
@@ -130,7 +130,7 @@ fn concurrent(around: &FailureSurroundings) -> String {
 const LISTED: usize = 4;
 
 /// `312 operations before it have a legal order (520 completed on this key)`
-fn linearized(failure: &FirstFailure, around: &FailureSurroundings) -> String {
+fn linearized(failure: &FirstFailure, around: &FirstFailureContext) -> String {
     let ordered = failure.prefix_length;
     let total = around.key_operations;
     let scope = if failure.key.is_some() { " on this key" } else { "" };
@@ -139,7 +139,7 @@ fn linearized(failure: &FirstFailure, around: &FailureSurroundings) -> String {
 }
 
 /// `write 5 by process 2 (events 320–322)`
-fn mention(Mention { shown, at }: &Mention) -> String {
+fn mention(CitedOperation { shown, at }: &CitedOperation) -> String {
     format!("{} by {} ({})", abridge(shown, MAX_VALUE), process(at), events(at))
 }
 
@@ -211,12 +211,12 @@ fn hints(judgement: &Judgement, check: &Check) -> Vec<String> {
                 hints.push(more.join("; "));
             }
         }
-        (Verdict::Unknown, Some(OtherModels { other_models })) if other_models.is_empty() => hints.push(
+        (Verdict::Unknown, Some(CompatibleModels { other_models })) if other_models.is_empty() => hints.push(
             "no other model supports these operations; map numeric codes to names, as in --rename \
              0=get,1=put,2=append"
                 .to_owned(),
         ),
-        (Verdict::Unknown, Some(OtherModels { other_models })) => {
+        (Verdict::Unknown, Some(CompatibleModels { other_models })) => {
             hints.push(format!("try --model {}", other_models.join(" or ")));
         }
         (Verdict::Unknown, None) if counts.unknown_key_count > 0 => {

@@ -3,11 +3,11 @@
 use std::io::Write;
 
 use anyhow::Context;
-use ordalia::check::{Check, Checked, Subject};
-use ordalia_checker::transactions::{Example, Isolation, IsolationDetails, Level, Order};
+use ordalia::check::{Check, CheckedHistoryKind, HistoryCheckResult};
+use ordalia_checker::transactions::{AnomalyExample, Isolation, IsolationDetails, Level, OrderConstraint};
 use ordalia_checker::{Judgement, TestVerdict};
 use ordalia_history::Value;
-use ordalia_history::verdict::details::{CheckTime, Levels};
+use ordalia_history::verdict::details::{CheckTime, LevelVerdicts};
 use ordalia_history::verdict::text::{abridge, count, many};
 use serde_json::json;
 
@@ -18,7 +18,7 @@ use crate::streams::stdout;
 const MAX_PRINTED: usize = 10;
 
 /// Prints the verdict, as JSON or as text.
-pub fn print(check: &Check, checked: &Checked, json: bool) -> anyhow::Result<()> {
+pub fn print(check: &Check, checked: &HistoryCheckResult, json: bool) -> anyhow::Result<()> {
     let mut others = checked.verdict.clone();
     let isolation =
         others.checkers.remove(Isolation::NAME).context("expected a result from the isolation checker")?;
@@ -36,7 +36,11 @@ pub fn print(check: &Check, checked: &Checked, json: bool) -> anyhow::Result<()>
 }
 
 /// The verdict, with the main results at the top too.
-fn to_json(verdict: &TestVerdict, details: &IsolationDetails, levels: &Levels) -> anyhow::Result<Value> {
+fn to_json(
+    verdict: &TestVerdict,
+    details: &IsolationDetails,
+    levels: &LevelVerdicts,
+) -> anyhow::Result<Value> {
     let mut json = serde_json::to_value(verdict)?;
     json["anomalies"] = serde_json::to_value(&details.anomalies)?;
     json["holds"] = json!(levels.holds);
@@ -48,15 +52,19 @@ fn to_json(verdict: &TestVerdict, details: &IsolationDetails, levels: &Levels) -
 
 /// The undecided levels below `checked` that a check with `--level` may decide. If not even the weakest level holds, the reason
 /// applies to all.
-fn decidable(levels: &Levels, checked: &str, subject: Subject) -> Vec<String> {
+fn decidable(levels: &LevelVerdicts, checked: &str, subject: CheckedHistoryKind) -> Vec<String> {
     let checked = checked.parse().unwrap_or(Level::STRICT);
     if levels.holds.is_empty() {
         return Vec::new();
     }
     let can_judge = |level: Level| match level.1 {
-        Order::RealTime => matches!(subject, Subject::Transactions { has_invocations: true, .. }),
-        Order::Session => matches!(subject, Subject::Transactions { has_sessions: true, .. }),
-        Order::Any => true,
+        OrderConstraint::RealTime => {
+            matches!(subject, CheckedHistoryKind::Transactions { has_invocations: true, .. })
+        }
+        OrderConstraint::Session => {
+            matches!(subject, CheckedHistoryKind::Transactions { has_sessions: true, .. })
+        }
+        OrderConstraint::Any => true,
     };
     let possible = Level::ALL.into_iter().filter(|(_, level)| can_judge(*level) && checked.implies(*level));
     possible.map(|(name, _)| name.to_owned()).filter(|name| levels.undecided.contains(name)).collect()
@@ -65,8 +73,8 @@ fn decidable(levels: &Levels, checked: &str, subject: Subject) -> Vec<String> {
 fn print_isolation(
     judgement: &Judgement,
     details: &IsolationDetails,
-    levels: &Levels,
-    subject: Subject,
+    levels: &LevelVerdicts,
+    subject: CheckedHistoryKind,
 ) -> anyhow::Result<()> {
     let mut out = stdout();
     let IsolationDetails { level, model, anomalies, .. } = details;
@@ -107,7 +115,7 @@ fn print_isolation(
 }
 
 /// Prints the transactions of an anomaly, with the dependencies between them.
-fn print_example(out: &mut impl Write, example: &Example) -> std::io::Result<()> {
+fn print_example(out: &mut impl Write, example: &AnomalyExample) -> std::io::Result<()> {
     for (at, txn) in example.transactions.iter().take(MAX_PRINTED).enumerate() {
         let operations: Vec<&str> = txn.operations.iter().map(|(text, _)| text.as_str()).collect();
         let node = txn.node.as_ref().map_or(String::new(), |node| format!(" at {node}"));

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use ordalia::Catalog;
 use ordalia::Error;
-use ordalia_checker::{Budget, View};
+use ordalia_checker::{Budget, HistoryView};
 use ordalia_generator::Workload;
 use ordalia_history::verdict::{TestVerdict, Verdict};
 use ordalia_history::{Event, EventType, OpError, Process, pair};
@@ -16,7 +16,7 @@ use ordalia_store::record::{ConfinedPath, RunDirectory, last_lines, read_history
 use crate::args::Action;
 use crate::commands::table::table;
 use crate::exit::Outcome;
-use crate::interactive::{Interactive, Reply, ask};
+use crate::interactive::{InteractiveWorkload, Reply, ask};
 use crate::streams::{note, stdout, wrapped};
 
 /// Sends an action to the cluster and prints the response.
@@ -47,8 +47,8 @@ pub fn act(catalog: &Catalog, results: &Path, action: &Action) -> Outcome {
 /// Checks the history so far.
 fn check(catalog: &Catalog, run: &RunDirectory) -> Outcome {
     let events = read_history(&run.history())?.events;
-    let seen = View { events: &events, operations: pair(&events).map_err(Error::harness)?.into() };
-    let judgements = Interactive
+    let seen = HistoryView { events: &events, operations: pair(&events).map_err(Error::harness)?.into() };
+    let judgements = InteractiveWorkload
         .checkers()
         .into_iter()
         .map(|checker| (checker.name().to_owned(), checker.judge(&seen, &Budget::default())));

@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use ordalia::Catalog;
 use ordalia::Error;
-use ordalia::catalog::Startable;
+use ordalia::catalog::RunnableTarget;
 use ordalia::run::{RealTest, runtime};
 use ordalia_node::{Group, NodeId};
-use ordalia_runner::{Observer, Order, Orders, Progress, Remote};
+use ordalia_runner::{CommandReceiver, CommandSender, InteractiveCommand, Observer, Progress};
 use ordalia_store::plan::{Command, Mode, TestPlan};
 use tokio::sync::watch;
 
@@ -19,7 +19,7 @@ use crate::args::{TestArgs, UpArgs};
 use crate::commands::{interrupt, report};
 use crate::exit::Outcome;
 use crate::http;
-use crate::interactive::{Interactive, Operator, Socket, router};
+use crate::interactive::{InteractiveWorkload, Operator, Socket, router};
 use crate::streams::{lock, note, stdout};
 
 /// The longest time that a cluster runs, so that a forgotten one ends before its records fill the disk.
@@ -29,7 +29,7 @@ const LIFETIME: Duration = Duration::from_secs(12 * 3600);
 struct Console {
     operator: Arc<Operator>,
     instructions: String,
-    orders: Mutex<Option<Orders>>,
+    orders: Mutex<Option<CommandReceiver>>,
     last: Mutex<Progress>,
 }
 
@@ -43,9 +43,9 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
         ..args.target.plan(&TestArgs::default(), Mode::Real)
     };
     let test = RealTest::new(catalog, &plan, &args.results)?
-        .with_ordinary_processes()
-        .with_workload(Interactive::NAME, Box::new(Interactive));
-    let (remote, orders) = Remote::new();
+        .with_native_execution()
+        .with_workload(InteractiveWorkload::NAME, Box::new(InteractiveWorkload));
+    let (remote, orders) = CommandSender::new();
     let nodes = test.settings().schedule.nodes;
     let groups = test.target().layout().groups(nodes);
     let operator = Arc::new(Operator {
@@ -53,7 +53,7 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
         nodes,
         serving: Group::for_clients(&groups),
         electing: Group::electing(&groups),
-        keeps_text: matches!(catalog.startable(&plan.target)?, Startable::System(_)),
+        keeps_text: matches!(catalog.startable(&plan.target)?, RunnableTarget::System(_)),
         restarting: Default::default(),
         directory: OnceLock::new(),
         cut_off: Mutex::default(),
@@ -69,7 +69,7 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
         String::new()
     };
     std::thread::Builder::new().spawn(move || servers.block_on(std::future::pending::<()>()))?;
-    interrupt::on_interrupt("stopping the cluster", move || drop(remote.post(Order::End)))?;
+    interrupt::on_interrupt("stopping the cluster", move || drop(remote.post(InteractiveCommand::End)))?;
     let instructions = instructions(catalog, args, nodes, has_keys) + &endpoints;
     let console =
         Console { operator, instructions, orders: Mutex::new(Some(orders)), last: Mutex::default() };
@@ -126,7 +126,7 @@ impl Observer for Console {
         note!("{text}");
     }
 
-    fn orders(&self) -> Option<Orders> {
+    fn orders(&self) -> Option<CommandReceiver> {
         let _ = writeln!(stdout(), "{}", self.instructions);
         lock(&self.orders).take()
     }

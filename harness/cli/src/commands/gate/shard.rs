@@ -6,15 +6,15 @@ use ordalia::Catalog;
 use ordalia::campaign::Campaign;
 use ordalia::shard::{Assignment, Worker};
 use ordalia_campaign::gate::order::order;
-use ordalia_campaign::gate::{Baseline, Concern, compare};
+use ordalia_campaign::gate::{Baseline, GateIssue, compare};
 use ordalia_campaign::shard::Shards;
-use ordalia_campaign::{CampaignSettings, Division, Plan, PlanRecord, Summary};
+use ordalia_campaign::{CampaignSettings, Plan, PlanRecord, ShardAllocation, Summary};
 use ordalia_checker::Verdict;
 
 use super::machine::machine;
 use super::{outputs, outputs_of, round, rounds};
 use crate::args::GateArgs;
-use crate::commands::batch::{self, CarriedFile, Outputs, Size, Submitter, print_note};
+use crate::commands::batch::{self, BatchSize, BundledFile, Outputs, Submitter, print_note};
 use crate::commands::campaign::{Display, carried};
 use crate::commands::interrupt;
 use crate::exit::Outcome;
@@ -28,7 +28,7 @@ pub fn distribute(
     args: &GateArgs,
 ) -> Outcome {
     let outputs = outputs_of(args);
-    let size = Size { count: plan.job_count(), unit: "run" };
+    let size = BatchSize { count: plan.job_count(), unit: "run" };
     let whole = Campaign {
         timings: baseline.timings(),
         ..round(catalog, plan, text, order(plan, baseline), args, None)
@@ -39,7 +39,7 @@ pub fn distribute(
     let Some(on) = args.batch.on else { return Ok(None) };
 
     let define = |shards| whole.gate_definition(shards, baseline, args.any_machine);
-    let baseline_file = CarriedFile {
+    let baseline_file = BundledFile {
         path: args.baseline.display().to_string(),
         name: "baseline.json".to_owned(),
         text: serde_json::to_string(baseline)?,
@@ -66,7 +66,7 @@ fn run_shard(
     args: &GateArgs,
 ) -> Outcome {
     let plan = own.plan;
-    let division = Division::for_gate(plan);
+    let division = ShardAllocation::for_gate(plan);
     own.order.retain(|job| division.has(assignment.shard, *job));
     let definition = own.gate_definition(assignment.shard.count(), baseline, args.any_machine)?;
     let worker = Worker::begin(assignment, definition)?;
@@ -88,10 +88,10 @@ fn run_shard(
 
     let mut published = own.publish(worker, &worked, Some(machine()), &print_note)?;
     let new_findings = found.concerns.iter().filter(|concern| {
-        matches!(concern, Concern::NewFinding { .. } | Concern::Spread { .. } | Concern::Unconfirmed(_))
+        matches!(concern, GateIssue::NewFinding { .. } | GateIssue::Spread { .. } | GateIssue::Unconfirmed(_))
     });
     let min_verdict = if published.interrupted { Verdict::Unknown } else { Verdict::Valid };
-    published.verdict = new_findings.map(Concern::verdict).fold(min_verdict, Verdict::max);
+    published.verdict = new_findings.map(GateIssue::verdict).fold(min_verdict, Verdict::max);
     batch::conclude_shard(assignment, &published, "run")
 }
 
@@ -109,7 +109,7 @@ pub fn merge(
         ordalia::campaign::merge(
             catalog,
             (shards, settings),
-            Division::for_gate,
+            ShardAllocation::for_gate,
             &outputs.results,
             &print_note,
         )

@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::path::Path;
 
-use ordalia::results::Differences;
+use ordalia::results::RunDiff;
 
 use crate::args::DiffArgs;
 use crate::exit::Outcome;
@@ -11,7 +11,7 @@ use crate::streams::{print_json, stdout};
 
 /// Prints how two runs differ.
 pub fn diff(results: &Path, args: &DiffArgs) -> Outcome {
-    let differences = Differences::new(results, &args.first, &args.second, true)?;
+    let differences = RunDiff::new(results, &args.first, &args.second, true)?;
     let mut out = stdout();
     if args.json {
         print_json(&differences)?;

@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::path::Path;
 
-use ordalia::results::{Row, StoredRun, results_directory, runs};
+use ordalia::results::{RunListEntry, StoredRun, results_directory, runs};
 use ordalia::run::read_info;
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{count, many};
@@ -14,7 +14,7 @@ use crate::exit::Outcome;
 use crate::streams::{note, print_json, stdout};
 
 /// The row of a run. If its settings cannot be read, a note says why.
-fn row_or_note(run: &StoredRun) -> Option<Row> {
+fn row_or_note(run: &StoredRun) -> Option<RunListEntry> {
     let row = run.row();
     if row.is_none()
         && let Err(why) = read_info(&run.file("run.json"))
@@ -33,7 +33,7 @@ pub fn list(results: &Path, args: &ListResultsArgs) -> Outcome {
     let named = stored_runs.iter().filter(|run| name_matches(run, args, since.as_deref()));
     let rows =
         named.filter_map(row_or_note).filter(|row| args.verdict.is_none_or(|verdict| has(row, verdict)));
-    let rows: Vec<Row> = rows.take(limit).collect();
+    let rows: Vec<RunListEntry> = rows.take(limit).collect();
     let mut out = stdout();
     if args.json {
         print_json(&rows)?;
@@ -51,7 +51,7 @@ fn name_matches(run: &StoredRun, args: &ListResultsArgs, since: Option<&str>) ->
     args.target.as_ref().is_none_or(of_target) && since.is_none_or(|since| run.stamp.as_str() >= since)
 }
 
-fn has(row: &Row, verdict: VerdictFilter) -> bool {
+fn has(row: &RunListEntry, verdict: VerdictFilter) -> bool {
     row.verdict
         == match verdict {
             VerdictFilter::Valid => Some(Verdict::Valid),
@@ -61,7 +61,7 @@ fn has(row: &Row, verdict: VerdictFilter) -> bool {
         }
 }
 
-fn line(row: &Row) -> [String; 6] {
+fn line(row: &RunListEntry) -> [String; 6] {
     let verdict = row.verdict.map_or("–".to_owned(), |verdict| verdict.to_string());
     let early = row.ended_early.as_ref().map_or("", |_| "ended early");
     let nodes = many(row.nodes, "node");

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use ordalia::shard::{Tests, as_failure};
+use ordalia::shard::{ShardedBatch, as_failure};
 use ordalia::{Catalog, Error};
 use ordalia_campaign::shard::{ShardSet, Shards};
 
@@ -27,8 +27,8 @@ pub fn merge(catalog: &Catalog, results: &Path, args: &MergeArgs) -> Outcome {
 
 /// Merges shards of any kind, and prints the result.
 pub fn conclude(catalog: &Catalog, shards: &Shards, outputs: &Outputs) -> Outcome {
-    let tests = shards.settings::<Tests>().map_err(as_failure)?.tests;
-    let is_gate = matches!(tests, Tests::Gate { .. });
+    let tests = shards.settings::<ShardedBatch>().map_err(as_failure)?.tests;
+    let is_gate = matches!(tests, ShardedBatch::Gate { .. });
     if is_gate && outputs.json {
         return Err(Error::usage("--json is not supported for gate shards; use --junit or --markdown"));
     }
@@ -36,13 +36,13 @@ pub fn conclude(catalog: &Catalog, shards: &Shards, outputs: &Outputs) -> Outcom
         return Err(Error::usage("--markdown, --github and --results-url apply only to gate shards"));
     }
     match &tests {
-        Tests::Campaign(settings) => campaign::merge(catalog, shards, settings, outputs),
-        Tests::Gate { campaign, baseline, any_machine } => {
+        ShardedBatch::Campaign(settings) => campaign::merge(catalog, shards, settings, outputs),
+        ShardedBatch::Gate { campaign, baseline, any_machine } => {
             gate::merge(catalog, shards, campaign, baseline, *any_machine, outputs)
         }
-        Tests::Sweep(settings) => sim::merge(catalog, shards, settings, outputs),
-        Tests::Comparison(settings) => compare::merge(catalog, shards, settings, outputs),
-        Tests::Search(settings) => search::merge(catalog, shards, settings, outputs),
+        ShardedBatch::Sweep(settings) => sim::merge(catalog, shards, settings, outputs),
+        ShardedBatch::Comparison(settings) => compare::merge(catalog, shards, settings, outputs),
+        ShardedBatch::Search(settings) => search::merge(catalog, shards, settings, outputs),
     }
 }
 

@@ -12,12 +12,12 @@ use std::time::Duration;
 use ordalia::Catalog;
 use ordalia::Error;
 use ordalia::run::{
-    Kept, RealTest, SimTest, SimTests, command_for_file, info_of, keep, repeat_command, repeated,
+    RealTest, SimTest, SimTests, StoredSimRun, command_for_file, info_of, keep, repeat_command, replay_plan,
 };
 use ordalia_campaign::not_valid;
 use ordalia_checker::{Budget, Verdict};
 use ordalia_history::verdict::text::many;
-use ordalia_runner::Silent;
+use ordalia_runner::NoopObserver;
 use ordalia_store::plan::span;
 use ordalia_store::record::RunDirectory;
 pub use sweeping::merge;
@@ -147,13 +147,13 @@ fn single_seed(catalog: &Catalog, mut test: SimTest, args: &SimArgs) -> Outcome 
     conclude_single(catalog, &test, &kept, args)
 }
 
-fn record_single(catalog: &Catalog, test: &SimTest, args: &SimArgs) -> Result<Kept, Error> {
+fn record_single(catalog: &Catalog, test: &SimTest, args: &SimArgs) -> Result<StoredSimRun, Error> {
     note!("seed {} with {}", test.settings.seed, test.described());
     record(catalog, test, &Storing::new(args))
 }
 
 /// Prints the verdict on a stored test, and how to reproduce a violation.
-fn conclude_single(catalog: &Catalog, test: &SimTest, kept: &Kept, args: &SimArgs) -> Outcome {
+fn conclude_single(catalog: &Catalog, test: &SimTest, kept: &StoredSimRun, args: &SimArgs) -> Outcome {
     let storing = Storing::new(args);
     show(catalog, &kept.directory, &kept.verdict, args.output.display.json)?;
     if let Some(worst) = not_valid(&kept.verdict).first().filter(|worst| worst.verdict == Verdict::Invalid) {
@@ -166,7 +166,7 @@ fn conclude_single(catalog: &Catalog, test: &SimTest, kept: &Kept, args: &SimArg
 }
 
 /// Runs, stores and checks a test.
-fn record(catalog: &Catalog, test: &SimTest, storing: &Storing<'_>) -> Result<Kept, Error> {
+fn record(catalog: &Catalog, test: &SimTest, storing: &Storing<'_>) -> Result<StoredSimRun, Error> {
     let recording = |root: &Path| note!("recording to {}", root.display());
     crate::view::waiting("simulating", || keep(catalog, test, storing.results, &storing.budget, &recording))
 }
@@ -181,7 +181,7 @@ fn repeat(
     storing: &Storing<'_>,
 ) -> Result<(), Error> {
     note!("to replay it exactly: {}", repeat_command(catalog, directory.root()));
-    let plan = repeated(directory.root())?;
+    let plan = replay_plan(directory.root())?;
     let target = catalog.find_target(&plan.target)?;
     if !target.has_real_nodes {
         note!(
@@ -211,7 +211,7 @@ fn repeat(
     let (_keep, never) = watch::channel(false);
     let mut found = 0;
     for number in 1..=storing.real {
-        let (directory, verdict) = test.run(&Silent, &never)?;
+        let (directory, verdict) = test.run(&NoopObserver, &never)?;
         found +=
             u32::from(verdict.checkers.get(checker).is_some_and(|judged| judged.valid == Verdict::Invalid));
         let times = storing.real;

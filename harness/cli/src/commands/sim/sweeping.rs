@@ -6,25 +6,25 @@ use std::ops::Range;
 
 use ordalia::Catalog;
 use ordalia::Error;
-use ordalia::resume::Resume;
+use ordalia::resume::ResumeOptions;
 use ordalia::run::{SimTest, SimTests, fault_lines, shrink};
 use ordalia::shard::{SweepSettings, merge_sweep, sweep_shard};
-use ordalia::sweep::{DETERMINISM, Sweep, SweepWatcher, Swept};
+use ordalia::sweep::{DETERMINISM, Sweep, SweepSummary, SweepWatcher};
 use ordalia_campaign::shard::Shards;
 use ordalia_history::verdict::text::{count, many};
 use ordalia_node::Assertions;
-use ordalia_report::Story;
-use ordalia_sim::{ShrinkEnd, Shrunk};
+use ordalia_report::FindingSummary;
+use ordalia_sim::{SimShrinkResult, SimShrinkStopReason};
 use ordalia_store::plan::span;
 use ordalia_store::record::read_json;
 
 use super::{Storing, record, repeat};
 use crate::args::SimArgs;
-use crate::commands::batch::{self, Outputs, Size, Submitter, print_note};
+use crate::commands::batch::{self, BatchSize, Outputs, Submitter, print_note};
 use crate::commands::interrupt;
 use crate::exit::Outcome;
 use crate::streams::{note, print_json, stdout};
-use crate::view::{Tally, View, waiting};
+use crate::view::{BatchProgress, View, waiting};
 
 /// How many failing seeds are listed for each checker.
 const LISTED: usize = 3;
@@ -44,7 +44,7 @@ pub fn sweep(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: &SimA
         fail_fast: args.fails_fast(),
         check_determinism: args.check_determinism,
         requires_points: args.require_coverage,
-        resume: Some(Resume { directory: &outputs.results, fresh: limits.fresh }),
+        resume: Some(ResumeOptions { directory: &outputs.results, fresh: limits.fresh }),
     };
     let swept = with_progress(&sweep.seeds, args, |watcher| sweep.run(watcher))?;
     conclude(catalog, tests, &swept, &Storing::new(args), &outputs)
@@ -58,7 +58,7 @@ pub fn distribute(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: 
         ));
     }
     let outputs = Outputs::new(&args.batch, &args.output);
-    let size = Size { count: seeds.end - seeds.start, unit: "seed" };
+    let size = BatchSize { count: seeds.end - seeds.start, unit: "seed" };
     let settings = SweepSettings {
         plan: args.plan(),
         seeds,
@@ -97,12 +97,12 @@ fn with_progress<T>(
 ) -> Result<T, Error> {
     let interrupted = interrupt::flag("printing the results so far; run the same command to resume")?;
     let view = View::new(&format!("sim {}", args.plan().target_words()), args.output.display.plain);
-    let show = |so_far: &Swept| {
+    let show = |so_far: &SweepSummary| {
         let tally = match args.batch.limits.budget {
-            Some(budget) => Tally::new(so_far.wall_s as u64, budget.as_secs(), "second"),
-            None => Tally::new(so_far.ran, seeds.end - seeds.start, "seed"),
+            Some(budget) => BatchProgress::new(so_far.wall_s as u64, budget.as_secs(), "second"),
+            None => BatchProgress::new(so_far.ran, seeds.end - seeds.start, "seed"),
         };
-        view.count(Tally { findings: so_far.by_checker.clone(), now: line(so_far), ..tally });
+        view.count(BatchProgress { findings: so_far.by_checker.clone(), now: line(so_far), ..tally });
     };
     run(SweepWatcher { is_interrupted: &|| *interrupted.borrow(), on_progress: &show, note: &print_note })
 }
@@ -111,7 +111,7 @@ fn with_progress<T>(
 fn conclude(
     catalog: &Catalog,
     tests: &SimTests,
-    swept: &Swept,
+    swept: &SweepSummary,
     storing: &Storing<'_>,
     outputs: &Outputs,
 ) -> Outcome {
@@ -140,7 +140,7 @@ pub(super) fn shrink_and_store(
     for reason in &reasons.unwrap_or_default() {
         note!("  {reason}");
     }
-    if let Ok(story) = read_json::<Story>(&kept.directory.file(Story::FILE), "a finding") {
+    if let Ok(story) = read_json::<FindingSummary>(&kept.directory.file(FindingSummary::FILE), "a finding") {
         note!("{}", crate::streams::wrapped(&story.to_string()).trim_end());
     }
     note!("report: {}", kept.directory.report().join("index.html").display());
@@ -151,12 +151,12 @@ pub(super) fn shrink_and_store(
 }
 
 /// Prints the size and the faults of a shrunk test. `operations` is how many its run has: the settings only limit them.
-fn print_shrunk(shrunk: &Shrunk, operations: u64) {
-    let Shrunk { settings, tried, end } = shrunk;
+fn print_shrunk(shrunk: &SimShrinkResult, operations: u64) {
+    let SimShrinkResult { settings, tried, end } = shrunk;
     let more = match end {
-        ShrinkEnd::Smallest => "",
-        ShrinkEnd::OutOfEvents => "; stopped at the simulated event limit",
-        ShrinkEnd::OutOfTime => "; stopped at the time limit, see --shrink-time",
+        SimShrinkStopReason::Smallest => "",
+        SimShrinkStopReason::OutOfEvents => "; stopped at the simulated event limit",
+        SimShrinkStopReason::OutOfTime => "; stopped at the time limit, see --shrink-time",
     };
     let parts = [
         many(settings.nodes(), "node"),
@@ -187,8 +187,8 @@ fn print_shrunk(shrunk: &Shrunk, operations: u64) {
 }
 
 /// The progress of a sweep.
-fn line(swept: &Swept) -> String {
-    let Swept { invalid, unknown, ran, wall_s, .. } = swept;
+fn line(swept: &SweepSummary) -> String {
+    let SweepSummary { invalid, unknown, ran, wall_s, .. } = swept;
     format!("{invalid} invalid, {unknown} unknown, {} runs/min", per_minute(*ran, *wall_s))
 }
 
@@ -196,12 +196,12 @@ fn per_minute(number: u64, wall_s: f64) -> String {
     count((number as f64 / wall_s.max(1e-9) * 60.0) as u64)
 }
 
-fn print(tests: &SimTests, swept: &Swept, json: bool) -> anyhow::Result<()> {
+fn print(tests: &SimTests, swept: &SweepSummary, json: bool) -> anyhow::Result<()> {
     let mut out = stdout();
     if json {
         return print_json(swept);
     }
-    let Swept { ran, valid, unknown, invalid, wall_s, virtual_s, messages, .. } = swept;
+    let SweepSummary { ran, valid, unknown, invalid, wall_s, virtual_s, messages, .. } = swept;
     let verdict = swept.verdict();
     let seeds = many(*ran, "seed");
     write!(out, "{verdict}: {seeds}, {valid} valid, {unknown} unknown, {invalid} invalid")?;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use ordalia_generator::Reply;
 use ordalia_history::verdict::Verdict;
 use ordalia_node::{Body, ErrorCode, Value};
-use ordalia_runner::target::{ClientKind, Expected, Sample};
+use ordalia_runner::target::{ClientKind, ExpectedResponse, SampleRequest};
 use ordalia_store::record::{
     ACCESS_DENIED, CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTION, MALFORMED_ANSWER,
 };
@@ -33,7 +33,7 @@ impl Problem {
     /// The problem as far as the reply alone shows it. `took` is the time that the client waited.
     pub fn new(reply: &Reply, took: Duration, timeout: Duration) -> Self {
         match reply {
-            Reply::Answer(_) | Reply::Refused(_) => Self::Unexpected,
+            Reply::Response(_) | Reply::Refused(_) => Self::Unexpected,
             Reply::NotSent(error) | Reply::Lost(error) => match error.kind.as_str() {
                 ACCESS_DENIED => Self::Denied,
                 MALFORMED_ANSWER | CLIENT_ENDED => Self::Unreadable,
@@ -53,7 +53,7 @@ impl Problem {
         }
     }
 
-    pub fn advice(self, sample: &Sample, client: &ClientKind) -> String {
+    pub fn advice(self, sample: &SampleRequest, client: &ClientKind) -> String {
         let expected = sample.expected.as_ref().map_or_else(|code| code.name().to_owned(), Body::to_string);
         // A result that never arrives says nothing about the client program.
         let is_missing = sample.is_awaited && self == Self::Unexpected;
@@ -89,9 +89,9 @@ impl Problem {
     }
 }
 
-pub(super) fn fits(expected: &Expected, reply: &Reply) -> bool {
+pub(super) fn fits(expected: &ExpectedResponse, reply: &Reply) -> bool {
     match (expected, reply) {
-        (Ok(expected), Reply::Answer(found)) => {
+        (Ok(expected), Reply::Response(found)) => {
             let fields: serde_json::Map<String, Value> = expected.read().unwrap_or_default();
             fields.iter().all(|(name, value)| found.get(name) == Some(value))
         }
@@ -109,8 +109,8 @@ pub(super) fn is_definite_failure(reply: &Reply) -> bool {
 pub(super) fn describe(reply: &Reply) -> String {
     let outcome = if is_definite_failure(reply) { "no effect" } else { "outcome unknown" };
     match reply {
-        Reply::Answer(body) => body.to_string(),
-        Reply::Refused(refusal) if reply.is_answered() => {
+        Reply::Response(body) => body.to_string(),
+        Reply::Refused(refusal) if reply.is_handled() => {
             format!("{} ({})", refusal.code.name(), refusal.text)
         }
         Reply::Refused(refusal) => format!("{outcome} ({})", refusal.text),

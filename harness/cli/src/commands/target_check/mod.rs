@@ -14,15 +14,15 @@ use diagnosis::{Problem, describe, fits, is_definite_failure};
 use operations::{Attempt, Kind, Operations, Tried};
 use ordalia::Catalog;
 use ordalia::Error;
-use ordalia::catalog::Startable;
+use ordalia::catalog::RunnableTarget;
 use ordalia::run::{RealTest, as_usage, block_on};
 use ordalia_generator::Reply;
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::{many, shorten};
 use ordalia_node::{Body, NodeId, NodeInfo, Status};
 use ordalia_runner::placement::Site;
-use ordalia_runner::target::{Client, ClientKind, Sample, Samples, Target, TargetError};
-use ordalia_runner::{Live, RunError};
+use ordalia_runner::target::{Client, ClientKind, SampleRequest, SampleRequests, Target, TargetError};
+use ordalia_runner::{LiveCluster, RunError};
 use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::{RunDirectory, StateHash};
 use tokio::time::sleep;
@@ -43,13 +43,13 @@ const SHOWN: usize = 160;
 
 /// Checks a target. A problem of its description is wrong usage, and one of the system itself has a verdict.
 pub fn check(catalog: &Catalog, args: &TargetArgs, load: &LoadArgs, hosts: &HostArgs, yes: bool) -> Outcome {
-    let Startable::System(system) = catalog.startable(&args.target)? else {
+    let RunnableTarget::System(system) = catalog.startable(&args.target)? else {
         return Err(Error::usage(format!("{} is built in; expected a file such as my-kv.toml", args.target)));
     };
     let plan =
         TestPlan { hosts: hosts.all(), faults: Some("none".to_owned()), ..args.plan(&load.0, Mode::Real) };
     let files = std::env::temp_dir().join(format!("ordalia-check-{:08x}", rand::random::<u32>()));
-    let mut test = RealTest::new(catalog, &plan, &files)?.with_ordinary_processes();
+    let mut test = RealTest::new(catalog, &plan, &files)?.with_native_execution();
     consent::ask_about_hazards(&mut test, yes)?;
     let target = test.target();
     let operations = Operations::prepare(catalog, &test)?;
@@ -58,7 +58,7 @@ pub fn check(catalog: &Catalog, args: &TargetArgs, load: &LoadArgs, hosts: &Host
     target.info().site.record(test.settings().schedule.nodes).inspect(|placed| line("note", placed));
     let problems = block_on(target, async || {
         let begun = Instant::now();
-        let live = Live::start(target, test.settings(), &directory).await?;
+        let live = LiveCluster::start(target, test.settings(), &directory).await?;
         line("ok", format!("{} ready after {:.2?}", many(live.nodes().count(), "node"), begun.elapsed()));
         let client_timeout = test.settings().plan.real_client_timeout();
         let check = Check {
@@ -118,7 +118,7 @@ fn role_of(status: &Status) -> String {
 }
 
 struct Check<'t> {
-    live: Live<'t>,
+    live: LiveCluster<'t>,
     target: &'t dyn Target,
     /// The types of request that the description has.
     supports: &'t [String],
@@ -135,7 +135,7 @@ struct Check<'t> {
 
 impl Check<'_> {
     /// Runs all steps of the check, and returns a verdict for each problem; `None` for one of the description.
-    async fn run(mut self, samples: &Samples) -> Result<Vec<Option<Verdict>>, RunError> {
+    async fn run(mut self, samples: &SampleRequests) -> Result<Vec<Option<Verdict>>, RunError> {
         for (node, address) in self.live.nodes() {
             let status = self.target.status(address, TIMEOUT).await;
             let role = status.map_or_else(|why| why.to_string(), |report| role_of(&report.status));
@@ -153,7 +153,7 @@ impl Check<'_> {
     }
 
     /// Tries the samples at a node, then the operations of the workload, and then the faults.
-    async fn try_all(&mut self, samples: &Samples) -> Result<(), RunError> {
+    async fn try_all(&mut self, samples: &SampleRequests) -> Result<(), RunError> {
         let Some((node, mut client)) = self.serving(samples.update.as_ref()).await else { return Ok(()) };
         self.try_samples(node, client.as_mut(), samples).await?;
         let mut tried = Tried::default();
@@ -185,7 +185,7 @@ impl Check<'_> {
         node: NodeId,
         client: &mut dyn Client,
         update: &Body,
-        samples: &Samples,
+        samples: &SampleRequests,
     ) -> Result<(), RunError> {
         if matches!(self.target.info().site, Site::Running(_)) {
             line(
@@ -200,7 +200,7 @@ impl Check<'_> {
     }
 
     /// Sends the operations of the workload, and prints one of each kind.
-    async fn try_workload(&mut self, samples: &Samples) -> Result<Tried, RunError> {
+    async fn try_workload(&mut self, samples: &SampleRequests) -> Result<Tried, RunError> {
         let operations = self.operations;
         let serving: Vec<NodeId> = self.live.clients().into_iter().map(|(node, _)| node).collect();
         let addresses: BTreeMap<_, _> =
@@ -257,7 +257,7 @@ impl Check<'_> {
     }
 
     /// Names the rare operations and the types of request that were not sent.
-    fn note_untried(&self, samples: &Samples, tried: &Tried) {
+    fn note_untried(&self, samples: &SampleRequests, tried: &Tried) {
         for f in self.operations.rare.iter().filter(|f| !tried.has(f)) {
             line(
                 "note",
@@ -308,7 +308,7 @@ impl Check<'_> {
         &mut self,
         node: NodeId,
         client: &mut dyn Client,
-        samples: &Samples,
+        samples: &SampleRequests,
     ) -> Result<(), RunError> {
         let inspector = self.target.inspector();
         for sample in &samples.in_order {
@@ -339,7 +339,7 @@ impl Check<'_> {
 
     /// Sends a sample request, retrying while its result is still pending. Returns the last reply and its
     /// latency.
-    async fn send_sample(&self, client: &mut dyn Client, sample: &Sample) -> (Reply, Duration) {
+    async fn send_sample(&self, client: &mut dyn Client, sample: &SampleRequest) -> (Reply, Duration) {
         let first_sent = Instant::now();
         loop {
             let sent = Instant::now();
@@ -353,7 +353,7 @@ impl Check<'_> {
     }
 
     /// Whether a written value can be read back, sooner or later.
-    async fn can_read_writes(&self, client: &mut dyn Client, control: &[Sample]) -> bool {
+    async fn can_read_writes(&self, client: &mut dyn Client, control: &[SampleRequest]) -> bool {
         let Some((read, updates)) = control.split_last() else { return false };
         for update in updates {
             client.call(&update.request, self.timeout()).await;
@@ -373,19 +373,19 @@ impl Check<'_> {
         for (other, mut client) in self.live.clients().into_iter().filter(|(other, _)| *other != node) {
             let reply = client.call(update, self.timeout()).await;
             let advice = match reply {
-                Reply::Refused(_) if !reply.is_answered() => {
+                Reply::Refused(_) if !reply.is_handled() => {
                     "; if this means \"retry on the leader\", list it under `redirect` in [errors]"
                 }
                 _ => "",
             };
             line(
-                if reply.is_answered() { "ok" } else { "note" },
+                if reply.is_handled() { "ok" } else { "note" },
                 format!("{other}: {update} → {}{advice}", describe(&reply)),
             );
         }
     }
 
-    fn print_notes(&self, samples: &Samples) {
+    fn print_notes(&self, samples: &SampleRequests) {
         if self.slowest > self.client_timeout {
             let slowest = self.slowest;
             let timeout = self.client_timeout;
@@ -427,7 +427,7 @@ impl Check<'_> {
             clients.sort_by_key(|(node, _)| Some(*node) != leader);
             for (node, mut client) in clients {
                 let reply = client.call(request, self.timeout()).await;
-                if reply.is_answered() || Problem::new(&reply, Duration::ZERO, TIMEOUT) == Problem::Unreadable
+                if reply.is_handled() || Problem::new(&reply, Duration::ZERO, TIMEOUT) == Problem::Unreadable
                 {
                     return Some((node, client));
                 }
@@ -473,7 +473,7 @@ impl Check<'_> {
         let (reply, still_answers) = self.live.call_stopped(node, client, update, TIMEOUT).await;
         match still_answers {
             true => self.report_no_effect(node, "killed", &reply),
-            false if reply.is_answered() => {
+            false if reply.is_handled() => {
                 line("note", format!("{node} is down, and the client contacted another node"))
             }
             false => line("ok", format!("{node} is down → {}", describe(&reply))),
@@ -505,7 +505,7 @@ impl Check<'_> {
         self.report(&format!("{node} is {state}, but still responds → {}", describe(reply)), REMEDY, None);
     }
 
-    async fn restart(&self, node: NodeId, kept: Option<&Sample>) -> Result<(), RunError> {
+    async fn restart(&self, node: NodeId, kept: Option<&SampleRequest>) -> Result<(), RunError> {
         let begun = Instant::now();
         self.live.restart(node).await?;
         line("ok", format!("{node} is ready again after {:.2?}", begun.elapsed()));

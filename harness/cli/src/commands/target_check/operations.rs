@@ -12,8 +12,8 @@ use futures_util::stream::FuturesUnordered;
 use ordalia::run::RealTest;
 use ordalia::{Catalog, Error};
 use ordalia_generator::{
-    Generator, Interpreter, Invocation, Op, Poll, Reply, Routing, Thread, Workload, WorkloadSettings,
-    generators,
+    Generator, Interpreter, InterpreterAction, Invocation, Op, Reply, Routing, Thread, Workload,
+    WorkloadSettings, generators,
 };
 use ordalia_history::verdict::{Checker, only_reads, operation_kind};
 use ordalia_history::{EventType, nanos};
@@ -212,8 +212,10 @@ impl<'a> Load<'a> {
             }
             let now_ns = self.now_ns();
             match self.interpreter.poll(now_ns) {
-                Poll::Invoke(invocation) => calls.push(self.invoke(*invocation).perform(self.timeout)),
-                Poll::Wait { until } => {
+                InterpreterAction::Invoke(invocation) => {
+                    calls.push(self.invoke(*invocation).perform(self.timeout))
+                }
+                InterpreterAction::Wait { until } => {
                     let wait =
                         until.map_or(LONGEST_WAIT, |ns| Duration::from_nanos(ns.saturating_sub(now_ns)));
                     tokio::select! {
@@ -221,7 +223,7 @@ impl<'a> Load<'a> {
                         () = sleep(wait.min(LONGEST_WAIT)) => {}
                     }
                 }
-                Poll::Finished => return Ok(()),
+                InterpreterAction::Finished => return Ok(()),
             }
         }
     }
@@ -252,13 +254,13 @@ impl<'a> Load<'a> {
         let Call { thread, client, node, op, request } = call;
         let now_ns = self.now_ns();
         self.idle_clients.insert((thread, node), client);
-        if !reply.is_answered() {
+        if !reply.is_handled() {
             self.routing.failed(thread, now_ns);
         }
         let completion = self.operations.workload.complete(&op, &request, reply.clone());
         let outcome = match self.interpreter.complete(now_ns, thread, completion) {
             Some(event) if event.kind == EventType::Ok => Served::Succeeded,
-            Some(event) if event.is_answer() => Served::Refused,
+            Some(event) if event.is_response() => Served::Refused,
             _ => Served::Unanswered,
         };
         self.note(Attempt { node, op, request, reply, took }, outcome);

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use ordalia_node::{
-    Effect, Effects, Env, Group, Input, Node, NodeConfig, NodeId, Recovered, Refusal, Ticket, Time,
+    Effect, Effects, Env, ErrorReply, Group, Input, Node, NodeConfig, NodeId, RecoveredState, Ticket, Time,
 };
 
 /// The time that a new cluster has to elect a leader, and then to reply.
@@ -16,11 +16,14 @@ struct Cluster<N: Node> {
     env: Env,
     inputs: VecDeque<(NodeId, Input<N>)>,
     timers: BTreeMap<(NodeId, N::Timer), Time>,
-    reply: Option<Result<N::Reply, Refusal>>,
+    reply: Option<Result<N::Reply, ErrorReply>>,
 }
 
 /// Starts the smallest cluster with the options and groups of this node, and sends it one request. `None` without a reply.
-pub fn ask_new_cluster<N: Node>(like: &NodeConfig, request: N::Request) -> Option<Result<N::Reply, Refusal>> {
+pub fn ask_new_cluster<N: Node>(
+    like: &NodeConfig,
+    request: N::Request,
+) -> Option<Result<N::Reply, ErrorReply>> {
     let groups = |size| N::groups(size, &like.options).len();
     let fits = |size: &u16| {
         N::check_size(*size, &like.options).is_ok() && groups(*size) == groups(like.nodes.len() as u16)
@@ -32,7 +35,9 @@ pub fn ask_new_cluster<N: Node>(like: &NodeConfig, request: N::Request) -> Optio
     for id in NodeId::all(size) {
         let config = NodeConfig { id, nodes: NodeId::all(size), ..like.clone() };
         let mut effects = Effects::new();
-        cluster.nodes.push(N::start(&config, Recovered::default(), &mut cluster.env, &mut effects).unwrap());
+        cluster
+            .nodes
+            .push(N::start(&config, RecoveredState::default(), &mut cluster.env, &mut effects).unwrap());
         cluster.carry_out(id, effects);
     }
     cluster.run();

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_node::{
-    Effects, Env, ErrorCode, Group, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status,
-    Ticket,
+    Effects, Env, ErrorCode, Group, Input, Node, NodeConfig, NodeId, NodeInfo, RecoveredState, StartError,
+    Status, Ticket,
 };
 use serde_json::{Value, json};
 
@@ -127,7 +127,7 @@ impl Node for Central {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<Value>,
+        disk: RecoveredState<Value>,
         _: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {

@@ -5,7 +5,7 @@ use std::convert::identity;
 
 use ordalia_node::{
     Body, Effect, Effects, Env, ErrorCode, ExternalService, FaultModel, Group, Input, Node, NodeConfig,
-    NodeId, NodeInfo, Recovered, StartError, Status, Ticket,
+    NodeId, NodeInfo, RecoveredState, StartError, Status, Ticket,
 };
 use serde_json::{Value, json};
 
@@ -129,7 +129,7 @@ impl<N: Node> Node for Impostor<N> {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<Self::Record>,
+        disk: RecoveredState<Self::Record>,
         env: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -137,7 +137,7 @@ impl<N: Node> Node for Impostor<N> {
         let has_restarted = !disk.records.is_empty();
         let config = NodeConfig { bugs: BTreeSet::new(), ..config.clone() };
         let disk =
-            Recovered { snapshot: disk.snapshot, records: disk.records.into_iter().flatten().collect() };
+            RecoveredState { snapshot: disk.snapshot, records: disk.records.into_iter().flatten().collect() };
         let mut effects = Effects::new();
         let correct = N::start(&config, disk, env, &mut effects)?;
         let asked = BTreeMap::new();

@@ -28,7 +28,7 @@ use ordalia_nemesis::{Kill, Schedule, Targets, TimedFault};
 use ordalia_node::{Group, Node, NodeInfo, Topology};
 use ordalia_raft_kv::RaftKv;
 use ordalia_sensor_barrier::SensorBarrier;
-use ordalia_sim::{Latency, SimSettings, Simulate, Watch, simulate};
+use ordalia_sim::{Latency, RecordingOptions, SimSettings, SimulateFn, simulate};
 use ordalia_store::plan::{Concurrency, Rate};
 use ordalia_tiers::{nightly, second_tier};
 
@@ -53,7 +53,7 @@ struct Model {
     topology: Topology,
     workloads: &'static [&'static str],
     nodes: u16,
-    simulate: Simulate,
+    simulate: SimulateFn,
 }
 
 fn model<N: Node + 'static>(nodes: u16) -> Model {
@@ -103,7 +103,7 @@ fn verdict(info: &WorkloadInfo, defect: Defect) -> TestVerdict {
     settings.environment.client = Latency::micros(5_000, 10_000);
     settings.plan.bugs = vec![format!("{defect:?}")];
     let workload = (info.make)(&settings.workload());
-    let run = (model.simulate)(&settings, workload.as_ref(), Watch::default());
+    let run = (model.simulate)(&settings, workload.as_ref(), RecordingOptions::default());
     assert_eq!(run.info.deaths, [], "{} with {defect:?}", info.name);
     run.judge(&settings, workload.as_ref(), &Budget::default()).unwrap()
 }

@@ -5,8 +5,8 @@
 //! therefore requires holders to check their key in every transaction that relies on the lock. A fenced
 //! client does so on acquire and on release, whereas an unfenced client trusts the lock service.
 
-use ordalia_node::{ErrorCode, Key, Refusal, Value};
-use ordalia_vocabulary::lock::{LockAnswer, LockRequest};
+use ordalia_node::{ErrorCode, ErrorReply, Key, Value};
+use ordalia_vocabulary::lock::{LockRequest, LockResponse};
 use serde_json::json;
 
 use super::{Etcd, Failure, field, name, revision};
@@ -20,13 +20,13 @@ impl Etcd {
         &mut self,
         request: LockRequest,
         is_fenced: bool,
-    ) -> Result<LockAnswer, Failure> {
+    ) -> Result<LockResponse, Failure> {
         match request {
             LockRequest::Acquire { key, owner } => {
                 let locked = self.lock(&key).await?;
                 let token = if is_fenced { self.creation(&locked["key"]).await? } else { revision(&locked)? };
                 lock(&self.shared.locks.0).insert((key, owner), locked["key"].clone());
-                Ok(LockAnswer::Acquired { token })
+                Ok(LockResponse::Acquired { token })
             }
             LockRequest::Release { key, owner, token } => {
                 let hold = (key, owner);
@@ -34,7 +34,11 @@ impl Etcd {
                 let held = held.ok_or_else(|| lost("the owner has not acquired the lock"))?;
                 let was_held = self.unlock(&held, is_fenced.then_some(token)).await?;
                 lock(&self.shared.locks.0).remove(&hold);
-                if was_held { Ok(LockAnswer::Released) } else { Err(lost("the lease of the lock has ended")) }
+                if was_held {
+                    Ok(LockResponse::Released)
+                } else {
+                    Err(lost("the lease of the lock has ended"))
+                }
             }
         }
     }
@@ -68,5 +72,5 @@ impl Etcd {
 }
 
 fn lost(why: &str) -> Failure {
-    Failure::Refused(Refusal::new(ErrorCode::PreconditionFailed, why))
+    Failure::Refused(ErrorReply::new(ErrorCode::PreconditionFailed, why))
 }

@@ -13,9 +13,9 @@ use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use ordalia_generator::Reply;
-use ordalia_node::{Body, ErrorCode, Key, Refusal, Status, Value};
-use ordalia_runner::target::{Async, TargetError};
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_node::{Body, ErrorCode, ErrorReply, Key, Status, Value};
+use ordalia_runner::target::{BoxedFuture, TargetError};
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use ordalia_vocabulary::lease::LeaseRequest;
 use ordalia_vocabulary::lock::LockRequest;
 use ordalia_vocabulary::revisions::RevisionRequest;
@@ -49,7 +49,7 @@ pub(crate) struct Etcd {
 
 /// Why a multi-step request produced no response.
 enum Failure {
-    Refused(Refusal),
+    Refused(ErrorReply),
     Lost(io::Error),
 }
 
@@ -63,7 +63,7 @@ impl Failure {
     /// Replaces the code of a refusal.
     fn with_code(self, code: ErrorCode) -> Self {
         match self {
-            Self::Refused(refusal) => Self::Refused(Refusal { code, ..refusal }),
+            Self::Refused(refusal) => Self::Refused(ErrorReply { code, ..refusal }),
             lost @ Self::Lost(_) => lost,
         }
     }
@@ -132,7 +132,7 @@ impl Etcd {
         }
     }
 
-    async fn serve_register(&mut self, request: KvRequest, is_local: bool) -> Result<KvAnswer, Failure> {
+    async fn serve_register(&mut self, request: KvRequest, is_local: bool) -> Result<KvResponse, Failure> {
         let (path, body) = match &request {
             KvRequest::Read { key } => ("/v3/kv/range", json!({"key": name(key), "serializable": is_local})),
             KvRequest::Write { key, value } => ("/v3/kv/put", put(key, value)),
@@ -204,14 +204,14 @@ impl Etcd {
 }
 
 impl Connection for Etcd {
-    fn is_open(&mut self) -> Async<'_, bool> {
+    fn is_open(&mut self) -> BoxedFuture<'_, bool> {
         Box::pin(async { !self.is_spent && self.http.is_open().await })
     }
 
-    fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>> {
+    fn call<'a>(&'a mut self, call: Call<'a>) -> BoxedFuture<'a, io::Result<Outcome>> {
         Box::pin(async move {
             match self.serve(call).await {
-                Ok(answer) => Ok(Outcome::Done(Reply::Answer(answer))),
+                Ok(answer) => Ok(Outcome::Done(Reply::Response(answer))),
                 Err(Failure::Refused(refusal)) => Ok(Outcome::Done(Reply::Refused(refusal))),
                 Err(Failure::Lost(error)) => Err(error),
             }
@@ -264,25 +264,26 @@ fn exchange(key: &Key, from: &Value, to: &Value, create: bool) -> Value {
 
 /// Parses a reply with status 200. Fields that are false, 0 or empty are absent.
 fn parse_reply(request: &KvRequest, answer: &Value) -> io::Result<Served> {
-    let absent = || Refusal::new(ErrorCode::KeyDoesNotExist, "no such key");
+    let absent = || ErrorReply::new(ErrorCode::KeyDoesNotExist, "no such key");
     let succeeded = |txn: &Value| txn["succeeded"].as_bool().unwrap_or_default();
     Ok(match request {
-        KvRequest::Read { .. } => value(answer)?.map(|value| KvAnswer::ReadOk { value }).ok_or_else(absent),
-        KvRequest::Write { .. } => Ok(KvAnswer::WriteOk),
-        KvRequest::Delete { .. } if answer.get("deleted").is_some() => Ok(KvAnswer::DeleteOk),
-        KvRequest::Cas { .. } if succeeded(answer) => Ok(KvAnswer::CasOk),
+        KvRequest::Read { .. } => value(answer)?.map(|value| KvResponse::ReadOk { value }).ok_or_else(absent),
+        KvRequest::Write { .. } => Ok(KvResponse::WriteOk),
+        KvRequest::Delete { .. } if answer.get("deleted").is_some() => Ok(KvResponse::DeleteOk),
+        KvRequest::Cas { .. } if succeeded(answer) => Ok(KvResponse::CasOk),
         KvRequest::Cas { from, create_if_not_exists, .. } => {
             let mut failed = &answer["responses"][0];
             if *create_if_not_exists {
                 let nested = &failed["response_txn"];
                 if succeeded(nested) {
-                    return Ok(Ok(KvAnswer::CasOk));
+                    return Ok(Ok(KvResponse::CasOk));
                 }
                 failed = &nested["responses"][0];
             }
             let found = value(&failed["response_range"])?;
             let other = |found| format!("expected {from}, found {found}");
-            Err(found.map_or_else(absent, |found| Refusal::new(ErrorCode::PreconditionFailed, other(found))))
+            Err(found
+                .map_or_else(absent, |found| ErrorReply::new(ErrorCode::PreconditionFailed, other(found))))
         }
         KvRequest::Delete { .. } | KvRequest::Transfer { .. } => Err(absent()),
     })
@@ -309,7 +310,7 @@ fn stored(pair: &Value) -> io::Result<Value> {
 
 /// Converts an error based on its gRPC code (`google.rpc.Code`). Only errors raised before the proposal and
 /// out-of-range revisions are definite.
-fn refusal(status: i64, answer: &Value) -> Refusal {
+fn refusal(status: i64, answer: &Value) -> ErrorReply {
     let code = match answer["code"].as_u64() {
         Some(3) => ErrorCode::MalformedRequest,
         Some(4) => ErrorCode::Timeout,
@@ -317,7 +318,7 @@ fn refusal(status: i64, answer: &Value) -> Refusal {
         _ => ErrorCode::Crash,
     };
     let text = answer["error"].as_str().unwrap_or("error without text");
-    Refusal::new(code, format!("{text} (HTTP {status})"))
+    ErrorReply::new(code, format!("{text} (HTTP {status})"))
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! The client against a gateway that gives prepared replies.
 
-use ordalia_vocabulary::lock::LockAnswer;
-use ordalia_vocabulary::recipes::RecipeAnswer;
+use ordalia_vocabulary::lock::LockResponse;
+use ordalia_vocabulary::recipes::RecipeResponse;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpListener;
 
@@ -70,13 +70,13 @@ async fn a_fenced_client_refuses_a_lock_whose_key_is_gone() {
 
 #[tokio::test]
 async fn a_fenced_release_at_any_node_says_whether_the_lock_was_still_held() {
-    let kept = Ok(LockAnswer::Released);
+    let kept = Ok(LockResponse::Released);
     let lost = Err(ErrorCode::PreconditionFailed);
     for (reply, expected) in [(json!({"succeeded": true}), kept), (json!({}), lost)] {
         let shared = Arc::default();
         let held = step("kv/range", "bC80ZA==", &json!({"kvs": [{"create_revision": "5"}]}));
         let acquired = locking(&shared, &[held]).await.serve_lock(acquire(), true).await;
-        assert_eq!(outcome(acquired), Ok(LockAnswer::Acquired { token: 5 }));
+        assert_eq!(outcome(acquired), Ok(LockResponse::Acquired { token: 5 }));
         let mut other = client(&shared, vec![step("kv/txn", r#""create_revision":5"#, &reply)]).await;
         assert_eq!(outcome(other.serve_lock(release(5), true).await), expected);
     }
@@ -85,14 +85,17 @@ async fn a_fenced_release_at_any_node_says_whether_the_lock_was_still_held() {
 #[tokio::test]
 async fn an_unfenced_client_believes_the_lock_service() {
     let mut etcd = locking(&Arc::default(), &[step("lock/unlock", "bC80ZA==", &json!({}))]).await;
-    assert_eq!(outcome(etcd.serve_lock(acquire(), false).await), Ok(LockAnswer::Acquired { token: 9 }));
-    assert_eq!(outcome(etcd.serve_lock(release(9), false).await), Ok(LockAnswer::Released));
+    assert_eq!(outcome(etcd.serve_lock(acquire(), false).await), Ok(LockResponse::Acquired { token: 9 }));
+    assert_eq!(outcome(etcd.serve_lock(release(9), false).await), Ok(LockResponse::Released));
 }
 
 #[tokio::test]
 async fn a_keep_alive_succeeds_only_with_a_time_to_live() {
     for (reply, expected) in [
-        (json!({"result": {"ID": "7", "TTL": "2"}}), Ok(ordalia_vocabulary::lease::LeaseAnswer::KeepAliveOk)),
+        (
+            json!({"result": {"ID": "7", "TTL": "2"}}),
+            Ok(ordalia_vocabulary::lease::LeaseResponse::KeepAliveOk),
+        ),
         (json!({"result": {"ID": "7"}}), Err(ErrorCode::KeyDoesNotExist)),
         (json!({"error": {"message": "no leader"}}), Err(ErrorCode::Crash)),
     ] {
@@ -168,7 +171,7 @@ async fn a_log_begins_at_its_first_request_and_goes_on_over_other_connections() 
         (vec![range(5)], vec![3, 4]),
     ] {
         let log = client(&shared, script).await.watch_log(Key::new("k"), "c1".to_owned()).await;
-        assert_eq!(outcome(log), Ok(RecipeAnswer::Seen { versions }));
+        assert_eq!(outcome(log), Ok(RecipeResponse::Seen { versions }));
     }
 }
 
@@ -185,13 +188,13 @@ fn absent_fields_count_as_false() {
     let read = KvRequest::Read { key: Key::new("k") };
     assert_eq!(code(parse_reply(&read, &json!({})).unwrap()), ErrorCode::KeyDoesNotExist);
     let held = json!({"kvs": [{"key": "aw==", "value": "Mg=="}]});
-    assert_eq!(parse_reply(&read, &held).unwrap(), Ok(KvAnswer::ReadOk { value: json!(2) }));
+    assert_eq!(parse_reply(&read, &held).unwrap(), Ok(KvResponse::ReadOk { value: json!(2) }));
     let failed = |range: &Value| json!({"responses": [{"response_range": range}]});
     assert_eq!(code(parse_reply(&cas(false), &failed(&held)).unwrap()), ErrorCode::PreconditionFailed);
     assert_eq!(code(parse_reply(&cas(false), &failed(&json!({}))).unwrap()), ErrorCode::KeyDoesNotExist);
-    assert_eq!(parse_reply(&cas(false), &json!({"succeeded": true})).unwrap(), Ok(KvAnswer::CasOk));
+    assert_eq!(parse_reply(&cas(false), &json!({"succeeded": true})).unwrap(), Ok(KvResponse::CasOk));
     let nested = json!({"responses": [{"response_txn": {"succeeded": true}}]});
-    assert_eq!(parse_reply(&cas(true), &nested).unwrap(), Ok(KvAnswer::CasOk));
+    assert_eq!(parse_reply(&cas(true), &nested).unwrap(), Ok(KvResponse::CasOk));
 }
 
 #[test]

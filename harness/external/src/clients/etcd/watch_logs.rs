@@ -5,8 +5,8 @@
 //! key.
 
 use ordalia_node::{Key, Value};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, Stat};
-use ordalia_vocabulary::recipes::RecipeAnswer;
+use ordalia_vocabulary::coordination::{CoordinationResponse, Stat};
+use ordalia_vocabulary::recipes::RecipeResponse;
 use serde::Deserialize;
 use serde_json::json;
 
@@ -37,7 +37,7 @@ impl LogRequest {
 }
 
 impl Etcd {
-    pub(super) async fn set(&mut self, path: &Key, value: &Value) -> Result<CoordinationAnswer, Failure> {
+    pub(super) async fn set(&mut self, path: &Key, value: &Value) -> Result<CoordinationResponse, Failure> {
         let mut request = put(path, value);
         request["prev_kv"] = true.into();
         let answer = self.ask("/v3/kv/put", &request).await?;
@@ -45,10 +45,10 @@ impl Etcd {
         let version = before.unwrap_or(0).saturating_add(1);
         let modified = revision(&answer)?;
         let stat = Stat { version, children_version: 0, created: 0, modified, owner: None };
-        Ok(CoordinationAnswer::SetDone { stat })
+        Ok(CoordinationResponse::SetDone { stat })
     }
 
-    pub(super) async fn watch_log(&mut self, key: Key, owner: String) -> Result<RecipeAnswer, Failure> {
+    pub(super) async fn watch_log(&mut self, key: Key, owner: String) -> Result<RecipeResponse, Failure> {
         let path = Key(format!("{PARENT}{}", key.0));
         let watcher = (key, owner);
         let range = self.ask("/v3/kv/range", &json!({"key": name(&path)})).await?;
@@ -59,7 +59,7 @@ impl Etcd {
             self.resume(&path, &mut log, latest).await?;
         }
         lock(&self.shared.logs.0).insert(watcher, log.clone());
-        Ok(RecipeAnswer::Seen { versions: log.versions })
+        Ok(RecipeResponse::Seen { versions: log.versions })
     }
 
     /// Adds what the watch reports, at least up to the revision `latest`.

@@ -4,9 +4,9 @@ use std::io;
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use ordalia_node::{ErrorCode, Key, Refusal, Value};
+use ordalia_node::{ErrorCode, ErrorReply, Key, Value};
 use ordalia_vocabulary::revisions::{
-    Action, RevisionAnswer, RevisionRequest, WatchEvent, WatchRequest, WatchResponse,
+    Action, RevisionRequest, RevisionResponse, WatchEvent, WatchRequest, WatchResponse,
 };
 use serde_json::json;
 use tokio::time::{Instant, timeout_at};
@@ -23,7 +23,7 @@ pub(super) enum Message {
     /// All changes up to this revision have been reported.
     Progress(u64),
     /// The server has ended the watch.
-    Ended(Refusal),
+    Ended(ErrorReply),
 }
 
 /// The messages of a watch, as they arrive.
@@ -39,19 +39,19 @@ impl Etcd {
     pub(super) async fn serve_revisions(
         &mut self,
         request: RevisionRequest,
-    ) -> Result<RevisionAnswer, Failure> {
+    ) -> Result<RevisionResponse, Failure> {
         match request {
             RevisionRequest::Change { txn } => self.change(&txn).await,
             RevisionRequest::WatchChanges(watch) => self.listen(&watch).await,
             RevisionRequest::Compact { revision } => {
                 // A physical compaction returns only after the changes have been removed from the database.
                 self.ask("/v3/kv/compaction", &json!({"revision": revision, "physical": true})).await?;
-                Ok(RevisionAnswer::CompactOk)
+                Ok(RevisionResponse::CompactOk)
             }
         }
     }
 
-    async fn change(&mut self, txn: &[(Action, Key, Value)]) -> Result<RevisionAnswer, Failure> {
+    async fn change(&mut self, txn: &[(Action, Key, Value)]) -> Result<RevisionResponse, Failure> {
         let step = |(action, key, value): &(Action, Key, Value)| match action {
             Action::Put => json!({"requestPut": put(key, value)}),
             Action::Delete => json!({"requestDeleteRange": {"key": name(key)}}),
@@ -63,9 +63,9 @@ impl Etcd {
         };
         // Otherwise the revision in the reply belongs to an earlier change.
         if !txn.iter().enumerate().any(has_changed) {
-            return Err(Failure::Refused(Refusal::new(ErrorCode::KeyDoesNotExist, "no such key")));
+            return Err(Failure::Refused(ErrorReply::new(ErrorCode::KeyDoesNotExist, "no such key")));
         }
-        Ok(RevisionAnswer::ChangeOk { revision: revision(&answer)? })
+        Ok(RevisionResponse::ChangeOk { revision: revision(&answer)? })
     }
 
     /// Sets a watch with this request to create one.
@@ -89,7 +89,7 @@ impl Etcd {
     }
 
     /// What a watch has reported counts, however it ends. It fails only if it was not set, or was ended without a report.
-    async fn listen(&mut self, request: &WatchRequest) -> Result<RevisionAnswer, Failure> {
+    async fn listen(&mut self, request: &WatchRequest) -> Result<RevisionResponse, Failure> {
         let mut watch = self.open_watch(&creation(request), request.asks_progress).await?;
         let end = Instant::now() + Duration::from_millis(request.for_ms);
         let mut responses = Vec::new();
@@ -104,7 +104,7 @@ impl Etcd {
                 Message::Ended(_) => break,
             });
         }
-        Ok(RevisionAnswer::WatchChangesOk { responses })
+        Ok(RevisionResponse::WatchChangesOk { responses })
     }
 }
 
@@ -127,15 +127,15 @@ fn message(line: &str) -> io::Result<Message> {
         (None, Value::Null) => return Err(wrong()),
         // An error within a stream is an object, and one before it is a text.
         (None, Value::Object(error)) => {
-            return Ok(Message::Ended(Refusal::new(ErrorCode::Crash, json!(error).to_string())));
+            return Ok(Message::Ended(ErrorReply::new(ErrorCode::Crash, json!(error).to_string())));
         }
         (None, _) => return Ok(Message::Ended(refusal(500, &message))),
     };
     Ok(if let Some(revision) = number(&result["compact_revision"]) {
         let why = format!("the changes before revision {revision} are compacted");
-        Message::Ended(Refusal::new(ErrorCode::PreconditionFailed, why))
+        Message::Ended(ErrorReply::new(ErrorCode::PreconditionFailed, why))
     } else if result["canceled"] == true {
-        Message::Ended(Refusal::new(ErrorCode::Crash, format!("canceled: {}", result["cancel_reason"])))
+        Message::Ended(ErrorReply::new(ErrorCode::Crash, format!("canceled: {}", result["cancel_reason"])))
     } else if result["created"] == true {
         Message::Created
     } else if let Some(events) = result["events"].as_array() {

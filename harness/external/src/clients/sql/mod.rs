@@ -12,10 +12,10 @@ use std::io;
 
 use ordalia_generator::Reply;
 use ordalia_node::{Body, ErrorCode, Value};
-use ordalia_runner::target::Async;
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_runner::target::BoxedFuture;
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use ordalia_vocabulary::scan::Scan;
-use ordalia_vocabulary::txn::{EXPECTED_RANGE, MicroOp, Txn, TxnOk, Verb};
+use ordalia_vocabulary::txn::{EXPECTED_RANGE, MicroOp, MicroOpType, Txn, TxnOk};
 use serde_json::json;
 
 use super::call::{Call, Connection, Outcome, refused};
@@ -33,7 +33,7 @@ pub(super) trait Database: Send {
 
     fn is_open(&self) -> bool;
 
-    fn query<'a>(&'a mut self, statement: &'a str) -> Async<'a, Queried>;
+    fn query<'a>(&'a mut self, statement: &'a str) -> BoxedFuture<'a, Queried>;
 }
 
 pub(super) struct Sql<D>(pub D);
@@ -68,26 +68,26 @@ impl<D: Database> Sql<D> {
 
     /// Executes a step, and puts what it has read into it. A write of null deletes the row.
     async fn step(&mut self, step: &mut MicroOp) -> io::Result<Result<(), SqlError>> {
-        if step.0 == Verb::Rp {
+        if step.0 == MicroOpType::Rp {
             let range = step.range().ok_or_else(|| impossible(EXPECTED_RANGE))?;
             return Ok(self.scan(&range).await?.map(|rows| step.2 = rows));
         }
         let key = quoted(&step.key().0);
         let mut value = step.2.clone();
-        if matches!(step.0, Verb::R | Verb::Add) {
+        if matches!(step.0, MicroOpType::R | MicroOpType::Add) {
             value = match self.0.query(&format!("SELECT v FROM kv WHERE k = {key}")).await? {
                 Ok(rows) => rows.first().map_or(Value::Null, |row| stored(column(row, 0))),
                 Err(error) => return Ok(Err(error)),
             };
             step.apply(&mut value);
         }
-        let text = quoted(&format!("{}{value}", if step.0 == Verb::Append { "," } else { "" }));
+        let text = quoted(&format!("{}{value}", if step.0 == MicroOpType::Append { "," } else { "" }));
         let upsert = |new: &str| format!("INSERT INTO kv VALUES ({key}, {text}) {} v = {new}", D::UPSERT);
         let statement = match step.0 {
-            Verb::R | Verb::Rp => return Ok(Ok(())),
-            Verb::W if value.is_null() => format!("DELETE FROM kv WHERE k = {key}"),
-            Verb::Append => upsert(&format!("CONCAT(kv.v, {text})")),
-            Verb::W | Verb::Add => upsert(&text),
+            MicroOpType::R | MicroOpType::Rp => return Ok(Ok(())),
+            MicroOpType::W if value.is_null() => format!("DELETE FROM kv WHERE k = {key}"),
+            MicroOpType::Append => upsert(&format!("CONCAT(kv.v, {text})")),
+            MicroOpType::W | MicroOpType::Add => upsert(&text),
         };
         Ok(self.0.query(&statement).await?.map(drop))
     }
@@ -123,16 +123,16 @@ impl<D: Database> Sql<D> {
 }
 
 impl<D: Database> Connection for Sql<D> {
-    fn is_open(&mut self) -> Async<'_, bool> {
+    fn is_open(&mut self) -> BoxedFuture<'_, bool> {
         Box::pin(std::future::ready(self.0.is_open()))
     }
 
-    fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>> {
+    fn call<'a>(&'a mut self, call: Call<'a>) -> BoxedFuture<'a, io::Result<Outcome>> {
         Box::pin(async move {
             let mut txn = match call.request.read() {
-                Ok(KvRequest::Read { key }) => vec![MicroOp(Verb::R, key.0.into(), Value::Null)],
-                Ok(KvRequest::Write { key, value }) => vec![MicroOp(Verb::W, key.0.into(), value)],
-                Ok(KvRequest::Delete { key }) => vec![MicroOp(Verb::W, key.0.into(), Value::Null)],
+                Ok(KvRequest::Read { key }) => vec![MicroOp(MicroOpType::R, key.0.into(), Value::Null)],
+                Ok(KvRequest::Write { key, value }) => vec![MicroOp(MicroOpType::W, key.0.into(), value)],
+                Ok(KvRequest::Delete { key }) => vec![MicroOp(MicroOpType::W, key.0.into(), Value::Null)],
                 _ if call.request.kind() == Scan::TYPE => {
                     let range = call.request.read::<Scan>().map_err(|error| impossible(error.to_string()))?;
                     vec![MicroOp::reading(range)]
@@ -143,13 +143,13 @@ impl<D: Database> Connection for Sql<D> {
                 "read" if txn[0].2.is_null() => {
                     Outcome::Done(refused(ErrorCode::KeyDoesNotExist, "no row".to_owned()))
                 }
-                "read" => Ok(KvAnswer::ReadOk { value: txn[0].2.take() }).into(),
-                "write" => Ok(KvAnswer::WriteOk).into(),
-                "delete" => Ok(KvAnswer::DeleteOk).into(),
+                "read" => Ok(KvResponse::ReadOk { value: txn[0].2.take() }).into(),
+                "write" => Ok(KvResponse::WriteOk).into(),
+                "delete" => Ok(KvResponse::DeleteOk).into(),
                 "scan" => {
-                    Outcome::Done(Reply::Answer(Body::new(&json!({"type": "scan_ok", "rows": txn[0].2}))))
+                    Outcome::Done(Reply::Response(Body::new(&json!({"type": "scan_ok", "rows": txn[0].2}))))
                 }
-                _ => Outcome::Done(Reply::Answer(Body::new(&TxnOk { txn }))),
+                _ => Outcome::Done(Reply::Response(Body::new(&TxnOk { txn }))),
             }))
         })
     }

@@ -4,7 +4,7 @@ use std::io;
 
 use mysql_async::prelude::Queryable;
 use mysql_async::{ClientIdentity, Conn, DriverError, Error, IoError, OptsBuilder, Row, SslOpts, Value};
-use ordalia_runner::target::Async;
+use ordalia_runner::target::BoxedFuture;
 
 use super::{Database, Queried, SqlError};
 use crate::access::explain;
@@ -64,7 +64,7 @@ impl Database for Mysql {
         !self.0.is_disconnected()
     }
 
-    fn query<'a>(&'a mut self, statement: &'a str) -> Async<'a, Queried> {
+    fn query<'a>(&'a mut self, statement: &'a str) -> BoxedFuture<'a, Queried> {
         Box::pin(async move {
             match self.0.query::<Row, _>(statement).await {
                 Ok(rows) => Ok(Ok(rows.iter().map(columns).collect())),

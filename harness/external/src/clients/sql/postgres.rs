@@ -4,7 +4,7 @@ use std::error::Error as _;
 use std::io;
 use std::net::SocketAddr;
 
-use ordalia_runner::target::Async;
+use ordalia_runner::target::BoxedFuture;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::task::JoinSet;
 use tokio_postgres::config::SslMode;
@@ -91,7 +91,7 @@ impl Database for Postgres {
         !self.client.is_closed()
     }
 
-    fn query<'a>(&'a mut self, statement: &'a str) -> Async<'a, Queried> {
+    fn query<'a>(&'a mut self, statement: &'a str) -> BoxedFuture<'a, Queried> {
         Box::pin(async move {
             let error = match self.client.simple_query(statement).await {
                 Ok(messages) => return Ok(Ok(messages.iter().filter_map(columns).collect())),

@@ -13,7 +13,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
 
-use super::jute::{Malformed, Reader, Writer};
+use super::jute::{MalformedMessage, Reader, Writer};
 
 /// The maximum length of a message: node data of 1 MiB and the rest of the message.
 const MAX_MESSAGE: usize = 4 << 20;
@@ -29,7 +29,7 @@ pub enum ConnectionError {
     Broken(#[from] io::Error),
     /// The server sent a malformed message.
     #[error(transparent)]
-    Malformed(#[from] Malformed),
+    Malformed(#[from] MalformedMessage),
     /// The reply belongs to another request.
     #[error("expected the reply to request {expected}, found one to {found}")]
     OutOfOrder {
@@ -127,7 +127,7 @@ impl Op<'_> {
         writer.frame()
     }
 
-    fn outcome(&self, mut reader: Reader<'_>) -> Result<Outcome, Malformed> {
+    fn outcome(&self, mut reader: Reader<'_>) -> Result<Outcome, MalformedMessage> {
         let Op::Get { .. } = self else { return Ok(Outcome::Done) };
         let data = reader.bytes()?.to_vec();
         // Skip two transactions and two times of the node's stat, before the version.
@@ -227,7 +227,7 @@ impl Connection {
 async fn read_frame(stream: &mut TcpStream) -> Result<Vec<u8>, ConnectionError> {
     let length = stream.read_u32().await? as usize;
     if length > MAX_MESSAGE {
-        return Err(Malformed.into());
+        return Err(MalformedMessage.into());
     }
     let mut frame = vec![0; length];
     stream.read_exact(&mut frame).await?;

@@ -8,7 +8,7 @@ use thiserror::Error;
 /// A message does not have the expected format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("a ZooKeeper message is too long or truncated")]
-pub struct Malformed;
+pub struct MalformedMessage;
 
 /// Writes a message.
 #[derive(Debug, Default)]
@@ -67,51 +67,51 @@ impl Writer {
 pub struct Reader<'a>(pub &'a [u8]);
 
 impl<'a> Reader<'a> {
-    fn take(&mut self, length: usize) -> Result<&'a [u8], Malformed> {
-        let (taken, rest) = self.0.split_at_checked(length).ok_or(Malformed)?;
+    fn take(&mut self, length: usize) -> Result<&'a [u8], MalformedMessage> {
+        let (taken, rest) = self.0.split_at_checked(length).ok_or(MalformedMessage)?;
         self.0 = rest;
         Ok(taken)
     }
 
     /// Reads a 32-bit integer.
-    pub fn int(&mut self) -> Result<i32, Malformed> {
-        let bytes = self.take(4)?.try_into().map_err(|_| Malformed)?;
+    pub fn int(&mut self) -> Result<i32, MalformedMessage> {
+        let bytes = self.take(4)?.try_into().map_err(|_| MalformedMessage)?;
         Ok(i32::from_be_bytes(bytes))
     }
 
     /// Reads a 64-bit integer.
-    pub fn long(&mut self) -> Result<i64, Malformed> {
-        let bytes = self.take(8)?.try_into().map_err(|_| Malformed)?;
+    pub fn long(&mut self) -> Result<i64, MalformedMessage> {
+        let bytes = self.take(8)?.try_into().map_err(|_| MalformedMessage)?;
         Ok(i64::from_be_bytes(bytes))
     }
 
     /// Reads a one-byte boolean.
-    pub fn flag(&mut self) -> Result<bool, Malformed> {
+    pub fn flag(&mut self) -> Result<bool, MalformedMessage> {
         match self.take(1)? {
             [byte] => Ok(*byte != 0),
-            _ => Err(Malformed),
+            _ => Err(MalformedMessage),
         }
     }
 
     /// Reads a length-prefixed UTF-8 string.
-    pub fn text(&mut self) -> Result<String, Malformed> {
-        String::from_utf8(self.bytes()?.to_vec()).map_err(|_| Malformed)
+    pub fn text(&mut self) -> Result<String, MalformedMessage> {
+        String::from_utf8(self.bytes()?.to_vec()).map_err(|_| MalformedMessage)
     }
 
     /// Reads a list of strings. Each occupies at least four bytes, so an invalid count fails at the end of
     /// the message.
-    pub fn texts(&mut self) -> Result<Vec<String>, Malformed> {
+    pub fn texts(&mut self) -> Result<Vec<String>, MalformedMessage> {
         let count = self.int()?.max(0);
         (0..count).map(|_| self.text()).collect()
     }
 
     /// Reads a byte string. A null string is treated as empty.
-    pub fn bytes(&mut self) -> Result<&'a [u8], Malformed> {
+    pub fn bytes(&mut self) -> Result<&'a [u8], MalformedMessage> {
         let length = self.int()?;
         if length == -1 {
             return Ok(&[]);
         }
-        self.take(usize::try_from(length).map_err(|_| Malformed)?)
+        self.take(usize::try_from(length).map_err(|_| MalformedMessage)?)
     }
 }
 
@@ -137,15 +137,15 @@ mod tests {
         let frame = writer.frame();
         let mut reader = Reader(&frame[4..]);
         assert_eq!(reader.texts(), Ok(vec!["a".to_owned(), "bc".to_owned()]));
-        assert_eq!((reader.flag(), reader.flag()), (Ok(true), Err(Malformed)));
-        assert_eq!(Reader(&[0x7f, 0xff, 0xff, 0xff, 0, 0, 0, 0]).texts(), Err(Malformed));
-        assert_eq!(Reader(&[0, 0, 0, 1, 0xff]).text(), Err(Malformed));
+        assert_eq!((reader.flag(), reader.flag()), (Ok(true), Err(MalformedMessage)));
+        assert_eq!(Reader(&[0x7f, 0xff, 0xff, 0xff, 0, 0, 0, 0]).texts(), Err(MalformedMessage));
+        assert_eq!(Reader(&[0, 0, 0, 1, 0xff]).text(), Err(MalformedMessage));
     }
 
     #[test]
     fn the_length_of_a_string_is_checked() {
         for wrong in [&[0, 0, 0, 9, 1][..], &[0xff, 0, 0, 0], &[0, 0], &[0x7f, 0xff, 0xff, 0xff]] {
-            assert_eq!(Reader(wrong).bytes(), Err(Malformed), "{wrong:?}");
+            assert_eq!(Reader(wrong).bytes(), Err(MalformedMessage), "{wrong:?}");
         }
         assert_eq!(Reader(&[0xff; 4]).bytes(), Ok(&[][..]));
     }

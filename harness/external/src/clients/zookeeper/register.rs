@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use ordalia_generator::Reply;
 use ordalia_history::OpError;
-use ordalia_node::{Body, ErrorCode, Key, Refusal, Value};
-use ordalia_runner::target::{Async, Client};
-use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_node::{Body, ErrorCode, ErrorReply, Key, Value};
+use ordalia_runner::target::{BoxedFuture, Client};
+use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use tokio::time::timeout;
 
 use super::connection::{Code, Connection, ConnectionError, Op, Outcome};
@@ -35,7 +35,7 @@ pub(crate) struct Registers {
 }
 
 impl Client for Registers {
-    fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> Async<'a, Reply> {
+    fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> BoxedFuture<'a, Reply> {
         Box::pin(async move {
             let request = match request.read() {
                 Ok(request) => request,
@@ -43,7 +43,7 @@ impl Client for Registers {
             };
             // After a timeout the connection is dropped with the future.
             match timeout(within, self.serve(&request, within)).await {
-                Ok(Ok(Ok(answer))) => Reply::Answer(Body::new(&answer)),
+                Ok(Ok(Ok(answer))) => Reply::Response(Body::new(&answer)),
                 Ok(Ok(Err(refusal))) => Reply::Refused(refusal),
                 Ok(Err(error)) if error.is_definite() => {
                     Reply::NotSent(OpError::with_text("connect-failed", error.to_string()))
@@ -81,7 +81,7 @@ impl Registers {
         };
         match request {
             KvRequest::Read { .. } => {
-                Ok(self.read(connection, &path).await?.map(|(value, _)| KvAnswer::ReadOk { value }))
+                Ok(self.read(connection, &path).await?.map(|(value, _)| KvResponse::ReadOk { value }))
             }
             KvRequest::Write { value, .. } => write(connection, &path, value).await,
             KvRequest::Cas { from, to, create_if_not_exists, .. } => {
@@ -89,7 +89,7 @@ impl Registers {
             }
             _ => Ok(match connection.call([Op::Delete { path: &path }]).await? {
                 [Outcome::Refused(code)] => Err(refusal(code)),
-                _ => Ok(KvAnswer::DeleteOk),
+                _ => Ok(KvResponse::DeleteOk),
             }),
         }
     }
@@ -99,7 +99,7 @@ impl Registers {
         &self,
         connection: &mut Connection,
         path: &str,
-    ) -> Result<Result<(Value, i32), Refusal>, ConnectionError> {
+    ) -> Result<Result<(Value, i32), ErrorReply>, ConnectionError> {
         let get = Op::Get { path };
         let outcome = if self.sync {
             let [synced, got] = connection.call([Op::Sync { path }, get]).await?;
@@ -112,9 +112,9 @@ impl Registers {
             Outcome::Refused(code) => Err(refusal(code)),
             Outcome::Data(data, version) => match serde_json::from_slice(&data) {
                 Ok(value) => Ok((value, version)),
-                Err(_) => Err(Refusal::new(ErrorCode::Crash, format!("the data of {path} is not JSON"))),
+                Err(_) => Err(ErrorReply::new(ErrorCode::Crash, format!("the data of {path} is not JSON"))),
             },
-            Outcome::Done => Err(Refusal::new(ErrorCode::Crash, "the reply to a read has no data")),
+            Outcome::Done => Err(ErrorReply::new(ErrorCode::Crash, "the reply to a read has no data")),
         })
     }
 
@@ -144,7 +144,7 @@ impl Registers {
                 refuse(ErrorCode::TxnConflict, "the value was changed at the same time")
             }
             [Outcome::Refused(code)] => Err(refusal(code)),
-            _ => Ok(KvAnswer::CasOk),
+            _ => Ok(KvResponse::CasOk),
         })
     }
 }
@@ -160,28 +160,28 @@ async fn write(connection: &mut Connection, path: &str, value: &Value) -> Result
             match connection.call([op]).await? {
                 [Outcome::Refused(code)] if code == absent_or_there => {}
                 [Outcome::Refused(code)] => return Ok(Err(refusal(code))),
-                _ => return Ok(Ok(KvAnswer::WriteOk)),
+                _ => return Ok(Ok(KvResponse::WriteOk)),
             }
         }
     }
     Ok(refuse(ErrorCode::TxnConflict, "other clients create and remove the node at the same time"))
 }
 
-fn path_of(key: &Key) -> Result<String, Refusal> {
+fn path_of(key: &Key) -> Result<String, ErrorReply> {
     let Key(name) = key;
     let plain = !name.is_empty() && !matches!(name.as_str(), "." | ".." | "zookeeper");
     if plain && name.chars().all(|c| c.is_ascii_graphic() && c != '/') {
         return Ok(format!("/{name}"));
     }
-    Err(Refusal::new(ErrorCode::MalformedRequest, format!("{name:?} is not a valid name of a node")))
+    Err(ErrorReply::new(ErrorCode::MalformedRequest, format!("{name:?} is not a valid name of a node")))
 }
 
 fn refuse(code: ErrorCode, text: &str) -> Served {
-    Err(Refusal::new(code, text))
+    Err(ErrorReply::new(code, text))
 }
 
 /// Converts an error of ZooKeeper. Unknown errors are indefinite.
-fn refusal(code: Code) -> Refusal {
+fn refusal(code: Code) -> ErrorReply {
     let (own, text) = match code {
         Code::NO_NODE => (ErrorCode::KeyDoesNotExist, "no node"),
         Code::BAD_VERSION => (ErrorCode::PreconditionFailed, "another version"),
@@ -189,7 +189,7 @@ fn refusal(code: Code) -> Refusal {
         Code(-8) => (ErrorCode::MalformedRequest, "bad arguments"),
         Code(_) => (ErrorCode::Crash, "ZooKeeper's error"),
     };
-    Refusal::new(own, format!("{text} ({})", code.0))
+    ErrorReply::new(own, format!("{text} ({})", code.0))
 }
 
 #[cfg(test)]

@@ -17,11 +17,11 @@ mod tests;
 use std::sync::{Arc, Mutex, OnceLock};
 
 use ordalia_checker::linearizable::{
-    Examination, KeyExamination, LinearizabilityChecker, Model, Parsed, Shrunk, Unsupported, Values,
-    Visualization,
+    KeyAnalysis, LinearizabilityAnalysis, LinearizabilityChecker, Model, ParsedOp, ShrunkHistory,
+    UnsupportedOperation, ValueInterner, Visualization,
 };
 use ordalia_checker::{
-    Budget, Checker, History, Inputs, Judgement, Linearizable, Progress, Verdict, View, message,
+    Budget, Checker, CheckerInputs, History, HistoryView, Judgement, Linearizable, Progress, Verdict, message,
 };
 use ordalia_history::verdict::details::CheckedModel;
 use ordalia_history::verdict::text::bytes;
@@ -38,7 +38,7 @@ use crate::lock;
 
 /// A linearizability checker that uses a custom model. The model's program is started for each check, and
 /// every response must arrive within the time budget.
-pub struct OwnModel {
+pub struct CustomModelChecker {
     program: Program,
     search: Linearizable<Cached>,
     shared: Arc<Shared>,
@@ -77,7 +77,7 @@ impl Shared {
     }
 }
 
-impl OwnModel {
+impl CustomModelChecker {
     /// Creates a checker that uses `program` as its model.
     pub fn new(program: Program) -> Self {
         let shared = Arc::<Shared>::default();
@@ -90,7 +90,7 @@ impl OwnModel {
         operations: Operations<'_>,
         budget: &Budget,
         progress: &Arc<Progress>,
-    ) -> Option<Examination> {
+    ) -> Option<LinearizabilityAnalysis> {
         let table = Table::start(&self.program, budget)
             .map_err(|why| self.shared.stop.set(Stop::Failed(why.to_string())));
         *lock(&self.shared.table) = Some(table.ok()?);
@@ -123,20 +123,23 @@ impl OwnModel {
         }
         judgement.set(&CheckedModel { model: self.program.to_string(), object: None });
         judgement.detail("transitions", self.shared.with(Table::confirm)?);
-        Some(Examination { judgement: examination.judgement.with_property(self.name()), ..examination })
+        Some(LinearizabilityAnalysis {
+            judgement: examination.judgement.with_property(self.name()),
+            ..examination
+        })
     }
 }
 
-impl Checker for OwnModel {
+impl Checker for CustomModelChecker {
     fn name(&self) -> &str {
         self.search.name()
     }
 
-    fn inputs(&self) -> Inputs {
+    fn inputs(&self) -> CheckerInputs {
         self.search.inputs()
     }
 
-    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
         self.examine_operations(Operations::Listed(&seen.operations), budget, &Arc::default()).judgement
     }
 
@@ -152,13 +155,13 @@ impl Checker for OwnModel {
     }
 }
 
-impl LinearizabilityChecker for OwnModel {
+impl LinearizabilityChecker for CustomModelChecker {
     fn examine_operations(
         &self,
         operations: Operations<'_>,
         budget: &Budget,
         progress: &Arc<Progress>,
-    ) -> Examination {
+    ) -> LinearizabilityAnalysis {
         self.try_to_examine(operations, budget, progress).unwrap_or_else(|| {
             let judgement = self.failure().map(|why| not_judged(&why)).unwrap_or_else(|| {
                 let mut judgement = Judgement::new(Verdict::Unknown);
@@ -170,17 +173,17 @@ impl LinearizabilityChecker for OwnModel {
                 judgement.unknown("exhausted", why);
                 judgement
             });
-            Examination { judgement: judgement.with_property(self.name()), keys: Vec::new() }
+            LinearizabilityAnalysis { judgement: judgement.with_property(self.name()), keys: Vec::new() }
         })
     }
 
-    fn shrink(&self, history: &History, found: &KeyExamination, budget: &Budget) -> Option<Shrunk> {
+    fn shrink(&self, history: &History, found: &KeyAnalysis, budget: &Budget) -> Option<ShrunkHistory> {
         let shrunk = self.search.shrink(history, found, budget);
         // The table may have stopped during the search, and then the result cannot be trusted.
         if self.shared.stop.get().is_some() { None } else { shrunk }
     }
 
-    fn visualize(&self, history: &History, examination: &Examination) -> Visualization {
+    fn visualize(&self, history: &History, examination: &LinearizabilityAnalysis) -> Visualization {
         self.search.visualize(history, examination)
     }
 }
@@ -208,15 +211,19 @@ impl Model for Cached {
         "object"
     }
 
-    fn init(&self, _: &mut Values) -> StateId {
+    fn init(&self, _: &mut ValueInterner) -> StateId {
         StateId::INIT
     }
 
-    fn parse(&self, operation: &Operation, _: &mut Values) -> Result<Parsed<OpId>, Unsupported> {
+    fn parse(
+        &self,
+        operation: &Operation,
+        _: &mut ValueInterner,
+    ) -> Result<ParsedOp<OpId>, UnsupportedOperation> {
         Ok(match self.0.with(|table| Ok(table.number(operation))).flatten() {
-            Some(op) if op.is_completed => Parsed::Required(op),
-            Some(op) => Parsed::Optional(op),
-            None => Parsed::Ignored,
+            Some(op) if op.is_completed => ParsedOp::Required(op),
+            Some(op) => ParsedOp::Optional(op),
+            None => ParsedOp::Ignored,
         })
     }
 
@@ -233,12 +240,12 @@ impl Model for Cached {
     }
 
     /// A text is shown as it is, so that a program can use the notation of its language for its states.
-    fn show_state(&self, state: &StateId, _: &Values) -> String {
+    fn show_state(&self, state: &StateId, _: &ValueInterner) -> String {
         let show = |state: &Value| state.as_str().map_or_else(|| state.to_string(), str::to_owned);
         self.0.with(|table| Ok(show(table.state(*state)))).unwrap_or_default()
     }
 
-    fn show(&self, op: &OpId, _: &Values) -> String {
+    fn show(&self, op: &OpId, _: &ValueInterner) -> String {
         self.describe(*op, |op| match op.outcome {
             Ended::Ok if op.result != op.value && !op.result.is_null() || op.value.is_null() => {
                 format!("{} → {}", call(op), op.result)
@@ -248,7 +255,7 @@ impl Model for Cached {
         })
     }
 
-    fn claim(&self, op: &OpId, _: &Values) -> String {
+    fn claim(&self, op: &OpId, _: &ValueInterner) -> String {
         self.describe(*op, |op| {
             let with = if op.value.is_null() { String::new() } else { format!("with {} ", op.value) };
             match op.outcome {
@@ -258,7 +265,7 @@ impl Model for Cached {
         })
     }
 
-    fn legal(&self, state: &StateId, op: &OpId, values: &Values) -> String {
+    fn legal(&self, state: &StateId, op: &OpId, values: &ValueInterner) -> String {
         format!(
             "{} with a result consistent with {}",
             self.describe(*op, call),

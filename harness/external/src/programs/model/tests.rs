@@ -43,7 +43,7 @@ fn counted(total: u64) -> History {
 
 fn check_within(step: &str, history: &History, budget: &Budget) -> (Judgement, Option<String>) {
     let words = vec!["python3".to_owned(), "-c".to_owned(), MODEL.replace("STEP", step)];
-    let model = OwnModel::new(Program { words, directory: ".".into() });
+    let model = CustomModelChecker::new(Program { words, directory: ".".into() });
     (model.check(history, budget), model.failure().map(|why| why.split_once("`: ").unwrap().1.to_owned()))
 }
 
@@ -75,7 +75,7 @@ fn null_is_an_empty_list() {
     let script =
         MODEL.replace("STEP", COUNTER).replace(r#""reads": ["get"]"#, r#""reads": null, "refusals": null"#);
     let words = vec!["python3".to_owned(), "-c".to_owned(), script];
-    let model = OwnModel::new(Program { words, directory: ".".into() });
+    let model = CustomModelChecker::new(Program { words, directory: ".".into() });
     assert_eq!(model.check(&counted(5), &Budget::default()).valid, Verdict::Valid);
 }
 

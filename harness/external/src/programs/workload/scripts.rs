@@ -5,7 +5,7 @@
 
 use std::sync::mpsc::Receiver;
 
-use ordalia_generator::{Context, Generator, Next, Op, Thread, WorkloadSettings, generators};
+use ordalia_generator::{Context, Generator, NextOp, Op, Thread, WorkloadSettings, generators};
 use ordalia_history::{Event, Process, Value};
 use ordalia_runner::target::TargetError;
 
@@ -118,23 +118,23 @@ impl Scripts {
 }
 
 impl Generator for Scripts {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         self.advance(context.time);
         let Some((since_ns, thread)) = self.longest_ready(context.free) else {
-            return Next::Pending { until: self.wake_ns() };
+            return NextOp::Pending { until: self.wake_ns() };
         };
         let due_ns = match self.turns.next(context) {
-            Next::Op { intended, .. } => intended,
-            Next::Pending { until } => {
-                return Next::Pending { until: until.into_iter().chain(self.wake_ns()).min() };
+            NextOp::Op { intended, .. } => intended,
+            NextOp::Pending { until } => {
+                return NextOp::Pending { until: until.into_iter().chain(self.wake_ns()).min() };
             }
-            Next::Done => return Next::Done,
+            NextOp::Done => return NextOp::Done,
         };
         let State::Ready { op, .. } = std::mem::replace(&mut self.states[thread], State::Invoked) else {
             unreachable!("`longest_ready` has chosen this thread")
         };
         // An operation cannot be late before it exists. Otherwise the waits of a script would count as latency of the system.
-        Next::Op { op, thread, intended: due_ns.max(since_ns) }
+        NextOp::Op { op, thread, intended: due_ns.max(since_ns) }
     }
 
     fn update(&mut self, context: &Context<'_>, event: &Event) {

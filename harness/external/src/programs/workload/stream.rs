@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::sync::mpsc::Receiver;
 use std::time::{Duration, Instant};
 
-use ordalia_generator::{Context, Generator, Next, Op, Thread};
+use ordalia_generator::{Context, Generator, NextOp, Op, Thread};
 use ordalia_runner::target::TargetError;
 
 use super::requests;
@@ -61,14 +61,14 @@ fn fetch(channel: &mut Channel) -> Result<Vec<Op>, TargetError> {
 }
 
 impl Generator for Stream {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+    fn next(&mut self, context: &Context<'_>) -> NextOp {
         self.refill();
         let Some(op) = self.ahead.pop_front() else {
-            return Next::Pending { until: Some(context.time.saturating_add(POLL_NS)) };
+            return NextOp::Pending { until: Some(context.time.saturating_add(POLL_NS)) };
         };
         // Threads prefer different nodes, so all of them must get operations.
         let thread = context.free.iter().copied().find(|free| *free >= self.turn).unwrap_or(context.free[0]);
         self.turn = thread + 1;
-        Next::Op { op, thread, intended: context.time }
+        NextOp::Op { op, thread, intended: context.time }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use ordalia_generator::{Interpreter, Invocation, Poll};
+use ordalia_generator::{Interpreter, InterpreterAction, Invocation};
 use ordalia_history::{OpError, Value};
 use serde_json::json;
 
@@ -15,7 +15,7 @@ const ECHO: &str =
     r#"echo "{\"type\": \"resume_ok\", \"operation\": {\"f\": \"echo\", \"key\": \"k\", \"value\": $line}}""#;
 
 /// A prepared workload with scripts. `cases` are branches of a `case` on the request, which come before [`ECHO`].
-fn scripts(cases: &str, threads: usize, rate: Option<f64>) -> OwnWorkload {
+fn scripts(cases: &str, threads: usize, rate: Option<f64>) -> CustomWorkload {
     let text = format!(
         r#"echo '{{"type": "ready", "version": 1}}'
         read -r line
@@ -30,12 +30,12 @@ fn scripts(cases: &str, threads: usize, rate: Option<f64>) -> OwnWorkload {
     let program = Program { words: vec!["sh".to_owned(), "-c".to_owned(), text], directory: ".".into() };
     let programs = Programs { workload: Some(program), ..Programs::default() };
     let settings = WorkloadSettings { threads, nodes: 1, rate, ..WorkloadSettings::default() };
-    let workload = OwnWorkload::new(&programs, &settings);
+    let workload = CustomWorkload::new(&programs, &settings);
     workload.prepare().unwrap();
     workload
 }
 
-fn begin(workload: &OwnWorkload) -> Interpreter<'static> {
+fn begin(workload: &CustomWorkload) -> Interpreter<'static> {
     let mut interpreter = Interpreter::new(workload.settings.threads);
     interpreter.begin(workload.load(), 0);
     interpreter
@@ -56,7 +56,7 @@ fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
 /// The next invocation, while the clock stands still.
 fn invoked(interpreter: &mut Interpreter<'_>, now_ns: u64) -> Invocation {
     eventually(|| match interpreter.poll(now_ns) {
-        Poll::Invoke(invocation) => Some(*invocation),
+        InterpreterAction::Invoke(invocation) => Some(*invocation),
         _ => None,
     })
 }
@@ -94,7 +94,7 @@ fn a_wait_delays_the_next_operation_and_does_not_make_it_late() {
     interpreter.complete(MILLISECOND, 0, timed_out());
 
     let end_ns = 5_001 * MILLISECOND;
-    let waits = Poll::Wait { until: Some(end_ns) };
+    let waits = InterpreterAction::Wait { until: Some(end_ns) };
     eventually(|| (interpreter.poll(MILLISECOND) == waits).then_some(()));
     assert_eq!(interpreter.poll(end_ns - 1), waits);
 
@@ -108,7 +108,7 @@ fn the_scripts_share_the_rate() {
     let workload = scripts("", 100, Some(10.0));
     let mut interpreter = begin(&workload);
     let mut invocations = 0;
-    while let Poll::Invoke(_) = interpreter.poll(3_000 * MILLISECOND) {
+    while let InterpreterAction::Invoke(_) = interpreter.poll(3_000 * MILLISECOND) {
         invocations += 1;
     }
     assert!((10..=60).contains(&invocations), "{invocations}");
@@ -121,7 +121,7 @@ fn nothing_waits_for_a_program_that_hangs() {
     invoked(&mut interpreter, 0);
     interpreter.complete(0, 0, timed_out());
     assert_eq!(invoked(&mut interpreter, 0).thread, 1);
-    assert_eq!(interpreter.poll(0), Poll::Wait { until: Some(worker::POLL_NS) });
+    assert_eq!(interpreter.poll(0), InterpreterAction::Wait { until: Some(worker::POLL_NS) });
     assert!(!workload.poll_final_phase());
     assert_eq!(workload.failure(), None);
 }

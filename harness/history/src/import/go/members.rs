@@ -6,7 +6,7 @@ use super::zero::is_zero;
 use crate::import::columns::Columns;
 use crate::import::fields::Field;
 use crate::import::words::folded;
-use crate::{Import, ParseError};
+use crate::{ImportOptions, ParseError};
 
 /// The same members with their names in lower case.
 pub(super) fn lower_case(members: Map<String, Value>) -> Map<String, Value> {
@@ -15,7 +15,7 @@ pub(super) fn lower_case(members: Map<String, Value>) -> Map<String, Value> {
 
 /// The members of a struct that have not been taken yet.
 pub(super) struct Members<'a> {
-    import: &'a Import,
+    import: &'a ImportOptions,
     left: Map<String, Value>,
     /// The names of the members that were taken, each with the field that it has gone into.
     taken: Vec<(String, Field)>,
@@ -23,7 +23,7 @@ pub(super) struct Members<'a> {
 
 impl<'a> Members<'a> {
     /// Takes the struct of this name out of a record. Any other value stays there, and has no members.
-    pub fn take_from(record: &mut Map<String, Value>, name: &str, import: &'a Import) -> Self {
+    pub fn take_from(record: &mut Map<String, Value>, name: &str, import: &'a ImportOptions) -> Self {
         let mut left = Map::new();
         if let Some(Value::Object(members)) = record.get_mut(name) {
             left = lower_case(std::mem::take(members));

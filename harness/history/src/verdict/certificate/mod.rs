@@ -23,7 +23,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use thiserror::Error;
 
 use crate::Value;
-use crate::verdict::{Core, Examination, History, Unsupported, Verdict};
+use crate::verdict::{FailingSubhistory, History, LinearizabilityAnalysis, UnsupportedOperation, Verdict};
 
 /// The version of the format.
 const VERSION: u32 = 1;
@@ -82,7 +82,7 @@ pub struct Violation {
 
 /// The verdict established by a verified certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Proved {
+pub enum VerifiedVerdict {
     /// The history is linearizable.
     Valid {
         /// The number of objects.
@@ -99,13 +99,13 @@ pub enum Proved {
 
 /// Why a certificate was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-pub enum Refusal {
+pub enum VerificationError {
     /// The certificate is incorrect. The message describes where it fails and what was expected.
     #[error("the certificate does not hold: {0}")]
     Refuted(String),
     /// The model does not support the history.
     #[error(transparent)]
-    Unsupported(#[from] Unsupported),
+    Unsupported(#[from] UnsupportedOperation),
     /// The proof contains too many operations to try every ordering.
     #[error("the proof is too large to verify: there are too many {0} by event {1}")]
     TooLarge(&'static str, u64),
@@ -116,7 +116,7 @@ pub enum Refusal {
 
 /// The error returned when a certificate cannot be produced.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-pub enum NoProof {
+pub enum NoProofError {
     /// The verdict is unknown.
     #[error("the verdict is unknown, so there is nothing to certify")]
     Unknown,
@@ -154,16 +154,16 @@ impl Certificate {
         model: &str,
         initial: Option<&Value>,
         history: &History,
-        found: &Examination,
-        core: Option<&Core>,
-    ) -> Result<Self, NoProof> {
+        found: &LinearizabilityAnalysis,
+        core: Option<&FailingSubhistory>,
+    ) -> Result<Self, NoProofError> {
         let invoked = |positions: &[usize]| -> Vec<u64> {
             positions.iter().filter_map(|at| Some(history.operations.get(*at)?.invoke_index)).collect()
         };
         let mut keys = Vec::new();
         let mut violation = None;
         match found.judgement.valid {
-            Verdict::Unknown => return Err(NoProof::Unknown),
+            Verdict::Unknown => return Err(NoProofError::Unknown),
             Verdict::Valid => keys.extend(
                 found
                     .keys
@@ -171,7 +171,7 @@ impl Certificate {
                     .map(|key| KeyOrder { key: key.key.clone(), linearization: invoked(&key.order) }),
             ),
             Verdict::Invalid => {
-                let core = core.filter(|core| core.sound).ok_or(NoProof::NoCore)?;
+                let core = core.filter(|core| core.sound).ok_or(NoProofError::NoCore)?;
                 let operations = invoked(&core.operations);
                 let open = invoked(&core.open);
                 violation = Some(Violation { key: core.key.clone(), until: core.until, operations, open });

@@ -3,7 +3,7 @@
 use serde::Serialize;
 use serde_json::{Map, Value};
 
-use crate::verdict::details::{Details, Locations};
+use crate::verdict::details::{Details, ViolationLocations};
 use crate::verdict::{Finding, Judgement, Message, Verdict};
 
 /// The maximum number of findings described per kind.
@@ -101,7 +101,7 @@ impl Findings {
     /// Returns the judgement, listing violations before any reasons for an unknown verdict.
     pub fn conclude(mut self) -> Judgement {
         if !self.locations.is_empty() {
-            self.judgement.set(&Locations { locations: self.locations });
+            self.judgement.set(&ViolationLocations { locations: self.locations });
         }
         self.kinds.sort_by_key(|kind| std::cmp::Reverse(kind.verdict));
         for mut kind in self.kinds {

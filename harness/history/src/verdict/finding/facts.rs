@@ -17,7 +17,7 @@ pub struct Interval {
 /// The operations, nodes, key, times and values that support a finding.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-pub struct Facts {
+pub struct FindingEvidence {
     /// The invocation indices of the operations that support the finding, most important first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub operations: Vec<u64>,
@@ -41,7 +41,7 @@ pub struct Facts {
     pub found: Vec<Value>,
 }
 
-impl Facts {
+impl FindingEvidence {
     /// Adds an operation, with its node and its times.
     pub fn add_operation(&mut self, operation: &Operation) {
         add_once(&mut self.operations, operation.invoke_index);

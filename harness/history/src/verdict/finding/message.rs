@@ -5,7 +5,7 @@ use std::fmt::{self, Write};
 
 use serde::{Deserialize, Serialize};
 
-use super::Facts;
+use super::FindingEvidence;
 use crate::verdict::text;
 use crate::{Process, Value};
 
@@ -13,7 +13,7 @@ use crate::{Process, Value};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
-pub enum Part {
+pub enum MessagePart {
     /// Literal text.
     Text(String),
     /// The process that performed an operation, rendered as `client 2 at n1` for a run and as `process 2`
@@ -54,23 +54,23 @@ pub enum Part {
 }
 
 /// Renders a sentence. `concurrency` is the number of clients if the history comes from a run.
-pub(super) fn render(parts: &[Part], concurrency: Option<u64>) -> String {
-    let render = |part: &Part| match (part, concurrency) {
-        (Part::Text(text) | Part::Node(text), _) => text.clone(),
-        (Part::Actor { name: Some(name), .. }, _) => text::named_process(name),
-        (Part::Actor { process, node, .. }, _) => text::actor(*process, node.as_deref(), concurrency),
-        (Part::Events { .. } | Part::AtEvent(_), Some(_)) => String::new(),
-        (Part::Events { invoke, complete: Some(complete) }, None) if complete != invoke => {
+pub(super) fn render(parts: &[MessagePart], concurrency: Option<u64>) -> String {
+    let render = |part: &MessagePart| match (part, concurrency) {
+        (MessagePart::Text(text) | MessagePart::Node(text), _) => text.clone(),
+        (MessagePart::Actor { name: Some(name), .. }, _) => text::named_process(name),
+        (MessagePart::Actor { process, node, .. }, _) => text::actor(*process, node.as_deref(), concurrency),
+        (MessagePart::Events { .. } | MessagePart::AtEvent(_), Some(_)) => String::new(),
+        (MessagePart::Events { invoke, complete: Some(complete) }, None) if complete != invoke => {
             format!(" (events {invoke}–{complete})")
         }
-        (Part::Events { invoke, .. }, None) => format!(" (event {invoke})"),
-        (Part::AtEvent(index), None) => format!(" (event {index})"),
-        (Part::Event(index), _) => format!("event {index}"),
-        (Part::Key(Value::String(name)), _) => format!("key {name}: "),
-        (Part::Key(key), _) => format!("key {}: ", text::value(key)),
-        (Part::Value(value), _) => text::value(value),
-        (Part::Time(ns), _) => text::time(*ns),
-        (Part::Duration(ns), _) => text::duration(*ns),
+        (MessagePart::Events { invoke, .. }, None) => format!(" (event {invoke})"),
+        (MessagePart::AtEvent(index), None) => format!(" (event {index})"),
+        (MessagePart::Event(index), _) => format!("event {index}"),
+        (MessagePart::Key(Value::String(name)), _) => format!("key {name}: "),
+        (MessagePart::Key(key), _) => format!("key {}: ", text::value(key)),
+        (MessagePart::Value(value), _) => text::value(value),
+        (MessagePart::Time(ns), _) => text::time(*ns),
+        (MessagePart::Duration(ns), _) => text::duration(*ns),
     };
     parts.iter().map(render).collect()
 }
@@ -82,14 +82,14 @@ pub(super) fn render(parts: &[Part], concurrency: Option<u64>) -> String {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Message {
     /// The parts of the sentence, in order.
-    pub parts: Vec<Part>,
+    pub parts: Vec<MessagePart>,
     /// The evidence cited by the parts, plus any that was attached separately.
-    pub facts: Box<Facts>,
+    pub facts: Box<FindingEvidence>,
 }
 
 impl Message {
     /// Creates a single-part message with no evidence.
-    pub fn new(part: Part) -> Self {
+    pub fn new(part: MessagePart) -> Self {
         Self { parts: vec![part], facts: Box::default() }
     }
 
@@ -98,8 +98,8 @@ impl Message {
         let other = other.into();
         for part in other.parts {
             match (self.parts.last_mut(), part) {
-                (_, Part::Text(text)) if text.is_empty() => {}
-                (Some(Part::Text(last)), Part::Text(text)) => last.push_str(&text),
+                (_, MessagePart::Text(text)) if text.is_empty() => {}
+                (Some(MessagePart::Text(last)), MessagePart::Text(text)) => last.push_str(&text),
                 (_, part) => self.parts.push(part),
             }
         }
@@ -124,7 +124,7 @@ impl Message {
 
 impl<T: fmt::Display> From<T> for Message {
     fn from(words: T) -> Self {
-        Self::new(Part::Text(words.to_string()))
+        Self::new(MessagePart::Text(words.to_string()))
     }
 }
 

@@ -1,6 +1,6 @@
 //! Checker findings as structured data.
 //!
-//! A [`Finding`] contains the [`Facts`] that reports render, and a [`Message`] made of typed parts. Only
+//! A [`Finding`] contains the [`FindingEvidence`] that reports render, and a [`Message`] made of typed parts. Only
 //! [`Finding::sentence`] converts it to text. That text is never parsed, so a value such as `"process 7"`
 //! cannot be misinterpreted.
 
@@ -13,12 +13,12 @@ use std::fmt;
 
 pub(crate) use bounded::{bounded, shallow};
 pub use collector::Findings;
-pub use facts::{Facts, Interval};
-pub use message::{Message, MessageWriter, Part};
+pub use facts::{FindingEvidence, Interval};
+pub use message::{Message, MessagePart, MessageWriter};
 use serde::{Deserialize, Serialize};
 
 use crate::verdict::{Verdict, text};
-use crate::{FaultWindow, Numbering};
+use crate::{EventNumbering, FaultWindow};
 
 /// A violation of a property, or a reason why the property could not be decided.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -33,9 +33,9 @@ pub struct Finding {
     pub kind: String,
     /// The operations, nodes, key, times and values that support the finding.
     #[serde(flatten)]
-    pub facts: Facts,
+    pub facts: FindingEvidence,
     /// A description of what was observed, as a list of sentence fragments.
-    pub message: Vec<Part>,
+    pub message: Vec<MessagePart>,
     /// The expected behaviour, if the message does not state it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rule: Option<String>,
@@ -97,22 +97,24 @@ impl Finding {
 
     /// Renumbers events and renames processes to match the imported file. Checkers identify events only by
     /// their position after sorting.
-    pub fn renumber(&mut self, numbering: &Numbering) {
+    pub fn renumber(&mut self, numbering: &EventNumbering) {
         let renumber = |index: &mut u64| *index = numbering.number(*index);
         self.facts.operations.iter_mut().chain(&mut self.facts.wrong).for_each(renumber);
         for part in &mut self.message {
             match part {
-                Part::Events { invoke, complete } => {
+                MessagePart::Events { invoke, complete } => {
                     std::iter::once(invoke).chain(complete).for_each(renumber)
                 }
-                Part::Event(index) | Part::AtEvent(index) => renumber(index),
-                Part::Actor { process, name, .. } => *name = numbering.name(*process).map(str::to_owned),
-                // Positions stand for the missing times, and must not look like measurements.
-                Part::Time(position) if numbering.lacks_times => {
-                    *part = Part::Event(numbering.number(*position))
+                MessagePart::Event(index) | MessagePart::AtEvent(index) => renumber(index),
+                MessagePart::Actor { process, name, .. } => {
+                    *name = numbering.name(*process).map(str::to_owned)
                 }
-                Part::Duration(events) if numbering.lacks_times => {
-                    *part = Part::Text(text::many(*events, "event"))
+                // Positions stand for the missing times, and must not look like measurements.
+                MessagePart::Time(position) if numbering.lacks_times => {
+                    *part = MessagePart::Event(numbering.number(*position))
+                }
+                MessagePart::Duration(events) if numbering.lacks_times => {
+                    *part = MessagePart::Text(text::many(*events, "event"))
                 }
                 _ => {}
             }

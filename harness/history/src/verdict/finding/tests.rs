@@ -40,7 +40,7 @@ fn stale_read(value: &Value) -> Finding {
 
 #[test]
 fn the_arguments_of_a_message_become_the_facts_of_its_finding() {
-    let facts = Facts {
+    let facts = FindingEvidence {
         operations: vec![8, 4],
         wrong: Some(8),
         nodes: vec!["n2".to_owned(), "n1".to_owned()],

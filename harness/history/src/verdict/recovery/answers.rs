@@ -4,13 +4,13 @@ use crate::{FaultWindow, Operation};
 
 /// The first responses to operations invoked after each fault started and after it was healed.
 #[derive(Clone, Debug)]
-pub struct Answers {
+pub struct FirstResponses {
     /// Each fault start and heal in chronological order, with the first response to an operation invoked
     /// between it and the next.
     marks: Vec<(u64, Option<u64>)>,
 }
 
-impl Answers {
+impl FirstResponses {
     /// Creates an empty collector for the given faults.
     pub fn after(faults: &[FaultWindow]) -> Self {
         let times = faults.iter().flat_map(|fault| [Some(fault.start_ns), fault.end_ns]).flatten();
@@ -22,7 +22,7 @@ impl Answers {
     /// Adds a client operation.
     pub fn add(&mut self, operation: &Operation) {
         let passed = self.marks.partition_point(|(time, _)| *time <= operation.invoked_ns);
-        if operation.is_answered()
+        if operation.received_response()
             && let Some((_, first)) = self.marks[..passed].last_mut()
         {
             *first = first.iter().copied().chain(operation.completed_ns).min();

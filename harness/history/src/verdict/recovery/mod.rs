@@ -5,13 +5,13 @@ mod quiet;
 
 use std::time::Duration;
 
-pub use answers::Answers;
+pub use answers::FirstResponses;
 use quiet::QuietTimes;
 use serde::{Deserialize, Serialize};
 
 use crate::verdict::details::Details;
 use crate::verdict::text::duration;
-use crate::verdict::{Budget, Checker, Judgement, OperationSource, Verdict, View};
+use crate::verdict::{Budget, Checker, HistoryView, Judgement, OperationSource, Verdict};
 use crate::{FaultWindow, Operation, nanos};
 
 /// Measures the time from each heal to the first response to an operation *invoked after the heal*. If faults
@@ -67,7 +67,7 @@ impl Checker for Recovery {
         Self::NAME
     }
 
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         self.judge_source(seen)
     }
 
@@ -82,7 +82,7 @@ impl Recovery {
 
     fn judge_source(&self, source: &dyn OperationSource) -> Judgement {
         let faults = source.faults();
-        let mut answers = Answers::after(&faults);
+        let mut answers = FirstResponses::after(&faults);
         let mut quiet = QuietTimes::new(&faults);
         let mut tried = Tried::after_last_heal(&faults);
         source.each_of_clients(&mut |operation| {
@@ -107,7 +107,7 @@ impl Recovery {
         &self,
         faults: &[FaultWindow],
         tried_ns: u64,
-        answers: &Answers,
+        answers: &FirstResponses,
         judgement: &mut Judgement,
     ) {
         if let Some(fault) = faults.iter().find(|fault| fault.end_ns.is_none()) {
@@ -211,11 +211,11 @@ impl Tried {
 
 /// Measures the recovery from each fault, up to the first response of any type. The results are ordered by
 /// fault start time.
-pub fn recoveries(faults: &[FaultWindow], answers: &Answers) -> Vec<FaultRecovery> {
+pub fn recoveries(faults: &[FaultWindow], answers: &FirstResponses) -> Vec<FaultRecovery> {
     faults.iter().map(|fault| measure(fault, faults, answers)).collect()
 }
 
-fn measure(fault: &FaultWindow, faults: &[FaultWindow], answers: &Answers) -> FaultRecovery {
+fn measure(fault: &FaultWindow, faults: &[FaultWindow], answers: &FirstResponses) -> FaultRecovery {
     let clear_ns = fault.end_ns.and_then(|end| clear_from(end, faults));
     let first_ok_ns = clear_ns.and_then(|clear| answers.first_from(clear));
     let interrupted_by = clear_ns

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ordalia_node::{HttpCallError, NodeConfig, NodeId, Recovered, Status, Ticket};
+use ordalia_node::{HttpCallError, NodeConfig, NodeId, RecoveredState, Status, Ticket};
 
 use crate::conformance::scripted_node::ON_START;
 use crate::conformance::{Script, ScriptedNode};
@@ -155,7 +155,7 @@ pub fn http_call(call: u64, url: &str) -> String {
 }
 
 /// A write became durable. This is the state after a crash.
-pub fn durable(disk: &Recovered<u64>) -> String {
+pub fn durable(disk: &RecoveredState<u64>) -> String {
     match &disk.snapshot {
         None => format!("disk {:?}", disk.records),
         Some(state) => format!("disk {} {:?}", String::from_utf8_lossy(state), disk.records),

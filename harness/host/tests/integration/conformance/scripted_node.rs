@@ -5,8 +5,8 @@ use std::fmt;
 use std::time::Duration;
 
 use ordalia_node::{
-    Effects, Env, ErrorCode, Input, Node, NodeConfig, NodeEvent, NodeEventKind, NodeId, NodeInfo, Recovered,
-    Refusal, StartError, Status, Ticket, Time,
+    Effects, Env, ErrorCode, ErrorReply, Input, Node, NodeConfig, NodeEvent, NodeEventKind, NodeId, NodeInfo,
+    RecoveredState, StartError, Status, Ticket, Time,
 };
 use serde::{Deserialize, Serialize};
 
@@ -112,7 +112,7 @@ impl ScriptedNode {
                     }
                 }
                 Action::Refuse => {
-                    let refusal = || Refusal::new(ErrorCode::Abort, "as scripted");
+                    let refusal = || ErrorReply::new(ErrorCode::Abort, "as scripted");
                     if let Some(ticket) = ticket {
                         out.reply(ticket, Err(refusal()));
                     }
@@ -151,7 +151,7 @@ impl Node for ScriptedNode {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<u64>,
+        disk: RecoveredState<u64>,
         env: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {

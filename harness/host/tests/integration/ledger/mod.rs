@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_node::{
-    Effects, Env, ErrorCode, Input, Key, Node, NodeConfig, NodeId, NodeInfo, Recovered, Refusal, StartError,
-    Status, Ticket, Value,
+    Effects, Env, ErrorCode, ErrorReply, Input, Key, Node, NodeConfig, NodeId, NodeInfo, RecoveredState,
+    StartError, Status, Ticket, Value,
 };
 use serde::{Deserialize, Serialize};
 
@@ -75,7 +75,7 @@ impl Node for Ledger {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<Entry>,
+        disk: RecoveredState<Entry>,
         _: &mut Env,
         _: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -116,7 +116,7 @@ impl Ledger {
     fn handle(&mut self, ticket: Ticket, request: Request, out: &mut Effects<Self>) {
         match request {
             Request::Read { key: Key(key) } => {
-                let absent = Refusal::new(ErrorCode::KeyDoesNotExist, &key);
+                let absent = ErrorReply::new(ErrorCode::KeyDoesNotExist, &key);
                 let value = self.map.get(&key).cloned();
                 out.reply(ticket, value.map(|value| Reply::ReadOk { value }).ok_or(absent));
             }

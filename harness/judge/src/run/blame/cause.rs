@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 
 use ordalia_history::verdict::text::many;
 use ordalia_history::verdict::wording::{listed, node, span};
-use ordalia_history::verdict::{Facts, Finding, Interval, Message, OperationSource, Verdict, message};
+use ordalia_history::verdict::{
+    Finding, FindingEvidence, Interval, Message, OperationSource, Verdict, message,
+};
 use ordalia_history::{Name, Operation};
 
 use ordalia_nemesis::{Fault, Schedule, TimedFault};
@@ -72,14 +74,14 @@ impl<'a> Evidence<'a> {
 
     /// Returns the operations since `from_ns` that received no response, restricted to the finding's nodes
     /// and operation types if it specifies any.
-    pub fn unanswered(&self, facts: &Facts, from_ns: u64) -> Unanswered {
-        let kinds = self.kinds(|op| !op.is_answered() && facts.operations.contains(&op.invoke_index));
+    pub fn unanswered(&self, facts: &FindingEvidence, from_ns: u64) -> Unanswered {
+        let kinds = self.kinds(|op| !op.received_response() && facts.operations.contains(&op.invoke_index));
         let is_at_node = |op: &Operation| facts.nodes.iter().any(|node| op.node.as_deref() == Some(node));
         let mut unanswered = Unanswered::default();
         self.history.each_of_clients(&mut |op| {
             let is_relevant =
                 (facts.nodes.is_empty() || is_at_node(op)) && (kinds.is_empty() || kinds.contains(&op.f));
-            if is_relevant && !op.is_answered() && op.invoked_ns >= from_ns {
+            if is_relevant && !op.received_response() && op.invoked_ns >= from_ns {
                 let cause = self.explain(op);
                 unanswered.count += 1;
                 unanswered.timed_out += usize::from(self.timed_out(op));
@@ -103,7 +105,7 @@ impl<'a> Evidence<'a> {
     }
 
     fn was_answered(&self, f: &str) -> bool {
-        self.answered_kinds.get_or_init(|| self.kinds(Operation::is_answered)).contains(f)
+        self.answered_kinds.get_or_init(|| self.kinds(Operation::received_response)).contains(f)
     }
 
     /// The end of the last phase, in nanoseconds since the start of the load.

@@ -1,11 +1,11 @@
 use ordalia_history::Event;
 use ordalia_history::verdict::wording::{at, node};
-use ordalia_history::verdict::{Budget, History, Message, Scope, View};
+use ordalia_history::verdict::{Budget, CheckerScope, History, HistoryView, Message};
 use ordalia_nemesis::Schedule;
 use serde_json::json;
 
 use super::*;
-use ordalia_store::record::{CLIENT_ENDED, HealInfo, Phase, Placed, PlacementKind, Retry, RunInfo};
+use ordalia_store::record::{CLIENT_ENDED, HealInfo, Phase, PlacementInfo, PlacementKind, Retry, RunInfo};
 
 const MS: u64 = 1_000_000;
 
@@ -58,10 +58,10 @@ impl Checker for Progress {
     fn name(&self) -> &str {
         "progress"
     }
-    fn scope(&self) -> Scope {
-        Scope::Everyone
+    fn scope(&self) -> CheckerScope {
+        CheckerScope::Everyone
     }
-    fn judge(&self, _: &View<'_>, _: &Budget) -> Judgement {
+    fn judge(&self, _: &HistoryView<'_>, _: &Budget) -> Judgement {
         Judgement::new(Verdict::Valid)
     }
     fn is_about_time(&self, finding: &Finding) -> bool {
@@ -101,7 +101,7 @@ fn a_stall_explains_only_what_happened_during_it() {
 
 #[test]
 fn a_stall_explains_the_failures_of_the_probe() {
-    let probe = Some(ordalia_history::verdict::Probed { took_ns: 5_000 * MS, ..Default::default() });
+    let probe = Some(ordalia_history::verdict::ProbeResults { took_ns: 5_000 * MS, ..Default::default() });
     let info = RunInfo { probe, ..info(10_100, &[(20_200, 25_000)]) };
     assert_eq!(kind_after(&info, (LIVENESS, "node-not-recovered")), "controller-stalled");
 }
@@ -165,7 +165,7 @@ fn damaged_data_excuses_missing_answers_but_no_wrong_ones() {
 #[test]
 fn so_does_a_link_that_has_stayed_cut_unless_it_is_a_silent_proxy() {
     let heal = Some(HealInfo { network_problems: vec!["n1→n2".to_owned()], ..HealInfo::default() });
-    let placed = Some(Placed { kind: PlacementKind::Running, places: Vec::new() });
+    let placed = Some(PlacementInfo { kind: PlacementKind::Running, places: Vec::new() });
     let info = RunInfo { heal, placed, ..info(10_100, &[]) };
     assert_eq!(
         [SILENT, ("linearizable", "stale")].map(|it| kind_after(&info, it)),

@@ -8,7 +8,7 @@ const SECOND: u64 = 1_000_000_000;
 /// A sample: its second, the node, and its role, term and commit index unless it did not answer.
 type Line = (u64, u16, Option<(&'static str, u64, u64)>);
 
-fn reporting(reported: &[Reported]) -> RunInfo {
+fn reporting(reported: &[ReportedStatusField]) -> RunInfo {
     RunInfo { reported: reported.to_vec(), ..RunInfo::default() }
 }
 
@@ -44,7 +44,9 @@ fn judged_with_pids(
 }
 
 fn kinds(faults: &[FaultWindow], lines: &[Line]) -> String {
-    judged(&reporting(&[Reported::Term, Reported::CommitIndex]), faults, lines).kinds().join(" ")
+    judged(&reporting(&[ReportedStatusField::Term, ReportedStatusField::CommitIndex]), faults, lines)
+        .kinds()
+        .join(" ")
 }
 
 /// Samples of the follower n1, one each second from 1 on.
@@ -159,7 +161,7 @@ fn a_fault_that_may_lose_data_excuses_nothing_that_happens_long_after_it() {
 
 #[test]
 fn a_leader_without_a_term_is_not_blamed() {
-    let info = reporting(&[Reported::Term]);
+    let info = reporting(&[ReportedStatusField::Term]);
     let mut judge = StatusJudge::new(&info, Vec::new());
     for (node, term) in [(1, Some(1)), (2, None)] {
         let status = Some(Status { term, ..Status::new("leader") });
@@ -182,7 +184,7 @@ fn neither_a_pause_nor_an_exit_at_another_time_is_an_excuse() {
 
 #[test]
 fn what_was_never_reported_is_not_valid() {
-    let judgement = judged(&reporting(&[Reported::Term]), &[], &[(1, 1, None)]);
+    let judgement = judged(&reporting(&[ReportedStatusField::Term]), &[], &[(1, 1, None)]);
     assert_eq!((judgement.valid, judgement.findings.len()), (Verdict::Unknown, 1));
 }
 
@@ -194,7 +196,10 @@ fn states_are_compared_only_at_equal_indexes() {
             index: index.to_string(),
             hash: hash.to_owned(),
         };
-        let info = RunInfo { states: states.iter().map(state).collect(), ..reporting(&[Reported::State]) };
+        let info = RunInfo {
+            states: states.iter().map(state).collect(),
+            ..reporting(&[ReportedStatusField::State])
+        };
         let judgement = judged(&info, &[], &[]);
         (
             judgement.valid,

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use ordalia_history::verdict::Unavailability;
 use ordalia_history::verdict::details::{FirstFailure, KeyCounts};
-use ordalia_history::verdict::{Gap, Judgement, TestVerdict, Verdict};
+use ordalia_history::verdict::{AvailabilityGap, Judgement, TestVerdict, Verdict};
 use ordalia_history::{
     Event, EventType, FaultPhase, OpError, Operation, Outcome, Process, fault_event_value, pair,
 };
@@ -139,7 +139,7 @@ fn info() -> RunInfo {
         deaths: vec![NodeDeath {
             time: 19_950 * MS,
             node: "n2".into(),
-            how: ordalia_store::record::Ending::Status(101),
+            how: ordalia_store::record::ExitReason::Status(101),
             log_tail: vec![format!("panicked: {HOSTILE}")],
         }],
         ..RunInfo::default()
@@ -311,8 +311,11 @@ fn verdict(operations: &[Operation], stale: u64) -> TestVerdict {
     linearizable.detail("window", json!({"start_ns": start, "end_ns": end}));
     let mut availability = Judgement::new(Verdict::Valid);
     availability.detail("ok_fraction", 0.957);
-    let gap =
-        |start_ms, end_ms| Gap { start_ns: start_ms * MS, end_ns: end_ms * MS, during_faults: Vec::new() };
+    let gap = |start_ms, end_ms| AvailabilityGap {
+        start_ns: start_ms * MS,
+        end_ns: end_ms * MS,
+        during_faults: Vec::new(),
+    };
     let gaps = vec![gap(2_410, 2_750), gap(13_900, 14_200)];
     availability.set(&Unavailability { min_gap_ns: 250 * MS, longest_gap_ns: 340 * MS, gaps });
     let mut stats = Judgement::new(Verdict::Valid);

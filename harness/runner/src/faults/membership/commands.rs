@@ -1,4 +1,4 @@
-//! Removes and adds nodes using an [`Administrator`]'s commands.
+//! Removes and adds nodes using a [`MembershipAdmin`]'s commands.
 //!
 //! A node's data is wiped only after every member confirms that the node has been removed. Otherwise it could
 //! vote after forgetting its earlier promises, and a correct system would be blamed for the result.
@@ -12,8 +12,8 @@ use ordalia_node::NodeId;
 use crate::RunError;
 use crate::faults::patience::Patience;
 use crate::faults::processes::Processes;
-use crate::placement::{LaunchSpec, Order};
-use crate::target::{Administrator, NodePlace, TargetError};
+use crate::placement::{LaunchSpec, MachineRequest};
+use crate::target::{MembershipAdmin, NodeEnvironment, TargetError};
 use crate::world::World;
 use crate::world::holds::ADMINISTRATOR;
 
@@ -34,7 +34,7 @@ pub(in crate::faults) async fn check_members(world: &World<'_>) -> Result<(), Ru
 
 /// Checks that all these members list a node, or that none does.
 async fn demand(
-    administrator: &dyn Administrator,
+    administrator: &dyn MembershipAdmin,
     node: NodeId,
     members: &[NodeId],
     is: bool,
@@ -50,7 +50,7 @@ async fn demand(
 
 pub(super) struct Commands<'a> {
     processes: Processes<'a>,
-    administrator: &'a dyn Administrator,
+    administrator: &'a dyn MembershipAdmin,
     patience: Patience<'a>,
     /// Whether any node has left, and whether any has joined. From then on, the commands for that are known to be right.
     has_removed: bool,
@@ -60,7 +60,7 @@ pub(super) struct Commands<'a> {
 impl<'a> Commands<'a> {
     pub(super) fn new(
         world: &'a World<'a>,
-        administrator: &'a dyn Administrator,
+        administrator: &'a dyn MembershipAdmin,
         patience: Patience<'a>,
     ) -> Self {
         Self {
@@ -109,7 +109,7 @@ impl<'a> Commands<'a> {
         self.patience.retry(async |_| demand(administrator, node, members, false).await).await?;
         let mut joined = [members, &[node]].concat();
         joined.sort_unstable();
-        world.set_place(NodePlace { joined: Some(joined), ..world.place(node) });
+        world.set_place(NodeEnvironment { joined: Some(joined), ..world.place(node) });
         clear_data(world, node)
             .await
             .map_err(|error| TargetError::caused(format!("cannot remove its data: {error}"), error))?;
@@ -135,7 +135,7 @@ impl<'a> Commands<'a> {
         // Like each node at the start of the test, a new one keeps the directories that it has created without a sync. If another
         // fault has just ended the node, there is no supervisor to tell.
         if world.is_supervised {
-            let _ = world.placement.order(node, Order::DeclareDurable).await;
+            let _ = world.placement.order(node, MachineRequest::DeclareDurable).await;
         }
         Ok(())
     }
@@ -199,7 +199,7 @@ async fn ended(world: &World<'_>, node: NodeId) -> String {
 /// Empties the data directory of a node that is down, and writes the files of its next launch.
 async fn clear_data(world: &World<'_>, node: NodeId) -> io::Result<()> {
     let LaunchSpec { data_directory: data, files, .. } = world.launch(node);
-    world.placement.order(node, Order::ClearData { data, files }).await?;
+    world.placement.order(node, MachineRequest::ClearData { data, files }).await?;
     world.damages.forget(node);
     Ok(())
 }

@@ -16,8 +16,8 @@ use commands::Commands;
 pub(super) use commands::check_members;
 use futures_util::future::select_ok;
 use ordalia_generator::Reply;
-use ordalia_nemesis::{Absences, Outcome};
-use ordalia_node::{Body, NodeId, Reconfigure};
+use ordalia_nemesis::{Outcome, RemovedMembers};
+use ordalia_node::{Body, NodeId, ReconfigureRequest};
 use serde_json::json;
 use tokio::sync::Notify;
 use tokio::time::sleep;
@@ -42,7 +42,7 @@ pub(super) struct Membership<'a> {
 
 #[derive(Debug, Default)]
 struct State {
-    absences: Absences,
+    absences: RemovedMembers,
     /// The sequence numbers of the latest requested and latest completed changes to the set of absent nodes.
     wanted: u64,
     complete: u64,
@@ -136,7 +136,7 @@ impl<'a> Membership<'a> {
             if std::mem::replace(&mut latest, number) != number {
                 patience.renew();
             }
-            let request = Body::new(&Reconfigure { number, members: self.all_but(&absent) });
+            let request = Body::new(&ReconfigureRequest { number, members: self.all_but(&absent) });
             match select_ok(self.nodes.iter().map(|via| Box::pin(self.send(&request, *via)))).await {
                 Ok(_) => self.confirm(Some(number), absent),
                 Err(why) => {
@@ -154,7 +154,7 @@ impl<'a> Membership<'a> {
     async fn send(&self, request: &Body, via: NodeId) -> Result<(), TargetError> {
         let mut client = self.world.target.client(via, self.world.addresses[&via], "administrator");
         match client.call(request, TIMEOUT).await {
-            Reply::Answer(_) => Ok(()),
+            Reply::Response(_) => Ok(()),
             Reply::Refused(refusal) => Err(TargetError::Command(format!("{via}: {}", refusal.text))),
             Reply::NotSent(error) | Reply::Lost(error) => {
                 Err(TargetError::Command(format!("{via}: {}", error.text.unwrap_or(error.kind))))

@@ -68,7 +68,7 @@ impl<'w> Preloader<'w> {
         first.call(&write(0, &0.into()), limit, is_ok).await?;
         first.call(&write(0, &short), PATIENCE, is_ok).await?;
         let has_short =
-            |reply: &Reply| matches!(reply, Reply::Answer(answer) if answer.get("value") == Some(&short));
+            |reply: &Reply| matches!(reply, Reply::Response(answer) if answer.get("value") == Some(&short));
         first.call(&read(0), PATIENCE, has_short).await?;
 
         let Err(error) = self.write_large(&mut first, bytes, limit).await else { return Ok(()) };
@@ -77,7 +77,7 @@ impl<'w> Preloader<'w> {
             return Err(PreloadError::Exited(*node));
         }
         // A system that refuses large values still serves other requests.
-        match first.call(&read(0), limit, Reply::is_answered).await {
+        match first.call(&read(0), limit, Reply::is_handled).await {
             Ok(()) => Err(error),
             Err(exited @ PreloadError::Exited(_)) => Err(exited),
             Err(other) => Err(PreloadError::Stuck(Box::new(other))),
@@ -93,7 +93,7 @@ impl<'w> Preloader<'w> {
         first.call(&write(1, &value(1)), PATIENCE, is_ok).await?;
         self.acknowledged.borrow_mut().push(1);
         // The client may be unable to read such a value. Any response is judged at the end, even an error.
-        let is_response = |reply: &Reply| matches!(reply, Reply::Answer(_) | Reply::Refused(_));
+        let is_response = |reply: &Reply| matches!(reply, Reply::Response(_) | Reply::Refused(_));
         if let Err(error) = first.call(&read(1), PATIENCE, is_response).await {
             self.acknowledged.borrow_mut().clear();
             return Err(error);
@@ -145,13 +145,13 @@ fn read(number: u64) -> Body {
 }
 
 fn is_ok(reply: &Reply) -> bool {
-    matches!(reply, Reply::Answer(_))
+    matches!(reply, Reply::Response(_))
 }
 
 /// Says why a reply is not the expected one.
 fn describe(reply: &Reply) -> String {
     match reply {
-        Reply::Answer(_) => "it did not return the value that was written".to_owned(),
+        Reply::Response(_) => "it did not return the value that was written".to_owned(),
         Reply::Refused(refusal) => format!("{} ({})", refusal.code.name(), refusal.text),
         Reply::NotSent(error) | Reply::Lost(error) => error.to_string(),
     }

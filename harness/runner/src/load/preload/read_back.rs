@@ -158,7 +158,7 @@ impl Reader {
 
 fn classify(reply: &Reply, number: u64) -> Found {
     match reply {
-        Reply::Answer(answer) => match answer.get("value") {
+        Reply::Response(answer) => match answer.get("value") {
             Some(found) if *found == value(number) => Found::Intact,
             Some(found) if found.is_null() => Found::Lost,
             Some(_) => Found::Changed,
@@ -171,11 +171,11 @@ fn classify(reply: &Reply, number: u64) -> Found {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_node::{Body, Refusal};
+    use ordalia_node::{Body, ErrorReply};
     use serde_json::json;
 
     use super::*;
-    use crate::target::Async;
+    use crate::target::BoxedFuture;
 
     /// A node whose reply depends on how many reads it has received before. It has only the key with the number 1.
     struct Scripted {
@@ -184,22 +184,22 @@ mod tests {
     }
 
     impl Client for Scripted {
-        fn call<'a>(&'a mut self, _: &'a Body, _: Duration) -> Async<'a, Reply> {
+        fn call<'a>(&'a mut self, _: &'a Body, _: Duration) -> BoxedFuture<'a, Reply> {
             self.reads += 1;
             Box::pin(async move { (self.replies)(self.reads - 1) })
         }
     }
 
     fn intact(_: u32) -> Reply {
-        Reply::Answer(Body::new(&json!({"type": "read_ok", "value": value(1)})))
+        Reply::Response(Body::new(&json!({"type": "read_ok", "value": value(1)})))
     }
 
     fn absent(_: u32) -> Reply {
-        Reply::Refused(Refusal::new(ErrorCode::KeyDoesNotExist, ""))
+        Reply::Refused(ErrorReply::new(ErrorCode::KeyDoesNotExist, ""))
     }
 
     fn failing(_: u32) -> Reply {
-        Reply::Refused(Refusal::new(ErrorCode::Crash, ""))
+        Reply::Refused(ErrorReply::new(ErrorCode::Crash, ""))
     }
 
     /// Reads from an intact first node and from a second one. Returns the results of the second.
@@ -242,7 +242,7 @@ mod tests {
     #[tokio::test]
     async fn a_later_read_does_not_hide_a_truncated_value() {
         let truncated_once = |reads| match reads {
-            0 => Reply::Answer(Body::new(&json!({"type": "read_ok", "value": "1-"}))),
+            0 => Reply::Response(Body::new(&json!({"type": "read_ok", "value": "1-"}))),
             _ => intact(reads),
         };
         assert!(second_node(truncated_once, true, Duration::from_secs(3_600)).await.changed.is_some());

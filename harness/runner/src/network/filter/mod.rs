@@ -28,8 +28,8 @@ pub(crate) use process::FilterProcess;
 use serde::{Deserialize, Serialize};
 pub use server::serve;
 
-use crate::network::namespaces::{Packets, Shaped};
-use crate::target::Async;
+use crate::network::namespaces::{PacketCounters, ShaperStats};
+use crate::target::BoxedFuture;
 
 /// A request to a filter. Requests and responses (`Result<Reply, String>`) are each one line of JSON.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -69,23 +69,23 @@ pub(crate) enum Reply {
 
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Counts {
-    pub packets: Packets,
-    pub shaped: Shaped,
+    pub packets: PacketCounters,
+    pub shaped: ShaperStats,
 }
 
 /// The way to the filter of one node.
 pub(crate) trait Filter: Send + Sync {
-    fn ask(&self, request: Request) -> Async<'_, io::Result<Reply>>;
+    fn ask(&self, request: Request) -> BoxedFuture<'_, io::Result<Reply>>;
 }
 
 impl Counts {
     fn plus(self, Self { packets, shaped }: Self) -> Self {
         Self {
-            packets: Packets {
+            packets: PacketCounters {
                 passed: self.packets.passed + packets.passed,
                 dropped: self.packets.dropped + packets.dropped,
             },
-            shaped: Shaped {
+            shaped: ShaperStats {
                 delayed: self.shaped.delayed + shaped.delayed,
                 overtaken: self.shaped.overtaken + shaped.overtaken,
                 duplicated: self.shaped.duplicated + shaped.duplicated,

@@ -10,10 +10,10 @@ use ordalia_node::NodeId;
 use tokio::sync::Mutex;
 
 use super::{Counts, Filter, Opening, Reply, Request};
-use crate::network::namespaces::{Packets, Path, Shaped};
+use crate::network::namespaces::{PacketCounters, Path, ShaperStats};
 use crate::network::packets::{PacketFaults, PacketRules, link, outcome, path};
 use crate::network::{ClientCuts, Network};
-use crate::target::Async;
+use crate::target::BoxedFuture;
 
 /// Starts the filter of a node.
 type Starter = Box<dyn Fn(NodeId) -> io::Result<Box<dyn Filter>> + Send + Sync>;
@@ -146,7 +146,7 @@ impl FilterNetwork {
 }
 
 impl PacketRules for FilterNetwork {
-    fn set<'a>(&'a self, states: &'a [(Path, LinkState)]) -> Async<'a, io::Result<()>> {
+    fn set<'a>(&'a self, states: &'a [(Path, LinkState)]) -> BoxedFuture<'a, io::Result<()>> {
         let mut changes: BTreeMap<NodeId, BTreeMap<NodeId, LinkState>> = BTreeMap::new();
         for (link, state) in states.iter().filter_map(|(path, state)| Some((link(path)?, *state))) {
             changes.entry(link.to).or_default().insert(link.from, state);
@@ -156,18 +156,18 @@ impl PacketRules for FilterNetwork {
         Box::pin(async { requests.await.into_iter().try_for_each(|reply| reply.map(drop)) })
     }
 
-    fn packets<'a>(&'a self, paths: &'a [Path]) -> Async<'a, io::Result<Vec<Packets>>> {
+    fn packets<'a>(&'a self, paths: &'a [Path]) -> BoxedFuture<'a, io::Result<Vec<PacketCounters>>> {
         let links = Vec::from_iter(paths.iter().filter_map(link));
         Box::pin(async move { Ok(self.counts(&links).await?.iter().map(|counts| counts.packets).collect()) })
     }
 
-    fn shaped<'a>(&'a self, links: &'a [Link]) -> Async<'a, io::Result<Vec<Shaped>>> {
+    fn shaped<'a>(&'a self, links: &'a [Link]) -> BoxedFuture<'a, io::Result<Vec<ShaperStats>>> {
         Box::pin(async move { Ok(self.counts(links).await?.iter().map(|counts| counts.shaped).collect()) })
     }
 }
 
 impl Network for FilterNetwork {
-    fn prepare<'a>(&'a self, kinds: &'a [FaultKind]) -> Async<'a, io::Result<()>> {
+    fn prepare<'a>(&'a self, kinds: &'a [FaultKind]) -> BoxedFuture<'a, io::Result<()>> {
         Box::pin(async move {
             if !kinds.iter().any(|kind| kind.is_of_links()) {
                 return Ok(());
@@ -179,15 +179,20 @@ impl Network for FilterNetwork {
         })
     }
 
-    fn follow_start(&self, node: NodeId) -> Async<'_, io::Result<()>> {
+    fn follow_start(&self, node: NodeId) -> BoxedFuture<'_, io::Result<()>> {
         Box::pin(async move { if self.lifetime == Lifetime::Run { Ok(()) } else { self.renew(node).await } })
     }
 
-    fn change_links<'a>(&'a self, fault: u64, links: &'a [Link], change: LinkChange) -> Async<'a, Outcome> {
+    fn change_links<'a>(
+        &'a self,
+        fault: u64,
+        links: &'a [Link],
+        change: LinkChange,
+    ) -> BoxedFuture<'a, Outcome> {
         outcome(self.faults.begin(self, fault, links.iter().map(path).collect(), change))
     }
 
-    fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> Async<'a, Outcome> {
+    fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, Outcome> {
         self.clients.begin(fault, nodes)
     }
 
@@ -195,7 +200,7 @@ impl Network for FilterNetwork {
         self.clients.drops(node)
     }
 
-    fn end(&self, fault: u64) -> Async<'_, Outcome> {
+    fn end(&self, fault: u64) -> BoxedFuture<'_, Outcome> {
         outcome(async move {
             match self.clients.end(fault) {
                 Some(ended) => Ok(ended),
@@ -204,7 +209,7 @@ impl Network for FilterNetwork {
         })
     }
 
-    fn heal(&self) -> Async<'_, ()> {
+    fn heal(&self) -> BoxedFuture<'_, ()> {
         Box::pin(async {
             let clear = Vec::from_iter(
                 self.filtered_links().await.iter().map(|link| (path(link), LinkState::default())),
@@ -214,7 +219,7 @@ impl Network for FilterNetwork {
         })
     }
 
-    fn broken_links(&self) -> Async<'_, Vec<Link>> {
+    fn broken_links(&self) -> BoxedFuture<'_, Vec<Link>> {
         let test = move |link: Link| async move {
             let reply = self.ask(link.from, Request::Reaches(self.nodes[&link.to].address.into())).await;
             (!matches!(reply, Ok(Reply::Reaches(true)))).then_some(link)

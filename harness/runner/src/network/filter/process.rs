@@ -10,7 +10,7 @@ use tokio::task::spawn_blocking;
 
 use super::{Filter, Reply, Request};
 use crate::lock;
-use crate::target::Async;
+use crate::target::BoxedFuture;
 
 /// A filter that is a child of this process. Dropping it ends the filter, and waits until its rules are gone.
 #[derive(Debug)]
@@ -74,7 +74,7 @@ impl Pipes {
 }
 
 impl Filter for FilterProcess {
-    fn ask(&self, request: Request) -> Async<'_, io::Result<Reply>> {
+    fn ask(&self, request: Request) -> BoxedFuture<'_, io::Result<Reply>> {
         let pipes = Arc::clone(&self.0);
         // The thread reads the response even if the caller has stopped waiting.
         Box::pin(async { spawn_blocking(move || lock(&pipes).ask(&request)).await? })

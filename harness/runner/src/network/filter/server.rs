@@ -13,7 +13,7 @@ use tokio::time::timeout;
 
 use super::nft::Nft;
 use super::{Counts, Opening, Reply, Request};
-use crate::network::namespaces::{PacketQueue, Packets, QueueRule, Rule, table_of_node};
+use crate::network::namespaces::{PacketCounters, PacketQueue, QueueRule, Rule, table_of_node};
 use crate::network::packets::path;
 
 /// How long a test connection may take.
@@ -102,13 +102,16 @@ impl Server {
     }
 
     fn count(&mut self) -> io::Result<BTreeMap<NodeId, Counts>> {
-        let listing = self.nft.run(Packets::LISTING)?;
+        let listing = self.nft.run(PacketCounters::LISTING)?;
         let of = |&from: &NodeId| {
             let link = self.link_from(from);
             let shaped = self.queue.as_ref().map(|(_, queue)| queue.shaped(link)).transpose()?;
             Ok((
                 from,
-                Counts { packets: Packets::new(path(&link), &listing)?, shaped: shaped.unwrap_or_default() },
+                Counts {
+                    packets: PacketCounters::new(path(&link), &listing)?,
+                    shaped: shaped.unwrap_or_default(),
+                },
             ))
         };
         self.opening.addresses.keys().filter(|from| **from != self.opening.node).map(of).collect()

@@ -8,11 +8,11 @@ use ordalia_node::NodeId;
 use super::queue::{PacketQueue, refused};
 use super::rules::QUEUED;
 use super::tools::run;
-use super::{Packets, Path, Router, Rule, Shaped, address};
+use super::{PacketCounters, Path, Router, Rule, ShaperStats, address};
 use crate::network::Network;
 use crate::network::packets::{PacketFaults, PacketRules, link, outcome, path, paths_of_clients};
 use crate::placement::LaunchSpec;
-use crate::target::Async;
+use crate::target::BoxedFuture;
 
 /// A [`Network`] in which each node has its own network namespace and a [`Router`] filters the packets
 /// between them.
@@ -60,7 +60,7 @@ impl NamespaceNetwork {
 }
 
 impl PacketRules for NamespaceNetwork {
-    fn set<'a>(&'a self, states: &'a [(Path, LinkState)]) -> Async<'a, io::Result<()>> {
+    fn set<'a>(&'a self, states: &'a [(Path, LinkState)]) -> BoxedFuture<'a, io::Result<()>> {
         Box::pin(async move {
             if let Some(queue) = &self.queue {
                 let of_links = states.iter().filter_map(|(path, state)| Some((link(path)?, *state)));
@@ -74,12 +74,13 @@ impl PacketRules for NamespaceNetwork {
         })
     }
 
-    fn packets<'a>(&'a self, paths: &'a [Path]) -> Async<'a, io::Result<Vec<Packets>>> {
+    fn packets<'a>(&'a self, paths: &'a [Path]) -> BoxedFuture<'a, io::Result<Vec<PacketCounters>>> {
         Box::pin(self.router.packets(paths))
     }
 
-    fn shaped<'a>(&'a self, links: &'a [Link]) -> Async<'a, io::Result<Vec<Shaped>>> {
-        let of = |link: &Link| self.queue.as_ref().map_or(Ok(Shaped::default()), |queue| queue.shaped(*link));
+    fn shaped<'a>(&'a self, links: &'a [Link]) -> BoxedFuture<'a, io::Result<Vec<ShaperStats>>> {
+        let of =
+            |link: &Link| self.queue.as_ref().map_or(Ok(ShaperStats::default()), |queue| queue.shaped(*link));
         Box::pin(std::future::ready(links.iter().map(of).collect()))
     }
 }
@@ -89,19 +90,24 @@ impl Network for NamespaceNetwork {
         launch.network_namespace = self.router.namespace(node);
     }
 
-    fn change_links<'a>(&'a self, fault: u64, links: &'a [Link], change: LinkChange) -> Async<'a, Outcome> {
+    fn change_links<'a>(
+        &'a self,
+        fault: u64,
+        links: &'a [Link],
+        change: LinkChange,
+    ) -> BoxedFuture<'a, Outcome> {
         outcome(self.faults.begin(self, fault, links.iter().map(path).collect(), change))
     }
 
-    fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> Async<'a, Outcome> {
+    fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, Outcome> {
         outcome(self.faults.begin(self, fault, paths_of_clients(nodes), LinkChange::Cut(CutMode::Drop)))
     }
 
-    fn mute<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> Async<'a, io::Result<()>> {
+    fn mute<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, io::Result<()>> {
         Box::pin(self.faults.mute(self, fault, &self.links, nodes))
     }
 
-    fn forget_connections<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> Async<'a, io::Result<()>> {
+    fn forget_connections<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, io::Result<()>> {
         Box::pin(async move {
             let mut destroyed = Ok(());
             for &node in nodes {
@@ -113,17 +119,17 @@ impl Network for NamespaceNetwork {
         })
     }
 
-    fn end(&self, fault: u64) -> Async<'_, Outcome> {
+    fn end(&self, fault: u64) -> BoxedFuture<'_, Outcome> {
         outcome(self.faults.end(self, fault))
     }
 
-    fn heal(&self) -> Async<'_, ()> {
+    fn heal(&self) -> BoxedFuture<'_, ()> {
         let clear = Vec::from_iter(self.links.iter().map(|link| (path(link), LinkState::default())));
         // If nft fails, the links that stay cut are found by the test packets.
         Box::pin(async move { drop(self.set(&clear).await) })
     }
 
-    fn broken_links(&self) -> Async<'_, Vec<Link>> {
+    fn broken_links(&self) -> BoxedFuture<'_, Vec<Link>> {
         let is_broken = |link: &Link| !(0..3).any(|_| self.passes(*link));
         Box::pin(std::future::ready(self.links.iter().copied().filter(is_broken).collect()))
     }

@@ -29,12 +29,12 @@ mod rules;
 mod segment;
 mod tools;
 
-pub(crate) use ordalia_nemesis::Shaped;
+pub(crate) use ordalia_nemesis::ShaperStats;
 pub use privileges::acquire;
 pub(super) use queue::PacketQueue;
 pub(super) use queue_rule::QueueRule;
 pub(super) use router::router_address;
 pub use router::{Router, address};
 pub(super) use rules::table_of_node;
-pub use rules::{End, Packets, Path, Rule};
+pub use rules::{PacketCounters, Path, PathEndpoint, Rule};
 pub(super) use tools::find;

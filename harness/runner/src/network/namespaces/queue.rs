@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use nix::libc;
-use ordalia_nemesis::{Link, LinkState, Release, Shapeable, Shaped, Shaper};
+use ordalia_nemesis::{Link, LinkState, PacketAction, ShaperPacket, ShaperStats, TrafficShaper};
 use ordalia_node::NodeId;
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::sync::Notify;
@@ -30,7 +30,7 @@ pub(crate) struct PacketQueue {
 
 #[derive(Debug)]
 struct Shared {
-    shapers: Mutex<BTreeMap<Link, Shaper<Packet>>>,
+    shapers: Mutex<BTreeMap<Link, TrafficShaper<Packet>>>,
     seed: u64,
     /// The moment from which the shapers count their time.
     opened: Instant,
@@ -70,7 +70,7 @@ impl PacketQueue {
     }
 
     /// The packets of a link that were affected so far. Fails if the queue does not work any more.
-    pub(crate) fn shaped(&self, link: Link) -> io::Result<Shaped> {
+    pub(crate) fn shaped(&self, link: Link) -> io::Result<ShaperStats> {
         let shaped = self.shared.with_shaper(link, |shaper, _| shaper.shaped());
         self.shared.failure.get().map_or(Ok(shaped), |why| Err(io::Error::other(why.clone())))
     }
@@ -108,10 +108,10 @@ impl Shared {
     }
 
     /// Calls a function with the shaper of a link and the current time.
-    fn with_shaper<T>(&self, link: Link, work: impl FnOnce(&mut Shaper<Packet>, Duration) -> T) -> T {
+    fn with_shaper<T>(&self, link: Link, work: impl FnOnce(&mut TrafficShaper<Packet>, Duration) -> T) -> T {
         let number = u64::from(link.from.number()) << 16 | u64::from(link.to.number());
         let mut shapers = lock(&self.shapers);
-        let shaper = shapers.entry(link).or_insert_with(|| Shaper::new(self.seed, number));
+        let shaper = shapers.entry(link).or_insert_with(|| TrafficShaper::new(self.seed, number));
         work(shaper, self.opened.elapsed())
     }
 
@@ -121,18 +121,18 @@ impl Shared {
         for shaper in shapers.values_mut() {
             while let Some(release) = shaper.take_due(self.opened.elapsed()) {
                 match release {
-                    Release::Pass(packet) => queue.decide(packet.id, true)?,
-                    Release::Drop(packet) => queue.decide(packet.id, false)?,
-                    Release::Copy(packet) => send_copy(copies, &packet.bytes)?,
+                    PacketAction::Pass(packet) => queue.decide(packet.id, true)?,
+                    PacketAction::Drop(packet) => queue.decide(packet.id, false)?,
+                    PacketAction::Copy(packet) => send_copy(copies, &packet.bytes)?,
                 }
             }
         }
-        let next_time = shapers.values().filter_map(Shaper::next_time).min();
+        let next_time = shapers.values().filter_map(TrafficShaper::next_time).min();
         Ok(next_time.map(|time| self.opened + time))
     }
 }
 
-impl Shapeable for Packet {
+impl ShaperPacket for Packet {
     fn size(&self) -> usize {
         self.bytes.len()
     }

@@ -13,7 +13,7 @@ use nix::unistd::{Pid, gettid};
 use ordalia_node::NodeId;
 use tokio::task::spawn_blocking;
 
-use crate::network::namespaces::rules::{self, Packets, Path, Rule};
+use crate::network::namespaces::rules::{self, PacketCounters, Path, Rule};
 use crate::network::namespaces::tools::run;
 
 /// How long a test packet may take.
@@ -84,9 +84,9 @@ impl Router {
     ///
     /// # Errors
     /// Fails if nft does not list a path's counters.
-    pub async fn packets(&self, paths: &[Path]) -> io::Result<Vec<Packets>> {
-        let listing = spawn_blocking(|| run("nft", &[Packets::LISTING], "")).await??;
-        paths.iter().map(|path| Packets::new(*path, &listing)).collect()
+    pub async fn packets(&self, paths: &[Path]) -> io::Result<Vec<PacketCounters>> {
+        let listing = spawn_blocking(|| run("nft", &[PacketCounters::LISTING], "")).await??;
+        paths.iter().map(|path| PacketCounters::new(*path, &listing)).collect()
     }
 
     /// Destroys the closed TCP sockets of a node that would still retransmit their FIN. A kernel without

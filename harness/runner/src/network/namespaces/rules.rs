@@ -18,7 +18,7 @@ pub(super) const QUEUED: u16 = 0x0da1;
 
 /// A sender or receiver of packets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum End {
+pub enum PathEndpoint {
     /// All processes in the namespace of one node.
     Node(NodeId),
     /// All clients, which run in the router's namespace.
@@ -27,7 +27,7 @@ pub enum End {
 
 /// A directed path from a sender to a receiver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Path(pub End, pub End);
+pub struct Path(pub PathEndpoint, pub PathEndpoint);
 
 /// How the packets on a path are handled.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -46,18 +46,18 @@ pub enum Rule {
 
 /// The packet counters for a path.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Packets {
+pub struct PacketCounters {
     /// Packets that passed.
     pub passed: u64,
     /// Packets that a rule dropped or rejected.
     pub dropped: u64,
 }
 
-impl fmt::Display for End {
+impl fmt::Display for PathEndpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            End::Node(node) => node.fmt(f),
-            End::Clients => f.write_str("clients"),
+            PathEndpoint::Node(node) => node.fmt(f),
+            PathEndpoint::Clients => f.write_str("clients"),
         }
     }
 }
@@ -91,14 +91,14 @@ pub(crate) fn table(nodes: &[NodeId]) -> String {
         script += &format!("add chain {TABLE} {hook} {{ type filter hook {hook} priority -1; }}\n");
     }
     for &node in nodes {
-        let end = End::Node(node);
+        let end = PathEndpoint::Node(node);
         let own = address(node);
-        script += &Path(end, End::Clients).script("input", &format!("ip saddr {own}"));
+        script += &Path(end, PathEndpoint::Clients).script("input", &format!("ip saddr {own}"));
         // Copies of packets between nodes leave the router too, but with the address of their sender.
         let of_clients = format!("ip saddr {} ip daddr {own}", router_address(node));
-        script += &Path(End::Clients, end).script("output", &of_clients);
+        script += &Path(PathEndpoint::Clients, end).script("output", &of_clients);
         for &peer in nodes.iter().filter(|peer| **peer != node) {
-            script += &Path(end, End::Node(peer))
+            script += &Path(end, PathEndpoint::Node(peer))
                 .script("forward", &format!("ip saddr {own} ip daddr {}", address(peer)));
         }
     }
@@ -121,7 +121,8 @@ pub(crate) fn table_of_node(
         );
     }
     for (&peer, address) in addresses.iter().filter(|(peer, _)| **peer != node) {
-        script += &Path(End::Node(peer), End::Node(node)).script("input", &format!("ip saddr {address}"));
+        script += &Path(PathEndpoint::Node(peer), PathEndpoint::Node(node))
+            .script("input", &format!("ip saddr {address}"));
     }
     script
 }
@@ -161,7 +162,7 @@ impl Rule {
     }
 }
 
-impl Packets {
+impl PacketCounters {
     /// The command that lists the counters.
     pub(crate) const LISTING: &str = "list counters table inet ordalia";
 

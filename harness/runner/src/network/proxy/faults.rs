@@ -9,13 +9,13 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, Outcome, compose};
 use ordalia_node::NodeId;
-use ordalia_store::record::{Forwarded, LinkTotals};
+use ordalia_store::record::{ForwardedData, LinkTotals};
 use serde_json::{Value, json};
 
 use crate::lock;
 use crate::network::proxy::{LinkCounters, Mode, Proxies, ProxyError, Rule};
 use crate::network::{ClientCuts, Network, affected};
-use crate::target::{Async, Transport, Wiring};
+use crate::target::{BoxedFuture, Transport, Wiring};
 
 /// The timeout of a test connection over an idle link.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(300);
@@ -153,13 +153,18 @@ fn slows_down(change: LinkChange) -> bool {
 }
 
 impl Network for ProxyNetwork {
-    fn change_links<'a>(&'a self, fault: u64, links: &'a [Link], change: LinkChange) -> Async<'a, Outcome> {
+    fn change_links<'a>(
+        &'a self,
+        fault: u64,
+        links: &'a [Link],
+        change: LinkChange,
+    ) -> BoxedFuture<'a, Outcome> {
         Box::pin(async move {
             self.begin_change(fault, links, change).unwrap_or_else(|why| Outcome::failed(&why))
         })
     }
 
-    fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> Async<'a, Outcome> {
+    fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, Outcome> {
         self.client_cuts.begin(fault, nodes)
     }
 
@@ -167,7 +172,7 @@ impl Network for ProxyNetwork {
         self.client_cuts.drops(node)
     }
 
-    fn mute<'a>(&'a self, _: u64, nodes: &'a [NodeId]) -> Async<'a, io::Result<()>> {
+    fn mute<'a>(&'a self, _: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, io::Result<()>> {
         // With other transports, the connections belong to the harness and not to the system.
         if self.wiring.transport == Transport::Streams {
             for &node in nodes {
@@ -177,11 +182,11 @@ impl Network for ProxyNetwork {
         Box::pin(async { Ok(()) })
     }
 
-    fn end(&self, fault: u64) -> Async<'_, Outcome> {
+    fn end(&self, fault: u64) -> BoxedFuture<'_, Outcome> {
         Box::pin(async move { self.end_fault(fault).unwrap_or_else(|why| Outcome::failed(&why)) })
     }
 
-    fn heal(&self) -> Async<'_, ()> {
+    fn heal(&self) -> BoxedFuture<'_, ()> {
         self.proxies.heal();
         // A link that no node has ever used may lead to a node without a port, such as the worker of a job queue.
         let is_used =
@@ -192,7 +197,7 @@ impl Network for ProxyNetwork {
     }
 
     /// A link works if it has delivered something. If peers may be idle, a test connection is enough.
-    fn broken_links(&self) -> Async<'_, Vec<Link>> {
+    fn broken_links(&self) -> BoxedFuture<'_, Vec<Link>> {
         let test = move |link: Link| async move {
             if self.proxies.is_passable(link.from, link.to, CONNECT_TIMEOUT).await.unwrap_or(false) {
                 lock(&self.silent).remove(&link);
@@ -208,7 +213,7 @@ impl Network for ProxyNetwork {
         })
     }
 
-    fn take_forwarded(&self) -> Vec<Forwarded> {
+    fn take_forwarded(&self) -> Vec<ForwardedData> {
         self.proxies.take_traffic()
     }
 

@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 
 use ordalia_node::NodeId;
-use ordalia_store::record::Forwarded;
+use ordalia_store::record::ForwardedData;
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -94,7 +94,7 @@ impl Proxies {
     }
 
     /// Drains the [recorded traffic](Proxies::record_traffic), grouped by link.
-    pub fn take_traffic(&self) -> Vec<Forwarded> {
+    pub fn take_traffic(&self) -> Vec<ForwardedData> {
         let mut traffic = Vec::new();
         for entry in self.links.values() {
             for direction in [&entry.link.requests, &entry.link.answers] {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use ordalia_history::nanos;
 use ordalia_history::verdict::text::{many, shorten};
 use ordalia_node::NodeId;
-use ordalia_store::record::Forwarded;
+use ordalia_store::record::ForwardedData;
 
 use crate::lock;
 
@@ -18,7 +18,7 @@ const MAX_TEXT: usize = 200;
 pub(crate) struct TrafficLog {
     from: NodeId,
     to: NodeId,
-    entries: Mutex<Vec<Forwarded>>,
+    entries: Mutex<Vec<ForwardedData>>,
 }
 
 impl TrafficLog {
@@ -41,11 +41,11 @@ impl TrafficLog {
         let taken_ns = delivered_ns.saturating_sub(nanos(waited));
         let mut entries = lock(&self.entries);
         for text in texts {
-            entries.push(Forwarded { from: self.from, to: self.to, taken_ns, delivered_ns, text });
+            entries.push(ForwardedData { from: self.from, to: self.to, taken_ns, delivered_ns, text });
         }
     }
 
-    pub fn take(&self) -> Vec<Forwarded> {
+    pub fn take(&self) -> Vec<ForwardedData> {
         std::mem::take(&mut lock(&self.entries))
     }
 }
@@ -54,7 +54,7 @@ impl TrafficLog {
 mod tests {
     use super::*;
 
-    fn recorded(bytes: &[u8], is_stream: bool) -> Vec<Forwarded> {
+    fn recorded(bytes: &[u8], is_stream: bool) -> Vec<ForwardedData> {
         let log = TrafficLog::new(NodeId::new(1), NodeId::new(2));
         log.add(bytes, Duration::from_millis(3), is_stream);
         log.take()

@@ -17,7 +17,7 @@ use crate::lock;
 use crate::placement::proc_stat::thread_states;
 use crate::placement::process::elapsed_us;
 use crate::placement::{
-    Exit, LaunchSpec, Local, PauseEvidence, Placement, PlacementError, StartEvidence, StopEvidence,
+    Exit, LaunchSpec, LocalPlacement, PauseEvidence, Placement, PlacementError, StartEvidence, StopEvidence,
 };
 use crate::target::TargetError;
 
@@ -37,7 +37,7 @@ pub(super) struct Container {
     turn: tokio::sync::Mutex<bool>,
     latest: Mutex<Option<Incarnation>>,
     /// Runs the command that copies its output to its log.
-    follower: Local,
+    follower: LocalPlacement,
     engine: Arc<Engine>,
 }
 
@@ -66,7 +66,7 @@ impl Container {
             port: of.port,
             turn: Default::default(),
             latest: Mutex::default(),
-            follower: Local::new()?,
+            follower: LocalPlacement::new()?,
             engine: Arc::clone(engine),
         })
     }
@@ -247,7 +247,7 @@ impl Container {
 async fn status(node: NodeId, wait: LaunchSpec) -> Result<i32, String> {
     let log = wait.log_file.clone();
     let (_, output) =
-        async { Local::new()?.exec(node, wait).await }.await.map_err(|error| error.to_string())?;
+        async { LocalPlacement::new()?.exec(node, wait).await }.await.map_err(|error| error.to_string())?;
     output
         .trim()
         .parse()

@@ -40,18 +40,18 @@ use tokio::task::spawn_blocking;
 #[cfg(doc)]
 use super::janitor::Janitor;
 use super::{
-    Exit, LaunchSpec, Local, Order, PauseEvidence, Pipes, Placement, PlacementError, Report, StartEvidence,
-    StopEvidence,
+    Exit, LaunchSpec, LocalPlacement, MachineRequest, MachineResponse, PauseEvidence, Pipes, Placement,
+    PlacementError, StartEvidence, StopEvidence,
 };
 use crate::network::Network;
 use crate::network::filter::{Filter, FilterNetwork, FilterProcess, Lifetime};
-use crate::target::{Async, Ports, TargetError};
+use crate::target::{BoxedFuture, Ports, TargetError};
 
 /// The [`Placement`] of the first nodes in containers. Any others are children of the controller. Dropping it removes the
 /// containers.
 pub(super) struct Containers {
     containers: Arc<BTreeMap<NodeId, Container>>,
-    others: Local,
+    others: LocalPlacement,
     engine: Arc<Engine>,
     project: Project,
     /// The services that were taken for servers or workers, because they still ran when the test began.
@@ -61,7 +61,7 @@ pub(super) struct Containers {
 impl Containers {
     /// Creates and starts all services. `logs` is the directory for the logs of those that are no nodes.
     pub(super) async fn create(project: &Project, logs: PathBuf) -> Result<Self, PlacementError> {
-        let others = Local::new()?;
+        let others = LocalPlacement::new()?;
         let engine = Arc::new(Engine::up(project, logs).await.map_err(|why| unusable(project, why))?);
         let mut containers = BTreeMap::new();
         let nodes = &project.settings.nodes;
@@ -140,43 +140,47 @@ impl Placement for Containers {
         &'a self,
         node: NodeId,
         spec: &'a LaunchSpec,
-    ) -> Async<'a, Result<(StartEvidence, Option<Pipes>), PlacementError>> {
+    ) -> BoxedFuture<'a, Result<(StartEvidence, Option<Pipes>), PlacementError>> {
         let Some(container) = self.containers.get(&node) else { return self.others.start(node, spec) };
         Box::pin(async move { Ok((container.start(&spec.log_file).await?, None)) })
     }
 
-    fn exec(&self, node: NodeId, command: LaunchSpec) -> Async<'_, Result<(Exit, String), PlacementError>> {
+    fn exec(
+        &self,
+        node: NodeId,
+        command: LaunchSpec,
+    ) -> BoxedFuture<'_, Result<(Exit, String), PlacementError>> {
         match self.containers.get(&node) {
             Some(container) => self.others.exec(node, container.inside(command)),
             None => self.others.exec(node, command),
         }
     }
 
-    fn kill(&self, node: NodeId) -> Async<'_, Result<StopEvidence, PlacementError>> {
+    fn kill(&self, node: NodeId) -> BoxedFuture<'_, Result<StopEvidence, PlacementError>> {
         self.containers
             .get(&node)
             .map_or_else(|| self.others.kill(node), |container| Box::pin(container.stop(None)))
     }
 
-    fn stop(&self, node: NodeId, grace: Duration) -> Async<'_, Result<StopEvidence, PlacementError>> {
+    fn stop(&self, node: NodeId, grace: Duration) -> BoxedFuture<'_, Result<StopEvidence, PlacementError>> {
         self.containers
             .get(&node)
             .map_or_else(|| self.others.stop(node, grace), |container| Box::pin(container.stop(Some(grace))))
     }
 
-    fn pause(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>> {
+    fn pause(&self, node: NodeId) -> BoxedFuture<'_, Result<PauseEvidence, PlacementError>> {
         self.containers
             .get(&node)
             .map_or_else(|| self.others.pause(node), |container| Box::pin(container.set_paused(true)))
     }
 
-    fn resume(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>> {
+    fn resume(&self, node: NodeId) -> BoxedFuture<'_, Result<PauseEvidence, PlacementError>> {
         self.containers
             .get(&node)
             .map_or_else(|| self.others.resume(node), |container| Box::pin(container.set_paused(false)))
     }
 
-    fn stop_all(&self, grace: Duration) -> Async<'_, Result<Vec<StopEvidence>, PlacementError>> {
+    fn stop_all(&self, grace: Duration) -> BoxedFuture<'_, Result<Vec<StopEvidence>, PlacementError>> {
         Box::pin(async move {
             // Some services end with the nodes, so this comes first.
             let late_jobs = self.check_for_late_jobs().await;
@@ -189,7 +193,7 @@ impl Placement for Containers {
         })
     }
 
-    fn release(&self) -> Async<'_, Result<(), PlacementError>> {
+    fn release(&self) -> BoxedFuture<'_, Result<(), PlacementError>> {
         let engine = Arc::clone(&self.engine);
         Box::pin(async {
             self.engine.save_logs(&self.project).await;
@@ -211,18 +215,18 @@ impl Placement for Containers {
         self.containers.get(&node).map_or_else(|| self.others.try_exit(node), Container::exit)
     }
 
-    fn has_running_listener(&self, node: NodeId, address: SocketAddr) -> Async<'_, bool> {
+    fn has_running_listener(&self, node: NodeId, address: SocketAddr) -> BoxedFuture<'_, bool> {
         // The sockets of a container are not visible.
         Box::pin(async move {
             !self.containers.contains_key(&node) && self.others.has_running_listener(node, address).await
         })
     }
 
-    fn order(&self, node: NodeId, order: Order) -> Async<'_, io::Result<Report>> {
+    fn order(&self, node: NodeId, order: MachineRequest) -> BoxedFuture<'_, io::Result<MachineResponse>> {
         self.others.order(node, order)
     }
 
-    fn fetch<'a>(&'a self, node: NodeId, file: &'a Path) -> Async<'a, io::Result<PathBuf>> {
+    fn fetch<'a>(&'a self, node: NodeId, file: &'a Path) -> BoxedFuture<'a, io::Result<PathBuf>> {
         Box::pin(async move {
             if let Some(container) = self.containers.get(&node) {
                 container.complete_log().await;

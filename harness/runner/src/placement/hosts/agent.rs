@@ -26,7 +26,7 @@ use super::mirror::Tails;
 use super::protocol::{Answer, Call, Chunk, Hello, HostDirectory, Process, Refusal, Request, Welcome};
 use crate::lock;
 use crate::network::filter::{Filter, FilterProcess};
-use crate::placement::{Local, Placement, allow_many_files};
+use crate::placement::{LocalPlacement, Placement, allow_many_files};
 
 /// Serves the controller until standard input is closed or the lease expires, and then removes all of the
 /// node's processes and firewall rules. The caller must remove `directory`.
@@ -42,7 +42,7 @@ pub fn serve(directory: &Path, output: File) -> io::Result<()> {
     let agent = Agent {
         tails: Mutex::new(Tails::new(directory.node())),
         directory,
-        local: Local::new().map_err(io::Error::other)?,
+        local: LocalPlacement::new().map_err(io::Error::other)?,
         tenant: OnceLock::new(),
         door: Mutex::default(),
         filter: OnceLock::new(),
@@ -70,7 +70,7 @@ fn connect(mut output: File) -> io::Result<(UnboundedReceiver<Call>, UnboundedSe
 
 struct Agent {
     directory: HostDirectory,
-    local: Local,
+    local: LocalPlacement,
     /// Its node, and the lock of the host.
     tenant: OnceLock<(NodeId, UnixDatagram)>,
     /// The first port of the node, until the controller has shown that it reaches it.

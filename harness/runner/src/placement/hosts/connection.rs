@@ -22,8 +22,8 @@ use super::protocol::{Answer, Call, Process, Refusal, Request};
 use super::{LEASE, bootstrap};
 use crate::lock;
 use crate::network::filter::{self, Filter};
-use crate::placement::{Local, Placement, PlacementError, log_tail};
-use crate::target::{Async, TargetError};
+use crate::placement::{LocalPlacement, Placement, PlacementError, log_tail};
+use crate::target::{BoxedFuture, TargetError};
 
 /// The time between two requests for the logs. They also renew the lease, and bring the state of the node.
 const PERIOD: Duration = Duration::from_millis(50);
@@ -38,7 +38,7 @@ const SHOWN_LINES: usize = 14;
 pub(super) struct Connection {
     shared: Arc<Shared>,
     _tasks: JoinSet<()>,
-    _ssh: Local,
+    _ssh: LocalPlacement,
 }
 
 struct Shared {
@@ -72,7 +72,7 @@ impl Connection {
         program: &[u8],
     ) -> Result<Self, PlacementError> {
         let (calls, called) = unbounded_channel();
-        let ssh = Local::new()?;
+        let ssh = LocalPlacement::new()?;
         let shared = Arc::new(Shared {
             node,
             destination: destination.to_owned(),
@@ -279,7 +279,7 @@ impl Shared {
 }
 
 impl Filter for Weak<Connection> {
-    fn ask(&self, request: filter::Request) -> Async<'_, io::Result<filter::Reply>> {
+    fn ask(&self, request: filter::Request) -> BoxedFuture<'_, io::Result<filter::Reply>> {
         Box::pin(async move {
             let connection = self.upgrade().ok_or(io::ErrorKind::NotConnected)?;
             // The network names the host itself.

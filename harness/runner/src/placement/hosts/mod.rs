@@ -3,7 +3,7 @@
 //! | file | purpose |
 //! |---|---|
 //! | `bootstrap.rs` | copies the running binary to a new directory on the host and starts it |
-//! | `agent.rs` | the remote process: a [`Local`](super::Local) placement and a filter, controlled over standard input |
+//! | `agent.rs` | the remote process: a [`LocalPlacement`](super::LocalPlacement) placement and a filter, controlled over standard input |
 //! | `protocol.rs`, `connection.rs` | the messages, and the controller's end of the connection |
 //! | `mirror.rs` | streams the logs to the run directory |
 //! | `upload.rs` | copies the target's files to the host |
@@ -16,7 +16,7 @@
 //!
 //! # An agent is a local placement behind a pipe
 //! A target describes where its nodes run as plain data (`Site`), so a dry run can print it. Everything that
-//! a fault does to a supervisor or a file is an [`Order`](super::Order), which is also plain data. Injectors
+//! a fault does to a supervisor or a file is a [`MachineRequest`](super::MachineRequest), which is also plain data. Injectors
 //! therefore do not need to know whether a node is remote.
 //!
 //! # Losing a host aborts the run without a verdict
@@ -48,12 +48,12 @@ use tokio::time::timeout;
 pub use upload::Upload;
 
 use super::{
-    Exit, LaunchSpec, Order, PauseEvidence, Pipes, Placement, PlacementError, Report, StartEvidence,
-    StopEvidence,
+    Exit, LaunchSpec, MachineRequest, MachineResponse, PauseEvidence, Pipes, Placement, PlacementError,
+    StartEvidence, StopEvidence,
 };
 use crate::network::Network;
 use crate::network::filter::{Filter, FilterNetwork, Lifetime};
-use crate::target::{Async, Ports, TargetError};
+use crate::target::{BoxedFuture, Ports, TargetError};
 
 /// How long the agent and the controller each keep running without hearing from the other.
 pub const LEASE: Duration = Duration::from_secs(10);
@@ -137,7 +137,7 @@ impl Hosts {
         &self,
         node: NodeId,
         request: Request,
-    ) -> Async<'_, Result<T, PlacementError>> {
+    ) -> BoxedFuture<'_, Result<T, PlacementError>> {
         Box::pin(async move { self.connection(node)?.call(request).await })
     }
 }
@@ -184,7 +184,9 @@ async fn check_reachable(
 
 async fn check_installed(connection: &Connection, plan: &HostsPlan) -> Result<(), PlacementError> {
     for name in &plan.requires {
-        if connection.call::<Report>(Request::Order(Order::Find(name.into()))).await? == Report::Done {
+        if connection.call::<MachineResponse>(Request::Order(MachineRequest::Find(name.into()))).await?
+            == MachineResponse::Done
+        {
             let remedy = plan.install.as_ref().map(|command| format!("; install it there with: {command}"));
             return Err(connection.unusable(TargetError::NotInstalled(format!(
                 "cannot find {name}{}",
@@ -222,7 +224,7 @@ impl Placement for Hosts {
         &'a self,
         node: NodeId,
         spec: &'a LaunchSpec,
-    ) -> Async<'a, Result<(StartEvidence, Option<Pipes>), PlacementError>> {
+    ) -> BoxedFuture<'a, Result<(StartEvidence, Option<Pipes>), PlacementError>> {
         Box::pin(async move {
             let started = self.call(node, Request::Start(spec.clone())).await?;
             // Without the mark of the restart, a probe of the log would see the lines of the previous incarnation.
@@ -231,27 +233,31 @@ impl Placement for Hosts {
         })
     }
 
-    fn exec(&self, node: NodeId, command: LaunchSpec) -> Async<'_, Result<(Exit, String), PlacementError>> {
+    fn exec(
+        &self,
+        node: NodeId,
+        command: LaunchSpec,
+    ) -> BoxedFuture<'_, Result<(Exit, String), PlacementError>> {
         self.call(node, Request::Exec(command))
     }
 
-    fn kill(&self, node: NodeId) -> Async<'_, Result<StopEvidence, PlacementError>> {
+    fn kill(&self, node: NodeId) -> BoxedFuture<'_, Result<StopEvidence, PlacementError>> {
         self.call(node, Request::Kill)
     }
 
-    fn stop(&self, node: NodeId, grace: Duration) -> Async<'_, Result<StopEvidence, PlacementError>> {
+    fn stop(&self, node: NodeId, grace: Duration) -> BoxedFuture<'_, Result<StopEvidence, PlacementError>> {
         self.call(node, Request::Stop(grace))
     }
 
-    fn pause(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>> {
+    fn pause(&self, node: NodeId) -> BoxedFuture<'_, Result<PauseEvidence, PlacementError>> {
         self.call(node, Request::Pause)
     }
 
-    fn resume(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>> {
+    fn resume(&self, node: NodeId) -> BoxedFuture<'_, Result<PauseEvidence, PlacementError>> {
         self.call(node, Request::Resume)
     }
 
-    fn stop_all(&self, grace: Duration) -> Async<'_, Result<Vec<StopEvidence>, PlacementError>> {
+    fn stop_all(&self, grace: Duration) -> BoxedFuture<'_, Result<Vec<StopEvidence>, PlacementError>> {
         Box::pin(async move {
             let ends = join_all(self.hosts.keys().map(|node| self.stop(*node, grace))).await;
             try_join_all(self.hosts.values().map(|host| host.connection.catch_up())).await?;
@@ -259,7 +265,7 @@ impl Placement for Hosts {
         })
     }
 
-    fn release(&self) -> Async<'_, Result<(), PlacementError>> {
+    fn release(&self) -> BoxedFuture<'_, Result<(), PlacementError>> {
         Box::pin(async {
             join_all(self.hosts.values().map(|host| host.connection.close())).await.into_iter().collect()
         })
@@ -277,15 +283,15 @@ impl Placement for Hosts {
         self.connection(node).ok()?.process().exit
     }
 
-    fn has_running_listener(&self, node: NodeId, address: SocketAddr) -> Async<'_, bool> {
+    fn has_running_listener(&self, node: NodeId, address: SocketAddr) -> BoxedFuture<'_, bool> {
         Box::pin(async move { self.call(node, Request::Listens(address)).await.unwrap_or(false) })
     }
 
-    fn order(&self, node: NodeId, order: Order) -> Async<'_, io::Result<Report>> {
+    fn order(&self, node: NodeId, order: MachineRequest) -> BoxedFuture<'_, io::Result<MachineResponse>> {
         Box::pin(async move { self.call(node, Request::Order(order)).await.map_err(io::Error::other) })
     }
 
-    fn fetch<'a>(&'a self, node: NodeId, file: &'a Path) -> Async<'a, io::Result<PathBuf>> {
+    fn fetch<'a>(&'a self, node: NodeId, file: &'a Path) -> BoxedFuture<'a, io::Result<PathBuf>> {
         Box::pin(async move {
             let Host { connection, welcome } = self.hosts.get(&node).ok_or(io::ErrorKind::NotFound)?;
             // What has arrived is better than nothing, also from a host that is lost.

@@ -10,7 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
 use crate::network::filter;
-use crate::placement::{Exit, LaunchSpec, Order, PlacementError};
+use crate::placement::{Exit, LaunchSpec, MachineRequest, PlacementError};
 
 /// The maximum file chunk size per message, in bytes. Even a slow link can transfer this much within a lease.
 pub(super) const CHUNK: u64 = 256 << 10;
@@ -65,7 +65,7 @@ pub(super) enum Request {
     Pause,
     Resume,
     Listens(SocketAddr),
-    Order(Order),
+    Order(MachineRequest),
     Filter(filter::Request),
     /// Asks for the next [`Chunk`] of each log. The result says whether there is more.
     Tail,

@@ -13,7 +13,7 @@ use tokio::sync::Mutex;
 use super::{LinkCommands, Shell, quoted};
 use crate::lock;
 use crate::network::{ClientCuts, Network};
-use crate::target::Async;
+use crate::target::BoxedFuture;
 
 /// The [`Network`] whose links are cut and healed by the commands of the user.
 pub(super) struct CommandedLinks {
@@ -93,7 +93,7 @@ impl CommandedLinks {
 }
 
 impl Network for CommandedLinks {
-    fn prepare<'a>(&'a self, kinds: &'a [FaultKind]) -> Async<'a, io::Result<()>> {
+    fn prepare<'a>(&'a self, kinds: &'a [FaultKind]) -> BoxedFuture<'a, io::Result<()>> {
         Box::pin(async move {
             if !kinds.iter().any(|kind| kind.is_of_links()) {
                 return Ok(());
@@ -107,7 +107,12 @@ impl Network for CommandedLinks {
         })
     }
 
-    fn change_links<'a>(&'a self, fault: u64, links: &'a [Link], change: LinkChange) -> Async<'a, Outcome> {
+    fn change_links<'a>(
+        &'a self,
+        fault: u64,
+        links: &'a [Link],
+        change: LinkChange,
+    ) -> BoxedFuture<'a, Outcome> {
         Box::pin(async move {
             match change {
                 LinkChange::Cut(_) => {
@@ -118,7 +123,7 @@ impl Network for CommandedLinks {
         })
     }
 
-    fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> Async<'a, Outcome> {
+    fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, Outcome> {
         self.clients.begin(fault, nodes)
     }
 
@@ -126,7 +131,7 @@ impl Network for CommandedLinks {
         self.clients.drops(node)
     }
 
-    fn end(&self, fault: u64) -> Async<'_, Outcome> {
+    fn end(&self, fault: u64) -> BoxedFuture<'_, Outcome> {
         Box::pin(async move {
             if let Some(ended) = self.clients.end(fault) {
                 return ended;
@@ -139,7 +144,7 @@ impl Network for CommandedLinks {
         })
     }
 
-    fn heal(&self) -> Async<'_, ()> {
+    fn heal(&self) -> BoxedFuture<'_, ()> {
         Box::pin(async {
             let mut cuts = self.cuts.lock().await;
             cuts.current.clear();
@@ -148,7 +153,7 @@ impl Network for CommandedLinks {
         })
     }
 
-    fn broken_links(&self) -> Async<'_, Vec<Link>> {
+    fn broken_links(&self) -> BoxedFuture<'_, Vec<Link>> {
         Box::pin(async {
             let mut links = Vec::from_iter(self.cuts.lock().await.ever.iter().copied());
             let passing = self.passing(&links).await.unwrap_or_default();

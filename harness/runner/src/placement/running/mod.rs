@@ -28,12 +28,12 @@ use tokio::time::{sleep, timeout};
 use super::janitor::{Janitor, quoted};
 use super::process::elapsed_us;
 use super::{
-    Exit, LaunchSpec, Local, PauseEvidence, Pipes, Placement, PlacementError, StartEvidence, StopEvidence,
-    log,
+    Exit, LaunchSpec, LocalPlacement, PauseEvidence, Pipes, Placement, PlacementError, StartEvidence,
+    StopEvidence, log,
 };
 use crate::lock;
 use crate::network::Network;
-use crate::target::{Async, Ports, TargetError};
+use crate::target::{BoxedFuture, Ports, TargetError};
 
 /// The time limit of each command. A `start` is only given up after it.
 const LIMIT: Duration = Duration::from_secs(120);
@@ -43,9 +43,9 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The nodes of a running system, and the commands for its faults. Each command is a list of words.
 #[derive(Clone, Debug, Default)]
-pub struct RunningPlan {
+pub struct ExistingClusterPlan {
     /// The nodes, in order.
-    pub nodes: Vec<RunningNode>,
+    pub nodes: Vec<ExistingNode>,
     /// The commands for each link. Partitions are unavailable without them.
     pub links: BTreeMap<Link, LinkCommands>,
     /// The directory in which the commands run.
@@ -56,7 +56,7 @@ pub struct RunningPlan {
 
 /// One node of a running system.
 #[derive(Clone, Debug)]
-pub struct RunningNode {
+pub struct ExistingNode {
     /// The node's address, as written by the user.
     pub name: String,
     /// The node's client address.
@@ -89,12 +89,12 @@ pub(super) struct RunningSystem {
     bystanders: Mutex<BTreeMap<NodeId, Vec<NodeId>>>,
     /// The first sign that a command is wrong.
     doubt: OnceLock<String>,
-    commands: Local,
+    commands: LocalPlacement,
 }
 
 /// Runs the commands, and keeps the janitor up to date.
 struct Shell {
-    plan: RunningPlan,
+    plan: ExistingClusterPlan,
     records: BTreeMap<NodeId, PathBuf>,
     undone: Mutex<Undone>,
     janitor: Janitor,
@@ -114,7 +114,7 @@ impl Undone {
 }
 
 impl Shell {
-    fn node(&self, node: NodeId) -> Result<&RunningNode, PlacementError> {
+    fn node(&self, node: NodeId) -> Result<&ExistingNode, PlacementError> {
         self.plan.nodes.get(node.index()).ok_or(PlacementError::NotRunning { node, exit: None })
     }
 
@@ -178,11 +178,11 @@ async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
 impl RunningSystem {
     /// Checks that each node accepts connections.
     pub(super) async fn adopt(
-        plan: &RunningPlan,
+        plan: &ExistingClusterPlan,
         records: &BTreeMap<NodeId, PathBuf>,
         patience: Duration,
     ) -> Result<Self, PlacementError> {
-        let check = async |RunningNode { name, address, .. }: &RunningNode| {
+        let check = async |ExistingNode { name, address, .. }: &ExistingNode| {
             let why = |error| {
                 TargetError::caused(
                     format!(
@@ -209,7 +209,7 @@ impl RunningSystem {
             have_returned: Mutex::default(),
             bystanders: Mutex::default(),
             doubt: OnceLock::new(),
-            commands: Local::new()?,
+            commands: LocalPlacement::new()?,
         })
     }
 
@@ -280,7 +280,7 @@ impl RunningSystem {
     }
 
     async fn start_node(&self, node: NodeId, log_file: &Path) -> Result<StartEvidence, PlacementError> {
-        let RunningNode { name, address, stop_and_start } = self.shell.node(node)?;
+        let ExistingNode { name, address, stop_and_start } = self.shell.node(node)?;
         let failed = |error: io::Error| PlacementError::Failed { place: name.clone(), why: error.into() };
         let mut starts = self.turns[&node].lock().await;
         if let Some((stop, start)) = stop_and_start
@@ -305,7 +305,7 @@ impl RunningSystem {
     }
 
     async fn stop_node(&self, node: NodeId) -> Result<StopEvidence, PlacementError> {
-        let RunningNode { name, address, stop_and_start } = self.shell.node(node)?;
+        let ExistingNode { name, address, stop_and_start } = self.shell.node(node)?;
         let failed = |why: TargetError| PlacementError::Failed { place: name.clone(), why };
         let (stop, _) = stop_and_start
             .as_ref()
@@ -351,36 +351,40 @@ impl Placement for RunningSystem {
         &'a self,
         node: NodeId,
         spec: &'a LaunchSpec,
-    ) -> Async<'a, Result<(StartEvidence, Option<Pipes>), PlacementError>> {
+    ) -> BoxedFuture<'a, Result<(StartEvidence, Option<Pipes>), PlacementError>> {
         Box::pin(async move { Ok((self.start_node(node, &spec.log_file).await?, None)) })
     }
 
-    fn exec(&self, node: NodeId, command: LaunchSpec) -> Async<'_, Result<(Exit, String), PlacementError>> {
+    fn exec(
+        &self,
+        node: NodeId,
+        command: LaunchSpec,
+    ) -> BoxedFuture<'_, Result<(Exit, String), PlacementError>> {
         self.commands.exec(node, command)
     }
 
-    fn kill(&self, node: NodeId) -> Async<'_, Result<StopEvidence, PlacementError>> {
+    fn kill(&self, node: NodeId) -> BoxedFuture<'_, Result<StopEvidence, PlacementError>> {
         Box::pin(self.stop_node(node))
     }
 
-    fn stop(&self, node: NodeId, _: Duration) -> Async<'_, Result<StopEvidence, PlacementError>> {
+    fn stop(&self, node: NodeId, _: Duration) -> BoxedFuture<'_, Result<StopEvidence, PlacementError>> {
         Box::pin(self.stop_node(node))
     }
 
-    fn pause(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>> {
+    fn pause(&self, node: NodeId) -> BoxedFuture<'_, Result<PauseEvidence, PlacementError>> {
         let why = TargetError::Config("a system that is already running cannot be paused".to_owned());
         Box::pin(std::future::ready(Err(PlacementError::Failed { place: node.to_string(), why })))
     }
 
-    fn resume(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>> {
+    fn resume(&self, node: NodeId) -> BoxedFuture<'_, Result<PauseEvidence, PlacementError>> {
         Box::pin(std::future::ready(Ok(PauseEvidence { node, pid: 0, state: 'S', threads: 0, took_us: 0 })))
     }
 
-    fn stop_all(&self, _: Duration) -> Async<'_, Result<Vec<StopEvidence>, PlacementError>> {
+    fn stop_all(&self, _: Duration) -> BoxedFuture<'_, Result<Vec<StopEvidence>, PlacementError>> {
         Box::pin(async { Ok(Vec::new()) })
     }
 
-    fn release(&self) -> Async<'_, Result<(), PlacementError>> {
+    fn release(&self) -> BoxedFuture<'_, Result<(), PlacementError>> {
         let shell = Arc::clone(&self.shell);
         Box::pin(async {
             let why = "the faults could not be healed cleanly; check whether any node is still stopped or \
@@ -408,11 +412,11 @@ impl Placement for RunningSystem {
         self.shell.is_stopped(node).then(stopped)
     }
 
-    fn has_running_listener(&self, _: NodeId, _: SocketAddr) -> Async<'_, bool> {
+    fn has_running_listener(&self, _: NodeId, _: SocketAddr) -> BoxedFuture<'_, bool> {
         Box::pin(async { false })
     }
 
-    fn fetch<'a>(&'a self, node: NodeId, file: &'a Path) -> Async<'a, io::Result<PathBuf>> {
+    fn fetch<'a>(&'a self, node: NodeId, file: &'a Path) -> BoxedFuture<'a, io::Result<PathBuf>> {
         self.commands.fetch(node, file)
     }
 }

@@ -10,10 +10,13 @@ use ordalia_nemesis::{Kill, Schedule, Targets, TimedFault};
 use ordalia_node::NodeId;
 use ordalia_node::byzantine::ORDER_VARIABLE;
 use ordalia_runner::placement::{
-    Exit, LaunchSpec, Local, PauseEvidence, Pipes, Placement, PlacementError, StartEvidence, StopEvidence,
+    Exit, LaunchSpec, LocalPlacement, PauseEvidence, Pipes, Placement, PlacementError, StartEvidence,
+    StopEvidence,
 };
-use ordalia_runner::target::{Async, Client, NodePlace, NodeReport, Ports, Target, TargetError, TargetInfo};
-use ordalia_runner::{Silent, run_test};
+use ordalia_runner::target::{
+    BoxedFuture, Client, NodeEnvironment, NodeReport, Ports, Target, TargetError, TargetInfo,
+};
+use ordalia_runner::{NoopObserver, run_test};
 use tokio::sync::watch;
 
 use crate::placement::support::script;
@@ -24,10 +27,10 @@ const NODE: NodeId = NodeId::new(1);
 type Calls = Arc<Mutex<Vec<String>>>;
 
 /// Stands for another machine: each launch travels as JSON, and runs under a supervisor that writes to the log.
-struct Remote(Local, Calls);
+struct Remote(LocalPlacement, Calls);
 
 impl Remote {
-    fn called(&self, call: &str) -> &Local {
+    fn called(&self, call: &str) -> &LocalPlacement {
         self.1.lock().unwrap().push(call.to_owned());
         &self.0
     }
@@ -43,7 +46,7 @@ impl Placement for Remote {
         &'a self,
         node: NodeId,
         spec: &'a LaunchSpec,
-    ) -> Async<'a, Result<(StartEvidence, Option<Pipes>), PlacementError>> {
+    ) -> BoxedFuture<'a, Result<(StartEvidence, Option<Pipes>), PlacementError>> {
         let mut sent: LaunchSpec = serde_json::from_str(&serde_json::to_string(spec).unwrap()).unwrap();
         assert_eq!(sent, *spec);
         let supervisor = format!("echo \"supervises $0 with ${ORDER_VARIABLE}\"; exec \"$0\" \"$@\"");
@@ -51,27 +54,31 @@ impl Placement for Remote {
         Box::pin(async move { self.called("start").start(node, &sent).await })
     }
 
-    fn exec(&self, node: NodeId, command: LaunchSpec) -> Async<'_, Result<(Exit, String), PlacementError>> {
+    fn exec(
+        &self,
+        node: NodeId,
+        command: LaunchSpec,
+    ) -> BoxedFuture<'_, Result<(Exit, String), PlacementError>> {
         self.called("exec").exec(node, command)
     }
 
-    fn kill(&self, node: NodeId) -> Async<'_, Result<StopEvidence, PlacementError>> {
+    fn kill(&self, node: NodeId) -> BoxedFuture<'_, Result<StopEvidence, PlacementError>> {
         self.called("kill").kill(node)
     }
 
-    fn pause(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>> {
+    fn pause(&self, node: NodeId) -> BoxedFuture<'_, Result<PauseEvidence, PlacementError>> {
         self.called("pause").pause(node)
     }
 
-    fn resume(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>> {
+    fn resume(&self, node: NodeId) -> BoxedFuture<'_, Result<PauseEvidence, PlacementError>> {
         self.called("resume").resume(node)
     }
 
-    fn stop(&self, node: NodeId, grace: Duration) -> Async<'_, Result<StopEvidence, PlacementError>> {
+    fn stop(&self, node: NodeId, grace: Duration) -> BoxedFuture<'_, Result<StopEvidence, PlacementError>> {
         self.called("stop").stop(node, grace)
     }
 
-    fn stop_all(&self, grace: Duration) -> Async<'_, Result<Vec<StopEvidence>, PlacementError>> {
+    fn stop_all(&self, grace: Duration) -> BoxedFuture<'_, Result<Vec<StopEvidence>, PlacementError>> {
         self.called("stop").stop_all(grace)
     }
 
@@ -83,12 +90,12 @@ impl Placement for Remote {
         self.0.try_exit(node)
     }
 
-    fn has_running_listener(&self, node: NodeId, address: SocketAddr) -> Async<'_, bool> {
+    fn has_running_listener(&self, node: NodeId, address: SocketAddr) -> BoxedFuture<'_, bool> {
         self.0.has_running_listener(node, address)
     }
 
     /// The files of the nodes arrive with another extension.
-    fn fetch<'a>(&'a self, _: NodeId, file: &'a Path) -> Async<'a, io::Result<PathBuf>> {
+    fn fetch<'a>(&'a self, _: NodeId, file: &'a Path) -> BoxedFuture<'a, io::Result<PathBuf>> {
         Box::pin(async { Ok(file.with_extension("fetched")) })
     }
 }
@@ -100,11 +107,15 @@ impl Target for Elsewhere {
         self.0.info()
     }
 
-    fn launch_spec(&self, place: &NodePlace) -> LaunchSpec {
+    fn launch_spec(&self, place: &NodeEnvironment) -> LaunchSpec {
         self.0.launch_spec(place)
     }
 
-    fn status(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<NodeReport, TargetError>> {
+    fn status(
+        &self,
+        address: SocketAddr,
+        timeout: Duration,
+    ) -> BoxedFuture<'_, Result<NodeReport, TargetError>> {
         self.0.status(address, timeout)
     }
 
@@ -113,7 +124,7 @@ impl Target for Elsewhere {
     }
 
     fn placement(&self) -> Result<Box<dyn Placement>, PlacementError> {
-        Ok(Box::new(Remote(Local::new()?, Arc::clone(&self.1))))
+        Ok(Box::new(Remote(LocalPlacement::new()?, Arc::clone(&self.1))))
     }
 }
 
@@ -124,7 +135,7 @@ async fn a_run_reaches_its_nodes_through_the_placement_with_amended_launches() {
     let settings = settings(results.path(), Schedule::new(1, None, vec![kill]));
     let target = Elsewhere(Slow { directory: results.path().to_owned() }, Calls::default());
     let (_sender, interrupt) = watch::channel(false);
-    let run = run_test(&target, &Idle, &settings, &Silent, interrupt).await.unwrap();
+    let run = run_test(&target, &Idle, &settings, &NoopObserver, interrupt).await.unwrap();
 
     assert_eq!(*target.1.lock().unwrap(), ["address", "start", "kill", "start", "resume", "stop"]);
     let log = fs::read_to_string(run.node(NODE).path().join("log")).unwrap();
@@ -135,7 +146,7 @@ async fn a_run_reaches_its_nodes_through_the_placement_with_amended_launches() {
 #[tokio::test]
 async fn a_command_gives_its_output_and_its_errors_are_fetched() {
     let root = tempfile::tempdir().unwrap();
-    let placement: &dyn Placement = &Remote(Local::new().unwrap(), Calls::default());
+    let placement: &dyn Placement = &Remote(LocalPlacement::new().unwrap(), Calls::default());
     let command = script(root.path(), NODE, "cat; echo out; echo error >&2; exit 3");
     let (exit, output) = placement.exec(NODE, command.clone()).await.unwrap();
     assert_eq!((exit.code, output.as_str()), (Some(3), "out\n"));

@@ -1,6 +1,6 @@
 //! Disk faults: disks are slow, full or damaged.
 
-use ordalia_nemesis::{DiskFault, Outcome, ScopeError};
+use ordalia_nemesis::{DiskFault, Outcome, UnsupportedFaultError};
 use ordalia_node::NodeId;
 use serde_json::json;
 
@@ -38,7 +38,7 @@ impl World<'_> {
                 Outcome::on(&hit, "damaged")
             }
             DiskFault::Truncate | DiskFault::Wipe | DiskFault::Rollback => {
-                Outcome::failed(&ScopeError::NoFiles)
+                Outcome::failed(&UnsupportedFaultError::NoFiles)
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use ordalia_nemesis::{Absences, Nemesis, Polling, Schedule};
+use ordalia_nemesis::{Nemesis, PollingConfig, RemovedMembers, Schedule};
 use ordalia_node::{Body, NodeId};
 
 /// How often a fault checks whether there is a node with its role, or a new leader.
@@ -25,7 +25,8 @@ pub(crate) struct Injectors {
 impl Injectors {
     pub(crate) fn new(schedule: &Schedule) -> Self {
         // The simulator sees each trigger at once in the trace, so none is looked for in the status.
-        let nemesis = Nemesis::new(schedule, Polling { interval_ns: POLL_INTERVAL_NS, triggers: Vec::new() });
+        let nemesis =
+            Nemesis::new(schedule, PollingConfig { interval_ns: POLL_INTERVAL_NS, triggers: Vec::new() });
         Self {
             nemesis,
             affected_before: BTreeMap::new(),
@@ -44,7 +45,7 @@ impl Injectors {
 /// What the administrator wants, and what the cluster has confirmed.
 #[derive(Debug, Default)]
 pub(super) struct Administrator {
-    pub(super) absences: Absences,
+    pub(super) absences: RemovedMembers,
     /// The number of the last change; 0 before the first.
     pub(super) number: u64,
     /// The nodes that the last change leaves outside.

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use ordalia_history::nanos;
 use ordalia_nemesis::Outcome;
-use ordalia_node::{Body, NodeId, Reconfigure};
+use ordalia_node::{Body, NodeId, ReconfigureRequest};
 
 use super::injectors::OpenChange;
 use crate::world::clients::{ADMINISTRATOR, ticket};
@@ -60,7 +60,7 @@ impl World<'_> {
         administrator.number += 1;
         let number = administrator.number;
         let members = node_ids.iter().copied().filter(|id| !absent.contains(id));
-        let request = Body::new(&Reconfigure { number, members: members.collect() });
+        let request = Body::new(&ReconfigureRequest { number, members: members.collect() });
         // Nodes that are members and stay members are most likely to know the leader.
         node_ids.sort_by_key(|id| (administrator.outside.contains(id), absent.contains(id)));
         administrator.absent = absent;

@@ -12,13 +12,14 @@ mod processes;
 pub(super) use injectors::Injectors;
 use ordalia_history::FaultEffect;
 use ordalia_nemesis::{
-    DiskFault, FaultRecord, Handle, Injection, Input, Link, Next, Outcome, Step, TimedFault, Until,
+    DiskFault, FaultHandle, FaultRecord, HealTrigger, Injection, Input, Link, NemesisAction, Outcome, Step,
+    TimedFault,
 };
-use ordalia_node::byzantine::Order;
+use ordalia_node::byzantine::ByzantineDirective;
 use ordalia_node::{Assertion, NodeId, Trigger};
 
 use super::{World, WorldEvent};
-use crate::trace::Happened;
+use crate::trace::TraceEventKind;
 
 impl World<'_> {
     /// Puts all faults of the schedule on the queue.
@@ -68,7 +69,7 @@ impl World<'_> {
     }
 
     /// Passes an input to the nemesis, and does what it says until the fault must wait or is over.
-    pub(super) fn advance_fault(&mut self, fault: Handle, mut input: Input) {
+    pub(super) fn advance_fault(&mut self, fault: FaultHandle, mut input: Input) {
         loop {
             let now_ns = self.load_ns();
             let Step { record, next } = self.injectors.nemesis.step(fault, now_ns, input);
@@ -76,18 +77,18 @@ impl World<'_> {
                 self.note_fault(record);
             }
             input = match next {
-                Next::Observe => Input::View(self.group_view(self.injectors.nemesis.group(fault))),
-                Next::CheckRecovery { .. } => {
+                NemesisAction::Observe => Input::View(self.group_view(self.injectors.nemesis.group(fault))),
+                NemesisAction::CheckRecovery { .. } => {
                     let view = self.cluster_view();
                     self.injectors.nemesis.prepare_stage(fault, &view)
                 }
-                Next::Begin(number, injection) => Input::Done(self.inject(number, &injection)),
-                Next::End(number, injection) => Input::Done(self.undo(number, &injection)),
-                Next::Wait(until_ns, alarm) => {
+                NemesisAction::Begin(number, injection) => Input::Done(self.inject(number, &injection)),
+                NemesisAction::End(number, injection) => Input::Done(self.undo(number, &injection)),
+                NemesisAction::Wait(until_ns, alarm) => {
                     let at_ns = self.load_start_ns.saturating_add(until_ns);
                     return self.queue.put(at_ns, WorldEvent::Fault { fault, alarm });
                 }
-                Next::Idle => return,
+                NemesisAction::Idle => return,
             };
         }
     }
@@ -99,7 +100,7 @@ impl World<'_> {
             Injection::Kill(nodes) | Injection::PowerLoss { nodes, .. } => self.begin_kill(fault, nodes),
             Injection::Pause(nodes) => self.begin_pause(fault, nodes),
             Injection::Byzantine { nodes, strategy } => {
-                self.begin_byzantine(nodes, Order { fault, strategy: *strategy })
+                self.begin_byzantine(nodes, ByzantineDirective { fault, strategy: *strategy })
             }
             Injection::Leave { nodes, one_by_one } => self.begin_leave(fault, nodes, *one_by_one),
             // Such schedules are refused before the start.
@@ -151,7 +152,7 @@ impl World<'_> {
         if schedule.seed.is_none()
             && let Some(timed) = schedule.faults.get(record.fault as usize)
             && let Some(until) = &timed.until
-            && let Some(has_fired) = record.evidence[Until::FIRED].as_bool()
+            && let Some(has_fired) = record.evidence[HealTrigger::FIRED].as_bool()
         {
             let point = format!("the trigger {} ended fault {}", until.trigger, record.fault);
             self.assertions.add(&point, Assertion::SOMETIMES.hit(has_fired));
@@ -169,8 +170,10 @@ impl World<'_> {
         let fault = record.fault;
         let phase = record.phase;
         self.digest.add([8, self.now_ns, fault, phase as u64]);
-        self.tracer
-            .note(self.now_ns, || Happened::Fault { fault, text: format!("{}: {phase:?}", record.label) });
+        self.tracer.note(self.now_ns, || TraceEventKind::Fault {
+            fault,
+            text: format!("{}: {phase:?}", record.label),
+        });
         self.record(record.event());
         self.faults.push(record);
     }

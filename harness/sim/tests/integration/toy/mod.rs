@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::verdict::Checker;
-use ordalia_nemesis::Subject;
+use ordalia_nemesis::ClusterUnderTest;
 use ordalia_node::{
-    Body, Effects, Env, FaultModel, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status,
-    Trigger,
+    Body, Effects, Env, FaultModel, Input, Node, NodeConfig, NodeId, NodeInfo, RecoveredState, StartError,
+    Status, Trigger,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -31,8 +31,11 @@ pub const TRIGGERS: &[Trigger] = &[
 ];
 
 /// A cluster of three test nodes, for a schedule.
-pub fn subject() -> Subject {
-    Subject { triggers: TRIGGERS.iter().map(|trigger| trigger.name.to_owned()).collect(), ..Subject::new(3) }
+pub fn subject() -> ClusterUnderTest {
+    ClusterUnderTest {
+        triggers: TRIGGERS.iter().map(|trigger| trigger.name.to_owned()).collect(),
+        ..ClusterUnderTest::new(3)
+    }
 }
 
 #[derive(Debug)]
@@ -62,7 +65,7 @@ impl Node for Toy {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<u64>,
+        disk: RecoveredState<u64>,
         _env: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -142,8 +145,8 @@ impl Workload for Writes {
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
         match reply {
-            Reply::Answer(_) => Completion::ok(op.value.clone()),
-            reply => Completion::unanswered(op, reply),
+            Reply::Response(_) => Completion::ok(op.value.clone()),
+            reply => Completion::without_response(op, reply),
         }
     }
 

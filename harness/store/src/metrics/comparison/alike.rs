@@ -11,7 +11,7 @@ use crate::record::RunInfo;
 
 /// One run of one side.
 #[derive(Clone, Debug)]
-pub struct Entry {
+pub struct ComparisonInput {
     /// The position of the run's side in the list of sides.
     pub side: usize,
     /// The settings of the run.
@@ -28,7 +28,7 @@ pub struct Entry {
 
 /// The common settings of all runs of a comparison.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Conditions {
+pub struct SharedSettings {
     /// The name of the workload.
     pub workload: String,
     /// The number of nodes.
@@ -49,7 +49,7 @@ pub struct Conditions {
 
 /// Why runs cannot be compared.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-pub enum Unlike {
+pub enum IncomparableRunsError {
     /// There are fewer than two sides.
     #[error("expected at least two sides, found {0}")]
     Sides(usize),
@@ -118,11 +118,14 @@ const SETTINGS: [Setting; 7] = [
 ];
 
 /// The common settings of all runs. The runs are sorted by seed and side.
-pub(super) fn conditions(names: &[String], entries: &[Entry]) -> Result<Conditions, Unlike> {
+pub(super) fn conditions(
+    names: &[String],
+    entries: &[ComparisonInput],
+) -> Result<SharedSettings, IncomparableRunsError> {
     if names.len() < 2 {
-        return Err(Unlike::Sides(names.len()));
+        return Err(IncomparableRunsError::Sides(names.len()));
     }
-    let Some(first) = entries.first() else { return Err(Unlike::Sides(1)) };
+    let Some(first) = entries.first() else { return Err(IncomparableRunsError::Sides(1)) };
     for entry in entries {
         for (what, setting) in SETTINGS {
             let expected = setting(&first.info);
@@ -130,7 +133,13 @@ pub(super) fn conditions(names: &[String], entries: &[Entry]) -> Result<Conditio
             if expected != found {
                 let first_run = first.directory.clone();
                 let second_run = entry.directory.clone();
-                return Err(Unlike::Setting { what, first: expected, first_run, second: found, second_run });
+                return Err(IncomparableRunsError::Setting {
+                    what,
+                    first: expected,
+                    first_run,
+                    second: found,
+                    second_run,
+                });
             }
         }
     }
@@ -141,7 +150,7 @@ pub(super) fn conditions(names: &[String], entries: &[Entry]) -> Result<Conditio
         same_faults(entries, *seed)?;
     }
     let info = &first.info;
-    Ok(Conditions {
+    Ok(SharedSettings {
         workload: info.workload.clone(),
         nodes: info.nodes,
         concurrency: info.concurrency(),
@@ -153,13 +162,13 @@ pub(super) fn conditions(names: &[String], entries: &[Entry]) -> Result<Conditio
     })
 }
 
-fn one_each(names: &[String], entries: &[Entry], seed: u64) -> Result<(), Unlike> {
+fn one_each(names: &[String], entries: &[ComparisonInput], seed: u64) -> Result<(), IncomparableRunsError> {
     let runs_on =
         |side: usize| entries.iter().filter(|entry| entry.info.seed == seed && entry.side == side).count();
     let fullest_side = (0..names.len()).max_by_key(|side| runs_on(*side)).unwrap_or(0);
     let odd = (0..names.len()).find(|side| runs_on(*side) != 1);
     odd.map_or(Ok(()), |odd| {
-        Err(Unlike::Seeds {
+        Err(IncomparableRunsError::Seeds {
             side: names[odd].clone(),
             found: runs_on(odd),
             other: names[fullest_side].clone(),
@@ -169,7 +178,7 @@ fn one_each(names: &[String], entries: &[Entry], seed: u64) -> Result<(), Unlike
     })
 }
 
-fn same_faults(entries: &[Entry], seed: u64) -> Result<(), Unlike> {
+fn same_faults(entries: &[ComparisonInput], seed: u64) -> Result<(), IncomparableRunsError> {
     let mut of_seed = entries.iter().filter(|entry| entry.info.seed == seed);
     let Some(first) = of_seed.next() else { return Ok(()) };
     let other = of_seed.find(|entry| entry.schedule.faults != first.schedule.faults);
@@ -186,7 +195,7 @@ fn same_faults(entries: &[Entry], seed: u64) -> Result<(), Unlike> {
                 format!("{} at {} ms", fault.fault.kind().name(), fault.at_ms)
             })
         };
-        Err(Unlike::Schedule {
+        Err(IncomparableRunsError::Schedule {
             first_run: first.directory.clone(),
             first: first_faults.len(),
             second_run: other.directory.clone(),

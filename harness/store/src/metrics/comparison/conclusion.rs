@@ -3,11 +3,11 @@
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::many;
 
-use super::{Comparison, Decision, Difference, MIN_PAIRS, Row};
+use super::{Comparison, Difference, MIN_PAIRS, MetricRow, SignificanceResult};
 
 impl Comparison {
     /// Returns the headline metrics available for at least one side.
-    pub fn headlines(&self) -> impl Iterator<Item = &Row> {
+    pub fn headlines(&self) -> impl Iterator<Item = &MetricRow> {
         self.rows.iter().filter(|row| row.is_headline && row.sides.iter().any(|side| side.runs > 0))
     }
 
@@ -17,7 +17,7 @@ impl Comparison {
         for row in self.headlines() {
             let mut others = Vec::from_iter(self.sides.iter().skip(1).zip(&row.differences));
             others.retain(|(side, found)| side.verdict != Verdict::Invalid && found.pairs > 0);
-            let open = others.iter().filter(|(_, found)| found.decision == Decision::Undecided);
+            let open = others.iter().filter(|(_, found)| found.decision == SignificanceResult::Undecided);
             let names = Vec::from_iter(open.map(|(side, _)| side.name.as_str()));
             match names.len() {
                 0 => {}
@@ -84,14 +84,14 @@ impl Comparison {
 }
 
 /// `lower p50 latency (−12 %)`, if the difference is significant.
-fn describe_change(row: &Row, difference: &Difference) -> Option<String> {
+fn describe_change(row: &MetricRow, difference: &Difference) -> Option<String> {
     use super::Unit::{Count, PerOperation};
     let direction = match (difference.decision, row.unit) {
-        (Decision::Higher, Count | PerOperation) => "more",
-        (Decision::Lower, Count | PerOperation) => "fewer",
-        (Decision::Higher, _) => "higher",
-        (Decision::Lower, _) => "lower",
-        (Decision::Equivalent | Decision::Undecided, _) => return None,
+        (SignificanceResult::Higher, Count | PerOperation) => "more",
+        (SignificanceResult::Lower, Count | PerOperation) => "fewer",
+        (SignificanceResult::Higher, _) => "higher",
+        (SignificanceResult::Lower, _) => "lower",
+        (SignificanceResult::Equivalent | SignificanceResult::Undecided, _) => return None,
     };
     Some(format!("{direction} {} ({})", row.title, difference.summary(row.unit)?))
 }

@@ -24,7 +24,7 @@ const FRACTION_MARGIN: f64 = 0.01;
 /// What the runs show about a side's metric, relative to the baseline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Decision {
+pub enum SignificanceResult {
     /// The metric is significantly higher.
     Higher,
     /// The metric is significantly lower.
@@ -47,7 +47,7 @@ pub struct Difference {
     /// The confidence interval of the estimate. `None` if there are too few pairs to bound it.
     pub interval: Option<Interval>,
     /// The conclusion supported by the interval.
-    pub decision: Decision,
+    pub decision: SignificanceResult,
 }
 
 impl Difference {
@@ -71,10 +71,10 @@ impl Difference {
         let mean = differences.iter().sum::<f64>() / pairs.len() as f64;
         let radius = radius(&differences, mean, error_rate);
         let decision = match radius {
-            Some(radius) if mean.abs() + radius <= margin => Decision::Equivalent,
-            Some(radius) if mean > radius => Decision::Higher,
-            Some(radius) if mean < -radius => Decision::Lower,
-            _ => Decision::Undecided,
+            Some(radius) if mean.abs() + radius <= margin => SignificanceResult::Equivalent,
+            Some(radius) if mean > radius => SignificanceResult::Higher,
+            Some(radius) if mean < -radius => SignificanceResult::Lower,
+            _ => SignificanceResult::Undecided,
         };
         let scaled = |value: f64| if is_ratio { value.exp() } else { value };
         let interval = radius.map(|radius| Interval {
@@ -93,7 +93,7 @@ impl Difference {
 
     /// Returns true if the metric is significantly higher or lower.
     pub fn is_significant(&self) -> bool {
-        matches!(self.decision, Decision::Higher | Decision::Lower)
+        matches!(self.decision, SignificanceResult::Higher | SignificanceResult::Lower)
     }
 
     /// Formats the estimate if it is significant, as in `−26 %`, and otherwise the decision. Returns `None`
@@ -101,9 +101,9 @@ impl Difference {
     pub fn summary(&self, unit: Unit) -> Option<String> {
         let estimate = self.estimate?;
         Some(match self.decision {
-            Decision::Higher | Decision::Lower => self.text(unit, estimate),
-            Decision::Equivalent => "equivalent".to_owned(),
-            Decision::Undecided => "undecided".to_owned(),
+            SignificanceResult::Higher | SignificanceResult::Lower => self.text(unit, estimate),
+            SignificanceResult::Equivalent => "equivalent".to_owned(),
+            SignificanceResult::Undecided => "undecided".to_owned(),
         })
     }
 
@@ -149,17 +149,20 @@ mod tests {
     fn a_large_difference_is_decided_by_five_pairs_but_not_by_four() {
         let values = [70.0, 74.0, 75.0, 73.0, 78.0];
         assert_eq!(against_100(&values).summary(Unit::Microseconds).unwrap(), "−26 %");
-        assert_eq!(against_100(&values[..4]).decision, Decision::Undecided);
+        assert_eq!(against_100(&values[..4]).decision, SignificanceResult::Undecided);
     }
 
     #[test]
     fn a_negligible_difference_is_equivalent() {
-        assert_eq!(against_100(&[101.0, 101.1, 100.9, 101.0, 101.2]).decision, Decision::Equivalent);
+        assert_eq!(
+            against_100(&[101.0, 101.1, 100.9, 101.0, 101.2]).decision,
+            SignificanceResult::Equivalent
+        );
     }
 
     #[test]
     fn a_noisy_difference_is_undecided() {
-        assert_eq!(against_100(&[101.0, 190.0, 120.0, 105.0, 150.0]).decision, Decision::Undecided);
+        assert_eq!(against_100(&[101.0, 190.0, 120.0, 105.0, 150.0]).decision, SignificanceResult::Undecided);
     }
 
     #[test]

@@ -13,13 +13,13 @@ mod conclusion;
 mod difference;
 mod table;
 
-pub use alike::{Conditions, Entry, Unlike};
-pub use difference::{Decision, Difference, MIN_PAIRS};
+pub use alike::{ComparisonInput, IncomparableRunsError, SharedSettings};
+pub use difference::{Difference, MIN_PAIRS, SignificanceResult};
 use ordalia_history::verdict::text::many;
-pub use ordalia_history::verdict::{Better, Unit};
+pub use ordalia_history::verdict::{MetricDirection, Unit};
 use ordalia_history::verdict::{TestVerdict, Verdict};
 use serde::{Deserialize, Serialize};
-pub use table::{METRICS, MetricInfo, Middle, Row};
+pub use table::{METRICS, MetricInfo, MetricRow, MetricSummary};
 
 use crate::metrics::{MAX_MEDIAN_LAG, Metrics};
 use crate::record::TargetSettings;
@@ -41,22 +41,22 @@ pub struct Comparison {
     /// The result in a few sentences, from [`Comparison::conclude`].
     pub conclusion: Vec<String>,
     /// The common settings of all runs.
-    pub conditions: Conditions,
+    pub conditions: SharedSettings,
     /// The sides. All others are compared with the first.
-    pub sides: Vec<Side>,
+    pub sides: Vec<ComparedSystem>,
     /// All runs, by seed and then by side.
     pub runs: Vec<ComparedRun>,
     /// The metrics of a run as a whole, one row each.
-    pub rows: Vec<Row>,
+    pub rows: Vec<MetricRow>,
     /// The metrics after faults, one row for each kind of fault, mark and metric.
-    pub after_faults: Vec<Row>,
+    pub after_faults: Vec<MetricRow>,
     /// Notes for the reader, such as excluded faults and skipped sides.
     pub notes: Vec<String>,
 }
 
 /// One of the systems that are compared, with the verdicts of its runs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Side {
+pub struct ComparedSystem {
     /// The target as text: `kv --reads lease`.
     pub name: String,
     /// The target with its options.
@@ -98,10 +98,14 @@ pub struct ComparedRun {
 ///
 /// # Errors
 /// Fails if the runs cannot be compared. The error names two of them and the reason.
-pub fn compare(names: &[String], mut entries: Vec<Entry>) -> Result<Comparison, Unlike> {
+pub fn compare(
+    names: &[String],
+    mut entries: Vec<ComparisonInput>,
+) -> Result<Comparison, IncomparableRunsError> {
     entries.sort_by_key(|entry| (entry.info.seed, entry.side));
     let conditions = alike::conditions(names, &entries)?;
-    let sides: Vec<Side> = names.iter().enumerate().map(|(at, name)| side(at, name, &entries)).collect();
+    let sides: Vec<ComparedSystem> =
+        names.iter().enumerate().map(|(at, name)| side(at, name, &entries)).collect();
     let (rows, after_faults) = table::rows(sides.len(), &entries);
     let notes = saturation_notes(names, &entries);
     Ok(Comparison {
@@ -120,7 +124,7 @@ pub fn compare(names: &[String], mut entries: Vec<Entry>) -> Result<Comparison, 
 }
 
 /// One note for each side whose clients could not keep their rate.
-fn saturation_notes(names: &[String], entries: &[Entry]) -> Vec<String> {
+fn saturation_notes(names: &[String], entries: &[ComparisonInput]) -> Vec<String> {
     let mut notes = Vec::new();
     for (side, name) in names.iter().enumerate() {
         let runs = Vec::from_iter(entries.iter().filter(|entry| entry.side == side));
@@ -138,11 +142,11 @@ fn saturation_notes(names: &[String], entries: &[Entry]) -> Vec<String> {
     notes
 }
 
-fn side(at: usize, name: &str, entries: &[Entry]) -> Side {
-    let own: Vec<&Entry> = entries.iter().filter(|entry| entry.side == at).collect();
+fn side(at: usize, name: &str, entries: &[ComparisonInput]) -> ComparedSystem {
+    let own: Vec<&ComparisonInput> = entries.iter().filter(|entry| entry.side == at).collect();
     let count = |verdict| own.iter().filter(|entry| entry.verdict.valid == verdict).count() as u64;
     let worst = own.iter().rev().max_by_key(|entry| entry.verdict.valid);
-    Side {
+    ComparedSystem {
         name: name.to_owned(),
         target: own.first().map(|entry| entry.info.target.clone()).unwrap_or_default(),
         verdict: worst.map_or(Verdict::Unknown, |entry| entry.verdict.valid),
@@ -153,7 +157,7 @@ fn side(at: usize, name: &str, entries: &[Entry]) -> Side {
     }
 }
 
-fn compared(entry: Entry) -> ComparedRun {
+fn compared(entry: ComparisonInput) -> ComparedRun {
     ComparedRun {
         side: entry.side,
         seed: entry.info.seed,

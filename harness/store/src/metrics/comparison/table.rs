@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_history::verdict::{Better, Metric};
+use ordalia_history::verdict::{Metric, MetricDirection};
 use serde::{Deserialize, Serialize};
 
 use super::Unit;
-use super::alike::Entry;
+use super::alike::ComparisonInput;
 use super::difference::Difference;
-use crate::metrics::faults::Mark;
+use crate::metrics::faults::FaultTransition;
 use crate::metrics::statistics::median;
-use crate::metrics::{AfterFault, Metrics, Quantiles};
+use crate::metrics::{FaultImpact, Metrics, Quantiles};
 
 /// The general metrics on which the conclusion of a comparison is based.
 const HEADLINES: [&str; 5] = ["ok_per_s", "p50_us", "p99_us", "availability", "messages_per_op"];
@@ -21,7 +21,7 @@ const ERROR_RATE: f64 = 0.05;
 
 /// One metric of all sides.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Row {
+pub struct MetricRow {
     /// The name of the metric: `ok_per_s`, `unavailable_ms/kill/start`, …
     pub metric: String,
     /// The title of the metric in tables and plots.
@@ -29,18 +29,18 @@ pub struct Row {
     /// The unit of the metric's values.
     pub unit: Unit,
     /// Whether higher or lower values are better.
-    pub better: Better,
+    pub better: MetricDirection,
     /// Whether the conclusion is based on this metric.
     pub is_headline: bool,
     /// The summary of each side's runs, in the order of the sides.
-    pub sides: Vec<Middle>,
+    pub sides: Vec<MetricSummary>,
     /// The difference between each remaining side and the first, in side order.
     pub differences: Vec<Difference>,
 }
 
 /// A summary of the runs of one side.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Middle {
+pub struct MetricSummary {
     /// The number of runs that have the metric.
     pub runs: usize,
     /// The median. `None` if no run has the metric.
@@ -51,7 +51,7 @@ pub struct Middle {
     pub greatest: Option<f64>,
 }
 
-impl Middle {
+impl MetricSummary {
     pub(crate) fn new(values: impl Iterator<Item = f64>) -> Self {
         let values: Vec<f64> = values.collect();
         Self {
@@ -73,7 +73,7 @@ pub struct MetricInfo {
     /// The unit of the metric's values.
     pub unit: Unit,
     /// Whether higher or lower values of the metric are better.
-    pub better: Better,
+    pub better: MetricDirection,
     /// The metric of a run; `None` if the run has none.
     pub of: fn(&Metrics) -> Option<f64>,
 }
@@ -82,7 +82,7 @@ const fn info(
     name: &'static str,
     title: &'static str,
     unit: Unit,
-    better: Better,
+    better: MetricDirection,
     of: fn(&Metrics) -> Option<f64>,
 ) -> MetricInfo {
     MetricInfo { name, title, unit, better, of }
@@ -93,12 +93,12 @@ fn latency(metrics: &Metrics, of: fn(&Quantiles) -> f64) -> Option<f64> {
 }
 
 /// The median recovery time after all starts, or after all heals, of a run.
-fn recovery(metrics: &Metrics, mark: Mark) -> Option<f64> {
+fn recovery(metrics: &Metrics, mark: FaultTransition) -> Option<f64> {
     let marks = metrics.after.iter().filter(|after| after.phase == mark);
     median(&marks.filter_map(|after| after.recovery_ms).collect::<Vec<_>>())
 }
 
-use Better::{Higher, Lower, Neither};
+use MetricDirection::{Higher, Lower, Neither};
 use Unit::{BytesPerOperation, Count, Fraction, Microseconds, Milliseconds, PerOperation, PerSecond};
 
 /// The metrics of a run as a whole, in the order of the table.
@@ -119,9 +119,11 @@ pub const METRICS: [MetricInfo; 20] = [
         Some(run.longest_outage_ms as f64)
     }),
     info("recovery_start_ms", "recovery after a fault", Milliseconds, Lower, |run| {
-        recovery(run, Mark::Start)
+        recovery(run, FaultTransition::Start)
     }),
-    info("recovery_heal_ms", "recovery after a heal", Milliseconds, Lower, |run| recovery(run, Mark::Heal)),
+    info("recovery_heal_ms", "recovery after a heal", Milliseconds, Lower, |run| {
+        recovery(run, FaultTransition::Heal)
+    }),
     info("heal_ms", "recovery at the end", Milliseconds, Lower, |run| run.heal_ms.map(|ms| ms as f64)),
     info("messages_per_op", "messages per operation", PerOperation, Lower, |run| run.messages_per_op),
     info("bytes_per_op", "bytes per operation", BytesPerOperation, Lower, |run| run.bytes_per_op),
@@ -134,12 +136,12 @@ pub const METRICS: [MetricInfo; 20] = [
 ];
 
 /// The rows of whole runs, and those after faults.
-pub(super) fn rows(sides: usize, entries: &[Entry]) -> (Vec<Row>, Vec<Row>) {
+pub(super) fn rows(sides: usize, entries: &[ComparisonInput]) -> (Vec<MetricRow>, Vec<MetricRow>) {
     let whole = METRICS.iter().map(|metric| {
         let head = (metric.name.to_owned(), metric.title.to_owned(), metric.unit, metric.better);
         row(sides, entries, head, |entry| (metric.of)(&entry.metrics))
     });
-    let kinds: BTreeSet<(&str, Mark)> = entries
+    let kinds: BTreeSet<(&str, FaultTransition)> = entries
         .iter()
         .flat_map(|entry| entry.metrics.after.iter().map(|after| (after.kind.as_str(), after.phase)))
         .collect();
@@ -148,12 +150,13 @@ pub(super) fn rows(sides: usize, entries: &[Entry]) -> (Vec<Row>, Vec<Row>) {
 }
 
 /// The rows of the metrics that the checkers have measured.
-fn workload_rows(sides: usize, entries: &[Entry]) -> Vec<Row> {
+fn workload_rows(sides: usize, entries: &[ComparisonInput]) -> Vec<MetricRow> {
     let mut seen = BTreeSet::new();
     let metrics =
         entries.iter().flat_map(|entry| &entry.verdict.metrics).filter(|metric| seen.insert(&metric.name));
     let of_metric = |Metric { name, title, unit, better, .. }: &Metric| {
-        let value = |entry: &Entry| Some(entry.verdict.metrics.iter().find(|own| own.name == *name)?.value);
+        let value =
+            |entry: &ComparisonInput| Some(entry.verdict.metrics.iter().find(|own| own.name == *name)?.value);
         row(sides, entries, (name.clone(), title.clone(), *unit, *better), value)
     };
     let mut rows = Vec::from_iter(metrics.map(of_metric));
@@ -164,19 +167,24 @@ fn workload_rows(sides: usize, entries: &[Entry]) -> Vec<Row> {
 }
 
 /// The two rows for the time after one kind of fault, or after its heals.
-fn after_rows(sides: usize, entries: &[Entry], kind: &str, mark: Mark) -> [Row; 2] {
+fn after_rows(
+    sides: usize,
+    entries: &[ComparisonInput],
+    kind: &str,
+    mark: FaultTransition,
+) -> [MetricRow; 2] {
     let (name, word) = match mark {
-        Mark::Start => ("start", "after injection"),
-        Mark::Heal => ("heal", "after healing"),
+        FaultTransition::Start => ("start", "after injection"),
+        FaultTransition::Heal => ("heal", "after healing"),
     };
-    let of = |entry: &Entry, value: fn(&AfterFault) -> Option<f64>| {
+    let of = |entry: &ComparisonInput, value: fn(&FaultImpact) -> Option<f64>| {
         let marks = entry.metrics.after.iter().filter(|after| after.kind == kind && after.phase == mark);
         marks.filter_map(value).collect::<Vec<f64>>()
     };
     let head = |metric: &str, title: &str| {
         (format!("{metric}/{kind}/{name}"), format!("{kind}: {title} {word}"), Milliseconds, Lower)
     };
-    let unavailable = |entry: &Entry| {
+    let unavailable = |entry: &ComparisonInput| {
         let times_ms = of(entry, |after| Some(after.unavailable_ms));
         (!times_ms.is_empty()).then(|| times_ms.iter().sum::<f64>() / times_ms.len() as f64)
     };
@@ -190,10 +198,10 @@ fn after_rows(sides: usize, entries: &[Entry], kind: &str, mark: Mark) -> [Row; 
 
 fn row(
     sides: usize,
-    entries: &[Entry],
-    (metric, title, unit, better): (String, String, Unit, Better),
-    of: impl Fn(&Entry) -> Option<f64>,
-) -> Row {
+    entries: &[ComparisonInput],
+    (metric, title, unit, better): (String, String, Unit, MetricDirection),
+    of: impl Fn(&ComparisonInput) -> Option<f64>,
+) -> MetricRow {
     let by_side: Vec<BTreeMap<u64, f64>> = (0..sides)
         .map(|side| {
             let own = entries.iter().filter(|entry| entry.side == side);
@@ -208,10 +216,10 @@ fn row(
         let pairs = first.filter_map(|(seed, value)| Some((*value, *other.get(seed)?)));
         Difference::new(&pairs.collect::<Vec<_>>(), unit, error_rate)
     };
-    Row {
+    MetricRow {
         is_headline: HEADLINES.contains(&metric.as_str()),
         differences: by_side.iter().skip(1).map(difference).collect(),
-        sides: by_side.iter().map(|values| Middle::new(values.values().copied())).collect(),
+        sides: by_side.iter().map(|values| MetricSummary::new(values.values().copied())).collect(),
         metric,
         title,
         unit,

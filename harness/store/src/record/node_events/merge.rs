@@ -12,7 +12,7 @@ use ordalia_node::{NodeEventKind, NodeId, Value};
 use serde::{Deserialize, Serialize};
 
 use super::slots::event_type;
-use super::{Actor, Slots, StoredEvent};
+use super::{NodeEventConverter, NodeEventSource, StoredEvent};
 use crate::record::directory::write_whole;
 use crate::record::history::stream_history;
 use crate::record::{
@@ -94,10 +94,10 @@ pub fn merge_node_events(
     stored_events.retain(|(time, ..)| info.end_ns.is_none_or(|end_ns| *time <= end_ns));
     // The sort is stable, so the events of each node keep their order.
     stored_events.sort_by_key(|(time, ..)| *time);
-    let mut slots = Slots::default();
+    let mut slots = NodeEventConverter::default();
     let mut events: Vec<Event> = Vec::new();
     for (time, node, stored) in stored_events {
-        let actor = Actor::Node(node);
+        let actor = NodeEventSource::Node(node);
         let converted = match stored {
             Some(stored) => slots.events(actor, stored),
             None => slots.end_incarnation(actor),

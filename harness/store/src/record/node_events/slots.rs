@@ -7,19 +7,19 @@ use ordalia_node::{NodeEvent, NodeEventKind, NodeId, Value};
 
 /// The source of a node event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Actor {
+pub enum NodeEventSource {
     /// The external service.
     ExternalService,
     /// A node.
     Node(NodeId),
 }
 
-impl Actor {
+impl NodeEventSource {
     /// Returns the value of the `node` field in this actor's events.
     pub fn name(self) -> Name {
         match self {
-            Actor::ExternalService => Name::from("service"),
-            Actor::Node(node) => Name::from(node.to_string()),
+            NodeEventSource::ExternalService => Name::from("service"),
+            NodeEventSource::Node(node) => Name::from(node.to_string()),
         }
     }
 }
@@ -76,18 +76,18 @@ struct Slot {
 /// The resulting history is always well formed, whatever an actor writes: each process has at most one open operation,
 /// and each completion has an invocation.
 #[derive(Clone, Debug, Default)]
-pub struct Slots {
+pub struct NodeEventConverter {
     next_service: u64,
     next_node: u64,
-    slots: BTreeMap<(Actor, u16), Slot>,
+    slots: BTreeMap<(NodeEventSource, u16), Slot>,
 }
 
-impl Slots {
+impl NodeEventConverter {
     /// Converts a node event into history events, in order. The recorder sets their index and time.
     ///
     /// A completion without an open operation stands for an operation that took no time. An operation that is
     /// still open when another one begins on its slot is completed as `info` with the error `superseded`.
-    pub fn events(&mut self, actor: Actor, stored: StoredEvent) -> Vec<Event> {
+    pub fn events(&mut self, actor: NodeEventSource, stored: StoredEvent) -> Vec<Event> {
         let StoredEvent { slot, kind, f, key, value, error } = stored;
         let matches =
             |open: &(Name, Option<Value>)| kind != EventType::Invoke && *open == (f.clone(), key.clone());
@@ -117,7 +117,7 @@ impl Slots {
 
     /// Ends the actor's incarnation. Its open operations become `info`, and the next incarnation gets new
     /// processes.
-    pub fn end_incarnation(&mut self, actor: Actor) -> Vec<Event> {
+    pub fn end_incarnation(&mut self, actor: NodeEventSource) -> Vec<Event> {
         let slots: Vec<u16> =
             self.slots.range((actor, 0)..=(actor, u16::MAX)).map(|((_, slot), _)| *slot).collect();
         let events = slots.iter().filter_map(|slot| self.complete_open(actor, *slot, "crashed")).collect();
@@ -128,7 +128,7 @@ impl Slots {
     }
 
     /// Completes the open operation of a slot as `info`.
-    fn complete_open(&mut self, actor: Actor, slot: u16, why: &str) -> Option<Event> {
+    fn complete_open(&mut self, actor: NodeEventSource, slot: u16, why: &str) -> Option<Event> {
         let open = self.slots.get_mut(&(actor, slot))?.open.take()?;
         let Slot { process, .. } = self.slots.remove(&(actor, slot))?;
         let error = Some(OpError::new(why));
@@ -136,10 +136,10 @@ impl Slots {
     }
 
     /// The current process of a slot; a new one if it has none.
-    fn process(&mut self, actor: Actor, slot: u16) -> Process {
+    fn process(&mut self, actor: NodeEventSource, slot: u16) -> Process {
         let (next, kind): (_, fn(u64) -> Process) = match actor {
-            Actor::ExternalService => (&mut self.next_service, Process::Service),
-            Actor::Node(_) => (&mut self.next_node, Process::Node),
+            NodeEventSource::ExternalService => (&mut self.next_service, Process::Service),
+            NodeEventSource::Node(_) => (&mut self.next_node, Process::Node),
         };
         let fresh = || {
             *next += 1;
@@ -148,7 +148,7 @@ impl Slots {
         self.slots.entry((actor, slot)).or_insert_with(fresh).process
     }
 
-    fn set(&mut self, actor: Actor, slot: u16, open: Option<(Name, Option<Value>)>) {
+    fn set(&mut self, actor: NodeEventSource, slot: u16, open: Option<(Name, Option<Value>)>) {
         if let Some(slot) = self.slots.get_mut(&(actor, slot)) {
             slot.open = open;
         }
@@ -156,7 +156,7 @@ impl Slots {
 }
 
 fn event(
-    actor: Actor,
+    actor: NodeEventSource,
     process: Process,
     kind: EventType,
     (f, key): (Name, Option<Value>),
@@ -172,8 +172,8 @@ mod tests {
 
     use super::*;
 
-    const N1: Actor = Actor::Node(NodeId::new(1));
-    const N2: Actor = Actor::Node(NodeId::new(2));
+    const N1: NodeEventSource = NodeEventSource::Node(NodeId::new(1));
+    const N2: NodeEventSource = NodeEventSource::Node(NodeId::new(2));
 
     fn stored(slot: u16, kind: NodeEventKind, f: &'static str) -> StoredEvent {
         NodeEvent::new(slot, kind, f, 7).into()
@@ -189,7 +189,7 @@ mod tests {
 
     #[test]
     fn a_slot_keeps_its_process_until_an_operation_ends_as_info() {
-        let mut slots = Slots::default();
+        let mut slots = NodeEventConverter::default();
         let mut play = |kind, f| described(&slots.events(N1, stored(3, kind, f)));
         assert_eq!(play(NodeEventKind::Invoke, "wait"), ["node:0 Invoke wait"]);
         assert_eq!(play(NodeEventKind::Ok, "wait"), ["node:0 Ok wait"]);
@@ -200,8 +200,10 @@ mod tests {
 
     #[test]
     fn a_completion_without_invocation_gets_one() {
-        let mut slots = Slots::default();
-        let posted = described(&slots.events(Actor::ExternalService, stored(0, NodeEventKind::Ok, "posted")));
+        let mut slots = NodeEventConverter::default();
+        let posted = described(
+            &slots.events(NodeEventSource::ExternalService, stored(0, NodeEventKind::Ok, "posted")),
+        );
         assert_eq!(posted, ["service:0 Invoke posted", "service:0 Ok posted"]);
         let refused = described(&slots.events(N1, stored(0, NodeEventKind::Fail, "configured")));
         assert_eq!(refused, ["node:0 Invoke configured", "node:0 Fail configured"]);
@@ -209,7 +211,7 @@ mod tests {
 
     #[test]
     fn operations_that_are_open_when_a_node_crashes_become_info() {
-        let mut slots = Slots::default();
+        let mut slots = NodeEventConverter::default();
         slots.events(N1, stored(0, NodeEventKind::Invoke, "measure"));
         slots.events(N1, stored(1, NodeEventKind::Ok, "lead"));
         slots.events(N2, stored(0, NodeEventKind::Invoke, "measure"));
@@ -225,7 +227,7 @@ mod tests {
 
     #[test]
     fn any_sequence_of_events_gives_a_well_formed_history() {
-        let mut slots = Slots::default();
+        let mut slots = NodeEventConverter::default();
         let kinds = [NodeEventKind::Invoke, NodeEventKind::Ok, NodeEventKind::Fail, NodeEventKind::Info];
         let mut events = Vec::new();
         for number in 0..4_000_usize {

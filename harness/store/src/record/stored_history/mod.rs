@@ -12,7 +12,8 @@ use std::io;
 
 use ordalia_history::verdict::{History, OperationSource};
 use ordalia_history::{
-    Event, FaultWindow, FaultWindows, Operation, PairError, Paired, Pairing, ReadError, fault_windows, pair,
+    Event, EventPairer, FaultWindow, FaultWindows, Operation, PairError, PairingUpdate, ReadError,
+    fault_windows, pair,
 };
 use order::{InvocationOrder, Stragglers};
 
@@ -154,8 +155,8 @@ impl StoredHistory {
 
     /// Reads the file again, and visits each event with what it has done to the operations. Returns the operations without a
     /// completion, each with its position.
-    pub fn replay(&self, visit: &mut dyn FnMut(Event, Paired<'_>)) -> Vec<(usize, Operation)> {
-        let mut pairing = Pairing::default();
+    pub fn replay(&self, visit: &mut dyn FnMut(Event, PairingUpdate<'_>)) -> Vec<(usize, Operation)> {
+        let mut pairing = EventPairer::default();
         let mut visited = 0;
         let read = stream_history(&self.file, &mut |block| {
             for event in block {
@@ -199,7 +200,7 @@ impl OperationSource for StoredHistory {
 #[derive(Default)]
 struct Survey {
     history: StoredHistory,
-    pairing: Pairing,
+    pairing: EventPairer,
     faults: FaultWindows,
     unpaired: Option<PairError>,
 }
@@ -209,9 +210,11 @@ impl Survey {
         let history = &mut self.history;
         if self.unpaired.is_none() {
             match self.pairing.push(event) {
-                Ok(Paired::Invoked(..)) => history.operations += 1,
-                Ok(Paired::Completed(at, one)) => history.stragglers.add_if_late(at, one, history.operations),
-                Ok(Paired::Nemesis) => {}
+                Ok(PairingUpdate::Invoked(..)) => history.operations += 1,
+                Ok(PairingUpdate::Completed(at, one)) => {
+                    history.stragglers.add_if_late(at, one, history.operations)
+                }
+                Ok(PairingUpdate::Nemesis) => {}
                 Err(error) => self.unpaired = Some(error),
             }
             history.events += u64::from(self.unpaired.is_none());

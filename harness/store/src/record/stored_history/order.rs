@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use ordalia_history::{Operation, Paired};
+use ordalia_history::{Operation, PairingUpdate};
 
 /// The maximum number of operations waiting for an earlier one.
 pub(super) const MAX_WAITING: usize = 4_096;
@@ -42,15 +42,15 @@ impl<'a> InvocationOrder<'a> {
     }
 
     /// Takes the next event, and visits the operations whose turn has come.
-    pub fn add(&mut self, paired: Paired<'_>, visit: &mut dyn FnMut(&Operation)) {
+    pub fn add(&mut self, paired: PairingUpdate<'_>, visit: &mut dyn FnMut(&Operation)) {
         match paired {
-            Paired::Invoked(at, _) => self.waiting.push_back(self.stragglers.0.get(&at).cloned()),
-            Paired::Completed(at, operation) => {
+            PairingUpdate::Invoked(at, _) => self.waiting.push_back(self.stragglers.0.get(&at).cloned()),
+            PairingUpdate::Completed(at, operation) => {
                 if let Some(slot) = at.checked_sub(self.first).and_then(|at| self.waiting.get_mut(at)) {
                     *slot = Some(operation);
                 }
             }
-            Paired::Nemesis => {}
+            PairingUpdate::Nemesis => {}
         }
         while let Some(Some(operation)) = self.waiting.front() {
             visit(operation);

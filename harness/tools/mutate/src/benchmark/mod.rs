@@ -20,7 +20,7 @@ use self::table::Row;
 use crate::args::Args;
 use crate::compile::build_all;
 use crate::progress::say;
-use crate::sweep::Hunter;
+use crate::sweep::SweepRunner;
 
 /// The directory of the bugs, from that of the workspace.
 const DIRECTORY: &str = "harness/tools/mutate/benchmark";
@@ -39,7 +39,7 @@ pub fn run(args: &Args) -> anyhow::Result<bool> {
     let limit = Duration::from_secs(args.cpu_time);
     let pool = ThreadPoolBuilder::new().num_threads(args.jobs.into()).build()?;
     let measure = |&(number, bug)| {
-        let hunter = Hunter::for_thread(&program, args);
+        let hunter = SweepRunner::for_thread(&program, args);
         let row = measure(&hunter, number, bug, limit)?;
         say(&row.line());
         anyhow::Ok(row)
@@ -86,7 +86,12 @@ fn choose<'a>(args: &Args, bugs: &'a [Bug]) -> anyhow::Result<Vec<(u32, &'a Bug)
 }
 
 /// Runs the directed test and the blind sweep of a bug. In both, only what clients see counts.
-fn measure<'a>(hunter: &Hunter<'_>, number: u32, bug: &'a Bug, limit: Duration) -> anyhow::Result<Row<'a>> {
+fn measure<'a>(
+    hunter: &SweepRunner<'_>,
+    number: u32,
+    bug: &'a Bug,
+    limit: Duration,
+) -> anyhow::Result<Row<'a>> {
     let blind_sweep = format!("{} --no-invariants", bug.sweep);
     let directed_sweep = format!("{blind_sweep} {}", bug.directed);
     let directed = hunter.detect(number, &directed_sweep, limit)?;

@@ -58,7 +58,7 @@ pub struct Edit {
 
 /// The edits and submodules found in a source file.
 #[derive(Debug, Default)]
-pub struct Found {
+pub struct SourceScan {
     /// The file's edits, with outer edits before nested ones.
     pub edits: Vec<Edit>,
     /// The submodules defined in separate files.
@@ -69,11 +69,11 @@ pub struct Found {
 ///
 /// # Errors
 /// Fails if the source is not valid Rust.
-pub fn find(file: &str, source: &str) -> syn::Result<Found> {
+pub fn find(file: &str, source: &str) -> syn::Result<SourceScan> {
     let mut finder = Finder {
         file,
         source,
-        found: Found::default(),
+        found: SourceScan::default(),
         function: String::new(),
         returns: Kind::Other,
         planted: BTreeMap::new(),
@@ -93,7 +93,7 @@ enum Kind {
 struct Finder<'a> {
     file: &'a str,
     source: &'a str,
-    found: Found,
+    found: SourceScan,
     /// The current function.
     function: String,
     /// What the current function returns.

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use ordalia_node::{Cluster, Invariant, InvariantInfo, NodeId, Violation};
 
-use super::{CausalBroadcast, Stamped};
+use super::{CausalBroadcast, TimestampedUpdate};
 use crate::dissemination::Dot;
 
 const CAUSAL_DELIVERY: InvariantInfo = InvariantInfo {
@@ -79,7 +79,7 @@ pub(super) fn invariants() -> Invariant<CausalBroadcast> {
 }
 
 impl Past {
-    fn add(&mut self, message: &Stamped) {
+    fn add(&mut self, message: &TimestampedUpdate) {
         self.length += 1;
         self.counts[message.sender.index()] += 1;
         self.lamport = self.lamport.max(message.lamport);
@@ -87,8 +87,8 @@ impl Past {
 }
 
 impl HappensBefore {
-    fn send(&mut self, message: &Stamped, past: &Past) -> Result<(), Violation> {
-        let Stamped { sender, vector, lamport, .. } = message;
+    fn send(&mut self, message: &TimestampedUpdate, past: &Past) -> Result<(), Violation> {
+        let TimestampedUpdate { sender, vector, lamport, .. } = message;
         let mut causes = past.counts.clone();
         causes[sender.index()] = *self.sent.entry(*sender).and_modify(|sent| *sent += 1).or_insert(1);
         if *vector != causes {
@@ -107,7 +107,7 @@ impl HappensBefore {
         Ok(())
     }
 
-    fn deliver(&self, node: NodeId, message: &Stamped, past: &Past) -> Result<(), Violation> {
+    fn deliver(&self, node: NodeId, message: &TimestampedUpdate, past: &Past) -> Result<(), Violation> {
         let (sender, number) = message.dot();
         let wrong = |how: &str| {
             CAUSAL_DELIVERY.violated(format!("{node} delivered message {number} from {sender} {how}"))

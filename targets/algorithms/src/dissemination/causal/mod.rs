@@ -35,10 +35,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_node::{
-    Assumptions, Claim, Crashes, Effects, Env, FaultModel, Group, Input, Invariant, Links, Node, NodeConfig,
-    NodeId, NodeInfo, OptionInfo, Purpose, Recovered, SizeError, StartError, Status, Value,
+    Assumptions, Claim, CrashModel, Effects, Env, FaultModel, Group, Input, Invariant, LinkModel,
+    MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, OptionInfo, RecoveredState, SizeError, StartError,
+    Status, Value,
 };
-use ordalia_vocabulary::replicated::{Addition, ReplicaAnswer, ReplicaRequest};
+use ordalia_vocabulary::replicated::{Addition, ReplicaRequest, ReplicaResponse};
 use serde::{Deserialize, Serialize};
 
 use crate::dissemination::{Dot, STORAGE, crashes, learned};
@@ -62,14 +63,14 @@ ordalia_node::bugs! {
 
 /// A client's update with its clocks.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Stamped {
+pub struct TimestampedUpdate {
     sender: NodeId,
     vector: Vec<u32>,
     lamport: u64,
     update: ReplicaRequest,
 }
 
-impl Stamped {
+impl TimestampedUpdate {
     fn dot(&self) -> Dot {
         (self.sender, self.vector.get(self.sender.index()).copied().unwrap_or(0))
     }
@@ -80,16 +81,16 @@ impl Stamped {
 #[serde(tag = "type", content = "content", rename_all = "snake_case")]
 pub enum Message {
     /// A new message.
-    Cast(Stamped),
+    Cast(TimestampedUpdate),
     /// The sender has delivered this number of the receiver's messages.
     Have(u32),
     /// The response to `Have`: the sender's next messages.
-    Again(Vec<Stamped>),
+    Again(Vec<TimestampedUpdate>),
 }
 
 /// The timer that prompts a node to report which messages it has delivered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Repair;
+pub struct RepairTimer;
 
 /// A node that delivers broadcast messages in causal order.
 #[derive(Debug)]
@@ -99,19 +100,19 @@ pub struct CausalBroadcast {
     vector: Vec<u32>,
     lamport: u64,
     /// All delivered messages, in order. `own` holds the positions of this node's own messages among them.
-    delivered: Vec<Stamped>,
+    delivered: Vec<TimestampedUpdate>,
     own: Vec<usize>,
-    held_back: BTreeMap<Dot, Stamped>,
+    held_back: BTreeMap<Dot, TimestampedUpdate>,
     is_durable: bool,
     bugs: Bugs,
 }
 
 impl Node for CausalBroadcast {
     type Message = Message;
-    type Record = Stamped;
-    type Timer = Repair;
+    type Record = TimestampedUpdate;
+    type Timer = RepairTimer;
     type Request = ReplicaRequest;
-    type Reply = ReplicaAnswer;
+    type Reply = ReplicaResponse;
 
     const INFO: NodeInfo = NodeInfo {
         name: "causal-broadcast",
@@ -138,7 +139,7 @@ impl Node for CausalBroadcast {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<Stamped>,
+        disk: RecoveredState<TimestampedUpdate>,
         _: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -150,14 +151,14 @@ impl Node for CausalBroadcast {
             delivered: Vec::new(),
             own: Vec::new(),
             held_back: BTreeMap::new(),
-            is_durable: crashes(&config.options) == Crashes::Recovery,
+            is_durable: crashes(&config.options) == CrashModel::Recovery,
             bugs: Bugs::among(&config.bugs),
         };
         for message in disk.records {
             node.apply(message);
         }
         if REPAIR.text(&config.options) == "on" {
-            out.set_timer(Repair, REPAIR_INTERVAL);
+            out.set_timer(RepairTimer, REPAIR_INTERVAL);
         }
         Ok(node)
     }
@@ -177,11 +178,11 @@ impl Node for CausalBroadcast {
                     Message::Again(missing.map(|position| self.delivered[*position].clone()).collect()),
                 );
             }
-            Input::Timer(Repair) => {
+            Input::Timer(RepairTimer) => {
                 for peer in &self.peers {
                     out.send(*peer, Message::Have(self.vector[peer.index()]));
                 }
-                out.set_timer(Repair, REPAIR_INTERVAL);
+                out.set_timer(RepairTimer, REPAIR_INTERVAL);
             }
             Input::Message { message: Message::Have(_), .. } | Input::HttpReply { .. } => {}
         }
@@ -201,15 +202,19 @@ impl Node for CausalBroadcast {
 
     fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
         let (crashes, links) = if REPAIR.text(options) == "on" {
-            (crashes(options), Links::Cuts)
+            (crashes(options), LinkModel::Cuts)
         } else {
-            (Crashes::None, Links::Reliable)
+            (CrashModel::None, LinkModel::Reliable)
         };
         Assumptions { crashes, links, ..Assumptions::ASYNCHRONOUS }.into()
     }
 
-    fn purpose(message: &Message) -> Purpose {
-        if matches!(message, Message::Cast(_)) { Purpose::Operation } else { Purpose::Maintenance }
+    fn purpose(message: &Message) -> MessagePurpose {
+        if matches!(message, Message::Cast(_)) {
+            MessagePurpose::Operation
+        } else {
+            MessagePurpose::Maintenance
+        }
     }
 
     fn invariants() -> Vec<Invariant<Self>> {
@@ -218,24 +223,28 @@ impl Node for CausalBroadcast {
 }
 
 impl CausalBroadcast {
-    fn on_request(&mut self, request: ReplicaRequest, out: &mut Effects<Self>) -> ReplicaAnswer {
+    fn on_request(&mut self, request: ReplicaRequest, out: &mut Effects<Self>) -> ReplicaResponse {
         let answer = match request {
-            ReplicaRequest::Topology { .. } => return ReplicaAnswer::TopologyOk,
+            ReplicaRequest::Topology { .. } => return ReplicaResponse::TopologyOk,
             ReplicaRequest::Read => return self.read(),
-            ReplicaRequest::Broadcast { .. } => ReplicaAnswer::BroadcastOk,
-            ReplicaRequest::Add(_) => ReplicaAnswer::AddOk,
+            ReplicaRequest::Broadcast { .. } => ReplicaResponse::BroadcastOk,
+            ReplicaRequest::Add(_) => ReplicaResponse::AddOk,
         };
         let mut vector =
             if self.bugs.has(Bug::NoMax) { vec![0; self.vector.len()] } else { self.vector.clone() };
         vector[self.id.index()] = self.vector[self.id.index()] + 1;
-        let message =
-            Stamped { sender: self.id, vector, lamport: self.lamport.saturating_add(1), update: request };
+        let message = TimestampedUpdate {
+            sender: self.id,
+            vector,
+            lamport: self.lamport.saturating_add(1),
+            update: request,
+        };
         self.deliver(message.clone(), out);
         out.send_all(&self.peers, &Message::Cast(message));
         answer
     }
 
-    fn receive(&mut self, messages: impl IntoIterator<Item = Stamped>, out: &mut Effects<Self>) {
+    fn receive(&mut self, messages: impl IntoIterator<Item = TimestampedUpdate>, out: &mut Effects<Self>) {
         let is_new = |((sender, number), _): &(Dot, _)| {
             self.vector.get(sender.index()).is_some_and(|count| number > count)
         };
@@ -247,7 +256,7 @@ impl CausalBroadcast {
 
     /// The next message of some peer, if all its causes are delivered.
     fn deliverable(&self) -> Option<Dot> {
-        let has_causes = |message: &Stamped| {
+        let has_causes = |message: &TimestampedUpdate| {
             if self.bugs.has(Bug::ScalarOrder) {
                 return message.lamport <= self.lamport + 1;
             }
@@ -258,7 +267,7 @@ impl CausalBroadcast {
         next.find(|dot| self.held_back.get(dot).is_some_and(has_causes))
     }
 
-    fn deliver(&mut self, message: Stamped, out: &mut Effects<Self>) {
+    fn deliver(&mut self, message: TimestampedUpdate, out: &mut Effects<Self>) {
         // Messages of others can be fetched again. They become durable before the next own one, which depends on them.
         match (self.is_durable, message.sender == self.id) {
             (true, true) => out.persist(message.clone()),
@@ -271,7 +280,7 @@ impl CausalBroadcast {
         self.apply(message);
     }
 
-    fn apply(&mut self, message: Stamped) {
+    fn apply(&mut self, message: TimestampedUpdate) {
         // All causes are delivered, so the maximum of both vectors differs only in this entry.
         if let Some(count) = self.vector.get_mut(message.sender.index()) {
             *count += 1;
@@ -285,11 +294,11 @@ impl CausalBroadcast {
         self.delivered.push(message);
     }
 
-    fn read(&self) -> ReplicaAnswer {
+    fn read(&self) -> ReplicaResponse {
         let mut messages = Vec::new();
         let mut elements = Vec::new();
         let mut sum = None;
-        for Stamped { update, .. } in &self.delivered {
+        for TimestampedUpdate { update, .. } in &self.delivered {
             match update {
                 ReplicaRequest::Broadcast { message } => messages.push(message.clone()),
                 ReplicaRequest::Add(Addition::Element { element }) => elements.push(element),
@@ -300,6 +309,6 @@ impl CausalBroadcast {
         let mut seen = std::collections::HashSet::new();
         elements.retain(|element| seen.insert(*element));
         let value = if elements.is_empty() { sum.into() } else { elements.into_iter().cloned().collect() };
-        ReplicaAnswer::ReadOk { messages: messages.into(), value }
+        ReplicaResponse::ReadOk { messages: messages.into(), value }
     }
 }

@@ -11,7 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_node::{NodeId, Time, Value};
-use ordalia_vocabulary::replicated::ReplicaAnswer;
+use ordalia_vocabulary::replicated::ReplicaResponse;
 use serde::{Deserialize, Serialize};
 
 use super::{Bug, Bugs};
@@ -63,12 +63,12 @@ impl Replica {
         }
     }
 
-    pub fn read(&self) -> ReplicaAnswer {
+    pub fn read(&self) -> ReplicaResponse {
         let list = |set: &BTreeSet<String>| {
             set.iter().filter_map(|text| serde_json::from_str::<Value>(text).ok()).collect()
         };
         let value = if self.elements.is_empty() { self.counter().into() } else { list(&self.elements) };
-        ReplicaAnswer::ReadOk { messages: list(&self.messages), value }
+        ReplicaResponse::ReadOk { messages: list(&self.messages), value }
     }
 
     fn counter(&self) -> Option<i64> {

@@ -31,10 +31,11 @@ use std::time::Duration;
 use crdt::Replica;
 pub use crdt::Update;
 use ordalia_node::{
-    Assumptions, Claim, Cluster, Crashes, Effects, Env, FaultModel, Group, Input, Invariant, InvariantInfo,
-    Node, NodeConfig, NodeId, NodeInfo, OptionInfo, Recovered, SizeError, StartError, Status, Theory,
+    Assumptions, Claim, Cluster, CrashModel, Effects, Env, FaultModel, Group, Input, Invariant,
+    InvariantInfo, Node, NodeConfig, NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState,
+    SizeError, StartError, Status,
 };
-use ordalia_vocabulary::replicated::{Addition, ReplicaAnswer, ReplicaRequest};
+use ordalia_vocabulary::replicated::{Addition, ReplicaRequest, ReplicaResponse};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use serde::{Deserialize, Serialize};
@@ -48,13 +49,13 @@ const BATCH: usize = 10_000;
 
 const EXCHANGE: OptionInfo =
     OptionInfo::one_of("exchange", &["push-pull", "push", "pull"], "the direction of anti-entropy")
-        .drawn(&["push", "pull"]);
+        .sampled_from(&["push", "pull"]);
 const RUMOURS: OptionInfo = OptionInfo::new(
     "rumours",
     "2",
     "k, where a node stops spreading an already known rumour with probability 1/k; 0 disables rumours",
 )
-.drawn(&["0", "1", "4"]);
+.sampled_from(&["0", "1", "4"]);
 
 ordalia_node::bugs! {
     NoAntiEntropy = "no-anti-entropy", "anti-entropy is disabled, so updates spread only as rumours";
@@ -109,7 +110,7 @@ impl Node for Gossip {
     type Record = Update;
     type Timer = Round;
     type Request = ReplicaRequest;
-    type Reply = ReplicaAnswer;
+    type Reply = ReplicaResponse;
 
     const INFO: NodeInfo = NodeInfo {
         name: "gossip",
@@ -135,7 +136,7 @@ impl Node for Gossip {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<Update>,
+        disk: RecoveredState<Update>,
         env: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -152,7 +153,7 @@ impl Node for Gossip {
                 _ => |digest| Message::PushPull(digest.clone()),
             },
             k: RUMOURS.read_number(&config.options, 0..=100)? as u32,
-            is_durable: crashes(&config.options) == Crashes::Recovery,
+            is_durable: crashes(&config.options) == CrashModel::Recovery,
             bugs: Bugs::among(&config.bugs),
         };
         for (number, update) in (1..).zip(disk.records) {
@@ -192,14 +193,14 @@ impl Node for Gossip {
     }
 
     /// For anti-entropy alone, in rounds that begin together: Pittel 1987, and Karp et al. 2000.
-    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
         let (formula, value) = match EXCHANGE.text(options) {
             _ if RUMOURS.text(options) != "0" => return Vec::new(),
             "push" => ("log₂ n + ln n", n.log2() + n.ln()),
             "pull" => ("log₂ n + log₂ ln n", n.log2() + n.ln().log2()),
             _ => ("log₃ n + log₂ ln n", n.log(3.0) + n.ln().log2()),
         };
-        vec![Theory { metric: "rounds", formula, value }]
+        vec![PredictedMetric { metric: "rounds", formula, value }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {
@@ -208,18 +209,18 @@ impl Node for Gossip {
 }
 
 impl Gossip {
-    fn on_request(&mut self, request: ReplicaRequest, env: &Env, out: &mut Effects<Self>) -> ReplicaAnswer {
+    fn on_request(&mut self, request: ReplicaRequest, env: &Env, out: &mut Effects<Self>) -> ReplicaResponse {
         let (update, answer) = match request {
-            ReplicaRequest::Topology { .. } => return ReplicaAnswer::TopologyOk,
+            ReplicaRequest::Topology { .. } => return ReplicaResponse::TopologyOk,
             ReplicaRequest::Read => return self.replica.read(),
             ReplicaRequest::Broadcast { message } => {
-                (Update::Message(message.to_string()), ReplicaAnswer::BroadcastOk)
+                (Update::Message(message.to_string()), ReplicaResponse::BroadcastOk)
             }
             ReplicaRequest::Add(Addition::Element { element }) => {
-                (Update::Element(element.to_string()), ReplicaAnswer::AddOk)
+                (Update::Element(element.to_string()), ReplicaResponse::AddOk)
             }
             ReplicaRequest::Add(Addition::Delta { delta }) => {
-                (self.replica.add(self.id, delta, env.now(), self.bugs), ReplicaAnswer::AddOk)
+                (self.replica.add(self.id, delta, env.now(), self.bugs), ReplicaResponse::AddOk)
             }
         };
         if self.is_durable {

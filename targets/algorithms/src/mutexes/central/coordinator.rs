@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use ordalia_node::{Effects, Env, Key, NodeId, Time};
 
-use super::{Bug, Call, CentralMutex, DELAY, LEASE, Message, Timer, Token};
+use super::{Bug, CentralMutex, CoordinatorRequest, DELAY, LEASE, Message, Timer, Token};
 
 /// A node, and the number of one of its requests.
 type Request = (NodeId, u64);
@@ -89,22 +89,24 @@ impl CentralMutex {
         &mut self,
         from: NodeId,
         epoch: u64,
-        call: Call,
+        call: CoordinatorRequest,
         env: &mut Env,
         out: &mut Effects<Self>,
     ) {
         let Some(coordinator) = self.coordinator.as_mut().filter(|own| epoch >= own.token.0) else { return };
         match call {
-            Call::Refused => return self.take_over(epoch, env, out),
-            Call::Joined(waiting) => {
+            CoordinatorRequest::Refused => return self.take_over(epoch, env, out),
+            CoordinatorRequest::Joined(waiting) => {
                 if coordinator.joined.insert(from) {
                     for (number, key) in waiting {
                         coordinator.queue(key).requests.push_back((from, number));
                     }
                 }
             }
-            Call::Request(number, key) => coordinator.queue(key).requests.push_back((from, number)),
-            Call::Release(number, key) => coordinator.queue(key).remove((from, number)),
+            CoordinatorRequest::Request(number, key) => {
+                coordinator.queue(key).requests.push_back((from, number))
+            }
+            CoordinatorRequest::Release(number, key) => coordinator.queue(key).remove((from, number)),
         }
         self.grant(env, out);
     }

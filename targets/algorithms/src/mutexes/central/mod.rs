@@ -36,13 +36,14 @@ use std::time::Duration;
 
 use coordinator::Coordinator;
 use ordalia_node::{
-    Claim, Cluster, Effects, Env, ErrorCode, FaultModel, Input, Invariant, InvariantInfo, Key, Node,
-    NodeConfig, NodeId, NodeInfo, Purpose, Recovered, StartError, Status, Theory, Ticket,
+    Claim, Cluster, Effects, Env, ErrorCode, FaultModel, Input, Invariant, InvariantInfo, Key,
+    MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, PredictedMetric, RecoveredState, StartError, Status,
+    Ticket,
 };
-use ordalia_vocabulary::lock::{LockAnswer, LockRequest};
+use ordalia_vocabulary::lock::{LockRequest, LockResponse};
 use serde::{Deserialize, Serialize};
 
-use crate::elections::bully::{self, Alarm, Bully, DELAY};
+use crate::elections::bully::{self, Bully, DELAY, ElectionTimer};
 use crate::mutexes::REQUEST_TIMEOUT;
 use crate::mutexes::exclusion::{MUTUAL_EXCLUSION, TOKENS_RISE, mutual_exclusion, tokens_rise};
 
@@ -66,7 +67,7 @@ pub enum Message {
     /// From the coordinator: the request with this number holds its lock.
     Grant(u64, Token),
     /// To the coordinator, with the epoch of the sender.
-    Call(u64, Call),
+    Call(u64, CoordinatorRequest),
 }
 
 /// A fencing token: an epoch and the grant's sequence number within that epoch.
@@ -83,7 +84,7 @@ impl Token {
 
 /// A message from a node to the coordinator. Each node numbers its own requests.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Call {
+pub enum CoordinatorRequest {
     /// The sender has stored the epoch and has these requests waiting.
     Joined(Vec<(u64, Key)>),
     /// The sender had already stored this epoch or a later one.
@@ -98,7 +99,7 @@ pub enum Call {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
     /// The election timer.
-    Election(Alarm),
+    Election(ElectionTimer),
     /// The coordinator checks its leases.
     Tick,
     /// The given request has waited too long, or its lease has expired.
@@ -137,7 +138,7 @@ impl Node for CentralMutex {
     type Record = u64;
     type Timer = Timer;
     type Request = LockRequest;
-    type Reply = LockAnswer;
+    type Reply = LockResponse;
 
     const INFO: NodeInfo = NodeInfo {
         name: "central-mutex",
@@ -158,12 +159,12 @@ impl Node for CentralMutex {
 
     fn start(
         config: &NodeConfig,
-        disk: Recovered<u64>,
+        disk: RecoveredState<u64>,
         env: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
         let mut effects = Effects::new();
-        let election = Bully::start(config, Recovered::default(), env, &mut effects)?;
+        let election = Bully::start(config, RecoveredState::default(), env, &mut effects)?;
         embed(&mut effects, out);
         Ok(Self {
             id: config.id,
@@ -203,18 +204,19 @@ impl Node for CentralMutex {
         Bully::fault_model(options)
     }
 
-    fn purpose(message: &Message) -> Purpose {
+    fn purpose(message: &Message) -> MessagePurpose {
         match message {
-            Message::Grant(..) | Message::Call(_, Call::Request(..) | Call::Release(..)) => {
-                Purpose::Operation
+            Message::Grant(..)
+            | Message::Call(_, CoordinatorRequest::Request(..) | CoordinatorRequest::Release(..)) => {
+                MessagePurpose::Operation
             }
             Message::Election(message) => Bully::purpose(message),
-            Message::TakeOver(_) | Message::Call(..) => Purpose::Election,
+            Message::TakeOver(_) | Message::Call(..) => MessagePurpose::Election,
         }
     }
 
-    fn theory(_: f64, _: &BTreeMap<String, String>) -> Vec<Theory> {
-        vec![Theory { metric: "messages_per_entry", formula: "3", value: 3.0 }]
+    fn theory(_: f64, _: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
+        vec![PredictedMetric { metric: "messages_per_entry", formula: "3", value: 3.0 }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {
@@ -232,14 +234,14 @@ impl CentralMutex {
         self.requests += 1;
         self.waiting.insert(self.requests, Waiting { key: key.clone(), ticket, epoch: self.epoch });
         out.set_timer(Timer::Expire(self.requests), REQUEST_TIMEOUT);
-        self.call(Call::Request(self.requests, key), env, out);
+        self.call(CoordinatorRequest::Request(self.requests, key), env, out);
     }
 
     fn on_grant(&mut self, number: u64, token: u64, out: &mut Effects<Self>) {
         let Some(Waiting { key, ticket, .. }) = self.waiting.remove(&number) else { return };
         self.held.insert(number, (key, token));
         out.set_timer(Timer::Expire(number), LEASE);
-        out.reply(ticket, Ok(LockAnswer::Acquired { token }));
+        out.reply(ticket, Ok(LockResponse::Acquired { token }));
     }
 
     fn release(&mut self, ticket: Ticket, hold: &(Key, u64), env: &mut Env, out: &mut Effects<Self>) {
@@ -250,8 +252,8 @@ impl CentralMutex {
         };
         self.held.remove(&number);
         out.cancel_timer(Timer::Expire(number));
-        out.reply(ticket, Ok(LockAnswer::Released));
-        self.call(Call::Release(number, hold.0.clone()), env, out);
+        out.reply(ticket, Ok(LockResponse::Released));
+        self.call(CoordinatorRequest::Release(number, hold.0.clone()), env, out);
     }
 
     /// The end of a lease needs no message.
@@ -259,7 +261,7 @@ impl CentralMutex {
         self.held.remove(&number);
         if let Some(Waiting { key, ticket, .. }) = self.waiting.remove(&number) {
             out.refuse(ticket, ErrorCode::Abort, "the request waited too long, and was withdrawn");
-            self.call(Call::Release(number, key), env, out);
+            self.call(CoordinatorRequest::Release(number, key), env, out);
         }
     }
 
@@ -284,14 +286,14 @@ impl CentralMutex {
             self.joined = Some(coordinator);
             out.persist(epoch);
         } else if (self.epoch, self.joined) != (epoch, Some(coordinator)) {
-            return self.send(coordinator, Message::Call(self.epoch, Call::Refused), env, out);
+            return self.send(coordinator, Message::Call(self.epoch, CoordinatorRequest::Refused), env, out);
         }
         let waiting = if self.bugs.has(Bug::QueueLost) {
             Vec::new()
         } else {
             self.waiting.iter().map(|(number, waiting)| (*number, waiting.key.clone())).collect()
         };
-        self.call(Call::Joined(waiting), env, out);
+        self.call(CoordinatorRequest::Joined(waiting), env, out);
     }
 
     /// Runs the election, and begins or ends the work of the coordinator.
@@ -307,7 +309,7 @@ impl CentralMutex {
     }
 
     /// Sends a call to the coordinator. Without a coordinator nothing is sent, and the request waits for the next one.
-    fn call(&mut self, call: Call, env: &mut Env, out: &mut Effects<Self>) {
+    fn call(&mut self, call: CoordinatorRequest, env: &mut Env, out: &mut Effects<Self>) {
         if let Some(coordinator) = self.joined {
             self.send(coordinator, Message::Call(self.epoch, call), env, out);
         }

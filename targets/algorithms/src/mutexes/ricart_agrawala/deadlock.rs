@@ -24,7 +24,7 @@ use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
 use serde::{Deserialize, Serialize};
 
-use super::{Message, Own, RicartAgrawala, Stamp, Timer};
+use super::{Message, Own, RequestTimestamp, RicartAgrawala, Timer};
 
 /// The interval at which a waiting request sends probes.
 pub(super) const PROBE_INTERVAL: Duration = Duration::from_millis(30);
@@ -34,13 +34,13 @@ pub(super) const PROBE_INTERVAL: Duration = Duration::from_millis(30);
 pub struct Probe {
     key: Key,
     /// The requests that the probe has passed in this lap. The first of them has sent it.
-    path: Vec<Stamp>,
+    path: Vec<RequestTimestamp>,
     /// The path of the first lap, when that is over.
-    first_lap: Vec<Stamp>,
+    first_lap: Vec<RequestTimestamp>,
 }
 
 impl RicartAgrawala {
-    pub(super) fn start_probe(&mut self, stamp: Stamp, env: &mut Env, out: &mut Effects<Self>) {
+    pub(super) fn start_probe(&mut self, stamp: RequestTimestamp, env: &mut Env, out: &mut Effects<Self>) {
         if self.own.get(&stamp).is_some_and(|own| own.waiting.is_some()) {
             out.set_timer(Timer::Probe(stamp), PROBE_INTERVAL);
             self.forward(vec![stamp], Vec::new(), env, out);
@@ -48,7 +48,13 @@ impl RicartAgrawala {
     }
 
     /// Sends a probe along the edge of the last request in its path. The holder may be at this node too.
-    fn forward(&mut self, path: Vec<Stamp>, first_lap: Vec<Stamp>, env: &mut Env, out: &mut Effects<Self>) {
+    fn forward(
+        &mut self,
+        path: Vec<RequestTimestamp>,
+        first_lap: Vec<RequestTimestamp>,
+        env: &mut Env,
+        out: &mut Effects<Self>,
+    ) {
         let Some(own) = path.last().and_then(|last| self.own.get(last)) else { return };
         let probe = Probe { key: own.key.clone(), path, first_lap };
         for peer in &own.missing {
@@ -76,7 +82,7 @@ impl RicartAgrawala {
         }
     }
 
-    fn abort(&mut self, victim: Stamp, out: &mut Effects<Self>) {
+    fn abort(&mut self, victim: RequestTimestamp, out: &mut Effects<Self>) {
         if let Some(ticket) = self.own.get(&victim).and_then(|own| own.waiting) {
             out.refuse(ticket, ErrorCode::TxnConflict, "the request is the victim of a deadlock");
         }
@@ -85,12 +91,12 @@ impl RicartAgrawala {
     }
 
     /// The request for which a client waits.
-    fn awaited_by(&self, owner: &str) -> Option<(&Stamp, &Own)> {
+    fn awaited_by(&self, owner: &str) -> Option<(&RequestTimestamp, &Own)> {
         self.own.iter().find(|(_, own)| own.owner == owner && own.waiting.is_some())
     }
 
     /// The locks whose holders wait, each with the request for which they wait.
-    fn blocked(&self) -> impl Iterator<Item = (&Key, (&Stamp, &Own))> {
+    fn blocked(&self) -> impl Iterator<Item = (&Key, (&RequestTimestamp, &Own))> {
         let held = self.own.values().filter(|own| own.waiting.is_none());
         held.filter_map(|held| Some((&held.key, self.awaited_by(&held.owner)?)))
     }
@@ -131,10 +137,10 @@ pub(super) fn invariants() -> Invariant<RicartAgrawala> {
 }
 
 /// The cycles of the true wait-for graph.
-fn cycles(cluster: &dyn Cluster<RicartAgrawala>) -> Vec<Vec<Stamp>> {
+fn cycles(cluster: &dyn Cluster<RicartAgrawala>) -> Vec<Vec<RequestTimestamp>> {
     let blocked: BTreeMap<_, _> = cluster.nodes().flat_map(|(_, node)| node.blocked()).collect();
     let edges = blocked.values().filter_map(|(stamp, own)| Some((**stamp, *blocked.get(&own.key)?.0)));
-    let graph: DiGraphMap<Stamp, ()> = DiGraphMap::from_edges(edges);
+    let graph: DiGraphMap<RequestTimestamp, ()> = DiGraphMap::from_edges(edges);
     tarjan_scc(&graph)
         .into_iter()
         .filter(|part| part.len() > 1 || graph.contains_edge(part[0], part[0]))

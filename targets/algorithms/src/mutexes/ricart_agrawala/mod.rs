@@ -9,7 +9,7 @@
 //!
 //! # Algorithm
 //!
-//! Each request carries a [`Stamp`], which is a Lamport timestamp with the node ID as a tie-breaker. For each
+//! Each request carries a [`RequestTimestamp`], which is a Lamport timestamp with the node ID as a tie-breaker. For each
 //! lock, a node keeps a timestamp-ordered queue of its own requests and the requests that it has not replied
 //! to. It *defers* its reply if it holds the lock or has an earlier request of its own, and replies
 //! immediately otherwise.
@@ -37,11 +37,11 @@ use std::time::Duration;
 
 pub use deadlock::Probe;
 use ordalia_node::{
-    Assumptions, Claim, Cluster, Crashes, Effects, Env, ErrorCode, FaultModel, Group, Input, Invariant,
-    InvariantInfo, Key, Links, Node, NodeConfig, NodeId, NodeInfo, Recovered, SizeError, StartError, Status,
-    Theory, Ticket,
+    Assumptions, Claim, Cluster, CrashModel, Effects, Env, ErrorCode, FaultModel, Group, Input, Invariant,
+    InvariantInfo, Key, LinkModel, Node, NodeConfig, NodeId, NodeInfo, PredictedMetric, RecoveredState,
+    SizeError, StartError, Status, Ticket,
 };
-use ordalia_vocabulary::lock::{LockAnswer, LockRequest};
+use ordalia_vocabulary::lock::{LockRequest, LockResponse};
 use serde::{Deserialize, Serialize};
 
 use crate::mutexes::REQUEST_TIMEOUT;
@@ -61,9 +61,9 @@ ordalia_node::bugs! {
 
 /// A request's priority: a Lamport timestamp and the requesting node. Lower values are earlier.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct Stamp(u64, NodeId);
+pub struct RequestTimestamp(u64, NodeId);
 
-impl Stamp {
+impl RequestTimestamp {
     /// A number with the same order: the clock, and then four digits for the node.
     fn token(self) -> u64 {
         self.0.saturating_mul(10_000).saturating_add(self.1.number().into())
@@ -94,9 +94,9 @@ pub enum Message {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
     /// The request has waited, or held its lock, for too long.
-    Expire(Stamp),
+    Expire(RequestTimestamp),
     /// The request starts to look for a deadlock.
-    Probe(Stamp),
+    Probe(RequestTimestamp),
 }
 
 /// A request of a client of this node.
@@ -118,14 +118,14 @@ pub struct RicartAgrawala {
     /// The highest clock of all requests that it has seen.
     clock: u64,
     /// The two parts of the queues: this node's requests, and other nodes' requests with their locks.
-    own: BTreeMap<Stamp, Own>,
-    deferred: BTreeMap<Stamp, Key>,
+    own: BTreeMap<RequestTimestamp, Own>,
+    deferred: BTreeMap<RequestTimestamp, Key>,
     /// The number of replies that each peer owes, also for withdrawn requests.
     owed: BTreeMap<NodeId, u64>,
     /// The client that holds each lock, for the probes.
     holders: BTreeMap<Key, String>,
     /// The last request that was aborted to end a deadlock.
-    victim: Option<Stamp>,
+    victim: Option<RequestTimestamp>,
     bugs: Bugs,
 }
 
@@ -134,7 +134,7 @@ impl Node for RicartAgrawala {
     type Record = ();
     type Timer = Timer;
     type Request = LockRequest;
-    type Reply = LockAnswer;
+    type Reply = LockResponse;
 
     const INFO: NodeInfo = NodeInfo {
         name: "ricart-agrawala",
@@ -155,7 +155,7 @@ impl Node for RicartAgrawala {
 
     fn start(
         config: &NodeConfig,
-        _: Recovered<()>,
+        _: RecoveredState<()>,
         _: &mut Env,
         _: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
@@ -181,10 +181,10 @@ impl Node for RicartAgrawala {
                 self.release(ticket, (&key, &owner, token), out)
             }
             Input::Message { from, message: Message::Request { key, clock } } => {
-                self.on_request(Stamp(clock, from), &key, out)
+                self.on_request(RequestTimestamp(clock, from), &key, out)
             }
             Input::Message { from, message: Message::Reply { clock } } => {
-                self.on_reply(from, Stamp(clock, self.id), out)
+                self.on_reply(from, RequestTimestamp(clock, self.id), out)
             }
             Input::Message { message: Message::Probe(probe), .. } => self.chase(probe, env, out),
             Input::Timer(Timer::Probe(stamp)) => self.start_probe(stamp, env, out),
@@ -209,11 +209,12 @@ impl Node for RicartAgrawala {
     }
 
     fn fault_model(_: &BTreeMap<String, String>) -> FaultModel {
-        Assumptions { crashes: Crashes::None, links: Links::Reliable, ..Assumptions::ASYNCHRONOUS }.into()
+        Assumptions { crashes: CrashModel::None, links: LinkModel::Reliable, ..Assumptions::ASYNCHRONOUS }
+            .into()
     }
 
-    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<Theory> {
-        vec![Theory { metric: "messages_per_entry", formula: "2(n−1)", value: 2.0 * (n - 1.0) }]
+    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
+        vec![PredictedMetric { metric: "messages_per_entry", formula: "2(n−1)", value: 2.0 * (n - 1.0) }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {
@@ -229,7 +230,7 @@ impl Node for RicartAgrawala {
 impl RicartAgrawala {
     fn request(&mut self, ticket: Ticket, key: Key, owner: String, out: &mut Effects<Self>) {
         self.clock = self.clock.saturating_add(1);
-        let stamp = Stamp(self.clock, self.id);
+        let stamp = RequestTimestamp(self.clock, self.id);
         out.send_all(&self.peers, &Message::Request { key: key.clone(), clock: self.clock });
         for owed in self.owed.values_mut() {
             *owed += 1;
@@ -245,7 +246,7 @@ impl RicartAgrawala {
         );
     }
 
-    fn on_request(&mut self, stamp: Stamp, key: &Key, out: &mut Effects<Self>) {
+    fn on_request(&mut self, stamp: RequestTimestamp, key: &Key, out: &mut Effects<Self>) {
         if !self.bugs.has(Bug::ClockNotMerged) {
             self.clock = self.clock.max(stamp.0);
         }
@@ -253,7 +254,7 @@ impl RicartAgrawala {
         self.advance(key, out);
     }
 
-    fn on_reply(&mut self, from: NodeId, stamp: Stamp, out: &mut Effects<Self>) {
+    fn on_reply(&mut self, from: NodeId, stamp: RequestTimestamp, out: &mut Effects<Self>) {
         self.owed.entry(from).and_modify(|owed| *owed = owed.saturating_sub(1));
         if let Some(own) = self.own.get_mut(&stamp) {
             own.missing.remove(&from);
@@ -265,7 +266,7 @@ impl RicartAgrawala {
     /// Serves the head of a queue: replies to all before the first own request, which enters if it has all replies.
     fn advance(&mut self, key: &Key, out: &mut Effects<Self>) {
         let first = self.own.iter().find(|(_, own)| own.key == *key);
-        let defers = |other: Stamp| match first {
+        let defers = |other: RequestTimestamp| match first {
             None => false,
             Some((_, Own { waiting: None, .. })) => !self.bugs.has(Bug::ReplyWhileInside),
             Some((stamp, _)) if self.bugs.has(Bug::NoTieBreak) => stamp.0 < other.0,
@@ -283,16 +284,16 @@ impl RicartAgrawala {
         }
     }
 
-    fn enter(&mut self, stamp: Stamp, out: &mut Effects<Self>) {
+    fn enter(&mut self, stamp: RequestTimestamp, out: &mut Effects<Self>) {
         let Some(own) = self.own.get_mut(&stamp) else { return };
         let Some(ticket) = own.waiting.take() else { return };
         self.holders.insert(own.key.clone(), own.owner.clone());
-        out.reply(ticket, Ok(LockAnswer::Acquired { token: stamp.token() }));
+        out.reply(ticket, Ok(LockResponse::Acquired { token: stamp.token() }));
         out.set_timer(Timer::Expire(stamp), HOLD_TIMEOUT);
     }
 
     fn release(&mut self, ticket: Ticket, hold: (&Key, &String, u64), out: &mut Effects<Self>) {
-        let is_held = |(stamp, own): &(&Stamp, &Own)| {
+        let is_held = |(stamp, own): &(&RequestTimestamp, &Own)| {
             own.waiting.is_none() && (&own.key, &own.owner, stamp.token()) == hold
         };
         let Some((&stamp, _)) = self.own.iter().find(is_held) else {
@@ -305,11 +306,11 @@ impl RicartAgrawala {
         if self.bugs.has(Bug::DeferredDropped) {
             self.deferred.retain(|_, key| key != hold.0);
         }
-        out.reply(ticket, Ok(LockAnswer::Released));
+        out.reply(ticket, Ok(LockResponse::Released));
         self.leave(stamp, out);
     }
 
-    fn expire(&mut self, stamp: Stamp, env: &mut Env, out: &mut Effects<Self>) {
+    fn expire(&mut self, stamp: RequestTimestamp, env: &mut Env, out: &mut Effects<Self>) {
         if let Some(ticket) = self.own.get(&stamp).and_then(|own| own.waiting) {
             if self.bugs.has(Bug::TimeoutIsPermission) {
                 return self.enter(stamp, out);
@@ -321,7 +322,7 @@ impl RicartAgrawala {
     }
 
     /// Removes an own request from its queue.
-    fn leave(&mut self, stamp: Stamp, out: &mut Effects<Self>) {
+    fn leave(&mut self, stamp: RequestTimestamp, out: &mut Effects<Self>) {
         let Some(own) = self.own.remove(&stamp) else { return };
         if own.waiting.is_none() && !self.bugs.has(Bug::PhantomDeadlock) {
             self.holders.remove(&own.key);

@@ -3,7 +3,7 @@
 use ordalia_node::{ErrorCode, Value};
 use ordalia_raft::StateMachine;
 use ordalia_vocabulary::coordination::{
-    Change, CoordinationAnswer, CreateMode, Event, SessionNumber, WatchMode, WriteOp,
+    Change, CoordinationResponse, CreateMode, Event, SessionNumber, WatchMode, WriteOp,
 };
 use serde_json::json;
 
@@ -17,7 +17,7 @@ fn apply(tree: &mut Tree, action: Action) -> Reply {
 
 fn open(tree: &mut Tree) -> SessionNumber {
     match apply(tree, Action::Open(1000)).unwrap() {
-        CoordinationAnswer::SessionOpened { session } => session,
+        CoordinationResponse::SessionOpened { session } => session,
         other => panic!("{other:?}"),
     }
 }
@@ -56,7 +56,7 @@ fn code(reply: Reply) -> ErrorCode {
 
 fn names(tree: &Tree, path: &str) -> Vec<String> {
     match tree.query(&Query::Read(View::Children, path.to_owned())).unwrap() {
-        CoordinationAnswer::Listing { names, .. } => names,
+        CoordinationResponse::Listing { names, .. } => names,
         other => panic!("{other:?}"),
     }
 }
@@ -225,7 +225,7 @@ fn a_simple_set_creates_missing_parents() {
     let put = |value| Action::Put("/a/b/c".into(), json!(value));
     apply(&mut tree, put(1)).unwrap();
     apply(&mut tree, put(2)).unwrap();
-    let CoordinationAnswer::Got { value, stat } =
+    let CoordinationResponse::Got { value, stat } =
         tree.query(&Query::Read(View::Data, "/a/b/c".into())).unwrap()
     else {
         panic!("no value");

@@ -2,7 +2,7 @@
 
 use ordalia_node::Value;
 use ordalia_raft::StateMachine;
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CreateMode, SessionNumber, WatchMode, WriteOp};
+use ordalia_vocabulary::coordination::{CoordinationResponse, CreateMode, SessionNumber, WatchMode, WriteOp};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
@@ -120,7 +120,7 @@ proptest! {
             let reply = tree.apply(&Command { action: action.clone(), bugs: Bugs::default() });
             let expected = specification.apply(&action);
             prop_assert!(agrees(&reply, &expected), "{:?}: {:?}, not {:?}", action, reply, expected);
-            if let Ok(CoordinationAnswer::SessionOpened { session }) = reply {
+            if let Ok(CoordinationResponse::SessionOpened { session }) = reply {
                 opened.push(session);
             }
             prop_assert_eq!(specification.compare(&tree), Ok(()));

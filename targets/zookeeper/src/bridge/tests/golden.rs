@@ -1,6 +1,6 @@
 //! Compares the protocol byte for byte.
 
-use ordalia_external::zookeeper::jute::Malformed;
+use ordalia_external::zookeeper::jute::MalformedMessage;
 use ordalia_vocabulary::coordination::CreateMode;
 
 use crate::bridge::protocol::{
@@ -113,7 +113,7 @@ fn replies_to_transactions_are_parsed() {
         format!("{head} 00000063 00 00000000 {end}"),
         head.to_owned(),
     ] {
-        assert_eq!(reply(&op, 7, &hex(&wrong)), Err(Malformed), "{wrong}");
+        assert_eq!(reply(&op, 7, &hex(&wrong)), Err(MalformedMessage), "{wrong}");
     }
 }
 
@@ -126,7 +126,7 @@ fn watch_events_are_distinguished_from_replies() {
     assert_eq!(Message::read(&hex(state)), Ok(Message::Other));
     let answer = "00000007 0000000000000020 00000000";
     assert_eq!(Message::read(&hex(answer)), Ok(Message::Reply { xid: 7 }));
-    assert_eq!(Message::read(&[0, 0]), Err(Malformed));
+    assert_eq!(Message::read(&[0, 0]), Err(MalformedMessage));
     // The reply to another request.
-    assert_eq!(reply(&Op::Sync, 8, &hex(answer)), Err(Malformed));
+    assert_eq!(reply(&Op::Sync, 8, &hex(answer)), Err(MalformedMessage));
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ordalia_node::{ErrorCode, Value};
-use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode, WriteOp};
+use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, CreateMode, WriteOp};
 
 use super::fake::{Delivery, Fake};
 use crate::bridge::marker::Marker;
@@ -52,9 +52,9 @@ fn create(path: &str, mode: CreateMode) -> WriteOp {
     WriteOp::Create { path: path.to_owned(), value: Value::Null, mode }
 }
 
-fn results(answered: Result<BridgeResult, ZkError>) -> Vec<CoordinationAnswer> {
+fn results(answered: Result<BridgeResult, ZkError>) -> Vec<CoordinationResponse> {
     match answered {
-        Ok(Ok(CoordinationAnswer::MultiDone { results })) => results,
+        Ok(Ok(CoordinationResponse::MultiDone { results })) => results,
         other => panic!("{other:?}"),
     }
 }
@@ -82,7 +82,7 @@ async fn a_repeated_write_is_carried_out_once_and_has_the_same_result() {
         assert_eq!(state.nodes.keys().filter(|path| path.starts_with("/c-")).count(), 1, "{deliveries:?}");
     }
     assert!(answers.windows(2).all(|two| two[0] == two[1]), "{answers:?}");
-    let CoordinationAnswer::Created { path, stat } = &answers[0][1] else { panic!("{answers:?}") };
+    let CoordinationResponse::Created { path, stat } = &answers[0][1] else { panic!("{answers:?}") };
     assert_eq!((path.as_str(), stat.owner.is_some()), ("/c-0000000000", true));
 }
 

@@ -10,7 +10,7 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::fake::Fake;
-use crate::bridge::{Bridge, EndpointPlace};
+use crate::bridge::{Bridge, EndpointConfig};
 
 const TOKEN: &str = "of this run";
 
@@ -30,7 +30,7 @@ impl TestBridge {
             let server = fake.server().await;
             let peers = peers.clone();
             let token = TOKEN.to_owned();
-            places.push(EndpointPlace { node, listen: port.addr, server, peers, token });
+            places.push(EndpointConfig { node, listen: port.addr, server, peers, token });
         }
         Self { fake, ports, _bridge: Bridge::start(&places, true).unwrap() }
     }

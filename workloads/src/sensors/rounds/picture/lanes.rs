@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use maud::{Markup, html};
 use ordalia_report::drawing::{Frame, LEFT, RIGHT, SMALL, cross, px, text_width};
 use ordalia_report::format;
-use ordalia_report::palette::{self, Ink};
+use ordalia_report::palette::{self, ThemeColour};
 
 use super::Layout;
 use crate::sensors::rounds::{
@@ -70,14 +70,17 @@ pub(super) fn render(
 
     // If the lanes are lower than the font, only some of them get a label, so that the labels do not overlap.
     let label_step = (SMALL / layout.lane).ceil().max(1.0) as usize;
-    let layer =
-        |class: &str, ink: Ink, opacity: &str, activity: Activity, wanted: &dyn Fn(Ending) -> bool| {
-            html! {
-                g class=(class) fill=(ink.hex()) fill-opacity=(opacity) {
-                    @for (lane, track) in tracks() { (bars(frame, lane, &track, activity, wanted, titled)) }
-                }
+    let layer = |class: &str,
+                 ink: ThemeColour,
+                 opacity: &str,
+                 activity: Activity,
+                 wanted: &dyn Fn(Ending) -> bool| {
+        html! {
+            g class=(class) fill=(ink.hex()) fill-opacity=(opacity) {
+                @for (lane, track) in tracks() { (bars(frame, lane, &track, activity, wanted, titled)) }
             }
-        };
+        }
+    };
     html! {
         @for (position, (lane, track)) in tracks().enumerate() {
             @if position % label_step == 0 { (label(lane, &track)) }
@@ -257,7 +260,7 @@ fn numbers(frame: &Frame, lane: &Lane<'_>, track: &Track) -> Markup {
         at = waiting.unwrap_or(at);
         taken = x + 2.0;
     }
-    let y = |ink: Ink| match ink == palette::TEXT && track.height >= 22.0 {
+    let y = |ink: ThemeColour| match ink == palette::TEXT && track.height >= 22.0 {
         true => track.bar + 9.5,
         false => track.middle() + 3.5,
     };

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 use ordalia_report::drawing::{
-    Axis, Frame, LEFT, Mark, RIGHT, SMALL, cross, legend, px, text_width, triangle,
+    Axis, Frame, LEFT, LegendSymbol, RIGHT, SMALL, cross, legend, px, text_width, triangle,
 };
 use ordalia_report::format;
-use ordalia_report::palette::{self, Ink};
+use ordalia_report::palette::{self, ThemeColour};
 
 use super::strips::strip_label;
 use crate::sensors::rounds::{Agreement, Attempt, Compared, Ending, Release, Rounds, Scene, decimal};
@@ -68,13 +68,13 @@ impl<'a> Panel<'a> {
     /// Draws the panel.
     pub(super) fn render(&self, frame: &Frame, rounds: &Rounds, scene: &Scene<'_>) -> Markup {
         let entries = [
-            ("mean of released values", palette::VIOLET, Mark::Line),
-            ("recorded", palette::BLUE, Mark::Dot),
-            ("recorded incorrectly", palette::BAD, Mark::Dot),
-            ("no release", palette::INFO, Mark::Dot),
-            ("duplicate", palette::FAIL, Mark::Dot),
-            ("call failed", palette::FAIL, Mark::Cross),
-            ("outcome unknown", palette::INFO, Mark::Triangle),
+            ("mean of released values", palette::VIOLET, LegendSymbol::Line),
+            ("recorded", palette::BLUE, LegendSymbol::Dot),
+            ("recorded incorrectly", palette::BAD, LegendSymbol::Dot),
+            ("no release", palette::INFO, LegendSymbol::Dot),
+            ("duplicate", palette::FAIL, LegendSymbol::Dot),
+            ("call failed", palette::FAIL, LegendSymbol::Cross),
+            ("outcome unknown", palette::INFO, LegendSymbol::Triangle),
         ];
         let entries = entries.map(|(text, ink, mark)| (text.to_owned(), ink, mark));
         let top = frame.bottom() - HEIGHT;
@@ -153,7 +153,7 @@ impl<'a> Panel<'a> {
 }
 
 /// The colour and size of a recorded mean.
-fn appearance(agreement: Agreement) -> (Ink, f64) {
+fn appearance(agreement: Agreement) -> (ThemeColour, f64) {
     match agreement {
         Agreement::Same => (palette::BLUE, 3.2),
         Agreement::Differs(_) => (palette::BAD, 4.2),

@@ -1,7 +1,7 @@
 //! The parts above and across the lanes: the leaders, the releases, and the rounds with violations.
 
 use maud::{Markup, html};
-use ordalia_report::drawing::{Frame, LEFT, Mark, RIGHT, SMALL, px, text_width, with_legend};
+use ordalia_report::drawing::{Frame, LEFT, LegendSymbol, RIGHT, SMALL, px, text_width, with_legend};
 use ordalia_report::{format, palette};
 
 use super::Layout;
@@ -17,14 +17,14 @@ const MAX_ROWS: usize = 4;
 /// The lanes with their legend.
 pub(super) fn with_key(lanes: &Markup) -> Markup {
     let entries = [
-        ("measuring", palette::TEAL, Mark::Block),
-        ("waiting", palette::BLUE, Mark::Block),
-        ("passed", palette::OK, Mark::Block),
-        ("leader", palette::LEADER, Mark::Line),
-        ("released", palette::VIOLET, Mark::Dot),
-        ("down", palette::KILL, Mark::Cross),
-        ("session expired", palette::ORANGE, Mark::Dot),
-        ("violation", palette::BAD, Mark::Block),
+        ("measuring", palette::TEAL, LegendSymbol::Block),
+        ("waiting", palette::BLUE, LegendSymbol::Block),
+        ("passed", palette::OK, LegendSymbol::Block),
+        ("leader", palette::LEADER, LegendSymbol::Line),
+        ("released", palette::VIOLET, LegendSymbol::Dot),
+        ("down", palette::KILL, LegendSymbol::Cross),
+        ("session expired", palette::ORANGE, LegendSymbol::Dot),
+        ("violation", palette::BAD, LegendSymbol::Block),
     ];
     with_legend(&entries.map(|(text, ink, mark)| (text.to_owned(), ink, mark)), lanes)
 }

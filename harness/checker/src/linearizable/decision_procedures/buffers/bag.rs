@@ -9,14 +9,14 @@
 use super::cover::free_moments;
 use super::crashed::assign_unordered;
 use super::pairs::{BYTES_PER_CALL, BufferHistory, NEVER, NO_CALL, Pair, Pairs};
-use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task, ValueId};
+use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, ObjectHistory, ValueId};
 use crate::models::{BufferOp, UnorderedQueue};
 
 /// The `bag` decision procedure, for unordered queues.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct BagRules;
+pub struct BagProcedure;
 
-impl DecisionProcedure<UnorderedQueue> for BagRules {
+impl DecisionProcedure<UnorderedQueue> for BagProcedure {
     fn name(&self) -> &'static str {
         "bag"
     }
@@ -24,7 +24,7 @@ impl DecisionProcedure<UnorderedQueue> for BagRules {
     fn decide(
         &self,
         _: &UnorderedQueue,
-        task: &Task<UnorderedQueue>,
+        task: &ObjectHistory<UnorderedQueue>,
         tracker: &BudgetTracker,
     ) -> Result<Decision, Limit> {
         tracker.check_time()?;

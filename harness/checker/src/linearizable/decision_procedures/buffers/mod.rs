@@ -21,6 +21,6 @@ mod queue;
 mod stack;
 mod trees;
 
-pub use bag::BagRules;
-pub use queue::QueueRules;
-pub use stack::StackRules;
+pub use bag::BagProcedure;
+pub use queue::QueueProcedure;
+pub use stack::StackProcedure;

@@ -18,14 +18,14 @@ use std::collections::VecDeque;
 use super::cover::free_moments;
 use super::crashed::assign;
 use super::pairs::{BYTES_PER_CALL, BufferHistory, NO_CALL, Pair, Pairs};
-use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task};
+use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, ObjectHistory};
 use crate::models::FifoQueue;
 
 /// The `queue` decision procedure, for FIFO queues in which each value is enqueued once.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct QueueRules;
+pub struct QueueProcedure;
 
-impl DecisionProcedure<FifoQueue> for QueueRules {
+impl DecisionProcedure<FifoQueue> for QueueProcedure {
     fn name(&self) -> &'static str {
         "queue"
     }
@@ -33,7 +33,7 @@ impl DecisionProcedure<FifoQueue> for QueueRules {
     fn decide(
         &self,
         _: &FifoQueue,
-        task: &Task<FifoQueue>,
+        task: &ObjectHistory<FifoQueue>,
         tracker: &BudgetTracker,
     ) -> Result<Decision, Limit> {
         tracker.check_time()?;

@@ -18,19 +18,24 @@ use super::cover::free_moments;
 use super::crashed_pops;
 use super::pairs::{BYTES_PER_CALL, BufferHistory, Empty, NO_CALL, Pair};
 use super::trees::{Coverage, Greatest};
-use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task};
+use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, ObjectHistory};
 use crate::models::Stack;
 
 /// The `stack` decision procedure, for stacks on which each value is pushed once.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct StackRules;
+pub struct StackProcedure;
 
-impl DecisionProcedure<Stack> for StackRules {
+impl DecisionProcedure<Stack> for StackProcedure {
     fn name(&self) -> &'static str {
         "stack"
     }
 
-    fn decide(&self, _: &Stack, task: &Task<Stack>, tracker: &BudgetTracker) -> Result<Decision, Limit> {
+    fn decide(
+        &self,
+        _: &Stack,
+        task: &ObjectHistory<Stack>,
+        tracker: &BudgetTracker,
+    ) -> Result<Decision, Limit> {
         tracker.check_time()?;
         let mut reservation = tracker.reservation();
         reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;

@@ -7,10 +7,10 @@
 mod revisions;
 mod tokens;
 
-pub use revisions::RevisionOrder;
-pub use tokens::TokenOrder;
+pub use revisions::RevisionProcedure;
+pub use tokens::LeaseProcedure;
 
-use crate::linearizable::{BudgetTracker, Decision, Limit, Model, Task};
+use crate::linearizable::{BudgetTracker, Decision, Limit, Model, ObjectHistory};
 
 /// An upper estimate of the memory for each call, in bytes.
 const BYTES_PER_CALL: usize = 128;
@@ -27,7 +27,7 @@ fn illegal(calls: usize) -> Decision {
 /// greedy pass finds none.
 fn follow<M: Model>(
     model: &M,
-    task: &Task<M>,
+    task: &ObjectHistory<M>,
     updates: &[usize],
     is_needed: fn(&M::Op) -> bool,
     tracker: &BudgetTracker,
@@ -86,7 +86,7 @@ impl Schedule {
 
 struct Pass<'a, M: Model> {
     model: &'a M,
-    task: &'a Task<M>,
+    task: &'a ObjectHistory<M>,
     state: M::State,
     schedule: Schedule,
     /// The number of calls that real time has allowed so far.

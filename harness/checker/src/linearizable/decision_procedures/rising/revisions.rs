@@ -4,12 +4,12 @@
 //! and the revisions themselves contradict nothing, the algorithm abstains.
 
 use super::{follow, illegal};
-use crate::linearizable::{BudgetTracker, Call, Decision, DecisionProcedure, Limit, Task, ValueId};
+use crate::linearizable::{BudgetTracker, Call, Decision, DecisionProcedure, Limit, ObjectHistory, ValueId};
 use crate::models::{RevisionOp, RevisionRegister};
 
 /// The `revisions` decision procedure, for registers with increasing revisions.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct RevisionOrder;
+pub struct RevisionProcedure;
 
 /// What a call does with a revision, in the order in which that must happen.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,7 +29,7 @@ struct Mark {
     value: Option<ValueId>,
 }
 
-impl DecisionProcedure<RevisionRegister> for RevisionOrder {
+impl DecisionProcedure<RevisionRegister> for RevisionProcedure {
     fn name(&self) -> &'static str {
         "revisions"
     }
@@ -37,7 +37,7 @@ impl DecisionProcedure<RevisionRegister> for RevisionOrder {
     fn decide(
         &self,
         model: &RevisionRegister,
-        task: &Task<RevisionRegister>,
+        task: &ObjectHistory<RevisionRegister>,
         tracker: &BudgetTracker,
     ) -> Result<Decision, Limit> {
         let calls = &task.calls;

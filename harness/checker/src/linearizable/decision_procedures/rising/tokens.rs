@@ -6,19 +6,24 @@
 use foldhash::{HashMap, HashSet};
 
 use super::{follow, illegal};
-use crate::linearizable::{BudgetTracker, Call, Decision, DecisionProcedure, Limit, Task};
-use crate::models::{Lease, LeaseName, LeaseOp, LeaseState};
+use crate::linearizable::{BudgetTracker, Call, Decision, DecisionProcedure, Limit, ObjectHistory};
+use crate::models::{Lease, LeaseOp, LeaseRef, LeaseState};
 
 /// The `tokens` decision procedure, for leases.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct TokenOrder;
+pub struct LeaseProcedure;
 
-impl DecisionProcedure<Lease> for TokenOrder {
+impl DecisionProcedure<Lease> for LeaseProcedure {
     fn name(&self) -> &'static str {
         "tokens"
     }
 
-    fn decide(&self, model: &Lease, task: &Task<Lease>, tracker: &BudgetTracker) -> Result<Decision, Limit> {
+    fn decide(
+        &self,
+        model: &Lease,
+        task: &ObjectHistory<Lease>,
+        tracker: &BudgetTracker,
+    ) -> Result<Decision, Limit> {
         let calls = &task.calls;
         let updates = match updates(calls) {
             Some(updates) if task.init == LeaseState::default() => updates,
@@ -50,7 +55,7 @@ fn has_early_refusal(calls: &[Call<LeaseOp>]) -> bool {
             ends.insert(token.number, call.complete.unwrap_or(u64::MAX));
             false
         }
-        LeaseOp::Expired(LeaseName::Token(token)) => {
+        LeaseOp::Expired(LeaseRef::Token(token)) => {
             ends.get(&token.number).is_some_and(|end| call.invoke < *end)
         }
         _ => false,
@@ -77,11 +82,11 @@ fn updates(calls: &[Call<LeaseOp>]) -> Option<Vec<usize>> {
             }
             (LeaseOp::Renew(name) | LeaseOp::Release(name) | LeaseOp::Expired(name), Some(_)) => {
                 let token = match name {
-                    LeaseName::Token(token) if uncertain.contains(&token) => return None,
-                    LeaseName::Token(token) => token.number,
-                    LeaseName::Process(process) if has_crashed.contains(&process) => return None,
+                    LeaseRef::Token(token) if uncertain.contains(&token) => return None,
+                    LeaseRef::Token(token) => token.number,
+                    LeaseRef::Process(process) if has_crashed.contains(&process) => return None,
                     // A process that has acquired nothing fails wherever it is placed.
-                    LeaseName::Process(process) => last_tokens.get(&process).copied().unwrap_or(0),
+                    LeaseRef::Process(process) => last_tokens.get(&process).copied().unwrap_or(0),
                 };
                 if matches!(call.op, LeaseOp::Release(_)) {
                     updates.push((token, true, at));

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::linearizable::{Call, ValueId};
-use crate::models::{Versioned, VersionedOp};
+use crate::models::{VersionedOp, VersionedRegisterState};
 
 /// Why there is no legal order.
 pub(super) enum Stop {
@@ -87,7 +87,7 @@ impl Levels {
     ///
     /// # Errors
     /// Fails if two calls contradict each other, or if a write returned no version.
-    pub(super) fn new(init: Versioned, calls: &[Call<VersionedOp>]) -> Result<Self, Stop> {
+    pub(super) fn new(init: VersionedRegisterState, calls: &[Call<VersionedOp>]) -> Result<Self, Stop> {
         let base = init.map_or(0, |(_, version)| version.saturating_add(1));
         if base == u64::MAX {
             return Err(Stop::Abstain("there are too many versions"));
@@ -109,7 +109,7 @@ impl Levels {
     }
 
     /// Creates the levels that completed calls name.
-    fn empty(init: Versioned, calls: &[Call<VersionedOp>], base: u64) -> Result<Self, Stop> {
+    fn empty(init: VersionedRegisterState, calls: &[Call<VersionedOp>], base: u64) -> Result<Self, Stop> {
         let mut highest = (base, None);
         let mut writes = 0;
         for (at, call) in calls.iter().enumerate() {

@@ -27,17 +27,17 @@ mod levels;
 use bounds::Bounds;
 use levels::{Levels, Stop};
 
-use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task};
+use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, ObjectHistory};
 use crate::models::{VersionedOp, VersionedRegister};
 
 /// The `versions` decision procedure, for versioned registers.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct VersionRules;
+pub struct VersionedRegisterProcedure;
 
 /// An upper estimate of the memory for each call, in bytes.
 const BYTES_PER_CALL: usize = 256;
 
-impl DecisionProcedure<VersionedRegister> for VersionRules {
+impl DecisionProcedure<VersionedRegister> for VersionedRegisterProcedure {
     fn name(&self) -> &'static str {
         "versions"
     }
@@ -45,7 +45,7 @@ impl DecisionProcedure<VersionedRegister> for VersionRules {
     fn decide(
         &self,
         _: &VersionedRegister,
-        task: &Task<VersionedRegister>,
+        task: &ObjectHistory<VersionedRegister>,
         tracker: &BudgetTracker,
     ) -> Result<Decision, Limit> {
         tracker.check_time()?;
@@ -61,7 +61,7 @@ impl DecisionProcedure<VersionedRegister> for VersionRules {
     }
 }
 
-fn arrange(task: &Task<VersionedRegister>) -> Result<Vec<usize>, Stop> {
+fn arrange(task: &ObjectHistory<VersionedRegister>) -> Result<Vec<usize>, Stop> {
     let mut levels = Levels::new(task.init, &task.calls)?;
     let bounds = Bounds::new(&mut levels)?;
     let writers = fill::fill(&levels, &bounds)?;
@@ -93,7 +93,7 @@ fn order(levels: &Levels, bounds: &Bounds, writers: &[usize]) -> Vec<usize> {
 }
 
 /// The observations and all writes: without a write, the later versions would be different.
-fn core(task: &Task<VersionedRegister>, observations: &[usize]) -> Vec<usize> {
+fn core(task: &ObjectHistory<VersionedRegister>, observations: &[usize]) -> Vec<usize> {
     let writes = task.calls.iter().enumerate().filter_map(|(at, call)| {
         matches!(call.op, VersionedOp::Write(..) | VersionedOp::Cas(..)).then_some(at)
     });

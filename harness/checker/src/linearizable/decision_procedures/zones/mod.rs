@@ -35,14 +35,14 @@ use clusters::{Clusters, GatherError, Link};
 use failure::{Failure, Side};
 use sweep::{Conflict, Zone, sweep};
 
-use super::super::{BudgetTracker, Decision, DecisionProcedure, Limit, MemoryReservation, Task};
+use super::super::{BudgetTracker, Decision, DecisionProcedure, Limit, MemoryReservation, ObjectHistory};
 use crate::models::Register;
 
 /// The `zones` decision procedure, for registers.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Zones;
+pub struct RegisterProcedure;
 
-impl DecisionProcedure<Register> for Zones {
+impl DecisionProcedure<Register> for RegisterProcedure {
     fn name(&self) -> &'static str {
         "zones"
     }
@@ -50,7 +50,7 @@ impl DecisionProcedure<Register> for Zones {
     fn decide(
         &self,
         _: &Register,
-        task: &Task<Register>,
+        task: &ObjectHistory<Register>,
         tracker: &BudgetTracker,
     ) -> Result<Decision, Limit> {
         let Some(clock) = Clock::new(&task.calls) else {

@@ -5,7 +5,9 @@ use std::collections::BinaryHeap;
 use std::time::Duration;
 
 use super::{Access, Cells};
-use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task, ValueId, Zones};
+use crate::linearizable::{
+    BudgetTracker, Decision, DecisionProcedure, Limit, ObjectHistory, RegisterProcedure, ValueId,
+};
 use crate::models::{Register, RegisterOp};
 
 /// An event index, or `None` for the time before all events.
@@ -112,7 +114,7 @@ fn unmatched(cells: &Cells, windows: &[Window]) -> Option<u64> {
     None
 }
 
-/// A failure among the values that a single cell gets only once. [`Zones`] decides these exactly, after all observations of
+/// A failure among the values that a single cell gets only once. [`RegisterProcedure`] decides these exactly, after all observations of
 /// other values are left out, and each of their sources is given a value of its own.
 pub(super) fn unique_values(cells: &Cells, tracker: &BudgetTracker) -> Result<Option<u64>, Limit> {
     let [initial] = cells.initial[..] else { return Ok(None) };
@@ -131,9 +133,9 @@ pub(super) fn unique_values(cells: &Cells, tracker: &BudgetTracker) -> Result<Op
             Access::ReadAll(_) | Access::Differs(_) => return None,
         }))
     });
-    let task = Task { init: ValueId::new(initial), calls: relaxed.collect() };
+    let task = ObjectHistory { init: ValueId::new(initial), calls: relaxed.collect() };
     let silent = tracker.slice(Duration::MAX, tracker.budget().memory_bytes / 2);
-    Ok(match Zones.decide(&Register::default(), &task, &silent)? {
+    Ok(match RegisterProcedure.decide(&Register::default(), &task, &silent)? {
         Decision::Illegal { core } => core.into_iter().filter_map(|at| task.calls[at].complete).max(),
         Decision::Legal { .. } | Decision::Abstain(_) => None,
     })

@@ -14,9 +14,9 @@ use foldhash::HashMap;
 use lists::Lists;
 pub(crate) use set::set_guide;
 
-use super::{Guide, Guided, reserve};
+use super::{HeuristicResult, SearchHeuristic, reserve};
 use crate::linearizable::partition::sorted_by;
-use crate::linearizable::{BudgetTracker, Call, Effort, Limit, MemoryReservation, Task};
+use crate::linearizable::{BudgetTracker, Call, Limit, MemoryReservation, ObjectHistory, StepCounter};
 use crate::models::{Register, RegisterOp};
 
 /// What a call does with the cells. Values are numbered, and each belongs to one cell.
@@ -95,8 +95,8 @@ pub(super) fn order_with_appends(
     calls: Vec<Call<Access>>,
     (initial, width): (u32, u32),
     ways: impl Iterator<Item = (u32, u32, u32)>,
-    effort: &Effort<'_>,
-) -> Result<Guided, Limit> {
+    effort: &StepCounter<'_>,
+) -> Result<HeuristicResult, Limit> {
     let mut cells = Cells::with_sources(calls, vec![initial], width);
     cells.completed = cells.by_completion();
     let observers =
@@ -108,14 +108,14 @@ pub(super) fn order_with_appends(
         appends.results.insert((before, piece), after);
         appends.last_piece[after as usize] = Some((before, piece));
     }
-    Ok(Guided::Legal { order: search::order(&cells, Some(&appends), effort)? })
+    Ok(HeuristicResult::Legal { order: search::order(&cells, Some(&appends), effort)? })
 }
 
 /// The guide for a register.
 pub(crate) fn register_guide(
-    task: &Task<Register>,
+    task: &ObjectHistory<Register>,
     reservation: &mut MemoryReservation<'_>,
-) -> Result<Box<dyn Guide>, Limit> {
+) -> Result<Box<dyn SearchHeuristic>, Limit> {
     reserve(task.calls.len(), reservation)?;
     let mut largest = task.init;
     let mut number = |value| {
@@ -193,7 +193,7 @@ impl Cells {
     }
 }
 
-impl Guide for Cells {
+impl SearchHeuristic for Cells {
     fn contradiction(&self, tracker: &BudgetTracker) -> Result<Option<u64>, Limit> {
         match conditions::too_few_sources(self) {
             None => conditions::unique_values(self, tracker),
@@ -201,7 +201,7 @@ impl Guide for Cells {
         }
     }
 
-    fn search(&self, effort: &Effort<'_>) -> Result<Guided, Limit> {
-        Ok(Guided::Legal { order: search::order(self, None, effort)? })
+    fn search(&self, effort: &StepCounter<'_>) -> Result<HeuristicResult, Limit> {
+        Ok(HeuristicResult::Legal { order: search::order(self, None, effort)? })
     }
 }

@@ -9,7 +9,7 @@
 use super::lists::Lists;
 use super::order::Order;
 use super::{Access, Appends, Cells};
-use crate::linearizable::{Effort, Limit};
+use crate::linearizable::{Limit, StepCounter};
 
 /// The maximum number of sources to try per value.
 const MAX_SOURCES: usize = 4;
@@ -51,7 +51,7 @@ pub(super) struct Search<'a> {
 pub(super) fn order(
     cells: &Cells,
     appends: Option<&Appends>,
-    effort: &Effort<'_>,
+    effort: &StepCounter<'_>,
 ) -> Result<Vec<usize>, Limit> {
     let mut search = Search::new(cells, appends);
     while let Some(&first) = search.order.pending().first() {

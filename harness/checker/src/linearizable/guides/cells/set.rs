@@ -1,8 +1,8 @@
 //! A set as cells, one for each element.
 
 use super::{Access, Cells};
-use crate::linearizable::guides::{Guide, reserve};
-use crate::linearizable::{Call, Limit, MemoryReservation, Task, ValueId};
+use crate::linearizable::guides::{SearchHeuristic, reserve};
+use crate::linearizable::{Call, Limit, MemoryReservation, ObjectHistory, ValueId};
 use crate::models::{Set, SetOp};
 
 /// An upper estimate of the memory for each value that a read needs, in bytes.
@@ -15,9 +15,9 @@ fn value(element: ValueId, is_present: bool) -> u32 {
 
 /// The guide for a set.
 pub(crate) fn set_guide(
-    task: &Task<Set>,
+    task: &ObjectHistory<Set>,
     reservation: &mut MemoryReservation<'_>,
-) -> Result<Box<dyn Guide>, Limit> {
+) -> Result<Box<dyn SearchHeuristic>, Limit> {
     reserve(task.calls.len(), reservation)?;
     let mut elements = Elements::from_task(task);
     let mut calls = Vec::with_capacity(task.calls.len());
@@ -61,7 +61,7 @@ struct Elements {
 }
 
 impl Elements {
-    fn from_task(task: &Task<Set>) -> Self {
+    fn from_task(task: &ObjectHistory<Set>) -> Self {
         let largest = |call: &Call<SetOp>| match &call.op {
             SetOp::Add(element) | SetOp::Remove(element) | SetOp::Contains(element, _) => Some(*element),
             SetOp::Read(elements) => elements.list().last().copied(),

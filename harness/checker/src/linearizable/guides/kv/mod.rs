@@ -12,15 +12,15 @@ use pieces::Pieces;
 use strings::{Step, Strings};
 
 use super::cells::{Access, Cells};
-use super::{Guide, reserve};
-use crate::linearizable::{Call, Limit, MemoryReservation, Task};
-use crate::models::{Kv, Text};
+use super::{SearchHeuristic, reserve};
+use crate::linearizable::{Call, Limit, MemoryReservation, ObjectHistory};
+use crate::models::{Kv, PersistentString};
 
 /// The guide for one key.
 pub(crate) fn kv_guide(
-    task: &Task<Kv>,
+    task: &ObjectHistory<Kv>,
     reservation: &mut MemoryReservation<'_>,
-) -> Result<Box<dyn Guide>, Limit> {
+) -> Result<Box<dyn SearchHeuristic>, Limit> {
     reserve(task.calls.len(), reservation)?;
     let strings = Strings::new(task).ok_or(Limit::NotApplicable("the appends are indistinguishable"))?;
     reserve(strings.states.len(), reservation)?;
@@ -35,7 +35,7 @@ pub(crate) fn kv_guide(
 
 /// The strings that a call observes, and those from which appends lead to them. No call can tell other strings apart.
 /// `None` if the history has no appends, or if these strings are not known.
-pub(crate) fn observed_strings(task: &Task<Kv>) -> Option<HashSet<Text>> {
+pub(crate) fn observed_strings(task: &ObjectHistory<Kv>) -> Option<HashSet<PersistentString>> {
     Strings::new(task).filter(|strings| !strings.pieces.is_empty()).map(|strings| strings.observed())
 }
 

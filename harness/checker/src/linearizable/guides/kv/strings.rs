@@ -8,8 +8,8 @@ use foldhash::{HashMap, HashSet};
 
 use crate::linearizable::guides::cells::Access;
 use crate::linearizable::partition::sorted_by;
-use crate::linearizable::{Call, Task, ValueId};
-use crate::models::{Held, Kv, KvOp, Text};
+use crate::linearizable::{Call, ObjectHistory, ValueId};
+use crate::models::{Kv, KvOp, KvState, PersistentString};
 
 /// The maximum number of states per call. Only short pieces that are suffixes of one another produce more.
 const MAX_STATES_PER_CALL: usize = 16;
@@ -87,7 +87,7 @@ pub(super) struct Strings {
     pub(super) calls: Vec<Call<Step>>,
     pub(super) initial: u32,
     pub(super) states: Vec<State>,
-    pub(super) pieces: Vec<Text>,
+    pub(super) pieces: Vec<PersistentString>,
     /// The positions of the states by the lengths of their strings. Each way comes from an earlier state.
     pub(super) shortest_first: Vec<usize>,
     state_numbers: HashMap<Name, u32>,
@@ -96,7 +96,7 @@ pub(super) struct Strings {
 
 impl Strings {
     /// `None` if an append may be illegal or without effect, or if there are too many ways to split the strings.
-    pub(super) fn new(task: &Task<Kv>) -> Option<Self> {
+    pub(super) fn new(task: &ObjectHistory<Kv>) -> Option<Self> {
         let mut strings = Self::default();
         strings.initial = strings.written(&task.init);
         strings.calls = task.calls.iter().map(|call| call.with(strings.step(&call.op))).collect();
@@ -126,25 +126,25 @@ impl Strings {
         })
     }
 
-    fn read(&mut self, held: &Held) -> u32 {
+    fn read(&mut self, held: &KvState) -> u32 {
         let number = self.whole(held);
         self.states[number as usize].is_observed = true;
         number
     }
 
-    fn written(&mut self, held: &Held) -> u32 {
+    fn written(&mut self, held: &KvState) -> u32 {
         let number = self.whole(held);
         self.states[number as usize].is_written = true;
         number
     }
 
-    fn whole(&mut self, held: &Held) -> u32 {
+    fn whole(&mut self, held: &KvState) -> u32 {
         self.number(match held {
-            Held::Text(text) => {
+            KvState::Text(text) => {
                 let text = text.whole();
                 Name::Prefix(Arc::clone(&text), text.len())
             }
-            Held::Other(id) => Name::Other(*id),
+            KvState::Other(id) => Name::Other(*id),
         })
     }
 
@@ -196,8 +196,8 @@ impl Strings {
     }
 
     /// The observed strings that can be reached. They share their beginnings.
-    pub(super) fn observed(&self) -> HashSet<Text> {
-        let mut texts: Vec<Option<Text>> = vec![None; self.states.len()];
+    pub(super) fn observed(&self) -> HashSet<PersistentString> {
+        let mut texts: Vec<Option<PersistentString>> = vec![None; self.states.len()];
         for at in self.shortest_first.iter().copied().filter(|at| self.states[*at].is_observed) {
             let state = &self.states[at];
             texts[at] = match (state.ways.first(), &state.name) {
@@ -209,7 +209,9 @@ impl Strings {
                             .map_or_else(|| piece.clone(), |from| from.append(piece)),
                     )
                 }
-                (None, Name::Prefix(text, end)) if state.is_written => text.get(..*end).map(Text::new),
+                (None, Name::Prefix(text, end)) if state.is_written => {
+                    text.get(..*end).map(PersistentString::new)
+                }
                 (None, _) => None,
             };
         }

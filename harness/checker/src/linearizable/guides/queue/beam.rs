@@ -15,7 +15,7 @@ use foldhash::HashMap;
 use super::prefix::{Pair, Part, Prefix, Successors, Unpaired};
 use super::{NEVER, Queue, Span};
 use crate::linearizable::partition::sorted_by;
-use crate::linearizable::{Effort, Guided, Limit, MemoryReservation};
+use crate::linearizable::{HeuristicResult, Limit, MemoryReservation, StepCounter};
 use crate::models::BufferOp;
 
 /// Each pass has a beam that is this many times as wide.
@@ -41,7 +41,7 @@ struct Candidate {
 
 struct Pass<'a> {
     queue: &'a Queue,
-    effort: &'a Effort<'a>,
+    effort: &'a StepCounter<'a>,
     successors: Successors<'a>,
     width: usize,
     /// The candidates for the next two layers: a pair has one or two completed calls.
@@ -56,7 +56,7 @@ struct Pass<'a> {
     layer_bytes: usize,
 }
 
-pub(super) fn search(queue: &Queue, effort: &Effort<'_>) -> Result<Guided, Limit> {
+pub(super) fn search(queue: &Queue, effort: &StepCounter<'_>) -> Result<HeuristicResult, Limit> {
     let mut width = 1;
     loop {
         let mut pass = Pass {
@@ -72,9 +72,9 @@ pub(super) fn search(queue: &Queue, effort: &Effort<'_>) -> Result<Guided, Limit
             layer_bytes: 0,
         };
         match pass.run()? {
-            Some(end) => return Ok(Guided::Legal { order: pass.order(&end) }),
+            Some(end) => return Ok(HeuristicResult::Legal { order: pass.order(&end) }),
             None if pass.has_dropped => width = width.saturating_mul(WIDENING),
-            None => return Ok(Guided::Illegal { near: queue.event(pass.furthest) }),
+            None => return Ok(HeuristicResult::Illegal { near: queue.event(pass.furthest) }),
         }
     }
 }

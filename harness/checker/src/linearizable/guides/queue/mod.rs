@@ -6,9 +6,9 @@ mod prefix;
 
 use foldhash::HashMap;
 
-use super::{Guide, Guided, reserve};
+use super::{HeuristicResult, SearchHeuristic, reserve};
 use crate::linearizable::partition::sorted_by;
-use crate::linearizable::{BudgetTracker, Effort, Limit, MemoryReservation, Task};
+use crate::linearizable::{BudgetTracker, Limit, MemoryReservation, ObjectHistory, StepCounter};
 use crate::models::{BufferOp, FifoQueue};
 
 /// A time after all events.
@@ -55,9 +55,9 @@ struct Queue {
 
 /// The guide for a FIFO queue.
 pub(crate) fn queue_guide(
-    task: &Task<FifoQueue>,
+    task: &ObjectHistory<FifoQueue>,
     reservation: &mut MemoryReservation<'_>,
-) -> Result<Box<dyn Guide>, Limit> {
+) -> Result<Box<dyn SearchHeuristic>, Limit> {
     let initial = task.init.to_vec();
     reserve(task.calls.len() + initial.len(), reservation)?;
     let mut queue = Queue { shift: initial.len() as u64, ..Queue::default() };
@@ -105,12 +105,12 @@ impl Queue {
     }
 }
 
-impl Guide for Queue {
+impl SearchHeuristic for Queue {
     fn contradiction(&self, _: &BudgetTracker) -> Result<Option<u64>, Limit> {
         Ok(counting::contradiction(self).map(|time| self.event(time)))
     }
 
-    fn search(&self, effort: &Effort<'_>) -> Result<Guided, Limit> {
+    fn search(&self, effort: &StepCounter<'_>) -> Result<HeuristicResult, Limit> {
         beam::search(self, effort)
     }
 }

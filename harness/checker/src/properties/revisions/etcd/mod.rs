@@ -28,7 +28,7 @@ use super::floors::{Floors, Shown};
 use crate::linearizable::BudgetTracker;
 use crate::properties::watch;
 use crate::wording::wrong;
-use crate::{Budget, Checker, Findings, Inputs, Judgement, View, message};
+use crate::{Budget, Checker, CheckerInputs, Findings, HistoryView, Judgement, message};
 
 /// Checks the requests in an etcd robustness test report.
 #[derive(Clone, Copy, Debug, Default)]
@@ -44,11 +44,11 @@ impl Checker for EtcdRequests {
         Self::NAME
     }
 
-    fn inputs(&self) -> Inputs {
-        Inputs { budget: true, ..Inputs::default() }
+    fn inputs(&self) -> CheckerInputs {
+        CheckerInputs { budget: true, ..CheckerInputs::default() }
     }
 
-    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
         let mut findings = Findings::new(&["stale-revision", "wrong-response", "unexplained-revision"]);
         // A request that cannot be read may have changed anything, so no other finding would be certain.
         let requests = match Requests::read(&seen.operations) {

@@ -3,7 +3,7 @@
 //! Sources: Cerone, Bernardi and Gotsman 2015 for snapshots; Biswas and Enea 2019 for visibility; Adya 1999 for cursor
 //! stability and repeatable read.
 
-use ordalia_checker::transactions::{Base, Level, Order};
+use ordalia_checker::transactions::{BaseLevel, Level, OrderConstraint};
 use ordalia_history::EventType;
 
 use crate::transactions::differential::histories::{Op, Txn, is_list};
@@ -39,7 +39,7 @@ pub fn holding(all: &[Txn]) -> Vec<Level> {
             if execution.follows_lists() {
                 let is_committed = execution.reads_committed();
                 open.retain(|level| {
-                    !((is_committed || level.0 == Base::ReadUncommitted) && execution.satisfies(*level))
+                    !((is_committed || level.0 == BaseLevel::ReadUncommitted) && execution.satisfies(*level))
                 });
             }
         });
@@ -78,12 +78,13 @@ impl Execution<'_> {
         self.order[..commits].iter().flat_map(|txn| self.all[*txn].written(key)).collect()
     }
 
-    fn precedes(&self, one: usize, other: usize, order: Order) -> bool {
+    fn precedes(&self, one: usize, other: usize, order: OrderConstraint) -> bool {
         let one = &self.all[one];
         let other = &self.all[other];
         one.outcome == EventType::Ok
             && one.end < other.start
-            && (order == Order::RealTime || order == Order::Session && one.process == other.process)
+            && (order == OrderConstraint::RealTime
+                || order == OrderConstraint::Session && one.process == other.process)
     }
 
     /// Dirty reads may show any order, so lists that contradict each other or a transaction demand nothing here.
@@ -169,7 +170,7 @@ impl Execution<'_> {
 
     fn happened_before(&self, one: usize, other: usize) -> bool {
         let is_parent = |parent: &&usize| {
-            self.precedes(**parent, other, Order::Session)
+            self.precedes(**parent, other, OrderConstraint::Session)
                 || self.reads(other).iter().any(|read| read.from == Some(**parent))
         };
         self.order
@@ -190,14 +191,14 @@ impl Execution<'_> {
             let items = || self.reads(txn).into_iter().filter(|read| read.row.is_none_or(|(_, is_returned)| is_returned));
             let (_, sees_own, foresees) = self.external(txn);
             match base {
-                _ if !misses_none(position) || !sees_own || foresees && base > Base::ReadUncommitted => false,
-                Base::ReadUncommitted | Base::ReadCommitted => true,
-                Base::CursorStability => {
+                _ if !misses_none(position) || !sees_own || foresees && base > BaseLevel::ReadUncommitted => false,
+                BaseLevel::ReadUncommitted | BaseLevel::ReadCommitted => true,
+                BaseLevel::CursorStability => {
                     items().all(|read| self.all[txn].written(read.key).next().is_none() || is_read(position, &read))
                 }
-                Base::RepeatableRead => items().all(|read| is_read(position, &read)),
-                Base::Serializable => is_snapshot(position),
-                Base::SnapshotIsolation => (0..=position).any(is_snapshot),
+                BaseLevel::RepeatableRead => items().all(|read| is_read(position, &read)),
+                BaseLevel::Serializable => is_snapshot(position),
+                BaseLevel::SnapshotIsolation => (0..=position).any(is_snapshot),
                 _ => self.reads_newest(txn, Level(base, order)),
             }
         })
@@ -209,10 +210,10 @@ impl Execution<'_> {
             let is_earlier =
                 |read: &Read| read.row.is_none() || read.row.map(|row| row.0) != row.map(|row| row.0);
             let is_visible = |other: usize| match base {
-                Base::MonotonicAtomicView => {
+                BaseLevel::MonotonicAtomicView => {
                     reads[..at].iter().any(|read| read.from == Some(other) && is_earlier(read))
                 }
-                Base::ReadAtomic => {
+                BaseLevel::ReadAtomic => {
                     reads.iter().any(|read| read.from == Some(other)) || self.precedes(other, txn, order)
                 }
                 _ => self.happened_before(other, txn),

@@ -7,9 +7,9 @@ use ordalia_campaign::shard::{ShardSet, ranges};
 use ordalia_history::verdict::text::many;
 use tokio::sync::watch;
 
-use super::scheduler::{Activity, Scheduler};
+use super::scheduler::{Scheduler, SchedulerJobStatus};
 use crate::streams::note;
-use crate::view::{Tally, View};
+use crate::view::{BatchProgress, View};
 
 /// The least and the most time between two polls. It grows with the age of the job, to spare the scheduler.
 const PAUSES: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(30)];
@@ -21,7 +21,7 @@ const PATIENCE: Duration = Duration::from_secs(300);
 const LAST_POLLS: usize = 5;
 
 /// Follows the job of a submission.
-pub struct Follower<'a, S> {
+pub struct JobMonitor<'a, S> {
     pub scheduler: &'a S,
     pub set: &'a ShardSet,
     /// The number of all shards.
@@ -29,7 +29,7 @@ pub struct Follower<'a, S> {
     pub interrupted: watch::Receiver<bool>,
 }
 
-impl<S: Scheduler> Follower<'_, S> {
+impl<S: Scheduler> JobMonitor<'_, S> {
     /// Returns whether all shards have finished. Missing shards are submitted again until a submission finishes none of them.
     /// Unless it fails, no job is active afterwards.
     pub fn run(&self, plain: bool) -> anyhow::Result<bool> {
@@ -42,11 +42,11 @@ impl<S: Scheduler> Follower<'_, S> {
                 _ if *self.interrupted.borrow() => return self.scheduler.cancel().map(|()| false),
 
                 // The last job ended without completing any shard, so another submission would not help.
-                Activity::Idle if submitted == missing => {
+                SchedulerJobStatus::Idle if submitted == missing => {
                     self.explain(&missing);
                     return Ok(false);
                 }
-                Activity::Idle => {
+                SchedulerJobStatus::Idle => {
                     let confirmation = self.scheduler.submit(&missing).context("cannot submit the job")?;
                     note!(
                         "submitted {} ({}): {}",
@@ -56,14 +56,17 @@ impl<S: Scheduler> Follower<'_, S> {
                     );
                     submitted = missing;
                 }
-                Activity::Active(states) => {
+                SchedulerJobStatus::Active(states) => {
                     let states: Vec<String> =
                         states.iter().map(|(state, count)| format!("{count} {state}")).collect();
                     let total = u64::from(self.shards);
                     let left = missing.len() as u64;
-                    view.count(Tally { now: states.join(", "), ..Tally::new(total - left, total, "shard") });
+                    view.count(BatchProgress {
+                        now: states.join(", "),
+                        ..BatchProgress::new(total - left, total, "shard")
+                    });
                 }
-                Activity::Stuck(why) => {
+                SchedulerJobStatus::Stuck(why) => {
                     self.scheduler.cancel()?;
                     bail!("the workers cannot start, so the job was cancelled: {why}");
                 }
@@ -81,13 +84,13 @@ impl<S: Scheduler> Follower<'_, S> {
 
     /// The activity, and the numbers of the shards that have not finished. In the other order, a shard that finishes in between
     /// would seem to have failed.
-    fn poll(&self) -> anyhow::Result<(Activity, Vec<u32>)> {
+    fn poll(&self) -> anyhow::Result<(SchedulerJobStatus, Vec<u32>)> {
         let activity = self.scheduler.activity()?;
         let finished = self.set.finished()?;
         Ok((activity, (1..=self.shards).filter(|number| !finished.contains(number)).collect()))
     }
 
-    fn poll_patiently(&self) -> anyhow::Result<(Activity, Vec<u32>)> {
+    fn poll_patiently(&self) -> anyhow::Result<(SchedulerJobStatus, Vec<u32>)> {
         let begun = Instant::now();
         loop {
             match self.poll() {
@@ -118,7 +121,7 @@ impl<S: Scheduler> Follower<'_, S> {
     /// Lets the workers remove their work directories, then cancels anything that was requeued unnecessarily.
     fn end_job(&self) -> anyhow::Result<()> {
         for _ in 0..LAST_POLLS {
-            if self.scheduler.activity()? == Activity::Idle {
+            if self.scheduler.activity()? == SchedulerJobStatus::Idle {
                 break;
             }
             self.pause(PAUSES[0]);

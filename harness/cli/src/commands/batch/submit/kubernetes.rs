@@ -5,8 +5,8 @@ use ordalia::Error;
 use ordalia_campaign::KubernetesSettings;
 use serde_json::{Value, json};
 
-use super::CarriedFile;
-use super::scheduler::{Activity, Job, LOG_LINES, Scheduler, call, counted};
+use super::BundledFile;
+use super::scheduler::{Job, LOG_LINES, Scheduler, SchedulerJobStatus, call, counted};
 
 /// The variables with the texts of the carried files have this name, followed by a number.
 const TEXT_VARIABLE: &str = "ORDALIA_FILE_";
@@ -34,7 +34,7 @@ pub struct Kubernetes<'a> {
     job: Job,
     settings: &'a KubernetesSettings,
     program: &'a str,
-    files: &'a [CarriedFile],
+    files: &'a [BundledFile],
 }
 
 impl<'a> Kubernetes<'a> {
@@ -42,7 +42,7 @@ impl<'a> Kubernetes<'a> {
         mut job: Job,
         settings: &'a KubernetesSettings,
         program: &'a str,
-        files: &'a [CarriedFile],
+        files: &'a [BundledFile],
     ) -> Result<Self, Error> {
         for file in files {
             if file.text.len() > MAX_TEXT_BYTES {
@@ -112,7 +112,7 @@ fn escaped(text: &str) -> String {
 }
 
 /// The activity of a Job that has not ended, from the lines of [`PODS`].
-fn activity_of(pods: &str) -> Activity {
+fn activity_of(pods: &str) -> SchedulerJobStatus {
     let fields = |line| {
         let mut fields = str::splitn(line, 3, '\t');
         Some((fields.next()?, fields.next()?, fields.next()?))
@@ -123,13 +123,15 @@ fn activity_of(pods: &str) -> Activity {
     if let Some((_, reason, message)) =
         pods.iter().find(|(_, reason, _)| HOPELESS.contains(reason) && !has_started)
     {
-        return Activity::Stuck(format!("{reason}: {message}; check `image` and `secret` in [kubernetes]"));
+        return SchedulerJobStatus::Stuck(format!(
+            "{reason}: {message}; check `image` and `secret` in [kubernetes]"
+        ));
     }
     let state = |(phase, reason, _): &(&str, &str, &str)| match *reason {
         "" => phase.to_lowercase(),
         reason => format!("{} ({reason})", phase.to_lowercase()),
     };
-    Activity::Active(counted(pods.iter().filter(|(phase, ..)| *phase != "Succeeded").map(state)))
+    SchedulerJobStatus::Active(counted(pods.iter().filter(|(phase, ..)| *phase != "Succeeded").map(state)))
 }
 
 impl Scheduler for Kubernetes<'_> {
@@ -171,12 +173,12 @@ impl Scheduler for Kubernetes<'_> {
         self.kubectl(&["create", "--filename", "-"], &self.describe(shards))
     }
 
-    fn activity(&self) -> anyhow::Result<Activity> {
+    fn activity(&self) -> anyhow::Result<SchedulerJobStatus> {
         let job =
             self.kubectl(&["get", "job", &self.job.name, "--ignore-not-found", "--output", CONDITIONS], "")?;
         let mut words = job.split_whitespace();
         if words.next().is_none() || words.any(|condition| matches!(condition, "Complete" | "Failed")) {
-            return Ok(Activity::Idle);
+            return Ok(SchedulerJobStatus::Idle);
         }
         Ok(activity_of(
             &self.kubectl(&["get", "pods", "--selector", &self.selector(), "--output", PODS], "")?,
@@ -201,8 +203,12 @@ mod tests {
     #[test]
     fn a_missing_image_is_hopeless_only_if_no_pod_has_started() {
         let waiting = "Pending\tImagePullBackOff\tBack-off pulling image \"x\"\nPending\t\t\n";
-        assert!(matches!(activity_of(waiting), Activity::Stuck(why) if why.contains("pulling image \"x\"")));
-        let Activity::Active(states) = activity_of(&format!("{waiting}Succeeded\t\t\n")) else { panic!() };
+        assert!(
+            matches!(activity_of(waiting), SchedulerJobStatus::Stuck(why) if why.contains("pulling image \"x\""))
+        );
+        let SchedulerJobStatus::Active(states) = activity_of(&format!("{waiting}Succeeded\t\t\n")) else {
+            panic!()
+        };
         assert_eq!(Vec::from_iter(states.keys()), ["pending", "pending (ImagePullBackOff)"]);
     }
 }

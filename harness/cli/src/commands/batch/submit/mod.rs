@@ -16,19 +16,19 @@ mod state;
 use std::io::Write;
 use std::path::Path;
 
-pub use carried_file::CarriedFile;
-use follow::Follower;
+pub use carried_file::BundledFile;
+use follow::JobMonitor;
 use kubernetes::Kubernetes;
-use ordalia::shard::{Definition, Destination, Submission, as_failure};
+use ordalia::shard::{Destination, ShardSetDefinition, Submission, as_failure};
 use ordalia::{Catalog, Error};
 use ordalia_campaign::shard::{SHARDS, ShardSet, Shards, checksum};
-use ordalia_campaign::{Schedulers, Workers};
+use ordalia_campaign::{SchedulerSettings, WorkerResources};
 use scheduler::{Job, Scheduler, text_of};
 use slurm::Slurm;
 use state::State;
 
-use super::{Outputs, Size};
-use crate::args::{BatchArgs, On};
+use super::{BatchSize, Outputs};
+use crate::args::{BatchArgs, SchedulerKind};
 use crate::commands::interrupt;
 use crate::commands::results::merge;
 use crate::exit::Outcome;
@@ -44,12 +44,12 @@ pub struct Submitter<'a> {
     pub catalog: &'a Catalog,
     pub batch: &'a BatchArgs,
     pub outputs: &'a Outputs,
-    pub size: Size,
+    pub size: BatchSize,
     /// Defines this number of shards.
-    pub define: &'a dyn Fn(u32) -> Result<Definition, Error>,
+    pub define: &'a dyn Fn(u32) -> Result<ShardSetDefinition, Error>,
     /// The tables of the campaign's file, if the batch has one.
-    pub schedulers: Schedulers,
-    pub files: Vec<CarriedFile>,
+    pub schedulers: SchedulerSettings,
+    pub files: Vec<BundledFile>,
     /// Further words for the workers.
     pub words: Vec<String>,
     /// True if a worker is to run a test on each of its processors, unless `--jobs` is given.
@@ -62,8 +62,8 @@ impl<'a> Submitter<'a> {
         catalog: &'a Catalog,
         batch: &'a BatchArgs,
         outputs: &'a Outputs,
-        size: Size,
-        define: &'a dyn Fn(u32) -> Result<Definition, Error>,
+        size: BatchSize,
+        define: &'a dyn Fn(u32) -> Result<ShardSetDefinition, Error>,
     ) -> Self {
         Self {
             catalog,
@@ -71,7 +71,7 @@ impl<'a> Submitter<'a> {
             outputs,
             size,
             define,
-            schedulers: Schedulers::default(),
+            schedulers: SchedulerSettings::default(),
             files: Vec::new(),
             words: Vec::new(),
             has_job_for_each_cpu: true,
@@ -79,17 +79,17 @@ impl<'a> Submitter<'a> {
     }
 
     /// Runs the batch as an array job of Slurm, or as an Indexed Job of Kubernetes.
-    pub fn submit(&self, on: On) -> Outcome {
+    pub fn submit(&self, on: SchedulerKind) -> Outcome {
         let schedulers = match &self.batch.scheduler_file {
             Some(file) => ordalia::campaign::schedulers(self.catalog, file)?,
             None => self.schedulers.clone(),
         };
         match on {
-            On::Slurm => {
+            SchedulerKind::Slurm => {
                 let settings = schedulers.slurm.ok_or_else(|| no_table("slurm", "shards"))?;
                 self.run(&settings.workers, |job| Slurm::new(job, &settings))
             }
-            On::Kubernetes => {
+            SchedulerKind::Kubernetes => {
                 let settings = schedulers
                     .kubernetes
                     .ok_or_else(|| no_table("kubernetes", "shards, image and secret"))?;
@@ -108,7 +108,7 @@ impl<'a> Submitter<'a> {
 
     fn run<S: Scheduler>(
         &self,
-        workers: &Workers,
+        workers: &WorkerResources,
         new_scheduler: impl Fn(Job) -> Result<S, Error>,
     ) -> Outcome {
         self.size.check(workers.shards)?;
@@ -130,7 +130,7 @@ impl<'a> Submitter<'a> {
         note!("{} {}", if state.is_resumed() { "resuming" } else { "the shards write to" }, set.address());
 
         let interrupted = interrupt::flag("cancelling the job; run the same command to resume it")?;
-        let follower = Follower { scheduler: &scheduler, set: &set, shards: workers.shards, interrupted };
+        let follower = JobMonitor { scheduler: &scheduler, set: &set, shards: workers.shards, interrupted };
         let is_complete = follower.run(self.outputs.plain)?;
 
         let shards = Shards::open(vec![set.clone()], &set.address()).map_err(as_failure)?;
@@ -145,7 +145,12 @@ impl<'a> Submitter<'a> {
     }
 
     /// The job of a submission.
-    fn job(&self, definition: &Definition, workers: &Workers, submission: &Submission) -> Result<Job, Error> {
+    fn job(
+        &self,
+        definition: &ShardSetDefinition,
+        workers: &WorkerResources,
+        submission: &Submission,
+    ) -> Result<Job, Error> {
         let results = &self.outputs.results;
         let place = if storage::is_url(results) { results.clone() } else { std::path::absolute(results)? };
         let id = checksum(format!("{}/{submission}", place.display()).as_bytes());

@@ -39,7 +39,7 @@ impl Job {
 
 /// What a scheduler is doing with a job.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Activity {
+pub enum SchedulerJobStatus {
     /// The job has ended, or was never submitted.
     Idle,
     /// The job is still active. Holds the number of workers in each state, keyed by the scheduler's state
@@ -60,7 +60,7 @@ pub trait Scheduler {
     /// Submits the shards with these numbers while the job is idle, and returns the scheduler's confirmation.
     fn submit(&self, shards: &[u32]) -> anyhow::Result<String>;
 
-    fn activity(&self) -> anyhow::Result<Activity>;
+    fn activity(&self) -> anyhow::Result<SchedulerJobStatus>;
 
     /// Ends the job and its workers, if there are any.
     fn cancel(&self) -> anyhow::Result<()>;

@@ -4,11 +4,11 @@
 use anyhow::Context;
 use ordalia::Error;
 use ordalia_campaign::shard::ranges;
-use ordalia_campaign::{SlurmSettings, Workers};
+use ordalia_campaign::{SlurmSettings, WorkerResources};
 use ordalia_store::plan::Command;
 use ordalia_store::record::{ConfinedPath, last_lines};
 
-use super::scheduler::{Activity, Job, LOG_LINES, Scheduler, call, counted, text_of};
+use super::scheduler::{Job, LOG_LINES, Scheduler, SchedulerJobStatus, call, counted, text_of};
 
 pub struct Slurm<'a> {
     job: Job,
@@ -35,7 +35,7 @@ impl Scheduler for Slurm<'_> {
     const NAME: &'static str = "slurm";
 
     fn describe(&self, shards: &[u32]) -> String {
-        let Workers { parallel, cpus, memory_bytes, time, .. } = self.settings.workers;
+        let WorkerResources { parallel, cpus, memory_bytes, time, .. } = self.settings.workers;
         let throttle = parallel.map(|parallel| format!("%{parallel}")).unwrap_or_default();
         let own = [
             Some(format!("--array={}{throttle}", ranges(shards))),
@@ -60,7 +60,7 @@ impl Scheduler for Slurm<'_> {
         call("sbatch", &[&output, &format!("--job-name={}", self.job.name)], &self.describe(shards))
     }
 
-    fn activity(&self) -> anyhow::Result<Activity> {
+    fn activity(&self) -> anyhow::Result<SchedulerJobStatus> {
         let queue =
             call("squeue", &["--me", "--all", "--array", "--noheader", "--format=%T %r", &self.name()], "")?;
         let state = |line: &str| match line.split_once(' ') {
@@ -69,7 +69,7 @@ impl Scheduler for Slurm<'_> {
             None => line.to_lowercase(),
         };
         let states = counted(queue.lines().map(state));
-        Ok(if states.is_empty() { Activity::Idle } else { Activity::Active(states) })
+        Ok(if states.is_empty() { SchedulerJobStatus::Idle } else { SchedulerJobStatus::Active(states) })
     }
 
     fn cancel(&self) -> anyhow::Result<()> {

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use ordalia::Error;
-use ordalia::shard::{Definition, Submission};
+use ordalia::shard::{ShardSetDefinition, Submission};
 use ordalia_campaign::shard::SHARDS;
 use ordalia_store::record::{
     ConfinedPath, DirectoryLock, Fingerprint, RecordError, directories, read_json, write_json,
@@ -42,7 +42,7 @@ impl State {
     /// Otherwise it records a new one.
     pub fn open(
         local: &Path,
-        definition: &Definition,
+        definition: &ShardSetDefinition,
         (scheduler, results): (&str, &str),
         fresh: bool,
     ) -> Result<Self, Error> {

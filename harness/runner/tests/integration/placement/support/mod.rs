@@ -7,20 +7,20 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use ordalia_node::NodeId;
-use ordalia_runner::placement::{Exit, LaunchSpec, Local, Placement, PlacementError, StartEvidence};
+use ordalia_runner::placement::{Exit, LaunchSpec, LocalPlacement, Placement, PlacementError, StartEvidence};
 
 /// Longer than any step takes, even on a loaded machine.
 pub const DEADLINE: Duration = Duration::from_secs(30);
 
 /// Local processes, with the launch spec of each node.
 pub struct Cluster {
-    local: Local,
+    local: LocalPlacement,
     pub specs: BTreeMap<NodeId, LaunchSpec>,
 }
 
 impl Cluster {
     pub fn new(specs: BTreeMap<NodeId, LaunchSpec>) -> Self {
-        Self { local: Local::new().unwrap(), specs }
+        Self { local: LocalPlacement::new().unwrap(), specs }
     }
 
     pub async fn start(&self, node: NodeId) -> Result<StartEvidence, PlacementError> {
@@ -53,9 +53,9 @@ impl Cluster {
 }
 
 impl std::ops::Deref for Cluster {
-    type Target = Local;
+    type Target = LocalPlacement;
 
-    fn deref(&self) -> &Local {
+    fn deref(&self) -> &LocalPlacement {
         &self.local
     }
 }
