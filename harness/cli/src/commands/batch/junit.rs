@@ -16,7 +16,7 @@ pub fn render(cases: Vec<TestCase>) -> anyhow::Result<String> {
             _ if case.is_skipped => TestCaseStatus::skipped(),
             Verdict::Valid => TestCaseStatus::success(),
             Verdict::Unknown => TestCaseStatus::non_success(NonSuccessKind::Error),
-            Verdict::Invalid => TestCaseStatus::non_success(NonSuccessKind::Error),
+            Verdict::Invalid => TestCaseStatus::non_success(NonSuccessKind::Failure),
         };
         status.set_message(case.message).set_description(case.details);
 

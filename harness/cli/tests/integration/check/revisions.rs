@@ -19,7 +19,7 @@ fn put(value: &str, revision: u64, error: &str) -> (Value, Value) {
         "Delete": {"Key": ""},
     });
     let txn = json!({"Conditions": null, "OperationsOnSuccess": [step], "OperationsOnFailure": null});
-    let results = json!({"Error": false, "Results": [{"KVs": null, "Count": 0, "Deleted": 0}]});
+    let results = json!({"Failure": false, "Results": [{"KVs": null, "Count": 0, "Deleted": 0}]});
     let response = json!({
         "Txn": error.is_empty().then_some(results), "Range": null, "ClientError": "", "Revision": revision,
         "Persisted": false, "PersistedRevision": 0, "Error": error,
