@@ -118,7 +118,7 @@ ordalia_sim::golden_scenarios! { "tests/scenarios", play::<Kv>;
 #[test]
 fn a_lease_that_is_kept_during_a_transfer_serves_reads() {
     let script = golden::script("tests/scenarios", "lease");
-    let served = "> read n1 x\nn1 answers request 7: ReadOk";
+    let served = "> read n1 x\nn1 replies to request 7: ReadOk";
     assert!(!play::<Kv>(&script).contains(served));
     let planted = play::<Kv>(&script.replace("reads=lease", "reads=lease bug=lease-kept"));
     assert!(planted.contains(served), "{planted}");
