@@ -126,6 +126,15 @@ impl<'a> Granted<'a> {
                 let what = wrong(miss);
                 let when = at(done_ns(miss));
                 let promised = begun(renewal);
+                if renewal.invoked_ns > done_ns(miss) {
+                    return message!(
+                        "{}{} did not find the lease at {}, yet a later {f}, invoked {}, succeeded",
+                        of,
+                        what,
+                        when,
+                        promised
+                    );
+                }
                 message!(
                     "{}{} did not find the lease at {}, although a {f} invoked {} guaranteed it for \
                      {ttl_ms} ms",
