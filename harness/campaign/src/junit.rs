@@ -79,7 +79,7 @@ impl CellSummary {
             let title =
                 format!("{} is {} in {}", finding.checker, finding.verdict, many(finding.count, "run"));
             let first = &finding.first;
-            let details = format!("seed {}: {}\nto reproduce: {}", first.seed, first.why, first.repeat);
+            let details = format!("seed {}: {}\nto reproduce: {}", first.seed, first.why, first.reproduce);
             case.add_problem(finding.verdict, &title, &details);
         }
         for unmet in self.unmet() {

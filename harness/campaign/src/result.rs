@@ -78,7 +78,7 @@ pub struct JobResult {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<String>,
     /// The command that reproduces the run.
-    pub repeat: String,
+    pub reproduce: String,
     /// The duration of the job, in milliseconds of real time.
     pub wall_ms: u64,
     /// The metrics of the run. Absent if the test could not be completed.
@@ -100,13 +100,13 @@ impl JobResult {
     }
 
     /// Creates an unknown result for a test that the harness could not complete.
-    pub fn failed(why: String, directory: Option<String>, repeat: String, wall_ms: u64) -> Self {
+    pub fn failed(why: String, directory: Option<String>, reproduce: String, wall_ms: u64) -> Self {
         let checked = CheckerVerdict::new(HARNESS, Verdict::Unknown, why);
         Self {
             verdict: Verdict::Unknown,
             not_valid: vec![checked],
             directory,
-            repeat,
+            reproduce,
             wall_ms,
             metrics: None,
             not_reached: None,

@@ -58,7 +58,7 @@ pub struct JobSummary {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) not_valid: Vec<CheckerVerdict>,
     #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub(super) repeat: String,
+    pub(super) reproduce: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     details: Option<Box<Details>>,
     /// Unless the plan lists its runs, this is absent if earlier runs of the cell have already provided all of its evidence.
@@ -114,7 +114,7 @@ impl JobSummary {
             found.kinds.clear();
             found.diagnosis = None;
         }
-        Self { repeat: String::new(), ..self }
+        Self { reproduce: String::new(), ..self }
     }
 
     fn new(round: u8, job: Job, result: &JobResult, is_listed: bool) -> Self {
@@ -127,7 +127,7 @@ impl JobSummary {
             wall_ms: result.wall_ms,
             values: METRICS.map(|(_, take)| result.metrics.as_ref().and_then(take).unwrap_or(f64::NAN)),
             not_valid: result.not_valid.clone(),
-            repeat: result.repeat.clone(),
+            reproduce: result.reproduce.clone(),
             details: is_listed.then(|| Box::new(details())),
             coverage: result.coverage.clone().map(Box::new),
         }
@@ -139,10 +139,10 @@ impl JobSummary {
     }
 
     pub(super) fn into_result(self) -> JobResult {
-        let Self { verdict, not_valid, directory, repeat, wall_ms, details, coverage, .. } = self;
+        let Self { verdict, not_valid, directory, reproduce, wall_ms, details, coverage, .. } = self;
         let Details { metrics, not_reached } = *details.unwrap_or_default();
         let coverage = coverage.map(|coverage| *coverage);
-        JobResult { verdict, not_valid, directory, repeat, wall_ms, metrics, not_reached, coverage }
+        JobResult { verdict, not_valid, directory, reproduce, wall_ms, metrics, not_reached, coverage }
     }
 }
 
@@ -268,7 +268,7 @@ mod tests {
         let cell = &summary.cells[0];
         let runs = summary.runs.len();
         let findings =
-            cell.findings.iter().map(|found| (found.count, &*found.first.why, &*found.first.repeat));
+            cell.findings.iter().map(|found| (found.count, &*found.first.why, &*found.first.reproduce));
         assert_eq!(Vec::from_iter(findings), [(2, "why 1", "again 1"), (1, "why 3", "again 3")]);
         assert_eq!((runs, cell.metrics["ok_per_s"].median, cell.metrics.get("p50_us")), (0, 2.0, None));
     }

@@ -151,7 +151,7 @@ pub struct FirstOccurrence {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diagnosis: Option<Box<Diagnosis>>,
     /// The command that reproduces the run.
-    pub repeat: String,
+    pub reproduce: String,
     /// The run directory, relative to the results directory. Absent if the run was not stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<String>,
@@ -344,7 +344,7 @@ impl FirstOccurrence {
             seed,
             why: checked.why.clone(),
             diagnosis: checked.diagnosis.clone(),
-            repeat: result.repeat.clone(),
+            reproduce: result.reproduce.clone(),
             directory: result.directory.clone(),
         }
     }
@@ -357,7 +357,7 @@ impl Finding {
             seed: row.job.seed,
             why: checked.why.clone(),
             diagnosis: checked.diagnosis.clone(),
-            repeat: row.repeat.clone(),
+            reproduce: row.reproduce.clone(),
             directory: row.directory.clone(),
         };
         let checker = checked.checker.clone();

@@ -188,8 +188,8 @@ impl CampaignRunner<'_> {
             let _ = add_line(journal, &line);
         };
         pool::catch_panic(|| self.executor.execute(cell, job, &recording)).unwrap_or_else(|why| {
-            let repeat = self.executor.repeat(cell, job);
-            JobOutcome::Done(Box::new(JobResult::failed(why.to_string(), None, repeat, 0)))
+            let reproduce = self.executor.repeat(cell, job);
+            JobOutcome::Done(Box::new(JobResult::failed(why.to_string(), None, reproduce, 0)))
         })
     }
 

@@ -29,8 +29,11 @@ pub trait SequentialSpec: Clone + Eq + Hash + Debug + Send + Sync + 'static {
 
 /// Records operations from multiple threads on a single object, and checks that they are linearizable.
 ///
-/// The recorder takes a lock before and after each operation, but does not hold it during the operation. See
-/// `examples/own_model.rs` for an example.
+/// The recorder takes a lock before and after each operation, but does not hold it during the operation.
+///
+/// ```
+#[doc = include_str!("../examples/own_model.rs")]
+/// ```
 #[derive(Debug)]
 pub struct Recorder<S: SequentialSpec> {
     started: Instant,

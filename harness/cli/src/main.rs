@@ -4,8 +4,7 @@ mod catalog;
 
 use std::process::ExitCode;
 
-/// The simulator and the checkers allocate many small objects. This allocator makes both faster; `harness/docs/appendix/benchmarks.md`
-/// has the measurements.
+/// The simulator and the checkers allocate many small objects. This allocator makes both faster.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

@@ -22,7 +22,7 @@ def forward(method, path, body):
         return result
     except (OSError, http.client.HTTPException):
         if method == "GET" and path in cache:
-            return cache[path]  # Better an answer than none?
+            return cache[path]  # Fall back to the cached value.
         return 504, b"n1 does not answer"
 
 class Handler(http.server.BaseHTTPRequestHandler):

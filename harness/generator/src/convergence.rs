@@ -26,7 +26,7 @@ use ordalia_node::{Group, NodeId};
 use crate::probe::{MAX_NODES, is_from_node};
 use crate::{Context, FinalReadBacklog, Generator, NextOp, Op, ReplicaAgreement, Thread, Workload};
 
-/// Each read goes to all nodes, unless there are more nodes than this and more than [`MAX_READS`] reads in total.
+/// Each read goes to all nodes, unless there are more nodes than this and more than `MAX_READS` reads in total.
 pub const MAX_COPIES: usize = 9;
 const MAX_READS: usize = 10_000;
 

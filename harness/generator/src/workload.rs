@@ -126,7 +126,7 @@ pub struct Completion {
 
 impl Completion {
     /// The error kind for a response that the workload cannot parse. The error text contains the response.
-    pub const UNEXPECTED_RESPONSE: &str = "unexpected-answer";
+    pub const UNEXPECTED_RESPONSE: &str = "unexpected-response";
 
     /// Creates a completion for an operation that took effect.
     pub fn ok(value: Value) -> Self {
@@ -234,7 +234,7 @@ pub trait Workload: Send + Sync {
     }
 
     /// Returns the reads that observe all acknowledged data. Each is sent to every serving node, and may be
-    /// retried any number of times; see [`Convergence`](crate::Convergence). `invoked` is the number of
+    /// retried any number of times; see [`ConvergenceReads`](crate::ConvergenceReads). `invoked` is the number of
     /// operations invoked in the load phase.
     fn final_reads(&self, _invoked: u64) -> Vec<Op> {
         Vec::new()
@@ -309,7 +309,7 @@ impl dyn Workload + '_ {
     }
 
     /// Returns whether a test's final reads must agree. Accepts the same arguments as
-    /// [`criteria`](Self::criteria).
+    /// `criteria`.
     pub fn agreement_under(
         &self,
         claim: Option<&str>,

@@ -7,7 +7,7 @@
 //! # A node is single-threaded
 //! With separate network and core threads, every batch would need a futex call in each direction, which
 //! dominates the work of a busy cluster. With one thread, a slow disk also stops the node from reading, but
-//! it could not reply in that state anyway. See `harness/docs/appendix/benchmarks.md` for measurements.
+//! it could not reply in that state anyway.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;

@@ -27,7 +27,7 @@ impl ClusterView {
     }
 
     /// Returns the leader elected after `before`. Without terms, a deposed leader may still claim leadership
-    /// at the same time. The [`co_leaders`](Self::co_leaders) from an earlier view are not considered
+    /// at the same time. The `co_leaders` from an earlier view are not considered
     /// successors.
     pub fn successor(&self, before: Option<Leader>, co_leaders: &[Leader]) -> Option<Leader> {
         let elected =

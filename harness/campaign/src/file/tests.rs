@@ -108,12 +108,12 @@ fn options_are_added_to_the_target() {
 }
 
 #[test]
-fn real_tests_can_be_drawn_within_a_budget() {
+fn real_tests_can_be_randomized_within_a_budget() {
     let plan = plan(
         "budget = \"5m\"\nfail-fast = \"cell\"\n[matrix]\nmode = \"real\"\ntarget = \"kv\"\nrandomize = [true, false]\nseeds = 1",
     );
     assert_eq!((plan.budget, plan.fail_fast), (Some(Duration::from_secs(300)), FailFast::Cell));
-    assert_eq!(cell_names(&plan), ["real kv · register · draw", "real kv · register"]);
+    assert_eq!(cell_names(&plan), ["real kv · register · randomize", "real kv · register"]);
     assert_eq!(plan.cells.iter().map(|cell| cell.plan.randomize).collect::<Vec<_>>(), [true, false]);
 }
 

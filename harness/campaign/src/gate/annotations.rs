@@ -16,8 +16,8 @@ pub fn annotations(report: &GateReport) -> Vec<String> {
 fn annotation(concern: &GateIssue) -> String {
     let words = Words::new(concern);
     let level = if concern.verdict() == Verdict::Invalid { "error" } else { "warning" };
-    let repeat = words.repeat.map(|command| format!("\nto reproduce: {command}")).unwrap_or_default();
-    let message = format!("{}: {}{repeat}", concern.cell(), short(&words.why, 1000));
+    let reproduce = words.reproduce.map(|command| format!("\nto reproduce: {command}")).unwrap_or_default();
+    let message = format!("{}: {}{reproduce}", concern.cell(), short(&words.why, 1000));
     format!("::{level} title={}::{}", property(&words.title), data(&message))
 }
 

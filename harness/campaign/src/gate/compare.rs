@@ -199,7 +199,7 @@ impl<'a> Comparison<'a> {
     /// Compares a metric of native runs.
     fn compare_seeds(&mut self, metric: Metric) {
         let Some(limits) = SeedLimits::new(metric, self.baseline) else { return };
-        if !self.is_same_machine && metric != Metric::Answered {
+        if !self.is_same_machine && metric != Metric::ResponseRate {
             return;
         }
         let mut runs = self.ran.decided().runs;
@@ -212,7 +212,7 @@ impl<'a> Comparison<'a> {
         let is_busier = |seed, run: &JobResult| is_same_machine && noise::is_busier(baseline, seed, run);
         let busier =
             runs.iter().flat_map(|(seed, runs)| runs.iter().filter(|run| is_busier(*seed, run))).count();
-        if busier > 0 && metric == Metric::Answered {
+        if busier > 0 && metric == Metric::ResponseRate {
             let runs = many(busier, "run");
             let note = format!(
                 "in {runs} of {cell}, the machine was busier than when the baseline was recorded, so \
@@ -229,14 +229,14 @@ impl<'a> Comparison<'a> {
             let worsening = limits.exceeded(seed, metric.of_run(run)?, conditions)?;
             // A busy machine can make a system arbitrarily slow, but only an overloaded one makes it lose many more requests.
             let may_be_load =
-                noise::is_overloaded(baseline, seed, run) || (is_busier && metric != Metric::Answered);
+                noise::is_overloaded(baseline, seed, run) || (is_busier && metric != Metric::ResponseRate);
             Some(GateIssue::Worse {
                 cell: cell.clone(),
                 metric,
                 seed: Some(seed),
                 worsening,
                 may_be_load,
-                repeat: Some(run.repeat.clone()),
+                reproduce: Some(run.reproduce.clone()),
             })
         });
     }
@@ -255,7 +255,7 @@ impl<'a> Comparison<'a> {
                     seed: None,
                     worsening,
                     may_be_load: false,
-                    repeat: None,
+                    reproduce: None,
                 });
             }
             MetricChange::Unknown(why) => {

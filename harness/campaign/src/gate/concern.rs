@@ -61,7 +61,7 @@ pub enum GateIssue {
         /// Whether the regression could be caused by machine load rather than by the system under test.
         may_be_load: bool,
         /// The command that reproduces the run of that seed.
-        repeat: Option<String>,
+        reproduce: Option<String>,
     },
     /// A known finding was expected to recur, but did not.
     MissingFinding {

@@ -52,8 +52,8 @@ pub fn coverage(observed: u64) -> Coverage {
     Coverage { is_thin: !responses.is_met(), requirements: vec![responses], ..Coverage::default() }
 }
 
-/// A run with this share of answered operations and, if given, a checker that did not find it valid.
-pub fn run(cell: &str, seed: u64, answered: f64, checked: Option<(&str, Verdict)>) -> Run {
+/// A run with this share of response_rate operations and, if given, a checker that did not find it valid.
+pub fn run(cell: &str, seed: u64, response_rate: f64, checked: Option<(&str, Verdict)>) -> Run {
     let not_valid: Vec<CheckerVerdict> = checked
         .map(|(checker, verdict)| CheckerVerdict {
             kinds: ["stale-read".to_owned()].into(),
@@ -67,9 +67,9 @@ pub fn run(cell: &str, seed: u64, answered: f64, checked: Option<(&str, Verdict)
         verdict: not_valid.first().map_or(Verdict::Valid, |checked| checked.verdict),
         not_valid,
         directory: None,
-        repeat: format!("ordalia sim raft-kv --seed {seed}"),
+        reproduce: format!("ordalia sim raft-kv --seed {seed}"),
         wall_ms: 10,
-        metrics: Some(Metrics { ok: 100, answered, ..Metrics::default() }),
+        metrics: Some(Metrics { ok: 100, response_rate, ..Metrics::default() }),
     };
     Run { cell: cell.to_owned(), seed, result }
 }
@@ -94,8 +94,8 @@ pub fn summary(cells: Vec<Cell>, runs: Vec<Run>) -> Summary {
 
 /// A new violation with seed 7, in one of 3 runs.
 pub fn new_violation(cell: &str, checker: &str, why: &str) -> GateIssue {
-    let repeat = "ordalia sim raft-kv --seed 7".to_owned();
-    let first = FirstOccurrence { seed: 7, why: why.to_owned(), diagnosis: None, repeat, directory: None };
+    let reproduce = "ordalia sim raft-kv --seed 7".to_owned();
+    let first = FirstOccurrence { seed: 7, why: why.to_owned(), diagnosis: None, reproduce, directory: None };
     let checker = checker.to_owned();
     let verdict = Verdict::Invalid;
     let finding = Finding { checker, verdict, seeds: vec![7], count: 1, first };

@@ -26,7 +26,7 @@ pub fn test_cases(report: &GateReport) -> Vec<TestCase> {
         for concern in concerns {
             let words = Words::new(concern);
             let mut details = words.why;
-            if let Some(command) = words.repeat {
+            if let Some(command) = words.reproduce {
                 details += &format!("\nto reproduce: {command}");
             }
             if let Some(link) = report.link(concern) {

@@ -104,8 +104,8 @@ fn section(text: &mut String, concern: &GateIssue) {
     let words = Words::new(concern);
     let _ = writeln!(text, "**{}** in `{}`", plain(&words.title), plain(concern.cell()));
     let _ = writeln!(text, "\n> {}\n", plain(&short(&words.why, MAX_REASON)));
-    if let Some(repeat) = words.repeat {
-        let _ = writeln!(text, "```sh\n{}\n```\n", short(&repeat, 2000).replace("```", ""));
+    if let Some(reproduce) = words.reproduce {
+        let _ = writeln!(text, "```sh\n{}\n```\n", short(&reproduce, 2000).replace("```", ""));
     }
 }
 

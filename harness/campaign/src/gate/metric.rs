@@ -21,7 +21,7 @@ ordalia_node::named! {
     #[serde(rename_all = "snake_case")]
     pub enum Metric {
         /// The fraction of operations that received a response, from 0 to 1.
-        Answered = "response rate",
+        ResponseRate = "response rate",
         /// The median recovery time after the faults and heals of a run, in milliseconds.
         RecoveryMs = "recovery",
         /// The 99th percentile of the latency of ok operations, from their invocation, in milliseconds.
@@ -34,13 +34,15 @@ ordalia_node::named! {
 
 impl Metric {
     /// The metrics that describe the system under test. Only these can have a regression.
-    pub(crate) const OF_SYSTEM: [Self; 3] = [Self::Answered, Self::RecoveryMs, Self::P99Ms];
+    pub(crate) const OF_SYSTEM: [Self; 3] = [Self::ResponseRate, Self::RecoveryMs, Self::P99Ms];
 
     /// Returns this metric's value for a run, or `None` if it was not measured.
     pub fn of_run(self, run: &JobResult) -> Option<f64> {
         let metrics = run.metrics.as_ref()?;
         match self {
-            Self::Answered => (metrics.ok + metrics.fail + metrics.info > 0).then_some(metrics.answered),
+            Self::ResponseRate => {
+                (metrics.ok + metrics.fail + metrics.info > 0).then_some(metrics.response_rate)
+            }
             Self::RecoveryMs => {
                 let recoveries = metrics.after.iter().filter_map(|after| after.recovery_ms);
                 median(&recoveries.collect::<Vec<_>>())
@@ -53,7 +55,7 @@ impl Metric {
     /// By how much `now` is worse than `before`, in the metric's unit. Negative if it is better.
     pub(crate) fn worsening(self, before: f64, now: f64) -> f64 {
         match self {
-            Self::Answered => before - now,
+            Self::ResponseRate => before - now,
             Self::RecoveryMs | Self::P99Ms | Self::ControllerDelayMs => now - before,
         }
     }
@@ -64,8 +66,8 @@ impl Metric {
         match (self, conditions) {
             // The fraction of requests without a response grows with restart time, so it is as noisy as a
             // duration.
-            (Self::Answered, Conditions::Same) => (before.min(1.0 - before) * 0.25).max(0.02),
-            (Self::Answered, Conditions::Different) => (1.0 - before).max(0.2).min(before / 2.0),
+            (Self::ResponseRate, Conditions::Same) => (before.min(1.0 - before) * 0.25).max(0.02),
+            (Self::ResponseRate, Conditions::Different) => (1.0 - before).max(0.2).min(before / 2.0),
             (Self::RecoveryMs, Conditions::Same) => (before * 0.25).max(200.0),
             (Self::RecoveryMs, Conditions::Different) => (before * 3.0).max(1_000.0),
             (Self::P99Ms, Conditions::Same) => (before * 0.25).max(5.0),
@@ -79,7 +81,7 @@ impl Metric {
     /// Formats a value with its unit.
     pub fn text(self, value: f64) -> String {
         match self {
-            Self::Answered => Unit::Fraction.text(value),
+            Self::ResponseRate => Unit::Fraction.text(value),
             Self::RecoveryMs | Self::P99Ms | Self::ControllerDelayMs => Unit::Milliseconds.text(value),
         }
     }

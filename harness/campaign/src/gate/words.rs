@@ -15,7 +15,7 @@ pub(crate) struct Words {
     /// The details, in a sentence.
     pub why: String,
     /// The command that reproduces the relevant run, if any.
-    pub repeat: Option<String>,
+    pub reproduce: Option<String>,
 }
 
 impl Words {
@@ -30,8 +30,8 @@ impl Words {
             }
             GateIssue::Spread { finding, .. } => Self::spread(finding),
             GateIssue::Unconfirmed(concern) => Self::new(concern).unconfirmed(),
-            GateIssue::Worse { metric, seed, worsening, may_be_load, repeat, .. } => {
-                Self { repeat: repeat.clone(), ..Self::worse(*metric, *seed, *worsening, *may_be_load) }
+            GateIssue::Worse { metric, seed, worsening, may_be_load, reproduce, .. } => {
+                Self { reproduce: reproduce.clone(), ..Self::worse(*metric, *seed, *worsening, *may_be_load) }
             }
             GateIssue::NotCovered { unmet, .. } => Self::plain("a requirement is unmet", unmet.join(". ")),
             GateIssue::TooFewRuns { seeds, .. } => {
@@ -52,7 +52,7 @@ impl Words {
 
     /// The text of a concern that no single run reproduces.
     fn plain(title: impl Into<String>, why: impl Into<String>) -> Self {
-        Self { title: title.into(), why: why.into(), repeat: None }
+        Self { title: title.into(), why: why.into(), reproduce: None }
     }
 
     fn new_finding(finding: &Finding, kind: Option<&str>, runs: u64) -> Self {
@@ -66,9 +66,9 @@ impl Words {
             Some(kind) => format!("{} {what} (new finding kind: {kind})", finding.checker),
             None => format!("{} {what}{label}", finding.checker),
         };
-        let FirstOccurrence { seed, why, repeat, .. } = &finding.first;
+        let FirstOccurrence { seed, why, reproduce, .. } = &finding.first;
         let why = format!("{why} (seed {seed}, {} of {}{fault})", finding.count, many(runs, "run"));
-        Self { title, why, repeat: Some(repeat.clone()) }
+        Self { title, why, reproduce: Some(reproduce.clone()) }
     }
 
     fn more_frequent(finding: &Finding, kind: Option<&str>, rates: &str, is_significant: bool) -> Self {
@@ -77,27 +77,31 @@ impl Words {
             None => format!("the known {} finding", finding.checker),
         };
         let example = format!("Seed {}: {}", finding.first.seed, finding.first.why);
-        let repeat = Some(finding.first.repeat.clone());
+        let reproduce = Some(finding.first.reproduce.clone());
         if is_significant {
-            return Self { title: format!("{name} got worse"), why: format!("{rates}. {example}"), repeat };
+            return Self {
+                title: format!("{name} got worse"),
+                why: format!("{rates}. {example}"),
+                reproduce,
+            };
         }
         let remedy = "There are too few runs to rule out chance, so add more seeds to the cell";
         Self {
             title: format!("{name} may have regressed"),
             why: format!("{rates}. {remedy}. {example}"),
-            repeat,
+            reproduce,
         }
     }
 
     fn spread(finding: &Finding) -> Self {
-        let FirstOccurrence { seed, why, repeat, .. } = &finding.first;
+        let FirstOccurrence { seed, why, reproduce, .. } = &finding.first;
         Self {
             title: format!("the known {} finding has spread to another seed", finding.checker),
             why: format!(
                 "seed {seed} never triggered it in the baseline, but now does in every run ({}): {why}",
                 finding.count
             ),
-            repeat: Some(repeat.clone()),
+            reproduce: Some(reproduce.clone()),
         }
     }
 
@@ -130,7 +134,7 @@ impl Words {
 /// Formats a difference of a metric with its unit.
 fn difference(metric: Metric, value: f64) -> String {
     match metric {
-        Metric::Answered => format!("{:.2} percentage points", value * 100.0),
+        Metric::ResponseRate => format!("{:.2} percentage points", value * 100.0),
         Metric::RecoveryMs | Metric::P99Ms | Metric::ControllerDelayMs => metric.text(value),
     }
 }

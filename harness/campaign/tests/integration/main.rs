@@ -187,7 +187,7 @@ fn a_panic_is_a_finding_and_the_campaign_continues() {
     assert_eq!((summary.verdict, summary.totals.unknown, summary.totals.valid), (Verdict::Unknown, 2, 22));
     let finding = &summary.cells[1].findings[0];
     assert_eq!((finding.checker.as_str(), &finding.seeds[..]), ("harness", &[7][..]));
-    assert!(finding.first.why.contains("asked for") && finding.first.repeat == "again a 7", "{finding:?}");
+    assert!(finding.first.why.contains("asked for") && finding.first.reproduce == "again a 7", "{finding:?}");
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Checkers for properties other than linearizability, one per module.
 //!
-//! Each module's documentation describes the property, its source, the checker's assumptions about the
+//! `ordalia explain NAME` describes a property and its operations. Each module's source also states the checker's assumptions about the
 //! history, and the consequences of a violation. If a history is inconclusive or unsupported, the verdict is
 //! `unknown` and includes the reason. No checker costs more than sorting the history, except [`Sequential`]
 //! and [`EtcdRequests`], whose searches are bounded by the budget.

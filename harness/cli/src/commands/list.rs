@@ -239,7 +239,10 @@ fn faults() -> Vec<(String, String)> {
         }
     }
     let sets = [
-        ("all", "every fault kind that the target claims to tolerate"),
+        (
+            "all",
+            "every fault kind that the target claims to tolerate; opt-in variants must be named explicitly",
+        ),
         ("none", "no faults"),
         (
             "KIND:GROUP",

@@ -79,10 +79,10 @@ seeds = [5]
     let page = fs::read_to_string(newest.join("index.html")).unwrap();
     let link = format!("../../../{}/report/index.html", finding["first"]["directory"].as_str().unwrap());
     assert!(page.contains(&link) && newest.join(link).is_file());
-    let repeat = finding["first"]["repeat"].as_str().unwrap();
+    let reproduce = finding["first"]["reproduce"].as_str().unwrap();
     let words: Vec<&str> =
-        repeat.split(' ').skip(1).chain(["--results", directory.path().to_str().unwrap()]).collect();
-    assert_eq!(status(&ordalia_with(&words)), 1, "{repeat}");
+        reproduce.split(' ').skip(1).chain(["--results", directory.path().to_str().unwrap()]).collect();
+    assert_eq!(status(&ordalia_with(&words)), 1, "{reproduce}");
     // Compressed runs are checked like others.
     assert_same_verdict_again(&run);
     assert_same_verdict_again(&directory.path().join(summary["runs"][4]["directory"].as_str().unwrap()));

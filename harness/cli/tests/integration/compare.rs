@@ -264,8 +264,8 @@ fn real_processes_are_compared_with_one_recorded_schedule() {
     let compared: Value = serde_json::from_slice(&output.stdout).unwrap();
     let made = results.path().join("comparisons/latest");
     for run in compared["runs"].as_array().unwrap() {
-        let repeat = run["repeat"].as_str().unwrap();
-        assert!(repeat.contains("schedules/7.json") && repeat.contains("--seed 7"), "{repeat}");
+        let reproduce = run["reproduce"].as_str().unwrap();
+        assert!(reproduce.contains("schedules/7.json") && reproduce.contains("--seed 7"), "{reproduce}");
         assert!(run["metrics"]["fsyncs_per_op"].as_f64() > Some(0.0), "{run:#}");
         assert!(run["metrics"]["messages_per_op"].as_f64() > Some(0.0), "{run:#}");
         let directory = made.join(run["directory"].as_str().unwrap());

@@ -100,7 +100,7 @@ fn errors_for_impossible_numbers_say_what_is_possible() {
     refused(&["bench", "bugs", "--rounds", "0"], 254, &["--rounds"]);
     refused(&["sim", "--jobs", "65535"], 254, &["65535", "1..=256"]);
     for command in ["run", "sim"] {
-        let too_long = ["21,024,000 faults in 8760h", "at most 100 MB", "--fault-interval"];
+        let too_long = ["21,024,000 faults in 8760h", "the maximum is 100 MB", "--fault-interval"];
         refused(&[command, "-t", "8760h"], 254, &too_long);
     }
 }
@@ -288,7 +288,7 @@ x-ordalia: {nodes: [db], port: 2379, client: {protocol: etcd}}
     fs::write(directory.path().join("compose.yaml"), compose).unwrap();
     for (command, status) in [("run", 254), ("search", 254), ("target check", 254), ("run --dry-run", 0)] {
         let command = format!("{command} compose.yaml");
-        let output = expect_in(directory.path(), &command, status, "init has `network_mode: host`");
+        let output = expect_in(directory.path(), &command, status, "init service has `network_mode: host`");
         assert!(output.contains("db can use the sockets or devices at /var/run/docker.sock"), "{output}");
     }
 }

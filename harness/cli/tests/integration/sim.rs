@@ -173,7 +173,7 @@ fn wrong_arguments_are_wrong_usage() {
         (&["--seeds", "9..2"], "did you mean 2..9?"),
         (&["--seeds", "many"], "half-open range"),
         (&["--schedule", schedule, "-n", "5"], "3 nodes"),
-        (&["--bug", "no-such"], "unknown bug"),
+        (&["--bug", "no-such"], "unknown raft-kv bug"),
         (&["--faults", "kil"], "unknown fault"),
         (&["--seed", "1", "--seeds", "0..2"], "cannot be used with"),
     ] {

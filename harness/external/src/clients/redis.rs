@@ -233,7 +233,7 @@ mod tests {
             ("*3\r\n+OK\r\n:7\r\n$-1\r\n", r#"["OK",7,null]"#),
             ("-MOVED 7 127.0.0.1:1\r\n", "MOVED 7 127.0.0.1:1"),
             ("-NOAUTH Authentication required.\r\n", "access-denied"),
-            ("HTTP/1.1 400 Bad Request\r\n", "malformed-answer"),
+            ("HTTP/1.1 400 Bad Request\r\n", "malformed-response"),
             ("$5\r\nab", "lost"),
             ("*99999999999\r\n:1\r\n", "lost"),
             ("", "lost"),

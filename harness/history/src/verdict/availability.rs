@@ -78,8 +78,7 @@ impl Availability {
         });
         let mut judgement = Judgement::new(Verdict::Valid);
         if answered == 0 {
-            judgement
-                .unknown("nothing-answered", format!("none of the {total} operations received a response"));
+            judgement.unknown("no-responses", format!("no operation received a response ({total} invoked)"));
         }
 
         let gaps = gaps.finish(&source.faults());
@@ -87,7 +86,7 @@ impl Availability {
         let length = AvailabilityGap::length_ns;
         let calm = gaps.iter().filter(|gap| gap.during_faults.is_empty());
         judgement.detail("ok_fraction", fraction(ok, total));
-        judgement.detail("answered_fraction", fraction(answered, total));
+        judgement.detail("response_rate", fraction(answered, total));
         judgement.detail("unavailable_ns", gaps.iter().map(length).sum::<u64>());
         judgement.detail("unavailable_without_fault_ns", calm.map(length).sum::<u64>());
         let longest_gap_ns = gaps.iter().map(length).max().unwrap_or(0);

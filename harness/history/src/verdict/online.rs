@@ -22,7 +22,7 @@ pub struct OnlineStatus {
 /// checked. It is used for running tests and for stored histories that do not fit in memory. It reaches the
 /// same verdict as the [`Checker`](crate::verdict::Checker) that created it.
 ///
-/// It receives the operations in that checker's scope, which [`Pairing`](crate::Pairing) builds from events.
+/// It receives the operations in that checker's scope, which [`EventPairer`](crate::EventPairer) builds from events.
 pub trait OnlineChecker: Send {
     /// Handles an operation's invocation.
     fn invoked(&mut self, operation: &Operation);

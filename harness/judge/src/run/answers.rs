@@ -1,4 +1,4 @@
-//! `answers`: every response from an external system has the same format as its other responses.
+//! `responses`: every response from an external system has the same format as its other responses.
 
 use ordalia_history::verdict::text::many;
 use ordalia_history::verdict::wording::{key_prefix, wrong};
@@ -42,7 +42,7 @@ impl Malformed {
                 judgement.broken(MALFORMED_ANSWER, message!("{}; {counts}", describe(&op)));
             }
             None => judgement.unknown(
-                "answer-not-understood",
+                "unrecognized-response",
                 message!(
                     "{}; no other response shows whether the system or the target definition is at fault",
                     describe(first)

@@ -19,7 +19,7 @@ pub(super) fn judge_engine(info: &RunInfo) -> Option<Judgement> {
     match (&determinism.failure, &determinism.repetition) {
         (Some(why), _) => judgement.unknown("engine-failed", format!("{why}; {advice}")),
         (None, Some(ReplayOutcome::Differs(why))) => {
-            judgement.unknown("not-repeated", format!("the run was not reproducible: {why}; {advice}"));
+            judgement.unknown("not-reproducible", format!("the run was not reproducible: {why}; {advice}"));
         }
         _ => return None,
     }

@@ -117,13 +117,13 @@ fn judge_answers(info: &RunInfo, limit_ms: u64, final_phase: &FinalPhase, judgem
     let Some(asked_ns) = final_phase.asked_ns else { return };
     let limit_ns = limit_ms.saturating_mul(1_000_000);
     let took_ns = final_phase.answered_ns.map(|at_ns| at_ns.saturating_sub(asked_ns));
-    judgement.detail("answered_ms", took_ns.map(|ns| ns / 1_000_000));
+    judgement.detail("first_response_ms", took_ns.map(|ns| ns / 1_000_000));
     let waited_ns = phase.end_ns.saturating_sub(phase.start_ns);
     let waited_ms = waited_ns / 1_000_000;
     match took_ns {
         Some(took_ns) if took_ns <= limit_ns => {}
         Some(took_ns) => judgement.broken(
-            "answered-late",
+            "late-response",
             format!(
                 "with all nodes up and no fault active, the first response took {} ms; the limit is \
                  {limit_ms} ms",
@@ -136,7 +136,7 @@ fn judge_answers(info: &RunInfo, limit_ms: u64, final_phase: &FinalPhase, judgem
         }
         None => {
             let last = if info.simulated { None } else { final_phase.last_unanswered.as_ref() };
-            judgement.broken("not-answered", not_answered(waited_ms, last));
+            judgement.broken("no-response", not_answered(waited_ms, last));
         }
     }
 }

@@ -33,7 +33,7 @@ pub use directory::{find_shortfall, judge_directory};
 pub use faults::FaultLimitations;
 use final_phase::FinalPhase;
 pub(crate) use final_phase::{advise_on_unread, required_reads};
-use names::ANSWERS;
+use names::RESPONSES;
 pub use names::{ASSERTIONS, CLIENTS, JUDGEMENTS, LIVENESS, REQUIRED_AVAILABILITY, STATUS};
 use ordalia_history::verdict::{
     Budget, Checker, Criteria, History, Judgement, Metric, MetricInputs, TestVerdict, Verdict,
@@ -138,7 +138,7 @@ fn judge_properties(
         final_phase.add(operation);
     });
     if let Some(judgement) = malformed.judge(run.history) {
-        verdict.add(ANSWERS, judgement);
+        verdict.add(RESPONSES, judgement);
     }
     if let Some(judgement) = client_errors.judge(run.history, run.info.concurrency() as u64) {
         verdict.add(CLIENTS, judgement);

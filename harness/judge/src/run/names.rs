@@ -6,7 +6,7 @@ pub use ordalia_store::record::ASSERTIONS;
 /// and a description.
 pub const JUDGEMENTS: [(&str, &str); 9] = [
     (
-        ANSWERS,
+        RESPONSES,
         "an external system returns no malformed responses for an operation type whose other responses \
          are well-formed",
     ),
@@ -45,7 +45,7 @@ pub const STATUS: &str = "status";
 pub const LIVENESS: &str = "liveness";
 
 /// The name of the malformed-response judgement, which appears only in runs with such responses.
-pub(super) const ANSWERS: &str = "answers";
+pub(super) const RESPONSES: &str = "responses";
 /// The name of the judgement on a client program's assertions and exceptions.
 pub const CLIENTS: &str = "clients";
 

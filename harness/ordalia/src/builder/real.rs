@@ -68,9 +68,6 @@ fn run_node<N: Node + 'static>(settings: &str) -> anyhow::Result<()> {
 ///
 /// ```no_run
 /// let report = ordalia::system("my-kv.toml").faults("kill,partition").seeds(0..3).run()?;
-/// for finding in report.findings() {
-///     eprintln!("{}: {finding}", finding.kind);
-/// }
 /// report.assert_valid();
 /// # Ok::<(), ordalia::Error>(())
 /// ```

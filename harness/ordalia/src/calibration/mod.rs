@@ -3,7 +3,7 @@
 //! measurements](crate::run).
 //!
 //! # A calibration is a scripted run
-//! It uses the test's workload and clients. It injects only faults that the test [requests](requested), and
+//! It uses the test's workload and clients. It injects only faults that the test requests, and
 //! heals each as soon as the system reacts. All measurements come from the run's records. The run is kept
 //! under `calibration/` in the results directory, alongside the cached timings.
 //!

@@ -69,7 +69,7 @@ struct TestResult {
     metrics: Option<Metrics>,
     assertions: Assertions,
     directory: Option<String>,
-    repeat: String,
+    reproduce: String,
 }
 
 impl<'a> LocalExecutor<'a> {
@@ -130,13 +130,13 @@ impl<'a> LocalExecutor<'a> {
             }
         }
 
-        let repeat = test.command.clone().unwrap_or_default();
+        let reproduce = test.command.clone().unwrap_or_default();
         let mut result = TestResult {
             verdict,
             metrics: Some(metrics),
             assertions: info.assertions,
             directory: None,
-            repeat,
+            reproduce,
         };
         if result.verdict.valid != Verdict::Valid
             && !result.verdict.coverage().is_thin
@@ -180,7 +180,7 @@ impl<'a> LocalExecutor<'a> {
             verdict: test.verdict.valid,
             not_valid: not_valid(&test.verdict),
             directory: test.directory,
-            repeat: test.repeat,
+            reproduce: test.reproduce,
             wall_ms,
             metrics: test.metrics.and_then(storable),
             not_reached: None,
@@ -249,14 +249,14 @@ impl<'a> LocalExecutor<'a> {
             }
             calibrated => calibrated?,
         };
-        let repeat = test.settings().command.clone();
+        let reproduce = test.settings().command.clone();
         let ran = test.run(&DirectoryObserver { on_directory }, &self.interrupted);
         if *self.interrupted.borrow() {
             return Ok(None);
         }
         let (directory, verdict) = ran?;
         self.campaign.catalog.render(&directory)?;
-        self.store_real(&directory, verdict, repeat).map(Some)
+        self.store_real(&directory, verdict, reproduce).map(Some)
     }
 
     /// Reads the metrics of a real run that has its report, and compresses the run.
@@ -264,13 +264,13 @@ impl<'a> LocalExecutor<'a> {
         &self,
         directory: &RunDirectory,
         verdict: RunVerdict,
-        repeat: String,
+        reproduce: String,
     ) -> Result<TestResult, Error> {
         let metrics = metrics_of(directory)?;
         let assertions = RunInfo::read(&directory.run_json())?.assertions;
         directory.compress()?;
         let directory = Some(self.relative(directory.root()));
-        Ok(TestResult { verdict, metrics: Some(metrics), assertions, directory, repeat })
+        Ok(TestResult { verdict, metrics: Some(metrics), assertions, directory, reproduce })
     }
 }
 

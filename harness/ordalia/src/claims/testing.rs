@@ -107,7 +107,7 @@ fn outcome(cell: &CellSummary, checker: &str) -> Outcome {
         .find(|finding| finding.checker == checker && finding.verdict == Verdict::Invalid);
     let violation = finding.map(|finding| ClaimCounterexample {
         seed: finding.first.seed,
-        command: finding.first.repeat.clone(),
+        command: finding.first.reproduce.clone(),
         reason: finding.first.why.clone(),
     });
     // After the violation that a cell expects, later seeds ran only because they began in parallel.

@@ -1,6 +1,6 @@
 //! Compares targets, or one target with different options, under the same faults and operations.
 //!
-//! [`ComparisonRequest`] makes the runs and compares them, [`stored`] compares stored runs. Both write a [`ComparisonDirectory`] with
+//! [`ComparisonRequest`] makes the runs and compares them, `stored` compares stored runs. Both write a [`ComparisonDirectory`] with
 //! `compare.json`, a page and links to the runs.
 
 mod by;

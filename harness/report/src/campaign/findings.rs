@@ -23,7 +23,7 @@ pub(super) fn section(summary: &Summary) -> Markup {
 
 fn judgement(number: usize, finding: &DistinctFinding) -> Markup {
     let (class, sign) = appearance(finding.verdict);
-    let id = format!("repeat-{number}");
+    let id = format!("reproduce-{number}");
     let first = &finding.first;
     html! {
         div.judgement.(class) {
@@ -44,9 +44,9 @@ fn judgement(number: usize, finding: &DistinctFinding) -> Markup {
                     " " a href=(report_of(directory, Some(&finding.checker))) { "See the run." }
                 }
             }
-            @if !first.repeat.is_empty() {
+            @if !first.reproduce.is_empty() {
                 div.command {
-                    code #(id) { (first.repeat) }
+                    code #(id) { (first.reproduce) }
                     button type="button" data-copy=(id) { "copy" }
                 }
             }

@@ -212,7 +212,7 @@ fn run_row(comparison: &Comparison, run: &ComparedRun) -> Markup {
             td.number { (Unit::PerSecond.text(metrics.ok_per_s)) }
             td.number { (metrics.latency.map_or("–".to_owned(), |latency| Unit::Microseconds.text(latency.invocation.p99_us))) }
             td.number { (Unit::Milliseconds.text(metrics.unavailable_ms as f64)) }
-            td { a href={ (run.directory) "/report/index.html" } title=(run.repeat) { "report" } }
+            td { a href={ (run.directory) "/report/index.html" } title=(run.reproduce) { "report" } }
         }
     }
 }
@@ -222,7 +222,7 @@ pub(super) fn command(command: &str) -> Markup {
         section #settings {
             h2 { "Settings" }
             p.note { "To reproduce this comparison, run:" }
-            div.command { code #repeat { (command) } button data-copy="repeat" { "copy" } }
+            div.command { code #reproduce { (command) } button data-copy="reproduce" { "copy" } }
         }
         footer { a href="compare.json" { "compare.json" } " contains the data behind this page." }
     }

@@ -10,8 +10,6 @@ use crate::format;
 /// for underscores, and without their unit.
 const LABELS: [(&str, &str); 51] = [
     ("acknowledged", "acknowledged operations"),
-    ("answered_fraction", "operations with a response"),
-    ("answered_ms", "time to first response in the final phase"),
     ("arrivals_judged", "arrivals checked"),
     ("attempted", "attempted operations"),
     ("concurrent_count", "concurrent operations"),
@@ -24,6 +22,7 @@ const LABELS: [(&str, &str); 51] = [
     ("effective", "faults that took effect"),
     ("expired", "expired sessions"),
     ("failing_key_count", "failing keys"),
+    ("first_response_ms", "time to first response in the final phase"),
     ("gaps", "gaps without an ok operation"),
     ("groups", "key groups"),
     ("heal_ms", "recovery time after the last heal"),
@@ -48,6 +47,7 @@ const LABELS: [(&str, &str); 51] = [
     ("recovered_count", "elements dequeued after an indeterminate enqueue"),
     ("refused", "rejected changes"),
     ("releases", "barrier releases"),
+    ("response_rate", "operations with a response"),
     ("scheduled", "scheduled faults"),
     ("seconds", "checking time in seconds"),
     ("settled_ms", "recovery time after the last heal"),

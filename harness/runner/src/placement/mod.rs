@@ -31,7 +31,7 @@
 //! # The runner controls processes only through a `Placement`
 //! A placement reserves node addresses, starts and signals processes, runs commands alongside them, and
 //! fetches logs for error messages. A `LaunchSpec` is plain data that is passed in on every start, so it can
-//! be sent to another machine. The injectors (`faults::amendments`) and the network first amend it with
+//! be sent to another machine. The injectors and the network first amend it with
 //! environment variables, a wrapper command or a namespace.
 
 mod assertion_files;

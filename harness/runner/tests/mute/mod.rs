@@ -98,5 +98,5 @@ pub fn a_cluster_that_answers_no_client_is_found() {
     let heal = info.heal.unwrap();
     assert!(heal.problems.is_empty() && heal.network_problems.is_empty(), "{heal:?}");
     let verdict = judge_directory(&directory, &workload.checkers().into(), &Budget::default()).unwrap();
-    assert_eq!(verdict.checkers["liveness"].kinds(), ["not-answered"], "{verdict:?}");
+    assert_eq!(verdict.checkers["liveness"].kinds(), ["no-response"], "{verdict:?}");
 }

@@ -160,7 +160,7 @@ fn findings_of_the_run_are_in_the_verdict_from_its_directory() {
     let mut late = settings(&[]);
     late.plan.liveness = Some(Duration::from_millis(1));
     late.environment.client.least_ns = 2_000_000;
-    assert_eq!(findings(&verdict(&late)), liveness("answered-late"));
+    assert_eq!(findings(&verdict(&late)), liveness("late-response"));
     assert_eq!(findings(&verdict(&settings(&["no-agreement"]))), liveness("not-settled"));
     assert_eq!(findings(&verdict(&settings(&["livelock"]))), liveness("livelock"));
     let panicked = verdict(&settings(&["panic"]));
@@ -172,7 +172,7 @@ fn findings_of_the_run_are_in_the_verdict_from_its_directory() {
 #[test]
 fn a_cluster_that_answers_no_client_is_found_despite_short_timeouts() {
     let wedged = verdict(&settings(&["wedge"]));
-    assert_eq!(findings(&wedged), [("liveness", vec!["not-answered"])]);
+    assert_eq!(findings(&wedged), [("liveness", vec!["no-response"])]);
     assert!(
         wedged.checkers["liveness"].reasons()[0].contains("no operation received a response for 10"),
         "{wedged:?}"

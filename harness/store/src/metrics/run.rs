@@ -61,7 +61,7 @@ pub struct Metrics {
     pub availability: f64,
     /// The fraction of operations that received a response, from 0 to 1. Clients that are rejected
     /// immediately send more requests, so this is lower than availability for a system that fails fast.
-    pub answered: f64,
+    pub response_rate: f64,
     /// Unavailability and recovery after each fault and each heal, in order of time.
     pub after: Vec<FaultImpact>,
     /// The recovery time of the cluster after all faults were healed, in milliseconds. `None` if the run ended
@@ -137,7 +137,7 @@ pub fn metrics(run: &RunRecord<'_>) -> Metrics {
         } else {
             1.0 - unavailable_in_load_ns as f64 / length_ns as f64
         },
-        answered: answered as f64 / (ok + fail + info).max(1) as f64,
+        response_rate: answered as f64 / (ok + fail + info).max(1) as f64,
         after: after(&faults, &answers, &outages, length_ns),
         heal_ms: run.info.heal.as_ref().map(|heal| heal.took_ms),
         messages_per_op: match run.info.traffic {

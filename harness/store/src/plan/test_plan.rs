@@ -9,7 +9,7 @@ use super::{Command, Concurrency, Mode, PlanError, Rate, SETTINGS, Setting, Test
 
 #[doc(hidden)]
 impl TestPlan {
-    /// The shape of the load. A plan has no bursts.
+    /// Returns the key count, value size and other workload parameters.
     pub fn load_shape(&self) -> LoadShape {
         let Self { keys, value_size, max_txn_length, max_writes_per_key, .. } = *self;
         let value_bytes = value_size.map(|size| size.max);

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, HashMap};
 use ordalia_history::Value;
 
 /// The error kind for a response that does not match the protocol or the target file.
-pub const MALFORMED_ANSWER: &str = "malformed-answer";
+pub const MALFORMED_ANSWER: &str = "malformed-response";
 /// The error kind for an operation that the server rejected for lack of credentials.
 pub const ACCESS_DENIED: &str = "access-denied";
 /// The error kind for an operation during which the user's client program exited.

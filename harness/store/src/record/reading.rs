@@ -250,7 +250,7 @@ mod tests {
         // The kernel's zeros have no end and no newline.
         let zeros = Path::new("/dev/zero");
         let whole = read_text(zeros).unwrap_err().to_string();
-        assert!(whole.contains("/dev/zero: expected at most 256 MiB (ORDALIA_MAX_FILE_MIB"), "{whole}");
+        assert!(whole.contains("/dev/zero: expected at most 256 MiB (set ORDALIA_MAX_FILE_MIB"), "{whole}");
         let line = each_line(&ConfinedPath::new(zeros), |_, _| Ok(())).unwrap_err().to_string();
         assert_eq!(line, "/dev/zero: expected lines of at most 32 MiB, found more");
     }

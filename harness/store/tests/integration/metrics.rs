@@ -76,7 +76,7 @@ fn metrics() -> Metrics {
 fn counts_and_latencies_are_only_of_the_load() {
     let metrics = metrics();
     assert_eq!((metrics.ok, metrics.fail, metrics.info), (160, 0, 40));
-    assert_eq!((metrics.load_s, metrics.ok_per_s, metrics.answered), (2.0, 80.0, 0.8));
+    assert_eq!((metrics.load_s, metrics.ok_per_s, metrics.response_rate), (2.0, 80.0, 0.8));
     let latency = metrics.latency.unwrap();
     assert_eq!((latency.invocation.p50_us, latency.invocation.max_us), (1000.0, 1000.0));
     assert_eq!(latency.intended.unwrap().p50_us, 3000.0);

@@ -1,4 +1,4 @@
-//! The exchange with the kernel; see `seccomp(2)` and `seccomp_unotify(2)`. All `unsafe` code of this crate is here.
+//! The kernel interface; see `seccomp(2)` and `seccomp_unotify(2)`.
 
 pub mod bpf;
 mod entrance;

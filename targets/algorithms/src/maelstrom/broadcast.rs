@@ -26,7 +26,7 @@ const RETRY: Duration = Duration::from_millis(200);
 
 ordalia_node::bugs! {
     NoRetry = "no-retry", "each message is sent to a neighbour only once";
-    EarlyAnswer = "early-answer", "messages are acknowledged before they are durable";
+    EarlyAck = "early-ack", "messages are acknowledged before they are durable";
 }
 
 /// A client's request.
@@ -214,7 +214,7 @@ impl Broadcast {
         }
         self.messages.insert(text.clone(), message.clone());
         let record = Record::Learned(message.clone());
-        if self.bugs.has(Bug::EarlyAnswer) {
+        if self.bugs.has(Bug::EarlyAck) {
             out.write_behind(record)
         } else {
             out.persist(record)

@@ -45,7 +45,7 @@ fn all_nodes_finally_have_all_messages() {
 
 #[test]
 fn planted_bugs_lose_messages() {
-    for (bug, faults) in [("no-retry", "loss"), ("early-answer", "kill:one")] {
+    for (bug, faults) in [("no-retry", "loss"), ("early-ack", "kill:one")] {
         let lost = |seed| {
             let verdict = test::<Broadcast>(seed, faults, Some(bug));
             verdict.checkers["set-full"].valid == Verdict::Invalid

@@ -56,7 +56,7 @@ fn repetitions_keep_all_values_and_how_often_each_seed_had_a_finding() {
     let cell = CellBaseline::new(ran, |_| Some("known".to_owned()));
     assert_eq!((cell.ran, cell.failed), (4, 3));
     assert_eq!(
-        cell.metrics[&Metric::Answered],
+        cell.metrics[&Metric::ResponseRate],
         ValuesBySeed::from([(1, vec![0.9, 0.7]), (2, vec![0.8, 0.6])])
     );
     assert_eq!(cell.known.len(), 1);

@@ -266,7 +266,7 @@ fn one_slow_seed(seed: u64, _: usize) -> Run {
 fn a_metric_that_is_worse_in_every_run_of_one_seed_fails() {
     let (report, reruns) = gate_on(None, Mode::Real, &correct, &one_slow_seed);
     assert!(
-        matches!(report.concerns[..], [GateIssue::Worse { seed: Some(2), repeat: Some(_), .. }]),
+        matches!(report.concerns[..], [GateIssue::Worse { seed: Some(2), reproduce: Some(_), .. }]),
         "{report:?}"
     );
     assert_eq!(reruns, [[2]; CONFIRMATIONS - 1]);

@@ -17,14 +17,14 @@ fn the_summary_says_what_is_wrong_where_and_how_to_repeat_it() {
     found.concerns.push(new_violation("sim raft-kv · register", "linearizable", "key k9: <b>stale</b> read"));
     let worsening = MetricRegression { before: 0.95, now: 0.8, allowed: 0.03 };
     let cell = "real raft-kv".to_owned();
-    let metric = Metric::Answered;
+    let metric = Metric::ResponseRate;
     found.concerns.push(GateIssue::Worse {
         cell,
         metric,
         seed: None,
         worsening,
         may_be_load: false,
-        repeat: None,
+        reproduce: None,
     });
     assert_eq!(markdown(&found), include_str!("two_regressions.md"));
 }

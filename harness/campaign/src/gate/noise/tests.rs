@@ -75,9 +75,9 @@ fn improvements_and_small_changes_pass() {
     let exact = |value: f64| -> ValuesBySeed { (0..10).map(|seed| (seed, vec![value; 5])).collect() };
     assert_eq!(limits(Metric::P99Ms, exact(10.0)).exceeded(0, 14.0, Conditions::Same), None);
     assert_eq!(limits(Metric::P99Ms, exact(10.0)).exceeded(0, 1.0, Conditions::Same), None);
-    assert_eq!(simulated(Metric::Answered, &exact(0.9), &exact(0.99)), MetricChange::Noise);
-    assert_eq!(simulated(Metric::Answered, &exact(0.99), &exact(0.975)), MetricChange::Noise);
-    let change = simulated(Metric::Answered, &exact(0.99), &exact(0.9));
+    assert_eq!(simulated(Metric::ResponseRate, &exact(0.9), &exact(0.99)), MetricChange::Noise);
+    assert_eq!(simulated(Metric::ResponseRate, &exact(0.99), &exact(0.975)), MetricChange::Noise);
+    let change = simulated(Metric::ResponseRate, &exact(0.99), &exact(0.9));
     assert!(
         matches!(change, MetricChange::Worse(MetricRegression { before, now, .. }) if before == 0.99 && now == 0.9)
     );
@@ -85,14 +85,14 @@ fn improvements_and_small_changes_pass() {
 
 #[test]
 fn the_unanswered_share_may_grow_by_a_quarter() {
-    let limits = limits(Metric::Answered, ValuesBySeed::from([(1, vec![0.8; 3])]));
+    let limits = limits(Metric::ResponseRate, ValuesBySeed::from([(1, vec![0.8; 3])]));
     assert!(limits.exceeded(1, 0.76, Conditions::Same).is_none());
     assert!(limits.exceeded(1, 0.74, Conditions::Same).is_some());
 }
 
 #[test]
 fn under_other_conditions_a_seed_may_lose_at_most_half_of_its_responses() {
-    let limits = limits(Metric::Answered, ValuesBySeed::from([(7, vec![0.4; 3])]));
+    let limits = limits(Metric::ResponseRate, ValuesBySeed::from([(7, vec![0.4; 3])]));
     assert!(limits.exceeded(7, 0.21, Conditions::Different).is_none());
     assert!(limits.exceeded(7, 0.19, Conditions::Different).is_some());
 }

@@ -124,5 +124,5 @@ fn text(finding: &DistinctFinding) -> String {
     let mut text = format!("  {}: {}, {}\n", finding.target, finding.title(), finding.rate());
     text += &format!("    example    {}\n", one_line(&finding.first.why));
     text.extend(finding.suspects().map(|suspects| format!("    suspected  {suspects}\n")));
-    text + &format!("    reproduce  {}\n", finding.first.repeat)
+    text + &format!("    reproduce  {}\n", finding.first.reproduce)
 }

@@ -46,10 +46,10 @@ fn expect(directory: &TempDir, command: &str, status: i32, texts: &[&str]) -> St
 #[test]
 fn a_malformed_answer_after_good_ones_is_a_finding() {
     let directory = system("server truncates", HTTP);
-    expect(&directory, RUN, 1, &["(answers)", "the value is empty", "index.html"]);
+    expect(&directory, RUN, 1, &["(responses)", "the value is empty", "index.html"]);
     assert_same_verdict_again(&directory.path().join("results/latest"));
     let command = "run --maelstrom 'python3 suspect.py stdio forgets - -' -w echo -n 1 -t 2";
-    expect(&directory, command, 1, &["(answers)"]);
+    expect(&directory, command, 1, &["(responses)"]);
 }
 
 #[needs("python3")]

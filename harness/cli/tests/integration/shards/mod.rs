@@ -189,7 +189,7 @@ fn a_killed_shard_is_resumed_and_uploads_no_valid_run() {
     expect_in(here, command, 0, "3 runs, 2 already done");
     let (status, summary) = printed(here, "results merge results", &[]);
     assert_eq!((status, &summary["totals"]["valid"]), (0, &3.into()));
-    assert!(!summary["runs"][2]["repeat"].as_str().unwrap().contains("--results"), "{summary:#}");
+    assert!(!summary["runs"][2]["reproduce"].as_str().unwrap().contains("--results"), "{summary:#}");
     let set = set(&here.join("results"));
     assert!(!set.join("runs").exists() && fs::read_dir(set.join("work")).unwrap().next().is_none());
 }
@@ -277,7 +277,7 @@ fn the_shard_of_a_gate_repeats_real_runs_whose_metrics_are_worse() {
     let mut baseline = json(&here.join("ci.json"));
     // No run has so many answers.
     let cell = baseline["cells"].as_object_mut().unwrap().values_mut().next().unwrap();
-    cell["metrics"] = serde_json::json!({ "answered": { "5": [2.0, 2.0, 2.0] } });
+    cell["metrics"] = serde_json::json!({ "response_rate": { "5": [2.0, 2.0, 2.0] } });
     fs::write(here.join("ci.json"), baseline.to_string()).unwrap();
     expect_in(here, "gate --baseline ci.json --shard 1/2", 0, "(round 5)");
     expect_in(here, "gate --baseline ci.json --shard 2/2", 0, "0 of 0 runs");
@@ -289,7 +289,7 @@ fn the_shard_of_a_gate_repeats_real_runs_whose_metrics_are_worse() {
 fn a_merged_comparison_is_that_of_one_machine() {
     let directory = results();
     let here = directory.path();
-    let varying = ["made", "directory", "repeat"];
+    let varying = ["made", "directory", "reproduce"];
     let command = format!("compare raft-kv 'raft-kv --reads lease' --sim {SHORT} --seeds 0..2");
     let local = printed(here, &format!("{command} --results local"), &varying);
     assert_eq!(run_shards::<2>(here, &command), [0, 0]);
@@ -297,7 +297,7 @@ fn a_merged_comparison_is_that_of_one_machine() {
     let comparison = json(&here.join("results/comparisons/latest/compare.json"));
     expect_in(
         here,
-        comparison["runs"][3]["repeat"].as_str().unwrap().trim_start_matches("ordalia "),
+        comparison["runs"][3]["reproduce"].as_str().unwrap().trim_start_matches("ordalia "),
         0,
         "reads=lease",
     );

@@ -37,6 +37,13 @@ fn script_line(line: &str) -> String {
         assert!(read(".ci/run").contains(command.trim()), "only .ci/run can run {command}");
         return String::new();
     }
+    // The repository's own gate takes a minute, and .ci/run already runs it.
+    if let Some(arguments) = command.strip_prefix("ordalia ")
+        && arguments.contains("results/baselines/")
+    {
+        assert!(read(".ci/run").contains(arguments), "only .ci/run can run {command}");
+        return String::new();
+    }
     if about.starts_with("invalid") {
         return format!("invalid {command}\n");
     }

@@ -89,14 +89,14 @@ fn kind_after(info: &RunInfo, finding: (&str, &str)) -> String {
     reviewed(info, &history("timeout", 1_000), finding, Message::default()).kind
 }
 
-const SILENT: (&str, &str) = (LIVENESS, "not-answered");
+const SILENT: (&str, &str) = (LIVENESS, "no-response");
 
 #[test]
 fn a_stall_explains_only_what_happened_during_it() {
     assert_eq!(kind_after(&info(10_100, &[(12_000, 17_000)]), SILENT), "controller-stalled");
-    assert_eq!(kind_after(&info(10_100, &[(2_000, 7_000)]), SILENT), "not-answered");
+    assert_eq!(kind_after(&info(10_100, &[(2_000, 7_000)]), SILENT), "no-response");
     let busy: Vec<(u64, u64)> = (0..20).map(|second| (second * 1_000, second * 1_000 + 100)).collect();
-    assert_eq!(kind_after(&info(10_100, &busy), SILENT), "not-answered");
+    assert_eq!(kind_after(&info(10_100, &busy), SILENT), "no-response");
 }
 
 #[test]
@@ -146,7 +146,7 @@ fn a_node_hangs_if_a_request_that_it_used_to_serve_times_out_too() {
         };
         reviewed(&info, &history, SILENT, node("n1")).kind
     };
-    assert_eq!([kind(true), kind(false)], ["client-timeout", "not-answered"]);
+    assert_eq!([kind(true), kind(false)], ["client-timeout", "no-response"]);
 }
 
 #[test]
@@ -171,7 +171,7 @@ fn so_does_a_link_that_has_stayed_cut_unless_it_is_a_silent_proxy() {
         [SILENT, ("linearizable", "stale")].map(|it| kind_after(&info, it)),
         [NETWORK_NOT_HEALED, "stale"]
     );
-    assert_eq!(kind_after(&RunInfo { proxied: true, ..info }, SILENT), "not-answered");
+    assert_eq!(kind_after(&RunInfo { proxied: true, ..info }, SILENT), "no-response");
 }
 
 #[test]

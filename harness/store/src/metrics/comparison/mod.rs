@@ -89,7 +89,7 @@ pub struct ComparedRun {
     /// The run directory, relative to the directory containing `compare.json` where possible.
     pub directory: String,
     /// The command that reproduces the run.
-    pub repeat: String,
+    pub reproduce: String,
     /// The metrics of the run.
     pub metrics: Metrics,
 }
@@ -164,7 +164,7 @@ fn compared(entry: ComparisonInput) -> ComparedRun {
         verdict: entry.verdict.valid,
         why: why(&entry.verdict),
         directory: entry.directory,
-        repeat: entry.info.command,
+        reproduce: entry.info.command,
         metrics: entry.metrics,
     }
 }

@@ -129,7 +129,7 @@ pub const METRICS: [MetricInfo; 20] = [
     info("bytes_per_op", "bytes per operation", BytesPerOperation, Lower, |run| run.bytes_per_op),
     info("fsyncs_per_op", "fsyncs per operation", PerOperation, Lower, |run| run.fsyncs_per_op),
     info("elections", "elections", Count, Neither, |run| run.elections.map(|number| number as f64)),
-    info("answered", "operations with a response", Fraction, Higher, |run| Some(run.answered)),
+    info("response_rate", "operations with a response", Fraction, Higher, |run| Some(run.response_rate)),
     info("ok", "ok", Count, Higher, |run| Some(run.ok as f64)),
     info("fail", "fail", Count, Neither, |run| Some(run.fail as f64)),
     info("info", "info (unknown outcome)", Count, Lower, |run| Some(run.info as f64)),

@@ -77,7 +77,7 @@ fn a_node_must_be_one_container_with_a_network_of_its_own() {
         (json!({"db": {"network_mode": "host"}}), "network_mode"),
         (json!({"db": {"deploy": {"replicas": 2}}}), "list them as nodes: db-1, db-2"),
         (json!({"db": {"scale": -1}}), "0 to 99"),
-        (json!({"db": 3}), "keys"),
+        (json!({"db": 3}), "a mapping"),
         (json!({"db": {"extends": {"file": "base.yaml"}}}), "other files"),
         (json!({"db": {"ports": ["127.0.0.1:1:80/tcp"]}}), "container port, 80,"),
     ] {
