@@ -27,6 +27,7 @@ mod register;
 mod replicated;
 mod revisions;
 mod scan;
+#[doc(hidden)]
 pub mod sensors;
 mod set;
 mod shared;
@@ -456,6 +457,7 @@ pub static ALL: &[WorkloadInfo] = &[
 ];
 
 /// The sections that workloads add to a run's report, in display order.
+#[doc(hidden)]
 pub static SECTIONS: &[Section] = &[sensors::rounds::SECTION];
 
 /// Looks up a workload by name.

@@ -76,6 +76,7 @@ impl Operation {
 
 /// The error returned when a list of events is not a well-formed history.
 #[derive(Debug, Error, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum PairError {
     /// A process invoked an operation before its previous one completed.
     #[error(

@@ -19,6 +19,7 @@ pub fn too_large(bytes: u64) -> String {
 
 /// The error returned when a history file cannot be read.
 #[derive(Debug, Error)]
+#[non_exhaustive]
 pub enum ReadError {
     /// The file is not a history in any known format.
     #[error("{}: {EXPECTED}, found {found}", path.display())]
@@ -84,6 +85,7 @@ pub enum ReadError {
 
 /// The error returned when a history cannot be parsed from an unnamed input.
 #[derive(Debug, Error)]
+#[non_exhaustive]
 pub enum ParseError {
     /// The input is not a history in any known format. Contains the start of the input.
     #[error("{EXPECTED}, found {0}")]

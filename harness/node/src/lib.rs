@@ -39,9 +39,11 @@ mod membership;
 mod message_types;
 mod named;
 mod node;
+#[doc(hidden)]
 pub mod process;
 mod status;
 mod topology;
+#[doc(hidden)]
 pub mod wire;
 
 pub use assertion::{Assertion, AssertionEvent, Assertions};

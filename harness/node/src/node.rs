@@ -268,6 +268,7 @@ impl<R> Default for RecoveredState<R> {
 
 /// Why a node could not start.
 #[derive(Debug, Error)]
+#[non_exhaustive]
 pub enum StartError {
     /// The durable state is corrupt.
     #[error("the stored state is corrupt: {0}")]

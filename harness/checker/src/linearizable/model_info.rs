@@ -62,6 +62,7 @@ impl<'a> HistoryOperationNames<'a> {
 
 /// The error returned when a checker cannot be created for a model.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
 pub enum ModelError {
     /// No model has the requested name.
     #[error("unknown model {name:?}; expected one of {known}")]

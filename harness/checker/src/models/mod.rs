@@ -11,6 +11,7 @@ mod lease;
 mod multi_register;
 mod mutex;
 mod ordered_map;
+#[doc(hidden)]
 pub mod persistent;
 mod register;
 mod revision_register;

@@ -27,6 +27,7 @@ pub struct Certificate {
 
 /// The error returned when a [`Certificate`] fails verification against a history.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum CertificateError {
     /// The certificate is for a different isolation level, for which it may still be valid.
     #[error(

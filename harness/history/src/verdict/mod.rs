@@ -29,9 +29,11 @@ mod progress;
 mod quantile;
 mod recovery;
 mod source;
+#[doc(hidden)]
 pub mod text;
 mod unit;
 mod visualization;
+#[doc(hidden)]
 pub mod wording;
 
 pub use availability::{Availability, AvailabilityGap, AvailabilityGapFinder, Unavailability};

@@ -7,6 +7,7 @@ pub(super) const MAX_OPERATIONS: usize = 1 << 27;
 
 /// The error returned when a [`Builder`](super::Builder) rejects an event or a transaction.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum EventError {
     /// This process invoked a transaction before its previous one completed.
     #[error("process {0} invokes a transaction while its previous one is still open")]

@@ -99,6 +99,7 @@ pub enum VerifiedVerdict {
 
 /// Why a certificate was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
 pub enum VerificationError {
     /// The certificate is incorrect. The message describes where it fails and what was expected.
     #[error("the certificate does not hold: {0}")]
@@ -116,6 +117,7 @@ pub enum VerificationError {
 
 /// The error returned when a certificate cannot be produced.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[non_exhaustive]
 pub enum NoProofError {
     /// The verdict is unknown.
     #[error("the verdict is unknown, so there is nothing to certify")]
@@ -127,6 +129,7 @@ pub enum NoProofError {
 
 /// Why a certificate could not be read or written.
 #[derive(Debug, Error)]
+#[non_exhaustive]
 pub enum CertificateError {
     /// The operating system returned an error.
     #[error(transparent)]
