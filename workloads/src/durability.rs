@@ -10,7 +10,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use ordalia_checker::wording::{KeyOperations, at, by_key, describe, events, key_prefix, wrong};
 use ordalia_checker::{
-    Budget, Checker, CheckerInfo, Findings, HistoryView, Judgement, Metric, MetricInputs, Unit, message,
+    Budget, Checker, CheckerInfo, FindingCollector, HistoryView, Judgement, Metric, MetricInputs, MetricUnit,
+    message,
 };
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{
@@ -19,7 +20,7 @@ use ordalia_generator::{
 use ordalia_history::{Event, EventType, Operation, Outcome, Value};
 use ordalia_judge::Stats;
 use ordalia_node::Body;
-use ordalia_vocabulary::kv::{CRITICAL, Guarantee, KvRequest, ResponseWithGuarantee};
+use ordalia_vocabulary::kv::{CRITICAL, ConsistencyGuarantee, KvRequest, ResponseWithGuarantee};
 use serde_json::json;
 
 use crate::register::Register;
@@ -120,7 +121,9 @@ impl Workload for Durability {
 
     fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {
         let completion = match reply.response() {
-            Some(ResponseWithGuarantee { guarantee: Guarantee::Authentic, .. }) if op.f == "cas" => {
+            Some(ResponseWithGuarantee { guarantee: ConsistencyGuarantee::Authentic, .. })
+                if op.f == "cas" =>
+            {
                 Completion::ok(json!([op.value[0], op.value[1], UNSAFE]))
             }
             _ => Register::new(&self.settings).complete(op, request, reply),
@@ -172,7 +175,7 @@ impl Checker for Durable {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["lost", "failed-but-applied"]);
+        let mut findings = FindingCollector::new(&["lost", "failed-but-applied"]);
         for of in by_key(&seen.operations) {
             let key = || key_prefix(of.key);
             let Some(fates) = fates(&of) else {
@@ -246,19 +249,19 @@ impl Checker for Durable {
             }
         }
         let losses = vec![
-            Metric::cost("lost", "acknowledged writes that were lost", Unit::Count, lost as f64),
-            Metric::cost("lost_critical", "lost writes to critical keys", Unit::Count, critical as f64),
+            Metric::cost("lost", "acknowledged writes that were lost", MetricUnit::Count, lost as f64),
+            Metric::cost("lost_critical", "lost writes to critical keys", MetricUnit::Count, critical as f64),
             Metric::cost(
                 "lost_ms",
                 "longest window of lost writes",
-                Unit::Milliseconds,
+                MetricUnit::Milliseconds,
                 longest_ns as f64 / 1e6,
             ),
         ];
         let writes = run.load("cas").filter(|write| write.outcome == Outcome::Ok);
         let write_ms = mean(writes.filter_map(|write| Some(write.latency_ns()? as f64 / 1e6)));
         let mut metrics = with_unread(losses, unread);
-        metrics.push(Metric::cost("write_ms", "mean write latency", Unit::Milliseconds, write_ms));
+        metrics.push(Metric::cost("write_ms", "mean write latency", MetricUnit::Milliseconds, write_ms));
         metrics
     }
 }

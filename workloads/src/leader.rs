@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::listed;
 use ordalia_checker::{
-    Budget, Checker, CheckerInfo, HistoryView, Judgement, Metric, MetricInputs, Unit, Verdict, message,
+    Budget, Checker, CheckerInfo, HistoryView, Judgement, Metric, MetricInputs, MetricUnit, Verdict, message,
     models, wording,
 };
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
@@ -135,10 +135,10 @@ impl Checker for SameLeader {
             Metric::cost(
                 "leaderless_ms",
                 "time without a leader per fault",
-                Unit::Milliseconds,
+                MetricUnit::Milliseconds,
                 without_ms / outages.all.len() as f64,
             ),
-            Metric::cost("messages_per_election", "messages per election", Unit::Count, messages),
+            Metric::cost("messages_per_election", "messages per election", MetricUnit::Count, messages),
         ]
     }
 }

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::{at, describe, events, wrong};
 use ordalia_checker::{
-    Budget, Checker, CheckerInfo, Findings, HistoryView, Judgement, Message, Metric, MetricInputs, Unit,
-    message,
+    Budget, Checker, CheckerInfo, FindingCollector, HistoryView, Judgement, Message, Metric, MetricInputs,
+    MetricUnit, message,
 };
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Outcome, Value};
@@ -122,7 +122,7 @@ impl Checker for NoDoubleSpend {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["double-spend"]);
+        let mut findings = FindingCollector::new(&["double-spend"]);
         let mut first = BTreeMap::new();
         let mut reported = BTreeSet::new();
         for read in succeeded(seen, "ledger") {
@@ -160,7 +160,7 @@ impl Checker for LedgerGrows {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["never-confirmed"]);
+        let mut findings = FindingCollector::new(&["never-confirmed"]);
         let due_ns = succeeded(seen, "pay")
             .next_back()
             .map_or(u64::MAX, |last| last.invoked_ns.saturating_add(CONFIRM_NS));
@@ -203,20 +203,20 @@ impl Checker for LedgerGrows {
             Metric::cost(
                 "caught_up",
                 "races in which the attacker caught up",
-                Unit::Fraction,
+                MetricUnit::Fraction,
                 mean(run.load(RACE).map(|race| race.output == true)),
             ),
-            Metric::quality("growth", "confirmed blocks", Unit::PerSecond, height / seconds),
+            Metric::quality("growth", "confirmed blocks", MetricUnit::PerSecond, height / seconds),
             Metric::cost(
                 "reorganisations",
                 "reorganisations per node per minute",
-                Unit::Count,
+                MetricUnit::Count,
                 depths().count() as f64 * 60.0 / seconds / f64::from(run.nodes),
             ),
             Metric::cost(
                 "deepest",
                 "maximum reorganisation depth",
-                Unit::Count,
+                MetricUnit::Count,
                 depths().fold(0.0, f64::max),
             ),
         ]

@@ -18,7 +18,7 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, Work
 use ordalia_history::{Event, EventType, Value};
 use ordalia_judge::Stats;
 use ordalia_node::{Body, Key};
-use ordalia_vocabulary::revisions::{Action, RevisionRequest, RevisionResponse, WatchRequest};
+use ordalia_vocabulary::revisions::{KeyChangeKind, RevisionRequest, RevisionResponse, WatchRequest};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
@@ -195,8 +195,8 @@ impl Workload for Revisions {
     fn request(&self, op: &Op, _: u64) -> Body {
         let change = |action, value| RevisionRequest::Change { txn: vec![(action, request_key(op), value)] };
         Body::new(&match op.f {
-            "write" => change(Action::Put, op.value.clone()),
-            "delete" => change(Action::Delete, Value::Null),
+            "write" => change(KeyChangeKind::Put, op.value.clone()),
+            "delete" => change(KeyChangeKind::Delete, Value::Null),
             "txn" => {
                 RevisionRequest::Change { txn: serde_json::from_value(op.value.clone()).unwrap_or_default() }
             }

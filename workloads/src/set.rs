@@ -9,14 +9,14 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use ordalia_checker::wording::{at, by_key, describe, expected, key_prefix, wrong};
 use ordalia_checker::{
-    Budget, Checker, CheckerInfo, HistoryView, Judgement, Message, Metric, MetricInputs, Unit, Verdict,
+    Budget, Checker, CheckerInfo, HistoryView, Judgement, Message, Metric, MetricInputs, MetricUnit, Verdict,
     message,
 };
 use ordalia_generator::{
     Completion, FinalReadBacklog, Generator, Op, Reply, Workload, WorkloadSettings, generators,
 };
 use ordalia_history::verdict::Finding;
-use ordalia_history::verdict::details::Note;
+use ordalia_history::verdict::details::VerdictCaveat;
 use ordalia_history::verdict::text::{count, many, time};
 use ordalia_history::{Event, EventType, FaultWindow, Operation, Outcome, Value, fault_windows};
 use ordalia_judge::Stats;
@@ -384,7 +384,7 @@ impl Checker for LostWrites {
         if judgement.valid == Verdict::Valid && late > 0 {
             let note =
                 format!("a final read missed {}, which the same node returned later", many(late, "write"));
-            judgement.set(&Note { note });
+            judgement.set(&VerdictCaveat { note });
         }
         judgement.detail("acknowledged", acknowledged);
         judgement.detail("late_count", late);
@@ -401,7 +401,8 @@ impl Checker for LostWrites {
         let faults = fault_windows(&run.history.events);
         let Fates { lost, unread, unconfirmed, .. } =
             Fates::new(&run.history.events, &run.history.operations, &faults);
-        let lost = Metric::cost("lost", "acknowledged writes that were lost", Unit::Count, lost.len() as f64);
+        let lost =
+            Metric::cost("lost", "acknowledged writes that were lost", MetricUnit::Count, lost.len() as f64);
         with_unread(vec![lost], unread + unconfirmed)
     }
 }
@@ -463,7 +464,7 @@ mod tests {
         let history = history(EventType::Ok, &[(2, "n2", false), (9, "n2", true)]);
         let judgement = LostWrites.check(&history, &Budget::default());
         assert_eq!(judgement.valid, Verdict::Valid);
-        assert!(judgement.get::<Note>().unwrap().note.contains("missed 1 write"));
+        assert!(judgement.get::<VerdictCaveat>().unwrap().note.contains("missed 1 write"));
     }
 
     #[test]

@@ -6,7 +6,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_checker::wording::{found, show, wrong};
-use ordalia_checker::{Budget, Checker, CheckerInfo, Findings, HistoryView, Judgement, Message, message};
+use ordalia_checker::{
+    Budget, Checker, CheckerInfo, FindingCollector, HistoryView, Judgement, Message, message,
+};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_node::Body;
@@ -92,7 +94,7 @@ impl Checker for SequentialOutput {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["wrong-output"]);
+        let mut findings = FindingCollector::new(&["wrong-output"]);
         let mut jobs = seen
             .operations
             .iter()

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_history::verdict::details::FailureKinds;
-use ordalia_history::verdict::{Failure, Judgement, TestVerdict, Verdict};
+use ordalia_history::verdict::details::LinearizabilityFailureKinds;
+use ordalia_history::verdict::{Judgement, LinearizabilityFailure, TestVerdict, Verdict};
 use ordalia_judge::{COVERAGE, Coverage};
 use serde::{Deserialize, Serialize};
 
@@ -53,11 +53,11 @@ impl CheckerVerdict {
                 checked.kinds.insert(finding.kind.clone());
             }
         }
-        if let Some(FailureKinds { failure_kinds }) = judgement.get() {
+        if let Some(LinearizabilityFailureKinds { failure_kinds }) = judgement.get() {
             checked.kinds.extend(failure_kinds);
         }
         // This is the kind of all further failures, and of those without a simple explanation. It names no defect.
-        checked.kinds.remove(Failure::UNEXPLAINED);
+        checked.kinds.remove(LinearizabilityFailure::UNEXPLAINED);
         if let Some(main) = judgement.main_finding().filter(|main| main.valid == Verdict::Invalid) {
             let kind = checked.kinds.get(&main.kind).or(checked.kinds.first()).unwrap_or(&main.kind).clone();
             checked.diagnosis = Some(Box::new(Diagnosis { kind, fault: main.suspect.clone() }));

@@ -21,10 +21,10 @@ pub mod transactions;
 pub use initial::{ParseInitialValueError, initial_value};
 pub use linearizable::{Linearizable, linearizability_checker};
 pub use ordalia_history::verdict::{
-    Availability, AvailabilityGap, Budget, Certificate, Checker, CheckerInfo, CheckerInputs, CheckerScope,
-    ClaimInfo, Criteria, FaultRecovery, Findings, FirstResponses, History, HistoryView, Judgement, Message,
-    Metric, MetricInputs, Progress, Recovery, TestVerdict, Unit, Verdict, WRITING_TXN, certificate, clients,
-    message, recoveries, wording,
+    AvailabilityChecker, AvailabilityGap, Budget, Certificate, CheckProgress, Checker, CheckerInfo,
+    CheckerInputs, CheckerScope, ClaimInfo, FaultRecovery, FindingCollector, History, HistoryView, Judgement,
+    Message, Metric, MetricInputs, MetricUnit, RecoveryTimeChecker, ResponsesAfterFaults, TestVerdict,
+    Verdict, VerdictCriteria, WRITING_TXN, certificate, clients, message, recoveries, wording,
 };
 pub use recorder::{PendingOperation, Recorder, SequentialSpec};
 pub use shutdown::{abort_all_searches, is_shutting_down};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia_generator::{Interpreter, Routing};
+use ordalia_generator::{ClientRouting, Interpreter};
 use ordalia_history::Event;
 use ordalia_nemesis::Link;
 use ordalia_node::NodeId;
@@ -35,7 +35,7 @@ pub trait Engine<'a> {
     fn interpreter(&mut self) -> &mut Interpreter<'a>;
 
     /// Returns the routing state, which selects the node for each client's next operation.
-    fn routing(&mut self) -> &mut Routing;
+    fn routing(&mut self) -> &mut ClientRouting;
 
     /// Returns the time since the start of the load phase, in nanoseconds.
     fn now_ns(&self) -> u64;

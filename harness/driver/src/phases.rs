@@ -5,12 +5,12 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use ordalia_generator::{
-    ConvergenceReads, FinalReads, LivenessProbe, MAX_COPIES, SuspendedLoad, TargetedReads, Workload,
+    ConvergenceReads, FinalReadRound, LivenessProbe, MAX_COPIES, SuspendedLoad, TargetedReads, Workload,
     generators,
 };
 use ordalia_history::nanos;
 use ordalia_nemesis::Schedule;
-use ordalia_node::{Group, NodeId};
+use ordalia_node::{NodeGroup, NodeId};
 use ordalia_store::record::{HealInfo, Phase};
 
 use crate::Engine;
@@ -29,7 +29,7 @@ const FINAL_READS_OVERTIME: u32 = 10;
 pub struct Driver<'a, 'e, E> {
     pub(crate) engine: &'e mut E,
     workload: &'a dyn Workload,
-    pub(crate) groups: Vec<Group>,
+    pub(crate) groups: Vec<NodeGroup>,
     pub(crate) election_timeout: Option<Duration>,
     /// The number for the next fault that the driver makes itself.
     pub(crate) next_fault: u64,
@@ -48,7 +48,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
         engine: &'e mut E,
         workload: &'a dyn Workload,
         schedule: &Schedule,
-        groups: Vec<Group>,
+        groups: Vec<NodeGroup>,
         election_timeout: Option<Duration>,
     ) -> Self {
         let next_fault = schedule.faults.iter().map(|fault| fault.id.saturating_add(1)).max().unwrap_or(0);
@@ -110,7 +110,8 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
         let now_ns = self.engine.now_ns();
         self.engine.interpreter().begin(self.workload.load(), now_ns);
         if self.engine.info().plan.targeted_reads {
-            let reads = TargetedReads::new(Group::for_clients(&self.groups), self.engine.last_known_leader());
+            let reads =
+                TargetedReads::new(NodeGroup::for_clients(&self.groups), self.engine.last_known_leader());
             self.engine.interpreter().add_targeted_reads(reads);
         }
         self.engine.run_load().await?;
@@ -163,7 +164,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
     pub(crate) async fn run_final_operations(
         &mut self,
         only_node: Option<NodeId>,
-    ) -> Result<FinalReads, E::Error> {
+    ) -> Result<FinalReadRound, E::Error> {
         if self.engine.info().plan.rotate_leaders {
             self.engine.interpreter().track_reads();
         }
@@ -215,7 +216,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
     }
 
     /// The groups of the cluster. If `followers_serve` is true, none of their nodes may refuse a request.
-    fn serving_groups(&self, followers_serve: bool) -> Vec<Group> {
+    fn serving_groups(&self, followers_serve: bool) -> Vec<NodeGroup> {
         let mut groups = self.groups.clone();
         for group in &mut groups {
             group.followers_refuse &= !followers_serve;
@@ -229,7 +230,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
             return MIN_FINAL_LIMIT;
         }
         // Reading everything that the load has written can take as long as the load, once per node.
-        let copies = Group::for_clients(&self.groups).len().min(MAX_COPIES) as u32;
+        let copies = NodeGroup::for_clients(&self.groups).len().min(MAX_COPIES) as u32;
         let waiting = self.liveness().saturating_mul(FINAL_READS_OVERTIME).max(MIN_FINAL_LIMIT);
         waiting.saturating_add(self.load_duration.saturating_mul(copies))
     }

@@ -5,11 +5,11 @@
 
 use std::time::Duration;
 
-use ordalia_generator::FinalReads;
+use ordalia_generator::FinalReadRound;
 use ordalia_history::verdict::text::many;
 use ordalia_history::{FaultPhase, Value, nanos};
 use ordalia_nemesis::{FaultKind, FaultRecord, Link};
-use ordalia_node::{Group, NodeId};
+use ordalia_node::{NodeGroup, NodeId};
 
 use crate::{Driver, Engine};
 
@@ -23,7 +23,7 @@ impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
     /// Transfers leadership to each other node and then back to the current leader, rerunning the final reads
     /// under each. The last round reveals any write that only the preceding leader has. `reads` holds the
     /// first round's reads.
-    pub(crate) async fn rotate_leaders(&mut self, reads: &FinalReads) -> Result<(), E::Error> {
+    pub(crate) async fn rotate_leaders(&mut self, reads: &FinalReadRound) -> Result<(), E::Error> {
         if !reads.can_be_repeated() {
             self.engine.show_note(
                 "skipping leader rotation, which requires a workload whose final phase only reads",
@@ -31,7 +31,7 @@ impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
             return Ok(());
         }
 
-        let mut candidates = Group::electing(&self.groups);
+        let mut candidates = NodeGroup::electing(&self.groups);
         let majority = candidates.len() / 2 + 1;
         candidates.retain(|node| self.engine.can_run(*node));
         // While the leader is cut off, the other nodes that run must be a majority.
@@ -121,7 +121,7 @@ impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
         let fault = self.next_fault;
         self.next_fault = fault.saturating_add(1);
         let label = format!("partition to replace the leader {leader}");
-        let links = Link::for_succession(&Group::electing(&self.groups), leader, hub);
+        let links = Link::for_succession(&NodeGroup::electing(&self.groups), leader, hub);
 
         self.engine.show_activity(&label);
         self.record_cut(fault, FaultPhase::Start, &label)?;
@@ -159,8 +159,9 @@ impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
         // A follower may serve reads locally, so only reads sent to the leader reveal its state.
         self.engine.routing().prefer(Some(leader));
         // Where followers refuse, the reads must find the successor of a leader that steps down.
-        let serves_alone =
-            |group: &Group| group.takes_clients && !group.followers_refuse && group.nodes.contains(&leader);
+        let serves_alone = |group: &NodeGroup| {
+            group.takes_clients && !group.followers_refuse && group.nodes.contains(&leader)
+        };
         let only_node = self.groups.iter().any(serves_alone).then_some(leader);
         let reads = self.run_final_operations(only_node).await?;
         self.engine.routing().prefer(None);
@@ -176,7 +177,7 @@ impl<'a, E: Engine<'a>> Driver<'a, '_, E> {
 
     /// Returns whether every key was read while `leader` was the leader. If not, the rotation must stop,
     /// because the next leader would serve the reads and mask this leader's failure to do so.
-    fn require_all_read(&mut self, leader: NodeId, reads: &FinalReads) -> bool {
+    fn require_all_read(&mut self, leader: NodeId, reads: &FinalReadRound) -> bool {
         let unread = reads.unread();
         if unread > 0 {
             self.end_early(format!(

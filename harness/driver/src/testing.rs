@@ -4,12 +4,12 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use ordalia_generator::{
-    Completion, Generator, Interpreter, InterpreterAction, Op, Reply, Routing, Workload, generators,
+    ClientRouting, Completion, Generator, Interpreter, InterpreterAction, Op, Reply, Workload, generators,
 };
-use ordalia_history::verdict::{Availability, Checker};
+use ordalia_history::verdict::{AvailabilityChecker, Checker};
 use ordalia_history::{Event, OpError, Value};
 use ordalia_nemesis::{Link, Schedule};
-use ordalia_node::{Body, Group, NodeId};
+use ordalia_node::{Body, NodeGroup, NodeId};
 use ordalia_store::record::{HealInfo, RunInfo};
 
 use crate::{Driver, Engine};
@@ -42,7 +42,7 @@ impl Workload for Reads {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![Box::new(Availability::default())]
+        vec![Box::new(AvailabilityChecker::default())]
     }
 }
 
@@ -50,7 +50,7 @@ impl Workload for Reads {
 pub(crate) struct FakeEngine {
     pub info: RunInfo,
     pub interpreter: Interpreter<'static>,
-    pub routing: Routing,
+    pub routing: ClientRouting,
     pub now_ns: u64,
     pub leader: NodeId,
     /// The events that the driver has added to the history.
@@ -76,7 +76,7 @@ impl FakeEngine {
         Self {
             info: RunInfo::default(),
             interpreter: Interpreter::new(1),
-            routing: Routing::new(NodeId::all(NODES), 1),
+            routing: ClientRouting::new(NodeId::all(NODES), 1),
             now_ns: 0,
             leader: NodeId::new(1),
             recorded: Vec::new(),
@@ -97,7 +97,7 @@ impl FakeEngine {
     /// Lets the driver run a test.
     pub(crate) fn run(mut self) -> Self {
         let driver =
-            Driver::new(&mut self, &Reads, &Schedule::empty(NODES), Group::all_electing(NODES), None);
+            Driver::new(&mut self, &Reads, &Schedule::empty(NODES), NodeGroup::all_electing(NODES), None);
         let Ok(()) = driver.run_simulated();
         self
     }
@@ -118,7 +118,7 @@ impl Engine<'static> for FakeEngine {
         &mut self.interpreter
     }
 
-    fn routing(&mut self) -> &mut Routing {
+    fn routing(&mut self) -> &mut ClientRouting {
         &mut self.routing
     }
 

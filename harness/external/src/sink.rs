@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 use std::{fmt, io};
 
-use ordalia_node::{ExternalService, ServiceReply, Value};
+use ordalia_node::{ExternalService, ExternalServiceReply, Value};
 use ordalia_runner::placement::{LaunchSpec, PortBlock, installed_program};
 use ordalia_runner::target::BoxedFuture;
 
@@ -115,11 +115,17 @@ impl fmt::Debug for Sink {
 }
 
 impl ExternalService for Sink {
-    fn post(&mut self, time_ns: u64, path: &str, body: &Value, rng: &mut dyn FnMut() -> u64) -> ServiceReply {
+    fn post(
+        &mut self,
+        time_ns: u64,
+        path: &str,
+        body: &Value,
+        rng: &mut dyn FnMut() -> u64,
+    ) -> ExternalServiceReply {
         let mut reply = self.front.post(time_ns, path, body, rng);
         for event in reply.events.iter_mut().filter(|event| event.value.is_object()) {
             let Some(is_new) = self.store(&event.value) else {
-                return ServiceReply { status: Some(500), events: Vec::new(), ..reply };
+                return ExternalServiceReply { status: Some(500), events: Vec::new(), ..reply };
             };
             event.value["first"] = is_new.into();
         }

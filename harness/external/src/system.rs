@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ordalia_node::{DeclaredOption, OptionInfo, SizeError, TargetDeclaration};
+use ordalia_node::{ClusterSizeError, DeclaredOption, OptionInfo, TargetDeclaration};
 use ordalia_runner::placement::installed_program;
 use ordalia_runner::target::{SampleRequests, System, Target, TargetError};
 use ordalia_store::plan::TestPlan;
@@ -178,20 +178,22 @@ impl System for Described {
         Some(format!("{} is not installed: cannot find {absent}{remedy}", self.info.name))
     }
 
-    fn check_size(&self, nodes: u16) -> Result<(), SizeError> {
+    fn check_size(&self, nodes: u16) -> Result<(), ClusterSizeError> {
         if let Some(listed) =
             self.default_description.listed_nodes().filter(|listed| *listed != usize::from(nodes))
         {
-            return Err(SizeError::Unsupported(format!("expected a node count of {listed}, found {nodes}")));
+            return Err(ClusterSizeError::Unsupported(format!(
+                "expected a node count of {listed}, found {nodes}"
+            )));
         }
         match self.default_description.counted() {
             _ if nodes > 99 => {
-                Err(SizeError::Unsupported(format!("expected at most 99 nodes, found {nodes}")))
+                Err(ClusterSizeError::Unsupported(format!("expected at most 99 nodes, found {nodes}")))
             }
-            (counted, true) if nodes <= counted => Err(SizeError::Unsupported(format!(
+            (counted, true) if nodes <= counted => Err(ClusterSizeError::Unsupported(format!(
                 "its roles require more than {counted} nodes, found {nodes}"
             ))),
-            (counted, false) if nodes != counted => Err(SizeError::Unsupported(format!(
+            (counted, false) if nodes != counted => Err(ClusterSizeError::Unsupported(format!(
                 "expected a node count of {counted}, found {nodes}; this is set by `count` in the \
                      target file"
             ))),

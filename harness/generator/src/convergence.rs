@@ -19,9 +19,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use node::{NodeState, Readiness};
-use ordalia_history::verdict::{Divergence, FinalReadResults, NodeReads};
+use ordalia_history::verdict::{FinalReadResults, NodeFinalReads, ReplicaDivergence};
 use ordalia_history::{Event, EventType, Process, Value};
-use ordalia_node::{Group, NodeId};
+use ordalia_node::{NodeGroup, NodeId};
 
 use crate::probe::{MAX_NODES, is_from_node};
 use crate::{Context, FinalReadBacklog, Generator, NextOp, Op, ReplicaAgreement, Thread, Workload};
@@ -104,7 +104,7 @@ impl<'w> ConvergenceReads<'w> {
     pub fn new(
         workload: &'w dyn Workload,
         reads: Vec<Op>,
-        groups: &[Group],
+        groups: &[NodeGroup],
         is_read: impl Fn(NodeId) -> bool,
         threads: usize,
         patience_ns: u64,
@@ -284,7 +284,7 @@ impl<'w> ConvergenceReads<'w> {
 
     /// Summarises the reads after the phase has ended.
     pub(crate) fn into_results(self) -> FinalReadResults {
-        let mut nodes: Vec<NodeReads> = self.nodes.iter().map(NodeState::empty_results).collect();
+        let mut nodes: Vec<NodeFinalReads> = self.nodes.iter().map(NodeState::empty_results).collect();
         for (index, slot) in self.slots.iter().enumerate() {
             let node = &mut nodes[slot.node];
             let is_refused = slot.status == Status::Refused || self.nodes[slot.node].only_refuses();
@@ -302,8 +302,8 @@ impl<'w> ConvergenceReads<'w> {
         FinalReadResults { divergence: if is_judged { self.divergence() } else { None }, nodes, was_cut_off }
     }
 
-    fn divergence(&self) -> Option<Divergence> {
-        let mut found: Option<Divergence> = None;
+    fn divergence(&self) -> Option<ReplicaDivergence> {
+        let mut found: Option<ReplicaDivergence> = None;
         for (read, slots) in self.reads.iter().zip(self.slots.chunks(self.copies)) {
             let mut by_state: BTreeMap<u64, Vec<String>> = BTreeMap::new();
             for slot in slots {
@@ -315,7 +315,9 @@ impl<'w> ConvergenceReads<'w> {
             }
             let mut groups = Vec::from_iter(by_state.into_values());
             groups.sort_by(|first, second| first.len().cmp(&second.len()).then(first.cmp(second)));
-            found.get_or_insert_with(|| Divergence { reads: 0, example: describe(read), groups }).reads += 1;
+            found
+                .get_or_insert_with(|| ReplicaDivergence { reads: 0, example: describe(read), groups })
+                .reads += 1;
         }
         found
     }

@@ -9,13 +9,13 @@ use crate::Op;
 
 /// The completed operations of one round.
 #[derive(Debug, Default)]
-pub struct FinalReads {
+pub struct FinalReadRound {
     /// For each key, whether a read of it has succeeded. The keys of a transaction are in its value, and count as one.
     is_read: HashMap<Value, bool>,
     has_others: bool,
 }
 
-impl FinalReads {
+impl FinalReadRound {
     pub(crate) fn note(&mut self, op: &Op, outcome: EventType) {
         self.has_others |= !only_reads(op.f, &op.value);
         *self.is_read.entry(op.key.as_ref().unwrap_or(&op.value).clone()).or_default() |=
@@ -41,7 +41,7 @@ mod tests {
     #[test]
     fn a_key_is_unread_until_one_of_its_reads_succeeds() {
         let op = |f, key: &str| Op { f, key: Some(key.into()), value: Value::Null };
-        let mut reads = FinalReads::default();
+        let mut reads = FinalReadRound::default();
         assert!(!reads.can_be_repeated());
         for (key, outcome) in
             [("a", EventType::Fail), ("a", EventType::Ok), ("a", EventType::Fail), ("b", EventType::Fail)]
@@ -60,7 +60,7 @@ mod tests {
             key: None,
             value: Value::from(vec![vec![Value::from(verb), key.into(), Value::Null]]),
         };
-        let mut reads = FinalReads::default();
+        let mut reads = FinalReadRound::default();
         reads.note(&txn("r", 1), EventType::Ok);
         reads.note(&txn("r", 2), EventType::Fail);
         assert_eq!((reads.unread(), reads.can_be_repeated()), (1, true));

@@ -6,13 +6,13 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_history::verdict::{FinalReadResults, ProbeResults, operation_kind};
+use ordalia_history::verdict::{FinalReadResults, LivenessProbeResults, operation_kind};
 use ordalia_history::{Event, EventType, Process, Value};
 use ordalia_node::NodeId;
 
 use crate::{
-    Completion, Context, ConvergenceReads, FinalReads, Generator, LivenessProbe, NextOp, Op, TargetedReads,
-    Thread,
+    Completion, Context, ConvergenceReads, FinalReadRound, Generator, LivenessProbe, NextOp, Op,
+    TargetedReads, Thread,
 };
 
 /// The driver's next action.
@@ -41,7 +41,7 @@ pub struct Invocation {
     /// The event to record. The recorder sets its index and time.
     pub event: Event,
     /// The destination node for a final read, targeted read or probe operation. If `None`,
-    /// [routing](crate::Routing) selects the node.
+    /// [routing](crate::ClientRouting) selects the node.
     pub node: Option<NodeId>,
 }
 
@@ -100,7 +100,7 @@ pub struct Interpreter<'g> {
     /// Reads that come before the operations of the source.
     aim: Option<TargetedReads>,
     /// The keys that were read. `None` unless [`Interpreter::track_reads`] was called.
-    reads: Option<FinalReads>,
+    reads: Option<FinalReadRound>,
     /// True if the phase invokes no more operations. Its generator still gets the completions.
     is_over: bool,
     /// The kinds of operation that the phase has invoked.
@@ -178,11 +178,11 @@ impl<'g> Interpreter<'g> {
 
     /// Starts tracking which keys are read. Tracking continues across phases.
     pub fn track_reads(&mut self) {
-        self.reads = Some(FinalReads::default());
+        self.reads = Some(FinalReadRound::default());
     }
 
     /// Takes the reads recorded since [`Interpreter::track_reads`].
-    pub fn take_reads(&mut self) -> FinalReads {
+    pub fn take_reads(&mut self) -> FinalReadRound {
         self.reads.take().unwrap_or_default()
     }
 
@@ -196,7 +196,7 @@ impl<'g> Interpreter<'g> {
 
     /// Takes the results of the completed probe. Returns `None` if the last phase was not the probe, or if
     /// there was nothing to probe.
-    pub fn end_probe(&mut self) -> Option<ProbeResults> {
+    pub fn end_probe(&mut self) -> Option<LivenessProbeResults> {
         let Source::Probe(probe) = self.source.take()? else { return None };
         probe.into_results()
     }

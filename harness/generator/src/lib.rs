@@ -23,12 +23,12 @@ mod targeted_reads;
 mod workload;
 
 pub use convergence::{ConvergenceReads, MAX_COPIES};
-pub use final_reads::FinalReads;
+pub use final_reads::FinalReadRound;
 pub use generator::{Context, Generator, NextOp, Op, Thread};
 pub use interpreter::{Interpreter, InterpreterAction, Invocation, SuspendedLoad};
 pub use probe::LivenessProbe;
-pub use routing::Routing;
-pub use shape::{Bursts, LoadShape, MAX_KEYS, MAX_TXN_LENGTH, MAX_WRITES_PER_KEY, ShapeError};
+pub use routing::ClientRouting;
+pub use shape::{Bursts, LoadShape, LoadShapeError, MAX_KEYS, MAX_TXN_LENGTH, MAX_WRITES_PER_KEY};
 pub use targeted_reads::TargetedReads;
 pub use workload::{
     Completion, DEFAULT_CLAIM, FinalReadBacklog, ReplicaAgreement, Reply, Workload, WorkloadInfo,

@@ -9,9 +9,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_history::verdict::{ProbeAttempts, ProbeResults, ProbedNode, operation_kind};
+use ordalia_history::verdict::{
+    LivenessProbeOutcomes, LivenessProbeResults, NodeLivenessResults, operation_kind,
+};
 use ordalia_history::{Event, EventType, OpError};
-use ordalia_node::{ErrorCode, Group, NodeId};
+use ordalia_node::{ErrorCode, NodeGroup, NodeId};
 
 use crate::{Context, Generator, NextOp, Op, SuspendedLoad, Thread, Workload};
 
@@ -69,7 +71,7 @@ pub struct LivenessProbe<'w> {
     /// When a kind last succeeded at a node for the first time, and when the last operation was invoked.
     progress_ns: u64,
     invoked_ns: u64,
-    results: ProbeResults,
+    results: LivenessProbeResults,
 }
 
 impl<'w> LivenessProbe<'w> {
@@ -79,7 +81,7 @@ impl<'w> LivenessProbe<'w> {
     pub fn new(
         workload: &'w dyn Workload,
         load: SuspendedLoad<'w>,
-        groups: &[Group],
+        groups: &[NodeGroup],
         can_run: impl Fn(NodeId) -> bool,
         limit_ns: u64,
     ) -> Option<Self> {
@@ -88,10 +90,14 @@ impl<'w> LivenessProbe<'w> {
         let is_judged = !kinds.is_empty() && !checkers.is_empty();
         kinds.retain(|_, invoked| checkers.iter().any(|checker| checker.requires(invoked.f)));
         let threads: BTreeSet<Thread> = (0..THREADS).chain(kinds.values().map(|kind| kind.thread)).collect();
-        let nodes: Vec<NodeId> =
-            Group::for_clients(groups).into_iter().filter(|node| can_run(*node)).take(MAX_NODES).collect();
-        let unasked = |node: &NodeId| ProbedNode { name: node.to_string(), attempts: BTreeMap::new() };
-        let results = ProbeResults {
+        let nodes: Vec<NodeId> = NodeGroup::for_clients(groups)
+            .into_iter()
+            .filter(|node| can_run(*node))
+            .take(MAX_NODES)
+            .collect();
+        let unasked =
+            |node: &NodeId| NodeLivenessResults { name: node.to_string(), attempts: BTreeMap::new() };
+        let results = LivenessProbeResults {
             took_ns: 0,
             kinds: kinds.keys().map(|kind| (*kind).to_owned()).collect(),
             followers_refuse: groups.iter().any(|group| group.takes_clients && group.followers_refuse),
@@ -117,18 +123,19 @@ impl<'w> LivenessProbe<'w> {
     }
 
     /// `None` if no kind is required and the load had nothing to ask, as at a rate of 0.
-    pub(crate) fn into_results(self) -> Option<ProbeResults> {
+    pub(crate) fn into_results(self) -> Option<LivenessProbeResults> {
         Some(self.results).filter(|results| !results.kinds.is_empty() || !self.visits.is_empty())
     }
 
-    fn unconfirmed(&self) -> impl Iterator<Item = &ProbedNode> {
+    fn unconfirmed(&self) -> impl Iterator<Item = &NodeLivenessResults> {
         self.results.nodes.iter().filter(|node| !self.results.is_confirmed(node))
     }
 
     /// The time at which the probe gives up, unless there is progress before.
     fn deadline_ns(&self) -> u64 {
-        let has_failed = |node: &ProbedNode| {
-            let fails = |kind: &String| node.attempts.get(kind).is_some_and(ProbeAttempts::always_failed);
+        let has_failed = |node: &NodeLivenessResults| {
+            let fails =
+                |kind: &String| node.attempts.get(kind).is_some_and(LivenessProbeOutcomes::always_failed);
             node.total().always_failed() || self.results.kinds.iter().any(fails)
         };
         let factor = if self.unconfirmed().all(has_failed) { 1 } else { OVERTIME };

@@ -15,7 +15,7 @@ const AVOID: Duration = Duration::from_millis(500);
 
 /// The assignment of client threads to nodes.
 #[derive(Debug)]
-pub struct Routing {
+pub struct ClientRouting {
     nodes: Vec<NodeId>,
     threads: Vec<Route>,
     /// The position of the node that all threads prefer, if there is one.
@@ -32,7 +32,7 @@ struct Route {
     last: Option<NodeId>,
 }
 
-impl Routing {
+impl ClientRouting {
     /// Distributes the threads evenly over the nodes.
     pub fn new(nodes: Vec<NodeId>, threads: usize) -> Self {
         Self { nodes, threads: vec![Route::default(); threads], common: None }
@@ -82,7 +82,7 @@ mod tests {
     #[test]
     fn all_threads_can_prefer_one_node() {
         let nodes = NodeId::all(3);
-        let mut routing = Routing::new(nodes.clone(), 2);
+        let mut routing = ClientRouting::new(nodes.clone(), 2);
         routing.failed(1, 0);
         routing.prefer(Some(nodes[2]));
         assert_eq!([routing.node(0, 0), routing.node(1, 0)], [nodes[2]; 2]);
@@ -92,7 +92,7 @@ mod tests {
 
     #[test]
     fn threads_avoid_a_failed_node_for_a_while() {
-        let mut routing = Routing::new(NodeId::all(3), 4);
+        let mut routing = ClientRouting::new(NodeId::all(3), 4);
         assert_eq!(routing.node(3, 0), NodeId::new(1));
         assert_eq!(routing.node(1, 0), NodeId::new(2));
         routing.failed(1, 1_000);

@@ -62,9 +62,9 @@ impl LoadShape {
     ///
     /// # Errors
     /// Fails on the first invalid value. The error describes what was expected.
-    pub fn check(&self) -> Result<(), ShapeError> {
+    pub fn check(&self) -> Result<(), LoadShapeError> {
         let within = |name: &'static str, value: Option<u64>, max: u64| match value {
-            Some(found) if !(1..=max).contains(&found) => Err(ShapeError { name, max, found }),
+            Some(found) if !(1..=max).contains(&found) => Err(LoadShapeError { name, max, found }),
             _ => Ok(()),
         };
         within("keys", self.keys, MAX_KEYS)?;
@@ -148,7 +148,7 @@ impl Noise {
 /// A parameter of a [`LoadShape`] is out of range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{name}: expected 1 to {max}, found {found}")]
-pub struct ShapeError {
+pub struct LoadShapeError {
     /// The parameter's name.
     pub name: &'static str,
     /// The largest valid value.

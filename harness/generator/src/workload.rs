@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_history::verdict::{Checker, CheckerInfo, ClaimInfo, Criteria};
+use ordalia_history::verdict::{Checker, CheckerInfo, ClaimInfo, VerdictCriteria};
 use ordalia_history::{EventType, OpError, Value};
 use ordalia_node::{Body, BoxError, ErrorCode, ErrorReply, NodeInfo, Status};
 use serde::de::DeserializeOwned;
@@ -304,8 +304,8 @@ pub trait Workload: Send + Sync {
 
 impl dyn Workload + '_ {
     /// Returns the criteria for judging a test, given the plan's `claim` and the target's `options`.
-    pub fn criteria(&self, claim: Option<&str>, options: &BTreeMap<String, String>) -> Criteria {
-        Criteria::new(self.checkers(), self.claims(), self.chosen_claim(claim, options).as_deref())
+    pub fn criteria(&self, claim: Option<&str>, options: &BTreeMap<String, String>) -> VerdictCriteria {
+        VerdictCriteria::new(self.checkers(), self.claims(), self.chosen_claim(claim, options).as_deref())
     }
 
     /// Returns whether a test's final reads must agree. Accepts the same arguments as

@@ -97,7 +97,7 @@ struct Mark {
 /// A window starts at the fault's first event and ends at its `healed` event. If no nemesis event has this
 /// format, the events are interpreted as Jepsen nemesis operations.
 pub fn fault_windows(events: &[Event]) -> Vec<FaultWindow> {
-    let mut windows = FaultWindows::default();
+    let mut windows = FaultWindowTracker::default();
     for event in events {
         windows.add(event);
     }
@@ -106,7 +106,7 @@ pub fn fault_windows(events: &[Event]) -> Vec<FaultWindow> {
 
 /// Computes the same windows as [`fault_windows`], one event at a time.
 #[derive(Debug, Default)]
-pub struct FaultWindows {
+pub struct FaultWindowTracker {
     windows: Vec<FaultWindow>,
     /// The position of each window, by the number of its fault.
     positions: BTreeMap<u64, usize>,
@@ -114,7 +114,7 @@ pub struct FaultWindows {
     foreign: Vec<Event>,
 }
 
-impl FaultWindows {
+impl FaultWindowTracker {
     /// Adds the next history event.
     pub fn add(&mut self, event: &Event) {
         if event.process != Process::Nemesis {

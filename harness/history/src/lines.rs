@@ -7,12 +7,12 @@ use std::path::Path;
 /// Most files have one event per line, so only the exceptions are stored. The map is empty for formats that
 /// are not line-based.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct LineMap {
+pub struct EventLineNumbers {
     /// The index and the line of each event that is not on the line after the previous event.
     jumps: Vec<(u64, u64)>,
 }
 
-impl LineMap {
+impl EventLineNumbers {
     /// Adds the line of an event. Events must come in order.
     #[inline]
     pub(crate) fn note(&mut self, index: u64, line: u64) {
@@ -23,7 +23,7 @@ impl LineMap {
     }
 
     /// Adds the lines of further events, whose events and lines start at 0.
-    pub(crate) fn extend(&mut self, events: u64, lines: u64, further: &LineMap) {
+    pub(crate) fn extend(&mut self, events: u64, lines: u64, further: &EventLineNumbers) {
         for (index, line) in &further.jumps {
             self.note(events + index, lines + line);
         }
@@ -51,12 +51,12 @@ mod tests {
 
     #[test]
     fn lines_are_known_beyond_gaps() {
-        let mut lines = LineMap::default();
+        let mut lines = EventLineNumbers::default();
         assert_eq!(lines.line(0), None);
         for (index, line) in [(0, 1), (1, 2), (2, 5), (3, 6)] {
             lines.note(index, line);
         }
-        let mut further = LineMap::default();
+        let mut further = EventLineNumbers::default();
         further.note(0, 2);
         further.note(1, 3);
         lines.extend(4, 6, &further);

@@ -30,7 +30,7 @@ pub enum MicroOpKind {
 
 /// The result of a read, or the argument of a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Operand<'a> {
+pub enum MicroOpValue<'a> {
     /// Nil: the key does not exist, or the read has not returned yet.
     Nil,
     /// The value of a register, or an element of a list.
@@ -47,7 +47,7 @@ pub struct MicroOp<'a> {
     /// The key of the register or list.
     pub key: i64,
     /// What was read or written.
-    pub operand: Operand<'a>,
+    pub operand: MicroOpValue<'a>,
 }
 
 impl MicroOps {
@@ -70,9 +70,9 @@ impl MicroOps {
         std::iter::from_fn(move || {
             let (&[verb, key, length], integers) = rest.split_first_chunk()?;
             let (operand, taken) = match length {
-                NIL => (Operand::Nil, 0),
-                INTEGER => (Operand::Integer(*integers.first()?), 1),
-                _ => (Operand::List(integers.get(..length as usize)?), length as usize),
+                NIL => (MicroOpValue::Nil, 0),
+                INTEGER => (MicroOpValue::Integer(*integers.first()?), 1),
+                _ => (MicroOpValue::List(integers.get(..length as usize)?), length as usize),
             };
             rest = &integers[taken..];
             let verb = [MicroOpKind::Read, MicroOpKind::Write, MicroOpKind::Append][verb as usize];
@@ -87,7 +87,7 @@ impl MicroOps {
     }
 }
 
-impl Operand<'_> {
+impl MicroOpValue<'_> {
     /// Converts the operand to null, a number or an array.
     pub fn to_value(self) -> Value {
         match self {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::{LineMap, Process};
+use crate::{EventLineNumbers, Process};
 
 /// The source of the numbers in an [`EventNumbering`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub struct EventNumbering {
     pub time_zero: Option<String>,
     /// Whether the file lacks timestamps, in which case each event's position serves as its time.
     pub lacks_times: bool,
-    numbers: LineMap,
+    numbers: EventLineNumbers,
 }
 
 impl EventNumbering {
@@ -57,7 +57,7 @@ impl EventNumbering {
     /// Returns the numbering for a history made up of the events at the given indices, in that order.
     #[must_use]
     pub fn reordered(&self, indices: impl IntoIterator<Item = u64>) -> Self {
-        let mut numbers = LineMap::default();
+        let mut numbers = EventLineNumbers::default();
         for (new, old) in (0..).zip(indices) {
             numbers.note(new, self.number(old));
         }
@@ -68,9 +68,9 @@ impl EventNumbering {
 /// Collects all possible numberings while a file is read.
 #[derive(Default)]
 pub(crate) struct Numbers {
-    indices: LineMap,
-    lines: LineMap,
-    positions: LineMap,
+    indices: EventLineNumbers,
+    lines: EventLineNumbers,
+    positions: EventLineNumbers,
     events: u64,
     pub records: u64,
     /// The index and the line of the last record.

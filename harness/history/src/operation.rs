@@ -77,7 +77,7 @@ impl Operation {
 /// The error returned when a list of events is not a well-formed history.
 #[derive(Debug, Error, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum PairError {
+pub enum EventPairingError {
     /// A process invoked an operation before its previous one completed.
     #[error(
         "event {index}: process {process} invokes {f} while its operation from event {open} is still \
@@ -138,14 +138,14 @@ pub enum PairError {
     },
 }
 
-impl PairError {
+impl EventPairingError {
     /// Returns the index of the offending event in the history.
     pub fn index(&self) -> u64 {
         match self {
-            PairError::AlreadyOpen { index, .. }
-            | PairError::NothingOpen { index, .. }
-            | PairError::OtherOperation { index, .. }
-            | PairError::TimeBackwards { index, .. } => *index,
+            EventPairingError::AlreadyOpen { index, .. }
+            | EventPairingError::NothingOpen { index, .. }
+            | EventPairingError::OtherOperation { index, .. }
+            | EventPairingError::TimeBackwards { index, .. } => *index,
         }
     }
 
@@ -153,10 +153,11 @@ impl PairError {
     #[must_use]
     pub fn renumbered(mut self, numbering: &EventNumbering) -> Self {
         let (index, open) = match &mut self {
-            PairError::AlreadyOpen { index, open, .. } | PairError::OtherOperation { index, open, .. } => {
-                (index, Some(open))
+            EventPairingError::AlreadyOpen { index, open, .. }
+            | EventPairingError::OtherOperation { index, open, .. } => (index, Some(open)),
+            EventPairingError::NothingOpen { index, .. } | EventPairingError::TimeBackwards { index, .. } => {
+                (index, None)
             }
-            PairError::NothingOpen { index, .. } | PairError::TimeBackwards { index, .. } => (index, None),
         };
         for index in open.into_iter().chain([index]) {
             *index = numbering.number(*index);
@@ -171,14 +172,14 @@ impl PairError {
 /// [`Outcome::Info`].
 ///
 /// # Errors
-/// Fails at the first event that is inconsistent with earlier events; see [`PairError`].
-pub fn pair(events: &[Event]) -> Result<Vec<Operation>, PairError> {
+/// Fails at the first event that is inconsistent with earlier events; see [`EventPairingError`].
+pub fn pair(events: &[Event]) -> Result<Vec<Operation>, EventPairingError> {
     let mut operations: Vec<Operation> = Vec::with_capacity(events.len() / 2 + 1);
     let mut open = Open::default();
     let mut previous = 0;
     for event in events {
         if event.time < previous {
-            return Err(PairError::TimeBackwards { index: event.index, time: event.time, previous });
+            return Err(EventPairingError::TimeBackwards { index: event.index, time: event.time, previous });
         }
         previous = event.time;
         let process = event.process;
@@ -189,11 +190,17 @@ pub fn pair(events: &[Event]) -> Result<Vec<Operation>, PairError> {
             if let Some(at) = open.insert(process, operations.len()) {
                 let index = event.index;
                 let f = event.f.clone();
-                return Err(PairError::AlreadyOpen { index, process, f, open: operations[at].invoke_index });
+                return Err(EventPairingError::AlreadyOpen {
+                    index,
+                    process,
+                    f,
+                    open: operations[at].invoke_index,
+                });
             }
             operations.push(begin(process, event));
         } else {
-            let nothing_open = || PairError::NothingOpen { index: event.index, process, f: event.f.clone() };
+            let nothing_open =
+                || EventPairingError::NothingOpen { index: event.index, process, f: event.f.clone() };
             let at = open.remove(process).ok_or_else(nothing_open)?;
             complete(&mut operations[at], event)?;
         }
@@ -271,9 +278,9 @@ pub(crate) fn outcome(kind: EventType) -> Outcome {
 }
 
 /// Adds a completion to its operation.
-pub(crate) fn complete(operation: &mut Operation, event: &Event) -> Result<(), PairError> {
+pub(crate) fn complete(operation: &mut Operation, event: &Event) -> Result<(), EventPairingError> {
     if operation.f != event.f {
-        return Err(PairError::OtherOperation {
+        return Err(EventPairingError::OtherOperation {
             index: event.index,
             process: operation.process,
             f: event.f.clone(),
@@ -333,15 +340,15 @@ mod tests {
         let twice = [event(0, 1, EventType::Invoke, "read"), event(1, 1, EventType::Invoke, "read")];
         assert!(pair(&twice).unwrap_err().to_string().starts_with("event 1:"));
         let alone = [event(4, 1, EventType::Ok, "read")];
-        assert!(matches!(pair(&alone), Err(PairError::NothingOpen { index: 4, .. })));
+        assert!(matches!(pair(&alone), Err(EventPairingError::NothingOpen { index: 4, .. })));
         let other = [event(0, 1, EventType::Invoke, "read"), event(1, 1, EventType::Ok, "write")];
-        assert!(matches!(pair(&other), Err(PairError::OtherOperation { .. })));
+        assert!(matches!(pair(&other), Err(EventPairingError::OtherOperation { .. })));
         let mut far = [event(0, 1, EventType::Invoke, "read"), event(1, u64::MAX, EventType::Invoke, "read")];
         assert_eq!(pair(&far).unwrap().len(), 2);
         far[0].process = far[1].process;
-        assert!(matches!(pair(&far), Err(PairError::AlreadyOpen { index: 1, open: 0, .. })));
+        assert!(matches!(pair(&far), Err(EventPairingError::AlreadyOpen { index: 1, open: 0, .. })));
         let mut back = [event(0, 1, EventType::Invoke, "read"), event(1, 1, EventType::Ok, "read")];
         back[0].time = 99;
-        assert!(matches!(pair(&back), Err(PairError::TimeBackwards { previous: 99, .. })));
+        assert!(matches!(pair(&back), Err(EventPairingError::TimeBackwards { previous: 99, .. })));
     }
 }

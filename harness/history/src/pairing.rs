@@ -3,7 +3,7 @@
 use foldhash::HashMap;
 
 use crate::operation::{begin, complete};
-use crate::{Event, EventType, Operation, PairError, Process};
+use crate::{Event, EventPairingError, EventType, Operation, Process};
 
 /// The result of pairing one event. An operation's position is the number of earlier invocations, which
 /// matches its position in the result of [`pair`](crate::pair).
@@ -31,11 +31,11 @@ impl EventPairer {
     /// Adds the next event.
     ///
     /// # Errors
-    /// Fails if the event is inconsistent with earlier events; see [`PairError`].
-    pub fn push(&mut self, event: &Event) -> Result<PairingUpdate<'_>, PairError> {
+    /// Fails if the event is inconsistent with earlier events; see [`EventPairingError`].
+    pub fn push(&mut self, event: &Event) -> Result<PairingUpdate<'_>, EventPairingError> {
         let Event { index, time, process, .. } = *event;
         if time < self.previous_ns {
-            return Err(PairError::TimeBackwards { index, time, previous: self.previous_ns });
+            return Err(EventPairingError::TimeBackwards { index, time, previous: self.previous_ns });
         }
         self.previous_ns = time;
         if process == Process::Nemesis {
@@ -43,13 +43,13 @@ impl EventPairer {
         }
         let f = || event.f.clone();
         if event.kind != EventType::Invoke {
-            let nothing_open = || PairError::NothingOpen { index, process, f: f() };
+            let nothing_open = || EventPairingError::NothingOpen { index, process, f: f() };
             let (at, mut operation) = self.open.remove(&process).ok_or_else(nothing_open)?;
             complete(&mut operation, event)?;
             return Ok(PairingUpdate::Completed(at, operation));
         }
         if let Some((_, open)) = self.open.get(&process) {
-            return Err(PairError::AlreadyOpen { index, process, f: f(), open: open.invoke_index });
+            return Err(EventPairingError::AlreadyOpen { index, process, f: f(), open: open.invoke_index });
         }
         let (at, operation) = self.open.entry(process).or_insert((self.invoked, begin(process, event)));
         self.invoked += 1;
@@ -72,7 +72,7 @@ mod tests {
     use super::*;
     use crate::{Value, pair};
 
-    fn one_at_a_time(events: &[Event]) -> Result<Vec<Operation>, PairError> {
+    fn one_at_a_time(events: &[Event]) -> Result<Vec<Operation>, EventPairingError> {
         let mut pairing = EventPairer::default();
         let mut operations = Vec::new();
         for event in events {

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::{Event, EventNumbering, Format, ImportReport, LineMap};
+use crate::{Event, EventLineNumbers, EventNumbering, Format, ImportReport};
 
 /// The content of a history file: its events, and whether its last line is incomplete.
 #[derive(Debug, Default)]
@@ -12,7 +12,7 @@ pub struct LoadedHistory {
     /// The format of the file.
     pub format: Format,
     /// The events' line numbers, for use in messages.
-    pub lines: LineMap,
+    pub lines: EventLineNumbers,
     /// The numbers that identify the events in the source file.
     pub numbering: EventNumbering,
     /// The fields that were used and ignored, and the records that were dropped.

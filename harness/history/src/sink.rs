@@ -10,8 +10,8 @@ use flate2::write::GzEncoder;
 /// The fastest level of zstd. A history still shrinks to about a tenth.
 const ZSTD_LEVEL: i32 = 1;
 
-/// A history file opened for writing. The file is incomplete until [`HistorySink::finish`] is called.
-pub struct HistorySink(Inner);
+/// A history file opened for writing. The file is incomplete until [`HistoryFileWriter::finish`] is called.
+pub struct HistoryFileWriter(Inner);
 
 type Output = BufWriter<Box<dyn Write>>;
 
@@ -21,7 +21,7 @@ enum Inner {
     Zstd(zstd::Encoder<'static, Output>),
 }
 
-impl HistorySink {
+impl HistoryFileWriter {
     /// Creates a file. It is compressed with gzip if its name ends in `.gz`, and with zstd if it ends in
     /// `.zst`.
     ///
@@ -71,7 +71,7 @@ fn zstd_encoder(output: Output) -> io::Result<Inner> {
     Ok(Inner::Zstd(encoder))
 }
 
-impl Write for HistorySink {
+impl Write for HistoryFileWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         match &mut self.0 {
             Inner::Plain(output) => output.write(bytes),

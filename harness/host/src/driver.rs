@@ -17,7 +17,7 @@ use ordalia_node::byzantine::MessageCorruptor;
 use ordalia_node::process::{Effect, Effects, Input, Payload, Process, Program};
 use ordalia_node::wire::InspectBody;
 use ordalia_node::{
-    Body, Env, ErrorReply, HttpCallError, NodeConfig, NodeEvent, NodeId, Status, Ticket, Time, Value,
+    Body, Env, ErrorReply, HttpCallError, NodeConfig, NodeEvent, NodeId, RequestHandle, Status, Time, Value,
 };
 use tokio::task::yield_now;
 use tokio::time::{sleep, timeout};
@@ -48,11 +48,11 @@ pub(crate) enum Inbound {
     /// A peer's message.
     Message { from: NodeId, message: Payload },
     /// A client's request.
-    Request { ticket: Ticket, request: Body },
+    Request { ticket: RequestHandle, request: Body },
     /// A request for the node's status.
-    Status { ticket: Ticket },
+    Status { ticket: RequestHandle },
     /// A request for the node's state machine and the length of its log.
-    Inspect { ticket: Ticket },
+    Inspect { ticket: RequestHandle },
     /// The outcome of an HTTP call of the node.
     HttpReply { call: u64, outcome: Result<u16, HttpCallError> },
 }
@@ -63,9 +63,9 @@ pub(crate) enum Outbound {
     /// A message to a peer.
     Send { to: NodeId, message: Payload },
     /// The reply to a request.
-    Reply { ticket: Ticket, result: Result<Body, ErrorReply> },
+    Reply { ticket: RequestHandle, result: Result<Body, ErrorReply> },
     /// The reply to a request for the status.
-    Status { ticket: Ticket, status: Status, fsyncs: u64 },
+    Status { ticket: RequestHandle, status: Status, fsyncs: u64 },
     /// An event for the history.
     NodeEvent(NodeEvent),
     /// An HTTP call to the external service.

@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use ordalia_node::{Group, NodeId};
+use ordalia_node::{NodeGroup, NodeId};
 
 use crate::draw::Draw;
 use crate::links::both_ways;
@@ -33,7 +33,7 @@ pub struct GroupFault {
 
 impl GroupFault {
     /// Parses `KIND:GROUP` or `KIND:GROUP:SELECTION`. `None` if a part of the text names nothing.
-    pub(crate) fn parse(text: &str, groups: &[Group]) -> Option<Self> {
+    pub(crate) fn parse(text: &str, groups: &[NodeGroup]) -> Option<Self> {
         let (kind, rest) = text.split_once(':')?;
         let kind = *FaultKind::ALL.iter().find(|known| known.name() == kind)?;
         let (group, selection) = match rest.split_once(':') {
@@ -47,7 +47,7 @@ impl GroupFault {
     }
 
     /// All texts that [`GroupFault::parse`] accepts for a kind and that are possible.
-    pub(crate) fn known(kind: FaultKind, groups: &[Group]) -> Vec<String> {
+    pub(crate) fn known(kind: FaultKind, groups: &[NodeGroup]) -> Vec<String> {
         let mut known = Vec::new();
         for group in groups {
             for selection in [None].into_iter().chain(NodeSelection::ALL.map(Some)) {
@@ -61,7 +61,7 @@ impl GroupFault {
     }
 
     /// Checks that such faults are possible in a cluster with these groups.
-    pub(crate) fn check(&self, groups: &[Group]) -> Result<(), UnsupportedFaultError> {
+    pub(crate) fn check(&self, groups: &[NodeGroup]) -> Result<(), UnsupportedFaultError> {
         let refuse = |why| Err(UnsupportedFaultError::Aim { aim: self.to_string(), why });
         let has_own_leader = groups.iter().any(|group| group.name == self.group && group.has_own_leader());
         if NOT_AIMABLE.contains(&self.kind) {
@@ -86,7 +86,7 @@ impl GroupFault {
 
     /// Returns the selections to sample from for this group in a cluster of `cluster_size` nodes. Empty if
     /// none is possible.
-    pub(crate) fn selections(&self, group: &Group, cluster_size: usize) -> Vec<NodeSelection> {
+    pub(crate) fn selections(&self, group: &NodeGroup, cluster_size: usize) -> Vec<NodeSelection> {
         let size = group.nodes.len();
         let is_possible = |selection: &NodeSelection| match selection {
             // A fault of links needs a node on its other side.
@@ -114,7 +114,7 @@ impl fmt::Display for GroupFault {
 }
 
 /// Replaces a generated fault's nodes or links with a selection from a group.
-pub(crate) fn retarget(fault: &mut Fault, group: &Group, selection: NodeSelection, draw: &mut Draw) {
+pub(crate) fn retarget(fault: &mut Fault, group: &NodeGroup, selection: NodeSelection, draw: &mut Draw) {
     let targets = match selection {
         NodeSelection::Leader => Targets::Role(Role::Leader),
         _ => Targets::Nodes(draw.select(&group.nodes, selection, usize::MAX)),
@@ -159,12 +159,12 @@ mod tests {
     use crate::{AllowedFaults, ClusterUnderTest, Profile, Schedule, generate_for};
 
     /// `app` has n1 and n2, `metadata` elects among n3 to n5, and `cache` is n6.
-    fn groups() -> Vec<Group> {
+    fn groups() -> Vec<NodeGroup> {
         let nodes = NodeId::all(6);
         vec![
-            Group { takes_clients: true, ..Group::new("app", nodes[..2].to_vec()) },
-            Group { elects: true, ..Group::new("metadata", nodes[2..5].to_vec()) },
-            Group::new("cache", nodes[5..].to_vec()),
+            NodeGroup { takes_clients: true, ..NodeGroup::new("app", nodes[..2].to_vec()) },
+            NodeGroup { elects: true, ..NodeGroup::new("metadata", nodes[2..5].to_vec()) },
+            NodeGroup::new("cache", nodes[5..].to_vec()),
         ]
     }
 

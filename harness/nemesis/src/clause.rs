@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_node::{Group, NodeId};
+use ordalia_node::{NodeGroup, NodeId};
 
 use crate::label::{isolated, links_label, percent, sides};
 use crate::{Injection, Link, LinkChange, Version};
@@ -32,7 +32,7 @@ pub struct ClusterContext<'a> {
     /// All nodes of the cluster. It may be empty if they are not known.
     pub nodes: &'a [NodeId],
     /// The groups of the nodes. It is empty if all nodes are in one group.
-    pub groups: &'a [Group],
+    pub groups: &'a [NodeGroup],
     /// The leader when the fault began, if there was one.
     pub leader: Option<NodeId>,
 }
@@ -167,16 +167,16 @@ mod tests {
     #[test]
     fn a_clause_names_the_roles_that_nodes_keep() {
         let all = NodeId::all(5);
-        let replicated = |name: &str, node: NodeId| Group {
+        let replicated = |name: &str, node: NodeId| NodeGroup {
             elects: true,
             replica_set: Some("nodes".to_owned()),
-            ..Group::new(name, vec![node])
+            ..NodeGroup::new(name, vec![node])
         };
         let groups = [
             replicated("primary", all[0]),
             replicated("replica", all[1]),
-            Group::new("cache", vec![all[2]]),
-            Group::new("app", all[3..].to_vec()),
+            NodeGroup::new("cache", vec![all[2]]),
+            NodeGroup::new("app", all[3..].to_vec()),
         ];
         let around = ClusterContext { nodes: &all, groups: &groups, leader: Some(all[1]) };
         let killed = |nodes: &[NodeId]| Injection::Kill(nodes.to_vec()).clause(&around);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_node::{NodeId, Status, Trigger};
+use ordalia_node::{FaultTrigger, NodeId, Status};
 
 use crate::Roles;
 
@@ -76,7 +76,7 @@ impl ClusterView {
     }
 
     /// Iterates over the nodes whose status matches this trigger, if it is visible in the status.
-    pub fn at(&self, trigger: &Trigger) -> impl Iterator<Item = NodeId> {
+    pub fn at(&self, trigger: &FaultTrigger) -> impl Iterator<Item = NodeId> {
         let is_there = |status: &Status| trigger.in_status.is_some_and(|is_there| is_there(status));
         self.last
             .iter()
@@ -118,7 +118,7 @@ mod tests {
     #[test]
     fn triggers_are_found_in_the_status() {
         let status = |role: &str| Some(Status { role: role.into(), ..Status::default() });
-        let trigger = |in_status| Trigger { name: "election", events: &[], in_status };
+        let trigger = |in_status| FaultTrigger { name: "election", events: &[], in_status };
         let election = trigger(Some(|status: &Status| status.role == "candidate"));
         let mut view = ClusterView::default();
         view.update(NodeId::new(1), status("follower"));

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use ordalia_history::FaultEffect;
-use ordalia_node::{Assumptions, FailureMode};
+use ordalia_node::{FailureMode, SystemAssumptions};
 
 use crate::FaultKind;
 use crate::definition::Trait;
@@ -69,7 +69,7 @@ impl FaultKind {
     }
 
     /// Returns true if an algorithm with these assumptions tolerates this fault kind.
-    pub fn is_within(self, assumptions: &Assumptions) -> bool {
+    pub fn is_within(self, assumptions: &SystemAssumptions) -> bool {
         self.info().hazards.iter().all(|hazard: &FailureMode| assumptions.allow(*hazard))
     }
 

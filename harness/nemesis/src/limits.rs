@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_node::{Assumptions, CrashLimit, FailureMode, NodeId};
+use ordalia_node::{CrashLimit, FailureMode, NodeId, SystemAssumptions};
 
 use crate::{FaultKind, Schedule, Targets, TimedFault};
 
@@ -15,7 +15,7 @@ impl FaultKind {
 
 impl Schedule {
     /// A fault with which more nodes crash or are Byzantine than is assumed.
-    pub(crate) fn exceeds(&self, assumes: &Assumptions) -> Option<&TimedFault> {
+    pub(crate) fn exceeds(&self, assumes: &SystemAssumptions) -> Option<&TimedFault> {
         let mut byzantine = self.faults.iter().filter(|timed| timed.fault.kind() == FaultKind::Byzantine);
         let has_too_many =
             nodes_hit(byzantine.clone()) > usize::from(assumes.byzantine_nodes.count(self.nodes));

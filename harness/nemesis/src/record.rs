@@ -2,7 +2,7 @@
 
 use ordalia_history::numbers::bounded;
 use ordalia_history::{
-    Event, EventType, FaultEffect, FaultPhase, FaultWindow, FaultWindows, Process, fault_event_value,
+    Event, EventType, FaultEffect, FaultPhase, FaultWindow, FaultWindowTracker, Process, fault_event_value,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -61,7 +61,7 @@ impl FaultRecord {
 
     /// Converts records to fault windows, with the nodes, effects and times that a history shows.
     pub fn windows(records: &[Self]) -> Vec<FaultWindow> {
-        let mut windows = FaultWindows::default();
+        let mut windows = FaultWindowTracker::default();
         for record in records {
             windows.add(&record.event());
         }

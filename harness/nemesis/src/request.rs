@@ -6,7 +6,7 @@
 use std::fmt;
 
 use ordalia_history::FaultEffect;
-use ordalia_node::{Group, NodeId};
+use ordalia_node::{NodeGroup, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::{FaultKind, Injection, Role, Roles, Schedule, TimedFault};
@@ -104,12 +104,12 @@ pub enum PossibleLeader {
 
 impl PossibleLeader {
     /// Returns the nodes that must each be removed to guarantee a failover of `group`, or of the main leader.
-    pub fn all(groups: &[Group], group: Option<&str>) -> Vec<Self> {
-        let electing = Group::electing_for(groups, group);
+    pub fn all(groups: &[NodeGroup], group: Option<&str>) -> Vec<Self> {
+        let electing = NodeGroup::electing_for(groups, group);
         if !electing.is_empty() {
             return vec![Self::Leader(electing)];
         }
-        Group::for_clients(groups).into_iter().take(MAX_SUSPECTS).map(Self::Node).collect()
+        NodeGroup::for_clients(groups).into_iter().take(MAX_SUSPECTS).map(Self::Node).collect()
     }
 }
 
@@ -125,14 +125,14 @@ impl TimedFault {
     }
 
     /// Returns true if this fault is planned to remove only `suspect` from a cluster with these groups.
-    pub fn removes(&self, suspect: &PossibleLeader, groups: &[Group]) -> bool {
+    pub fn removes(&self, suspect: &PossibleLeader, groups: &[NodeGroup]) -> bool {
         if self.outage().is_none() || self.trigger.is_some() {
             return false;
         }
         match suspect {
             PossibleLeader::Leader(electing) => {
                 self.fault.role() == Some(Role::Leader)
-                    && Group::electing_for(groups, self.group.as_deref()) == *electing
+                    && NodeGroup::electing_for(groups, self.group.as_deref()) == *electing
             }
             PossibleLeader::Node(node) => {
                 let mut cluster = Vec::from_iter(groups.iter().flat_map(|group| group.nodes.iter().copied()));

@@ -1,6 +1,6 @@
 //! The kinds of fault that a target supports, and those under which its guarantees hold.
 
-use ordalia_node::{Assumptions, CrashLimit, Group};
+use ordalia_node::{CrashLimit, NodeGroup, SystemAssumptions};
 use thiserror::Error;
 
 use crate::check::check_damage;
@@ -17,7 +17,7 @@ pub struct AllowedFaults {
     /// The kinds that may be used: those under which the guarantees of the target hold, or all supported kinds.
     pub claimed: Vec<FaultKind>,
     /// The assumptions of the target.
-    assumes: Assumptions,
+    assumes: SystemAssumptions,
     /// How many nodes may crash at a time, if only some may.
     crash_limit: Option<CrashLimit>,
     /// Whether faults may violate the assumptions.
@@ -25,7 +25,7 @@ pub struct AllowedFaults {
     /// Whether its nodes exchange messages.
     has_links: bool,
     /// The groups of its nodes.
-    pub(crate) groups: Vec<Group>,
+    pub(crate) groups: Vec<NodeGroup>,
     pub(crate) support: FaultCapabilities,
 }
 
@@ -100,7 +100,7 @@ pub enum UnsupportedFaultError {
 
 impl AllowedFaults {
     /// Creates the scope for a target with these supported kinds and assumptions.
-    pub fn new(kinds: &[FaultKind], assumes: Assumptions, has_links: bool) -> Self {
+    pub fn new(kinds: &[FaultKind], assumes: SystemAssumptions, has_links: bool) -> Self {
         let possible = FaultKind::ALL.iter().filter(|kind| kinds.contains(kind));
         let possible: Vec<FaultKind> = possible
             .filter(|kind| has_links || !kind.is_of_links() && **kind != FaultKind::Byzantine)
@@ -114,7 +114,7 @@ impl AllowedFaults {
             crash_limit: assumes.crash_limit(),
             is_beyond: false,
             has_links,
-            groups: Group::all_electing(1),
+            groups: NodeGroup::all_electing(1),
             support: FaultCapabilities::default(),
         }
     }
@@ -123,7 +123,7 @@ impl AllowedFaults {
     pub fn everything() -> Self {
         let support =
             FaultCapabilities { versions: UpgradeSupport::UpAndDown, ..FaultCapabilities::default() };
-        Self::new(FaultKind::ALL, Assumptions::ASYNCHRONOUS, true).beyond(true).supporting(support)
+        Self::new(FaultKind::ALL, SystemAssumptions::ASYNCHRONOUS, true).beyond(true).supporting(support)
     }
 
     /// Allows all supported kinds if `beyond` is true, even if they violate the assumptions of the target.
@@ -139,7 +139,7 @@ impl AllowedFaults {
 
     /// Sets the node groups. The default is a single group with a leader.
     #[must_use]
-    pub fn with_groups(self, groups: Vec<Group>) -> Self {
+    pub fn with_groups(self, groups: Vec<NodeGroup>) -> Self {
         Self { groups, ..self }
     }
 
@@ -332,7 +332,7 @@ impl AllowedFaults {
 
 impl Schedule {
     /// Returns the distinct fault kinds in this schedule that violate these assumptions.
-    pub fn beyond(&self, assumptions: &Assumptions) -> Vec<FaultKind> {
+    pub fn beyond(&self, assumptions: &SystemAssumptions) -> Vec<FaultKind> {
         let is_there = |kind: &&FaultKind| self.faults.iter().any(|timed| timed.fault.kind() == **kind);
         let over = self.exceeds(assumptions).map(|timed| timed.fault.kind());
         let is_beyond = |kind: &FaultKind| !kind.is_within(assumptions) || over == Some(*kind);
@@ -348,7 +348,7 @@ mod tests {
     use crate::{Kill, Profile, ProfileError, Targets};
 
     fn real() -> AllowedFaults {
-        AllowedFaults::new(FaultKind::ALL, Assumptions::ASYNCHRONOUS, true)
+        AllowedFaults::new(FaultKind::ALL, SystemAssumptions::ASYNCHRONOUS, true)
     }
 
     fn refused(names: &str, scope: &AllowedFaults) -> String {
@@ -372,7 +372,7 @@ mod tests {
             Profile::parse_for("all,disk:wipe", &simulated),
             Err(ProfileError::Scope(UnsupportedFaultError::NoFiles))
         );
-        let kills = AllowedFaults::new(&[FaultKind::Kill], Assumptions::ASYNCHRONOUS, true);
+        let kills = AllowedFaults::new(&[FaultKind::Kill], SystemAssumptions::ASYNCHRONOUS, true);
         assert_eq!(refused("loss", &kills), "loss faults are not supported by this target");
         assert!(refused("churn", &kills).starts_with("partition faults are not supported"));
     }
@@ -444,7 +444,7 @@ mod tests {
     fn faults_of_a_leader_need_a_leader() {
         let one = Kill { targets: Targets::Nodes(NodeId::all(1)) };
         let leader = TimedFault::new(0, 9, Kill { targets: Targets::Role(Role::Leader) });
-        let equals = real().with_groups(Group::all_leaderless(3));
+        let equals = real().with_groups(NodeGroup::all_leaderless(3));
         assert_eq!(equals.check_fault(&TimedFault::new(0, 9, one.clone())), Ok(()));
         for fault in [leader, TimedFault::new(0, 9, one).on(TimedFault::NEW_LEADER, 0)] {
             assert_eq!(real().check_fault(&fault), Ok(()));
@@ -454,22 +454,22 @@ mod tests {
 
     #[test]
     fn the_default_faults_do_not_violate_assumptions() {
-        let usual = |kinds| Profile::usual(&AllowedFaults::new(kinds, Assumptions::ASYNCHRONOUS, true));
+        let usual = |kinds| Profile::usual(&AllowedFaults::new(kinds, SystemAssumptions::ASYNCHRONOUS, true));
         assert_eq!(usual(FaultKind::ALL), "kill,partition");
         assert_eq!(usual(&[FaultKind::Pause, FaultKind::Kill]), "kill");
         assert_eq!(usual(&[FaultKind::Loss]), "none");
-        let silent = AllowedFaults::new(FaultKind::ALL, Assumptions::ASYNCHRONOUS, false);
+        let silent = AllowedFaults::new(FaultKind::ALL, SystemAssumptions::ASYNCHRONOUS, false);
         assert_eq!(Profile::usual(&silent), "kill");
         assert!(refused("loss", &silent).ends_with("because its nodes exchange no messages"));
     }
 
     #[test]
     fn faults_beyond_the_assumptions_are_used_only_on_request() {
-        let synchronous = Assumptions {
+        let synchronous = SystemAssumptions {
             crashes: CrashModel::Stop,
             links: LinkModel::Reliable,
             delays: TimingModel::Bounded,
-            ..Assumptions::ASYNCHRONOUS
+            ..SystemAssumptions::ASYNCHRONOUS
         };
         let scope = AllowedFaults::new(FaultKind::ALL, synchronous, true);
         assert_eq!(scope.claimed, [FaultKind::Reorder, FaultKind::Clock, FaultKind::Custom]);
@@ -482,6 +482,6 @@ mod tests {
         assert!(Profile::parse_for("partition,kill", &beyond).is_ok());
         let schedule = crate::generate(1, 5, 60_000, &Profile::parse("kill,reorder").unwrap());
         assert_eq!(schedule.beyond(&synchronous), [FaultKind::Kill]);
-        assert!(schedule.beyond(&Assumptions::ASYNCHRONOUS).is_empty());
+        assert!(schedule.beyond(&SystemAssumptions::ASYNCHRONOUS).is_empty());
     }
 }

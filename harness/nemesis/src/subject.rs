@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use ordalia_node::{Group, NodeId};
+use ordalia_node::{NodeGroup, NodeId};
 
 /// The cluster for which a schedule is generated.
 #[derive(Clone, Debug)]
 pub struct ClusterUnderTest {
     /// The groups of the cluster's nodes. Each node is in one group.
-    pub groups: Vec<Group>,
+    pub groups: Vec<NodeGroup>,
     /// Whether partitions may divide the first of several groups alone. If its members exchange no messages, that
     /// would have no effect.
     pub within_first: bool,
@@ -23,7 +23,7 @@ pub struct ClusterUnderTest {
 impl ClusterUnderTest {
     /// Creates a single-group cluster with a leader, but no triggers or election timeout.
     pub fn new(nodes: u16) -> Self {
-        let groups = Group::all_electing(nodes);
+        let groups = NodeGroup::all_electing(nodes);
         Self { groups, within_first: true, triggers: Vec::new(), election_timeout: None, byzantine_nodes: 1 }
     }
 
@@ -36,7 +36,7 @@ impl ClusterUnderTest {
 
     /// The nodes of each replica set that is not empty.
     pub(crate) fn members(&self) -> Vec<Vec<NodeId>> {
-        Group::replica_sets(&self.groups).into_iter().map(|set| set.nodes).collect()
+        NodeGroup::replica_sets(&self.groups).into_iter().map(|set| set.nodes).collect()
     }
 
     /// The number of nodes.

@@ -3,7 +3,7 @@
 //! Faults are sampled without replacement, so even a schedule of a dozen faults includes the rare variants.
 //! Weights and durations are tuned to the bugs they find, and are defined with each kind.
 
-use ordalia_node::Group;
+use ordalia_node::NodeGroup;
 
 use crate::deck::Deck;
 use crate::definition::{Variant, Weighted};
@@ -19,7 +19,7 @@ pub(crate) struct FaultTable {
 
 impl FaultTable {
     /// The table of a profile for a cluster of this size. Kinds that are not possible in it are left out.
-    pub(crate) fn new(profile: &Profile, nodes: u16, has_leader: bool, groups: &[Group]) -> Self {
+    pub(crate) fn new(profile: &Profile, nodes: u16, has_leader: bool, groups: &[NodeGroup]) -> Self {
         let fits = |variant: &Variant| match profile.damaged_nodes {
             Some(damaged_nodes) if variant.lasting => damaged_nodes > 0,
             _ => nodes >= variant.min_nodes && (has_leader || !variant.leader),
@@ -111,7 +111,7 @@ impl FaultTable {
 }
 
 /// The rows for the faults that are aimed at a group, in a cluster of this size.
-pub(crate) fn aimed_rows(aim: &GroupFault, groups: &[Group], nodes: u16) -> Vec<Weighted> {
+pub(crate) fn aimed_rows(aim: &GroupFault, groups: &[NodeGroup], nodes: u16) -> Vec<Weighted> {
     let Some(position) = groups.iter().position(|group| group.name == aim.group) else { return Vec::new() };
     let info = aim.kind.info();
     // Lasting damage is left out, because it is limited to a minority of the first group.

@@ -246,7 +246,7 @@ impl Recorder {
         self.new.push(AssertionEvent::new(message, assertion, details));
     }
 
-    pub fn note_violation(&mut self, violation: &crate::Violation) {
+    pub fn note_violation(&mut self, violation: &crate::InvariantViolation) {
         let name = violation.invariant.name;
         let failed = Assertion::ALWAYS.hit(false);
         if self.known.iter().all(|(known, _)| *known != name) {

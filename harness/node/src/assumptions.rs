@@ -8,7 +8,7 @@ use std::fmt;
 /// The terminology follows Cachin, Guerraoui and Rodrigues, *Introduction to Reliable and Secure Distributed
 /// Programming* (2011), chapter 2.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Assumptions {
+pub struct SystemAssumptions {
     /// Whether nodes may crash, and whether they restart.
     pub crashes: CrashModel,
     /// Whether links may drop, duplicate or reorder messages.
@@ -109,7 +109,7 @@ pub enum FailureMode {
     Byzantine,
 }
 
-impl Assumptions {
+impl SystemAssumptions {
     /// The asynchronous model with recovery: delays have no bound, nodes restart with their disks, and links may be cut.
     /// Most consensus algorithms are safe under it.
     pub const ASYNCHRONOUS: Self = Self {
@@ -158,7 +158,7 @@ impl Assumptions {
 }
 
 /// Lists the assumptions in words that can follow "claims hold under".
-impl fmt::Display for Assumptions {
+impl fmt::Display for SystemAssumptions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let crashes = match self.crashes {
             CrashModel::None => "no crashes",
@@ -193,7 +193,7 @@ mod tests {
     #[test]
     fn each_link_allows_what_those_before_it_allow() {
         let allowed = |links| {
-            let assumed = Assumptions { links, ..Assumptions::ASYNCHRONOUS };
+            let assumed = SystemAssumptions { links, ..SystemAssumptions::ASYNCHRONOUS };
             [FailureMode::Reorder, FailureMode::Loss, FailureMode::Cut].map(|hazard| assumed.allow(hazard))
         };
         assert_eq!(allowed(LinkModel::Fifo), [false, false, false]);
@@ -204,7 +204,7 @@ mod tests {
 
     #[test]
     fn they_are_told_in_words() {
-        let synchronous = Assumptions {
+        let synchronous = SystemAssumptions {
             crashes: CrashModel::Stop,
             links: LinkModel::Reliable,
             delays: TimingModel::Bounded,

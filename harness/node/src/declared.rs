@@ -132,28 +132,28 @@ pub trait Bug: Copy + 'static {
 /// The set of bugs planted in a target or an embedded core. `B` can define up to 32 bugs.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent, bound = "")]
-pub struct Bugs<B>(u32, PhantomData<B>);
+pub struct PlantedBugs<B>(u32, PhantomData<B>);
 
-impl<B> Default for Bugs<B> {
+impl<B> Default for PlantedBugs<B> {
     fn default() -> Self {
         Self(0, PhantomData)
     }
 }
 
-impl<B> fmt::Debug for Bugs<B> {
+impl<B> fmt::Debug for PlantedBugs<B> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("Bugs").field(&self.0).finish()
     }
 }
 
-impl<B> Bugs<B> {
+impl<B> PlantedBugs<B> {
     /// Returns true if no bug is planted.
     pub const fn is_empty(&self) -> bool {
         self.0 == 0
     }
 }
 
-impl<B: Bug> Bugs<B> {
+impl<B: Bug> PlantedBugs<B> {
     /// Creates a set from the bugs listed in `names`. Unknown names are ignored, because they may belong to
     /// an embedded core or to the enclosing node. [`NodeInfo::check`] rejects names that belong to neither.
     pub fn among(names: &BTreeSet<String>) -> Self {
@@ -175,7 +175,7 @@ impl<B: Bug> Bugs<B> {
 /// Declares the bugs that can be planted in a target, or in a core that targets embed. Each has a name for the command
 /// line, a description, and the options that are needed to find it, if the defaults do not suffice.
 ///
-/// The macro generates a `Bug` enum, a `Bugs` set type, and an `INFO` list for
+/// The macro generates a `Bug` enum, a `PlantedBugs` set type, and an `INFO` list for
 /// [`NodeInfo::bugs`](crate::NodeInfo::bugs).
 ///
 /// ```
@@ -208,7 +208,7 @@ macro_rules! bugs {
         },)*];
 
         /// A set of planted bugs.
-        pub type Bugs = $crate::Bugs<Bug>;
+        pub type Bugs = $crate::PlantedBugs<Bug>;
 
         impl Bug {
             /// Returns this bug's name and description.

@@ -25,9 +25,9 @@ impl OptionInfo {
     /// # Errors
     /// Fails if the option rejects one of the values, or if there are none. The message describes what was
     /// expected.
-    pub fn check_distribution(&self) -> Result<(), DrawError> {
+    pub fn check_distribution(&self) -> Result<(), OptionDistributionError> {
         match self.distribution.and_then(|draw| self.why_not(draw)) {
-            Some(why) => Err(DrawError { option: self.name, why }),
+            Some(why) => Err(OptionDistributionError { option: self.name, why }),
             None => Ok(()),
         }
     }
@@ -72,7 +72,7 @@ impl OptionInfo {
 /// An option's [`OptionDistribution`] is inconsistent with the option's declaration.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("option {option}: {why}")]
-pub struct DrawError {
+pub struct OptionDistributionError {
     /// The option's name.
     pub option: &'static str,
     /// A description of the inconsistency.

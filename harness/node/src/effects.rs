@@ -15,7 +15,7 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
-use crate::{ErrorCode, ErrorReply, Node, NodeEvent, NodeId, Ticket, Value};
+use crate::{ErrorCode, ErrorReply, Node, NodeEvent, NodeId, RequestHandle, Value};
 
 /// The types that appear in a node's effects. Every [`Node`] implements this trait. An embedded core declares
 /// its own types and writes [`Effects`] like a node, and the enclosing node forwards them with
@@ -53,7 +53,7 @@ pub enum Effect<E: EffectTypes> {
     /// Reply to a client's request. Only the first reply for each ticket is delivered.
     Reply {
         /// The ticket with which the request arrived.
-        ticket: Ticket,
+        ticket: RequestHandle,
         /// The response or error.
         result: Result<E::Reply, ErrorReply>,
     },
@@ -143,12 +143,12 @@ impl<E: EffectTypes> Effects<E> {
     }
 
     /// Replies to a request with an error; see [`Effect::Reply`].
-    pub fn refuse(&mut self, ticket: Ticket, code: ErrorCode, text: impl Into<String>) {
+    pub fn refuse(&mut self, ticket: RequestHandle, code: ErrorCode, text: impl Into<String>) {
         self.reply(ticket, Err(ErrorReply::new(code, text)));
     }
 
     /// Replies to a client's request; see [`Effect::Reply`].
-    pub fn reply(&mut self, ticket: Ticket, result: Result<E::Reply, ErrorReply>) {
+    pub fn reply(&mut self, ticket: RequestHandle, result: Result<E::Reply, ErrorReply>) {
         self.list.push(Effect::Reply { ticket, result });
     }
 
@@ -199,7 +199,7 @@ impl<E: EffectTypes> Effects<E> {
     ///
     /// ```
     /// use std::convert::identity;
-    /// use ordalia_node::{Effect, Effects, EffectTypes, NodeId, Ticket};
+    /// use ordalia_node::{Effect, Effects, EffectTypes, NodeId, RequestHandle};
     ///
     /// struct Core;
     /// impl EffectTypes for Core {
@@ -220,7 +220,7 @@ impl<E: EffectTypes> Effects<E> {
     /// let mut core: Effects<Core> = Effects::new();
     /// core.persist("vote".to_owned());
     /// core.send(NodeId::new(2), 7);
-    /// core.reply(Ticket(1), Ok(3));
+    /// core.reply(RequestHandle(1), Ok(3));
     /// let mut out: Effects<Owner> = Effects::new();
     /// out.embed(&mut core, Some, identity, |()| "core", Effects::reply);
     /// let [Effect::Persist(_), Effect::Send { message: Some(7), .. }, Effect::Reply { .. }] = out.take()[..] else {
@@ -233,7 +233,7 @@ impl<E: EffectTypes> Effects<E> {
         message: impl Fn(C::Message) -> E::Message,
         record: impl Fn(C::Record) -> E::Record,
         timer: impl Fn(C::Timer) -> E::Timer,
-        mut reply: impl FnMut(&mut Self, Ticket, Result<C::Reply, ErrorReply>),
+        mut reply: impl FnMut(&mut Self, RequestHandle, Result<C::Reply, ErrorReply>),
     ) {
         for effect in core.drain() {
             let own = match effect {

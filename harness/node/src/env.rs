@@ -8,7 +8,7 @@ use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 
 use crate::assertion::{Assertion, AssertionEvent, Recorder};
-use crate::{InvariantInfo, Violation};
+use crate::{InvariantInfo, InvariantViolation};
 
 /// A reading of a node's local monotonic clock, in nanoseconds since an arbitrary origin.
 ///
@@ -105,7 +105,7 @@ impl Env {
 
     /// Reports that the node has found a violation of an invariant, which makes the run invalid. Declare the invariant
     /// with [`Invariant::asserted`](crate::Invariant::asserted).
-    pub fn violated(&mut self, violation: &Violation) {
+    pub fn violated(&mut self, violation: &InvariantViolation) {
         if let Some(recorder) = &mut self.asserted {
             recorder.note_violation(violation);
         }
@@ -114,7 +114,7 @@ impl Env {
     /// Reports an invariant as [violated](Self::violated) unless it holds. `facts` builds the description.
     pub fn check(&mut self, invariant: InvariantInfo, holds: bool, facts: impl FnOnce() -> String) {
         if !holds {
-            self.violated(&Violation { invariant, facts: facts() });
+            self.violated(&InvariantViolation { invariant, facts: facts() });
         }
     }
 

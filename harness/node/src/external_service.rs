@@ -13,12 +13,18 @@ pub trait ExternalService: Send + Debug {
     /// `time_ns` is the time since the start of the load phase, or 0 before it starts. `path` is the URL
     /// path, including the leading slash. `rng` returns 64 random bits, and is the service's only source of
     /// randomness.
-    fn post(&mut self, time_ns: u64, path: &str, body: &Value, rng: &mut dyn FnMut() -> u64) -> ServiceReply;
+    fn post(
+        &mut self,
+        time_ns: u64,
+        path: &str,
+        body: &Value,
+        rng: &mut dyn FnMut() -> u64,
+    ) -> ExternalServiceReply;
 }
 
 /// The reply to an HTTP call.
 #[derive(Clone, Debug, PartialEq)]
-pub struct ServiceReply {
+pub struct ExternalServiceReply {
     /// The time until the reply is sent, or the connection breaks.
     pub after: Duration,
     /// The HTTP status; `None` if the connection breaks without a reply.

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
-use crate::{Assumptions, Status};
+use crate::{Status, SystemAssumptions};
 
 /// A target's fault model: its assumptions and its fault triggers. See
 /// [`Node::fault_model`](crate::Node::fault_model).
 #[derive(Clone, Copy, Debug)]
 pub struct FaultModel {
     /// The assumptions under which the target's guarantees hold.
-    pub assumes: Assumptions,
+    pub assumes: SystemAssumptions,
     /// The points in the algorithm at which a fault can start.
-    pub triggers: &'static [Trigger],
+    pub triggers: &'static [FaultTrigger],
     /// The minimum election timeout. Fault sequences that target elections are timed relative to it, and are
     /// disabled if it is `None`.
     pub election_timeout: Option<Duration>,
@@ -27,7 +27,7 @@ impl Default for FaultModel {
     /// An asynchronous algorithm without trigger points.
     fn default() -> Self {
         Self {
-            assumes: Assumptions::ASYNCHRONOUS,
+            assumes: SystemAssumptions::ASYNCHRONOUS,
             triggers: &[],
             election_timeout: None,
             has_terms: false,
@@ -36,16 +36,16 @@ impl Default for FaultModel {
     }
 }
 
-impl From<Assumptions> for FaultModel {
+impl From<SystemAssumptions> for FaultModel {
     /// An algorithm with these assumptions, without trigger points.
-    fn from(assumes: Assumptions) -> Self {
+    fn from(assumes: SystemAssumptions) -> Self {
         Self { assumes, ..Self::default() }
     }
 }
 
 /// A point in an algorithm at which a fault can start, like a failpoint.
 #[derive(Clone, Copy, Debug)]
-pub struct Trigger {
+pub struct FaultTrigger {
     /// The name by which schedules refer to the trigger.
     pub name: &'static str,
     /// The names of the trace events that fire the trigger.
@@ -55,7 +55,7 @@ pub struct Trigger {
     pub in_status: Option<fn(&Status) -> bool>,
 }
 
-impl Trigger {
+impl FaultTrigger {
     /// Fires when a node becomes a candidate, at which point there is usually no leader.
     pub const ELECTION: Self = Self {
         name: "election",

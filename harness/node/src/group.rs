@@ -6,7 +6,7 @@ use crate::NodeId;
 
 /// A set of nodes that perform the same function, such as one role in a target file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Group {
+pub struct NodeGroup {
     /// The name used in fault selections and reports, such as `ensemble`.
     pub name: String,
     /// The members of the group, in ascending order.
@@ -26,7 +26,7 @@ pub struct Group {
     pub replica_set: Option<String>,
 }
 
-impl Group {
+impl NodeGroup {
     /// Creates a leaderless group that does not accept clients.
     pub fn new(name: &str, nodes: Vec<NodeId>) -> Self {
         Self {
@@ -119,9 +119,9 @@ mod tests {
     use super::*;
 
     /// A primary and a replica that share a leader, and a metadata service with its own.
-    fn groups() -> Vec<Group> {
-        let group = |name, node| Group { elects: true, ..Group::new(name, vec![NodeId::new(node)]) };
-        let data = |name, node| Group {
+    fn groups() -> Vec<NodeGroup> {
+        let group = |name, node| NodeGroup { elects: true, ..NodeGroup::new(name, vec![NodeId::new(node)]) };
+        let data = |name, node| NodeGroup {
             takes_clients: true,
             replica_set: Some("data".to_owned()),
             ..group(name, node)
@@ -131,17 +131,17 @@ mod tests {
 
     #[test]
     fn the_groups_of_a_replica_set_elect_together() {
-        assert_eq!(Group::electing(&groups()), NodeId::all(2));
-        assert_eq!(Group::electing_for(&groups(), Some("replica")), NodeId::all(2));
+        assert_eq!(NodeGroup::electing(&groups()), NodeId::all(2));
+        assert_eq!(NodeGroup::electing_for(&groups(), Some("replica")), NodeId::all(2));
     }
 
     #[test]
     fn another_group_elects_alone() {
-        assert_eq!(Group::electing_for(&groups(), Some("metadata")), [NodeId::new(3)]);
+        assert_eq!(NodeGroup::electing_for(&groups(), Some("metadata")), [NodeId::new(3)]);
     }
 
     #[test]
     fn clients_use_all_groups_that_take_them() {
-        assert_eq!(Group::for_clients(&groups()), NodeId::all(2));
+        assert_eq!(NodeGroup::for_clients(&groups()), NodeId::all(2));
     }
 }

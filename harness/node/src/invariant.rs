@@ -20,14 +20,14 @@ pub struct InvariantInfo {
 
 /// A violated invariant.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Violation {
+pub struct InvariantViolation {
     /// The invariant that does not hold.
     pub invariant: InvariantInfo,
     /// A sentence that states the two contradictory facts.
     pub facts: String,
 }
 
-impl fmt::Display for Violation {
+impl fmt::Display for InvariantViolation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}; expected that {}", self.facts, self.invariant.rule())
     }
@@ -44,8 +44,8 @@ impl InvariantInfo {
     ///
     /// # Errors
     /// Always returns an error, so that a check can end with this call.
-    pub fn violated<T>(self, facts: impl Into<String>) -> Result<T, Violation> {
-        Err(Violation { invariant: self, facts: facts.into() })
+    pub fn violated<T>(self, facts: impl Into<String>) -> Result<T, InvariantViolation> {
+        Err(InvariantViolation { invariant: self, facts: facts.into() })
     }
 }
 
@@ -53,7 +53,7 @@ impl InvariantInfo {
 ///
 /// Only durable state is visible. A running node is hidden while it writes to disk, because its in-memory
 /// state is ahead of the disk. A crashed node appears with the state that it would recover.
-pub trait Cluster<N: ?Sized> {
+pub trait GlobalClusterState<N: ?Sized> {
     /// Returns the number of nodes, including hidden ones.
     fn size(&self) -> u16;
 
@@ -67,7 +67,7 @@ pub trait Cluster<N: ?Sized> {
     fn now(&self) -> Duration;
 }
 
-impl<N> dyn Cluster<N> + '_ {
+impl<N> dyn GlobalClusterState<N> + '_ {
     /// Iterates over the visible nodes in order.
     pub fn nodes(&self) -> impl Iterator<Item = (NodeId, &N)> {
         NodeId::all(self.size()).into_iter().filter_map(|id| Some((id, self.node(id)?)))
@@ -76,11 +76,11 @@ impl<N> dyn Cluster<N> + '_ {
 
 /// The nodes inside a cluster of processes.
 struct Nodes<'a, P: ?Sized, F> {
-    processes: &'a dyn Cluster<P>,
+    processes: &'a dyn GlobalClusterState<P>,
     node_of: F,
 }
 
-impl<N, P: ?Sized, F: Fn(&P) -> Option<&N>> Cluster<N> for Nodes<'_, P, F> {
+impl<N, P: ?Sized, F: Fn(&P) -> Option<&N>> GlobalClusterState<N> for Nodes<'_, P, F> {
     fn size(&self) -> u16 {
         self.processes.size()
     }
@@ -99,10 +99,10 @@ impl<N, P: ?Sized, F: Fn(&P) -> Option<&N>> Cluster<N> for Nodes<'_, P, F> {
 }
 
 /// Checks a cluster after a step that changed one node.
-type StepCheck<N> = dyn FnMut(&dyn Cluster<N>, NodeId) -> Result<(), Violation>;
+type StepCheck<N> = dyn FnMut(&dyn GlobalClusterState<N>, NodeId) -> Result<(), InvariantViolation>;
 
 /// Checks a cluster whose faults are healed.
-type EndCheck<N> = dyn FnMut(&dyn Cluster<N>) -> Result<(), Violation>;
+type EndCheck<N> = dyn FnMut(&dyn GlobalClusterState<N>) -> Result<(), InvariantViolation>;
 
 /// When a predicate is checked.
 enum Check<N: ?Sized> {
@@ -116,7 +116,7 @@ enum Check<N: ?Sized> {
 ///
 /// ```
 /// use std::collections::BTreeMap;
-/// use ordalia_node::{Cluster, Invariant, InvariantInfo};
+/// use ordalia_node::{GlobalClusterState, Invariant, InvariantInfo};
 ///
 /// struct Candidate { term: u64, leads: bool }
 ///
@@ -128,7 +128,7 @@ enum Check<N: ?Sized> {
 ///         otherwise: "two leaders write different entries at one index of the log",
 ///     };
 ///     let mut leaders = BTreeMap::new();
-///     Invariant::new(info, move |cluster: &dyn Cluster<Candidate>, changed| {
+///     Invariant::new(info, move |cluster: &dyn GlobalClusterState<Candidate>, changed| {
 ///         let Some(node) = cluster.node(changed).filter(|node| node.leads) else { return Ok(()) };
 ///         let leader = *leaders.entry(node.term).or_insert(changed);
 ///         if leader == changed { return Ok(()) }
@@ -148,9 +148,9 @@ impl<N> Invariant<N> {
     /// should examine only what may have changed. Its error should state the two contradictory facts.
     pub fn new<E: fmt::Display>(
         info: InvariantInfo,
-        mut check: impl FnMut(&dyn Cluster<N>, NodeId) -> Result<(), E> + 'static,
+        mut check: impl FnMut(&dyn GlobalClusterState<N>, NodeId) -> Result<(), E> + 'static,
     ) -> Self {
-        Self::together(&[info], move |cluster: &dyn Cluster<N>, changed: NodeId| {
+        Self::together(&[info], move |cluster: &dyn GlobalClusterState<N>, changed: NodeId| {
             check(cluster, changed).or_else(|facts| info.violated(facts.to_string()))
         })
     }
@@ -158,7 +158,7 @@ impl<N> Invariant<N> {
     /// Creates several invariants that share one check, so that changes only need to be detected once.
     pub fn together(
         infos: &[InvariantInfo],
-        check: impl FnMut(&dyn Cluster<N>, NodeId) -> Result<(), Violation> + 'static,
+        check: impl FnMut(&dyn GlobalClusterState<N>, NodeId) -> Result<(), InvariantViolation> + 'static,
     ) -> Self {
         Self { infos: infos.to_vec(), check: Check::Always(Box::new(check)) }
     }
@@ -168,10 +168,11 @@ impl<N> Invariant<N> {
     /// it even while they write.
     pub fn eventually<E: fmt::Display>(
         info: InvariantInfo,
-        mut check: impl FnMut(&dyn Cluster<N>) -> Result<(), E> + 'static,
+        mut check: impl FnMut(&dyn GlobalClusterState<N>) -> Result<(), E> + 'static,
     ) -> Self {
-        let check =
-            move |cluster: &dyn Cluster<N>| check(cluster).or_else(|facts| info.violated(facts.to_string()));
+        let check = move |cluster: &dyn GlobalClusterState<N>| {
+            check(cluster).or_else(|facts| info.violated(facts.to_string()))
+        };
         Self { infos: vec![info], check: Check::Eventually(Box::new(check)) }
     }
 
@@ -191,13 +192,15 @@ impl<N> Invariant<N> {
     {
         let check = match self.check {
             Check::Always(mut check) => {
-                Check::Always(Box::new(move |processes: &dyn Cluster<P>, changed| {
+                Check::Always(Box::new(move |processes: &dyn GlobalClusterState<P>, changed| {
                     check(&Nodes { processes, node_of }, changed)
                 }))
             }
-            Check::Eventually(mut check) => Check::Eventually(Box::new(move |processes: &dyn Cluster<P>| {
-                check(&Nodes { processes, node_of })
-            })),
+            Check::Eventually(mut check) => {
+                Check::Eventually(Box::new(move |processes: &dyn GlobalClusterState<P>| {
+                    check(&Nodes { processes, node_of })
+                }))
+            }
             Check::Asserted => Check::Asserted,
         };
         Invariant { infos: self.infos, check }
@@ -209,7 +212,11 @@ impl<N: ?Sized> Invariant<N> {
     ///
     /// # Errors
     /// Fails if the state of the cluster violates an invariant.
-    pub fn check(&mut self, cluster: &dyn Cluster<N>, changed: NodeId) -> Result<(), Violation> {
+    pub fn check(
+        &mut self,
+        cluster: &dyn GlobalClusterState<N>,
+        changed: NodeId,
+    ) -> Result<(), InvariantViolation> {
         match &mut self.check {
             Check::Always(check) => check(cluster, changed),
             Check::Eventually(_) | Check::Asserted => Ok(()),
@@ -225,7 +232,7 @@ impl<N: ?Sized> Invariant<N> {
     ///
     /// # Errors
     /// Fails if the cluster has not yet reached a state that it must reach [eventually](Self::eventually).
-    pub fn check_end(&mut self, cluster: &dyn Cluster<N>) -> Result<(), Violation> {
+    pub fn check_end(&mut self, cluster: &dyn GlobalClusterState<N>) -> Result<(), InvariantViolation> {
         match &mut self.check {
             Check::Eventually(check) => check(cluster),
             Check::Always(_) | Check::Asserted => Ok(()),

@@ -48,26 +48,28 @@ pub mod wire;
 
 pub use assertion::{Assertion, AssertionEvent, Assertions};
 pub use assumptions::{
-    Assumptions, ByzantineTolerance, CrashLimit, CrashModel, FailureMode, LinkModel, TimingModel,
+    ByzantineTolerance, CrashLimit, CrashModel, FailureMode, LinkModel, SystemAssumptions, TimingModel,
 };
 pub use body::{Body, BodyError};
 pub use claim::{Claim, ExpectedFailure, MessagePurpose, PredictedMetric};
-pub use declared::{Bug, Bugs, concat};
-pub use draw::{DrawError, OptionDistribution};
+pub use declared::{Bug, PlantedBugs, concat};
+pub use draw::{OptionDistribution, OptionDistributionError};
 pub use effects::{Effect, EffectTypes, Effects};
 pub use env::{Env, Time};
 pub use error::{BoxError, ErrorCode, ErrorReply};
 pub use event::{NodeEvent, NodeEventKind};
-pub use external_service::{ExternalService, HttpCallError, ServiceReply};
-pub use fault_model::{FaultModel, Trigger};
-pub use group::Group;
+pub use external_service::{ExternalService, ExternalServiceReply, HttpCallError};
+pub use fault_model::{FaultModel, FaultTrigger};
+pub use group::NodeGroup;
 pub use id::{NodeId, NodeIdError};
 pub use info::{BugInfo, DeclaredOption, NodeInfo, OptionInfo, TargetDeclaration};
-pub use invariant::{Cluster, Invariant, InvariantInfo, Violation};
+pub use invariant::{GlobalClusterState, Invariant, InvariantInfo, InvariantViolation};
 pub use key::Key;
 pub use membership::ReconfigureRequest;
 pub use message_types::MessageTypes;
-pub use node::{Input, Node, NodeConfig, RecoveredState, SizeError, StartError, Ticket, at_least};
+pub use node::{
+    ClusterSizeError, Input, Node, NodeConfig, RecoveredState, RequestHandle, StartError, at_least,
+};
 pub use serde_json::Value;
 pub use status::{ReplicaDump, Status};
 pub use topology::{ExternalServiceFactory, Topology};

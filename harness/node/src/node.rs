@@ -9,8 +9,8 @@ use thiserror::Error;
 
 use crate::byzantine::Behaviour;
 use crate::{
-    Body, BodyError, Claim, Effects, Env, ExternalService, FaultModel, Group, HttpCallError, Invariant,
-    MessagePurpose, NodeId, NodeInfo, PredictedMetric, ReplicaDump, Status,
+    Body, BodyError, Claim, Effects, Env, ExternalService, FaultModel, HttpCallError, Invariant,
+    MessagePurpose, NodeGroup, NodeId, NodeInfo, PredictedMetric, ReplicaDump, Status,
 };
 
 /// A program under test, written as a state machine.
@@ -117,9 +117,9 @@ pub trait Node: Sized + Debug + 'static {
 
     /// Returns the node groups for a cluster of this size. Each node must be in exactly one group, and at
     /// least one group must accept clients.
-    fn groups(nodes: u16, options: &BTreeMap<String, String>) -> Vec<Group> {
+    fn groups(nodes: u16, options: &BTreeMap<String, String>) -> Vec<NodeGroup> {
         let _ = options;
-        Group::all_electing(nodes)
+        NodeGroup::all_electing(nodes)
     }
 
     /// Returns the peers that this node sends messages to. Links, and therefore link faults, exist only for
@@ -152,7 +152,7 @@ pub trait Node: Sized + Debug + 'static {
     ///
     /// # Errors
     /// Fails if the size is invalid. The message is shown to the user, and should describe what is expected.
-    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), SizeError> {
+    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), ClusterSizeError> {
         let _ = (nodes, options);
         Ok(())
     }
@@ -186,8 +186,12 @@ pub trait Node: Sized + Debug + 'static {
 ///
 /// # Errors
 /// Fails if `nodes` is less than `min_nodes`. The message ends with the reason `why`.
-pub fn at_least(min_nodes: u16, nodes: u16, why: &str) -> Result<(), SizeError> {
-    if nodes < min_nodes { Err(SizeError::TooFew { min_nodes, nodes, why: why.to_owned() }) } else { Ok(()) }
+pub fn at_least(min_nodes: u16, nodes: u16, why: &str) -> Result<(), ClusterSizeError> {
+    if nodes < min_nodes {
+        Err(ClusterSizeError::TooFew { min_nodes, nodes, why: why.to_owned() })
+    } else {
+        Ok(())
+    }
 }
 
 /// An input to a node.
@@ -203,7 +207,7 @@ pub enum Input<N: Node> {
     /// A client's request arrived.
     Request {
         /// Identifies the request. Pass it to [`Effects::reply`].
-        ticket: Ticket,
+        ticket: RequestHandle,
         /// The parsed request, of a type that the node supports.
         request: N::Request,
     },
@@ -220,7 +224,7 @@ pub enum Input<N: Node> {
 
 /// Identifies a client's request until the node replies. Unique within one incarnation of the node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Ticket(pub u64);
+pub struct RequestHandle(pub u64);
 
 /// The configuration of a node.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -281,7 +285,7 @@ pub enum StartError {
 /// Why a cluster cannot have the requested number of nodes.
 #[derive(Debug, Error)]
 #[non_exhaustive]
-pub enum SizeError {
+pub enum ClusterSizeError {
     /// The cluster is below the minimum size. See [`at_least`].
     #[error("expected at least {min_nodes} nodes, found {nodes}: {why}")]
     TooFew {
@@ -300,10 +304,10 @@ pub enum SizeError {
     Options(#[from] StartError),
 }
 
-impl From<SizeError> for StartError {
-    fn from(error: SizeError) -> Self {
+impl From<ClusterSizeError> for StartError {
+    fn from(error: ClusterSizeError) -> Self {
         match error {
-            SizeError::Options(error) => error,
+            ClusterSizeError::Options(error) => error,
             error => Self::Config(error.to_string()),
         }
     }

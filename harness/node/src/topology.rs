@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
-    ExternalService, FaultModel, Group, InvariantInfo, Node, NodeConfig, NodeId, PredictedMetric, SizeError,
+    ClusterSizeError, ExternalService, FaultModel, InvariantInfo, Node, NodeConfig, NodeGroup, NodeId,
+    PredictedMetric,
 };
 
 /// A function that creates a cluster's external service from options, bugs and a seed.
@@ -11,13 +12,13 @@ pub type ExternalServiceFactory =
     fn(&BTreeMap<String, String>, &BTreeSet<String>, u64) -> Option<Box<dyn ExternalService>>;
 
 /// A function that checks whether a number of nodes is valid with these options.
-pub type ClusterSizeValidator = fn(u16, &BTreeMap<String, String>) -> Result<(), SizeError>;
+pub type ClusterSizeValidator = fn(u16, &BTreeMap<String, String>) -> Result<(), ClusterSizeError>;
 
 /// The [`Node`] functions that describe a whole cluster, for code that does not know the node type.
 #[derive(Clone, Copy, Debug)]
 pub struct Topology {
     /// Divides a cluster into groups; see [`Node::groups`].
-    pub groups: fn(u16, &BTreeMap<String, String>) -> Vec<Group>,
+    pub groups: fn(u16, &BTreeMap<String, String>) -> Vec<NodeGroup>,
     /// Lists the peers of a node; see [`Node::neighbours`].
     pub neighbours: fn(&NodeConfig) -> Vec<NodeId>,
     /// Returns the assumptions and triggers for the given options; see [`Node::fault_model`].

@@ -88,9 +88,9 @@ pub mod shrink;
 #[doc(hidden)]
 pub mod sweep;
 
-pub use builder::{FailedRun, Simulated, Test, TestReport, sim};
+pub use builder::{FailedRun, SimulatorEngine, Test, TestReport, sim};
 #[cfg(feature = "real")]
-pub use builder::{Real, real, system};
+pub use builder::{RealProcessEngine, real, system};
 #[doc(inline)]
 pub use catalog::{Catalog, WorkloadEntry, WorkloadFactory};
 #[doc(hidden)]
@@ -109,7 +109,7 @@ pub use {
 /// Test settings as typed values, for use with [`Test::plan`].
 pub mod plan {
     pub use ordalia_store::plan::{
-        Concurrency, Failover, Mode, PlanError, Preload, Rate, Seeds, TestPlan, ValueSize,
+        Concurrency, FailoverExpectation, Mode, PlanError, PreloadSize, Rate, Seeds, TestPlan, ValueSize,
     };
 }
 

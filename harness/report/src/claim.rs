@@ -1,7 +1,7 @@
 //! The claim of a run in words: what was chosen, and what holds instead.
 
 use ordalia_checker::properties::PossiblyLostValues;
-use ordalia_history::verdict::{JudgedClaim, WeakerClaims};
+use ordalia_history::verdict::{CheckedClaim, WeakerClaimVerdicts};
 
 use crate::format;
 use crate::load::Loaded;
@@ -27,13 +27,13 @@ pub(crate) fn chosen(loaded: &Loaded) -> Option<String> {
 }
 
 /// The claim of the run, if this checker is one of those that judge it.
-pub(crate) fn of_checker<'a>(loaded: &'a Loaded, checker: &str) -> Option<&'a JudgedClaim> {
+pub(crate) fn of_checker<'a>(loaded: &'a Loaded, checker: &str) -> Option<&'a CheckedClaim> {
     let claim = loaded.verdict.as_ref()?.claim.as_ref()?;
     claim.checkers.iter().any(|name| name == checker).then_some(claim)
 }
 
 /// What holds instead of a violated claim, as sentences.
-pub(crate) fn weaker(claims: &WeakerClaims) -> String {
+pub(crate) fn weaker(claims: &WeakerClaimVerdicts) -> String {
     let mut text = match claims.strongest.as_slice() {
         [] if claims.undecided.is_empty() => "No weaker claim holds.".to_owned(),
         [] => "No weaker claim could be shown to hold.".to_owned(),
@@ -61,9 +61,11 @@ mod tests {
 
     #[test]
     fn an_undecided_claim_is_not_told_as_violated() {
-        let violated = WeakerClaims { violated: names(&["at-least-once"]), ..WeakerClaims::default() };
+        let violated =
+            WeakerClaimVerdicts { violated: names(&["at-least-once"]), ..WeakerClaimVerdicts::default() };
         assert_eq!(weaker(&violated), "No weaker claim holds.");
-        let undecided = WeakerClaims { undecided: names(&["sequential"]), ..WeakerClaims::default() };
+        let undecided =
+            WeakerClaimVerdicts { undecided: names(&["sequential"]), ..WeakerClaimVerdicts::default() };
         assert_eq!(weaker(&undecided), "No weaker claim could be shown to hold. Undecided: sequential.");
     }
 }

@@ -3,7 +3,9 @@
 use std::collections::{BTreeSet, HashSet};
 
 use ordalia_history::Operation;
-use ordalia_history::verdict::{KeyVisualization, OperationSource, TestVerdict, Verdict, Visualization};
+use ordalia_history::verdict::{
+    KeyVisualization, LinearizabilityVisualization, OperationSource, TestVerdict, Verdict,
+};
 
 use crate::load::Loaded;
 use crate::{format, violation};
@@ -22,7 +24,10 @@ pub(crate) struct Excerpt {
 
 impl Excerpt {
     /// Removes all but the first failing keys from the visualization, and makes its positions refer to the excerpt.
-    pub fn from_failing_keys(visualization: &mut Visualization, history: &dyn OperationSource) -> Self {
+    pub fn from_failing_keys(
+        visualization: &mut LinearizabilityVisualization,
+        history: &dyn OperationSource,
+    ) -> Self {
         let keys = &mut visualization.keys;
         let invocations = std::mem::take(&mut visualization.invocations);
         keys.retain(|key| key.verdict == Verdict::Invalid && key.stuck.is_some());

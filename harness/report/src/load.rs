@@ -4,7 +4,7 @@ use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::os::unix::fs::FileExt;
 
-use ordalia_history::verdict::{History, OperationSource, TestVerdict, Visualization};
+use ordalia_history::verdict::{History, LinearizabilityVisualization, OperationSource, TestVerdict};
 use ordalia_history::{FaultWindow, Operation};
 use ordalia_node::NodeId;
 use ordalia_store::record::{
@@ -44,7 +44,7 @@ pub(crate) struct Loaded {
     /// The verdict, if the run was judged.
     pub verdict: Option<TestVerdict>,
     /// The result of the linearizability checker, for its page.
-    pub visualization: Option<Visualization>,
+    pub visualization: Option<LinearizabilityVisualization>,
     /// What repetitions have shown about the finding, if the run was shrunk.
     pub experiment: Option<ShrinkExperiment>,
     /// The file with the minimal failing history, if there is one.
@@ -112,8 +112,9 @@ impl Loaded {
         }
         self.end_ns = self.last_time().max(history.end_ns()).max(1);
         self.statistics = Statistics::from_history(&history, self.end_ns, self.names().concurrency);
-        let is_partial =
-            |shown: &&mut Visualization| history.in_memory().is_none() || !shown.invocations.is_empty();
+        let is_partial = |shown: &&mut LinearizabilityVisualization| {
+            history.in_memory().is_none() || !shown.invocations.is_empty()
+        };
         self.excerpt = self
             .visualization
             .as_mut()

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_checker::transactions::{Isolation, IsolationDetails};
-use ordalia_history::verdict::Recoveries;
-use ordalia_history::verdict::details::{LevelVerdicts, Note};
+use ordalia_checker::transactions::{IsolationChecker, IsolationDetails};
+use ordalia_history::verdict::FaultRecoverySummary;
+use ordalia_history::verdict::details::{LevelVerdicts, VerdictCaveat};
 use ordalia_history::verdict::{self, Judgement, TestVerdict};
 use ordalia_judge::{
     CLIENTS, ClientExceptions, Coverage, FailingOperationTypes, FaultLimitations, LIVENESS, STATUS, Stats,
@@ -239,7 +239,7 @@ fn not_compared(verdict: &TestVerdict) -> Option<String> {
 fn checker_notes(verdict: &TestVerdict) -> Vec<String> {
     let mut lines = Vec::new();
     for (name, judgement) in &verdict.checkers {
-        if let Some(Note { note }) = judgement.get() {
+        if let Some(VerdictCaveat { note }) = judgement.get() {
             lines.push(format!("note        {}: {}", one_line(name), one_line(&note)));
         }
     }
@@ -353,7 +353,9 @@ pub(crate) struct Recovery {
 
 /// The recoveries in the verdict.
 pub(crate) fn recoveries(verdict: &TestVerdict) -> Vec<Recovery> {
-    let Some(Recoveries { recoveries }) = verdict.get(verdict::Recovery::NAME) else { return Vec::new() };
+    let Some(FaultRecoverySummary { recoveries }) = verdict.get(verdict::RecoveryTimeChecker::NAME) else {
+        return Vec::new();
+    };
     let failing = verdict.get::<FailingOperationTypes>(LIVENESS).unwrap_or_default().failing_kinds;
     let mut listed = Vec::new();
     for recovery in recoveries {
@@ -371,8 +373,8 @@ pub(crate) fn recoveries(verdict: &TestVerdict) -> Vec<Recovery> {
 /// The level that was demanded of transactions, and the strongest ones that hold.
 fn isolation(loaded: &Loaded) -> Option<String> {
     let verdict = loaded.verdict.as_ref()?;
-    let IsolationDetails { level, .. } = verdict.get(Isolation::NAME)?;
-    let LevelVerdicts { strongest, .. } = verdict.get(Isolation::NAME)?;
+    let IsolationDetails { level, .. } = verdict.get(IsolationChecker::NAME)?;
+    let LevelVerdicts { strongest, .. } = verdict.get(IsolationChecker::NAME)?;
     let holds = if strongest.is_empty() { "no level".to_owned() } else { strongest.join(", ") };
     Some(format!("isolation   required: {level}; holds: {holds}"))
 }

@@ -1,7 +1,7 @@
 //! The violation that the linearizability checker found, read from the details of its judgement.
 
 use ordalia_history::Operation;
-use ordalia_history::verdict::details::{FirstFailure, KeyCounts};
+use ordalia_history::verdict::details::{FirstNonlinearizablePoint, KeyCounts};
 use ordalia_history::verdict::{Judgement, Verdict};
 use serde_json::Value;
 
@@ -38,7 +38,9 @@ impl<'a> Violation<'a> {
         if judgement.valid != Verdict::Invalid {
             return None;
         }
-        let Some(failure) = judgement.get::<FirstFailure>() else { return Some(Self::default()) };
+        let Some(failure) = judgement.get::<FirstNonlinearizablePoint>() else {
+            return Some(Self::default());
+        };
         Some(Self {
             key: failure.key,
             failing: loaded.operation(failure.operation.at.invoke_index),
@@ -61,7 +63,7 @@ impl<'a> Violation<'a> {
 
 /// The indices of the invocations of the operations that a [`Violation`] has.
 pub(crate) fn cited(judgement: &Judgement) -> impl Iterator<Item = u64> {
-    let failure = judgement.get::<FirstFailure>().into_iter();
+    let failure = judgement.get::<FirstNonlinearizablePoint>().into_iter();
     failure.flat_map(|failure| failure.linearized.into_iter().chain([failure.operation.at.invoke_index]))
 }
 

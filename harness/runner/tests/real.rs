@@ -15,8 +15,8 @@ use ordalia_history::{Operation, Outcome, jsonl};
 use ordalia_host::{HostError, HostSettings};
 use ordalia_nemesis::{Kill, Schedule, Targets, TimedFault};
 use ordalia_node::{
-    Body, Effects, Env, ExternalService, Group, Input, Node, NodeConfig, NodeEvent, NodeEventKind, NodeId,
-    NodeInfo, RecoveredState, ServiceReply, StartError, Status, Topology, Value,
+    Body, Effects, Env, ExternalService, ExternalServiceReply, Input, Node, NodeConfig, NodeEvent,
+    NodeEventKind, NodeGroup, NodeId, NodeInfo, RecoveredState, StartError, Status, Topology, Value,
 };
 use ordalia_runner::target::Target;
 use ordalia_runner::{BuiltInTarget, NoopObserver, PANICKED, RunError, TestSettings, run_test};
@@ -89,11 +89,11 @@ impl Node for Sensor {
         Status { role: "follower".to_owned(), leader: Some(leader), term: Some(1), ..Status::default() }
     }
 
-    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<NodeGroup> {
         let (core, sensors) = NodeId::all(nodes).into_iter().partition(|node| node.number() <= CORE);
         vec![
-            Group { takes_clients: true, elects: true, ..Group::new("core", core) },
-            Group::new("sensors", sensors),
+            NodeGroup { takes_clients: true, elects: true, ..NodeGroup::new("core", core) },
+            NodeGroup::new("sensors", sensors),
         ]
     }
 
@@ -115,11 +115,11 @@ impl Node for Sensor {
 struct Sink(u64);
 
 impl ExternalService for Sink {
-    fn post(&mut self, _: u64, _: &str, body: &Value, _: &mut dyn FnMut() -> u64) -> ServiceReply {
+    fn post(&mut self, _: u64, _: &str, body: &Value, _: &mut dyn FnMut() -> u64) -> ExternalServiceReply {
         self.0 += 1;
         let status = (!self.0.is_multiple_of(8)).then_some(201);
         let events = vec![NodeEvent::new(0, NodeEventKind::Ok, "posted", body.clone())];
-        ServiceReply { after: Duration::from_millis(10), status, events }
+        ExternalServiceReply { after: Duration::from_millis(10), status, events }
     }
 }
 

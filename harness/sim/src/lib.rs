@@ -20,7 +20,7 @@
 //! | `testing` | utilities for testing nodes |
 //!
 //! # The simulator and the runner share their logic
-//! Both use the same implementation of test phases (`ordalia-driver`), client routing (`generator::Routing`),
+//! Both use the same implementation of test phases (`ordalia-driver`), client routing (`generator::ClientRouting`),
 //! leader detection (`nemesis`) and verdicts (the `judge` crate).
 
 mod choices;

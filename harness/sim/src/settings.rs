@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use ordalia_generator::{Bursts, LoadShape, WorkloadSettings};
 use ordalia_nemesis::Schedule;
-use ordalia_node::Assumptions;
+use ordalia_node::SystemAssumptions;
 use ordalia_store::plan::{Concurrency, Mode, PlanError, TestPlan};
 use ordalia_store::record::{RunInfo, TargetSettings};
 use serde::{Deserialize, Serialize};
@@ -183,7 +183,7 @@ impl SimSettings {
     }
 
     /// Returns the part of the run record that is known before the run, given the target's assumptions.
-    pub fn info(&self, assumes: Assumptions) -> RunInfo {
+    pub fn info(&self, assumes: SystemAssumptions) -> RunInfo {
         let beyond = self.schedule.beyond(&assumes);
         let TestPlan { target: name, options, bugs, .. } = self.plan.clone();
         RunInfo {

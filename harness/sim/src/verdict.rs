@@ -2,7 +2,7 @@
 //! run directory, but the `claim` field is omitted, because sweeps and shrinking do not use weaker claims.
 
 use ordalia_generator::Workload;
-use ordalia_history::PairError;
+use ordalia_history::EventPairingError;
 use ordalia_history::verdict::{Budget, History, TestVerdict};
 use ordalia_judge::{RecordedRun, RunVerdict, judge};
 
@@ -15,7 +15,7 @@ impl SimRun {
         settings: &SimSettings,
         workload: &dyn Workload,
         budget: &Budget,
-    ) -> Result<TestVerdict, PairError> {
+    ) -> Result<TestVerdict, EventPairingError> {
         let history = History::new(std::mem::take(&mut self.events))?;
         Ok(self.judge_history(&history, settings, workload, budget).into_judgements())
     }

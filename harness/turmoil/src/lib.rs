@@ -37,7 +37,7 @@ mod simulator;
 
 /// The Ordalia library, re-exported so that a service only needs to depend on this crate.
 pub use ordalia;
-use ordalia::{Catalog, Simulated, Test};
+use ordalia::{Catalog, SimulatorEngine, Test};
 pub use service::{DATA, Service};
 #[doc(hidden)]
 pub use simulator::target;
@@ -48,7 +48,7 @@ pub use turmoil;
 ///
 /// Each run re-executes the test binary, filtered to the current test function, so call this from the test's
 /// own thread. Any code before `assert_valid` is executed again for every run.
-pub fn sim<S: Service>() -> Test<Simulated> {
+pub fn sim<S: Service>() -> Test<SimulatorEngine> {
     Test::simulating(target::<S>())
 }
 

@@ -13,7 +13,7 @@ use std::sync::OnceLock;
 use std::{env, thread};
 
 use anyhow::{Context, anyhow, ensure};
-use ordalia_sim::{SimRun, SimSettings, RecordingOptions};
+use ordalia_sim::{RecordingOptions, SimRun, SimSettings};
 use serde::{Deserialize, Serialize};
 
 /// The environment variable with the directory of the three files below.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia::node::{FaultModel, Group, NodeConfig, NodeId, NodeInfo, Status};
+use ordalia::node::{FaultModel, NodeConfig, NodeGroup, NodeId, NodeInfo, Status};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use turmoil::Result;
@@ -82,10 +82,13 @@ pub trait Service: 'static {
     }
 }
 
-pub(crate) fn groups<S: Service>(nodes: u16) -> Vec<Group> {
+pub(crate) fn groups<S: Service>(nodes: u16) -> Vec<NodeGroup> {
     let elects = S::ELECTION_TIMEOUT.is_some();
     let followers_refuse = S::FOLLOWERS_REFUSE;
-    Group::all_electing(nodes).into_iter().map(|group| Group { elects, followers_refuse, ..group }).collect()
+    NodeGroup::all_electing(nodes)
+        .into_iter()
+        .map(|group| NodeGroup { elects, followers_refuse, ..group })
+        .collect()
 }
 
 pub(crate) fn fault_model<S: Service>() -> FaultModel {

@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use ordalia::Catalog;
-use ordalia::catalog::{SimulatorCapabilities, Simulator, TargetEntry};
+use ordalia::catalog::{Simulator, SimulatorCapabilities, TargetEntry};
 use ordalia::generator::Workload;
-use ordalia::node::{SizeError, Topology, at_least};
-use ordalia_nemesis::{CutMode, FaultKind, FaultCapabilities, UnsyncedDataLoss, SupportedFaultVariants};
-use ordalia_sim::{SimRun, SimSettings, RecordingOptions};
+use ordalia::node::{ClusterSizeError, Topology, at_least};
+use ordalia_nemesis::{CutMode, FaultCapabilities, FaultKind, SupportedFaultVariants, UnsyncedDataLoss};
+use ordalia_sim::{RecordingOptions, SimRun, SimSettings};
 
 use crate::process::{Job, Launcher};
 use crate::service::{fault_model, groups};
@@ -56,13 +56,17 @@ fn topology<S: Service>() -> Topology {
 /// Each step of turmoil visits each pair of hosts for each host.
 const MAX_NODES: u16 = 25;
 
-fn check_size<S: Service>(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
+fn check_size<S: Service>(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), ClusterSizeError> {
     if nodes > MAX_NODES {
-        return Err(SizeError::Unsupported(format!(
+        return Err(ClusterSizeError::Unsupported(format!(
             "expected at most {MAX_NODES} nodes in turmoil, found {nodes}"
         )));
     }
-    at_least(S::SIZES.iter().copied().min().unwrap_or(1), nodes, "this is the smallest size in Service::SIZES")
+    at_least(
+        S::SIZES.iter().copied().min().unwrap_or(1),
+        nodes,
+        "this is the smallest size in Service::SIZES",
+    )
 }
 
 /// Runs a job in this process. The workload is made inside of the sandbox.
@@ -98,7 +102,9 @@ impl Simulator for Turmoil {
             },
             // A kill keeps the unsynced data, so sweeps need power losses too.
             swept: vec![FaultKind::PowerLoss],
-            missing_kind_hint: Some(" in its simulator, which supports kill, power-loss, partition and delay"),
+            missing_kind_hint: Some(
+                " in its simulator, which supports kill, power-loss, partition and delay",
+            ),
             ..FaultCapabilities::default()
         };
         SimulatorCapabilities {

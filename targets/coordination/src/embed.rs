@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_node::{Group, NodeConfig, NodeId, SizeError, StartError};
+use ordalia_node::{ClusterSizeError, NodeConfig, NodeGroup, NodeId, StartError};
 
 use crate::options;
 
@@ -29,16 +29,17 @@ pub fn groups(
     options: &BTreeMap<String, String>,
     others: &'static str,
     others_take_clients: bool,
-) -> Vec<Group> {
+) -> Vec<NodeGroup> {
     let ids = NodeId::all(nodes);
     // An invalid value is rejected when the nodes start.
     let ensemble = options::ensemble(options).unwrap_or(3);
     let members = options::members(&ids, ensemble);
     let rest = ids.get(members.len()..).unwrap_or_default().to_vec();
     let takes_clients = rest.is_empty() || !others_take_clients;
-    let mut groups = vec![Group { takes_clients, elects: true, ..Group::new("ensemble", members.to_vec()) }];
+    let mut groups =
+        vec![NodeGroup { takes_clients, elects: true, ..NodeGroup::new("ensemble", members.to_vec()) }];
     if !rest.is_empty() {
-        groups.push(Group { takes_clients: others_take_clients, ..Group::new(others, rest) });
+        groups.push(NodeGroup { takes_clients: others_take_clients, ..NodeGroup::new(others, rest) });
     }
     groups
 }
@@ -47,13 +48,17 @@ pub fn groups(
 ///
 /// # Errors
 /// Fails if all nodes are ensemble members. The message specifies the expected number of nodes.
-pub fn check_others(nodes: u16, options: &BTreeMap<String, String>, other: &str) -> Result<(), SizeError> {
+pub fn check_others(
+    nodes: u16,
+    options: &BTreeMap<String, String>,
+    other: &str,
+) -> Result<(), ClusterSizeError> {
     let ensemble = options::ensemble(options).unwrap_or(3);
     if u64::from(nodes) > ensemble {
         return Ok(());
     }
     let min_nodes = ensemble.saturating_add(1);
-    Err(SizeError::Unsupported(format!(
+    Err(ClusterSizeError::Unsupported(format!(
         "expected at least {min_nodes} nodes, {ensemble} for the ensemble and one {other}; found {nodes}"
     )))
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::convert::identity;
 
 use ordalia_node::{
-    Claim, Effects, Env, FaultModel, Group, Input, Invariant, MessagePurpose, Node, NodeConfig, NodeId,
+    Claim, Effects, Env, FaultModel, Input, Invariant, MessagePurpose, Node, NodeConfig, NodeGroup, NodeId,
     NodeInfo, RecoveredState, StartError, Status,
 };
 use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, SessionNumber};
@@ -186,7 +186,7 @@ impl Node for Coordination {
         crate::invariants(Self::member, Self::received)
     }
 
-    fn groups(nodes: u16, options: &BTreeMap<String, String>) -> Vec<Group> {
+    fn groups(nodes: u16, options: &BTreeMap<String, String>) -> Vec<NodeGroup> {
         embed::groups(nodes, options, "agents", true)
     }
 

@@ -7,7 +7,7 @@ use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::Body;
 use ordalia_runner::target::{BoxedFuture, Client};
-use ordalia_vocabulary::kv::{Guarantee, ResponseWithGuarantee};
+use ordalia_vocabulary::kv::{ConsistencyGuarantee, ResponseWithGuarantee};
 use tonic::transport::Channel;
 
 use crate::convert;
@@ -45,7 +45,7 @@ impl Caller {
         let answer = convert::outcome(response).map_err(lost)?.map_err(Reply::Refused)?;
         Ok(Reply::Response(Body::new(&ResponseWithGuarantee {
             served_by,
-            ..answer.with(Guarantee::Monotonic)
+            ..answer.with(ConsistencyGuarantee::Monotonic)
         })))
     }
 }

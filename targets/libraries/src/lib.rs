@@ -17,8 +17,8 @@ use std::time::Duration;
 
 use ordalia_algorithms::state_machine::{AGREEMENT, Clients, Command, Machine, REQUESTS, agreement};
 use ordalia_node::{
-    Claim, Effects, Env, FaultModel, Input, Invariant, Node, NodeConfig, NodeId, NodeInfo, OptionInfo,
-    PredictedMetric, RecoveredState, SizeError, StartError, Status,
+    Claim, ClusterSizeError, Effects, Env, FaultModel, Input, Invariant, Node, NodeConfig, NodeId, NodeInfo,
+    OptionInfo, PredictedMetric, RecoveredState, StartError, Status,
 };
 use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use serde::de::DeserializeOwned;
@@ -165,7 +165,7 @@ impl<L: Library> Node for LibraryNode<L> {
         Status { term: Some(term), leader, ..Status::new(role) }.with("applied_index", self.machine.applied)
     }
 
-    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), ClusterSizeError> {
         ordalia_node::at_least(2, nodes, "replication requires more than one node")
     }
 

@@ -5,8 +5,8 @@ use std::convert::identity;
 
 use ordalia_node::{
     Body, BodyError, Claim, Effects, Env, ErrorCode, ErrorReply, FaultModel, Input, Invariant,
-    MessagePurpose, Node, NodeConfig, NodeInfo, PredictedMetric, RecoveredState, ReplicaDump, StartError,
-    Status, Ticket, joined,
+    MessagePurpose, Node, NodeConfig, NodeInfo, PredictedMetric, RecoveredState, ReplicaDump, RequestHandle,
+    StartError, Status, joined,
 };
 use ordalia_raft::message::{Message, Op, Outcome};
 use ordalia_raft::{Cx, Event, MAX_COMMAND_BYTES, Raft, Record, StateMachine, Timer, bugs, options};
@@ -200,7 +200,7 @@ fn bounded(command: Command) -> Result<Op<Kv>, ErrorReply> {
 }
 
 /// Converts the protocol's outcome into the store's response.
-fn reply(out: &mut Effects<RaftKv>, ticket: Ticket, result: Result<Outcome<Response>, ErrorReply>) {
+fn reply(out: &mut Effects<RaftKv>, ticket: RequestHandle, result: Result<Outcome<Response>, ErrorReply>) {
     let result = result.and_then(|outcome| match outcome {
         Outcome::Response(response) => response.into_answer(),
         Outcome::Transferring => Ok(RaftKvResponse::Kv(KvResponse::TransferOk)),

@@ -1,6 +1,6 @@
 //! The inputs of the protocol.
 
-use ordalia_node::{NodeId, Ticket};
+use ordalia_node::{NodeId, RequestHandle};
 
 use crate::message::{Message, Op};
 use crate::{Configuration, StateMachine};
@@ -22,7 +22,7 @@ pub enum Event<S: StateMachine> {
     /// A peer's message.
     Message(NodeId, Message<S>),
     /// A client's request.
-    Request(Ticket, Op<S>),
+    Request(RequestHandle, Op<S>),
     /// A command issued by the node itself rather than a client. It is dropped unless the node is the leader
     /// and no leadership transfer is in progress. It is never retried; inspect the state machine to see
     /// whether it took effect.

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_node::{Assumptions, FaultModel, OptionInfo, Status, TimingModel, Trigger, Value};
+use ordalia_node::{FaultModel, FaultTrigger, OptionInfo, Status, SystemAssumptions, TimingModel, Value};
 
 /// The triggers: protocol steps at which a fault can be injected.
-pub const TRIGGERS: &[Trigger] = &[
-    Trigger::ELECTION,
-    Trigger { name: "append", events: &["append"], in_status: Some(leads_with_uncommitted) },
-    Trigger {
+pub const TRIGGERS: &[FaultTrigger] = &[
+    FaultTrigger::ELECTION,
+    FaultTrigger { name: "append", events: &["append"], in_status: Some(leads_with_uncommitted) },
+    FaultTrigger {
         name: "snapshot",
         events: &["snapshot", "install-snapshot"],
         // A snapshot is finished before a status request can see it.
@@ -31,7 +31,7 @@ pub fn fault_model(options: &BTreeMap<String, String>, known: &[OptionInfo]) -> 
     FaultModel {
         has_terms: true,
         needs_all_disks: false,
-        assumes: Assumptions { clocks, ..Assumptions::ASYNCHRONOUS },
+        assumes: SystemAssumptions { clocks, ..SystemAssumptions::ASYNCHRONOUS },
         triggers: TRIGGERS,
         election_timeout: value("election-timeout-ms").parse().ok().map(Duration::from_millis),
     }
@@ -59,7 +59,7 @@ mod tests {
         };
         assert!(allows("read-index") && !allows("lease"));
         let usual = fault_model(&BTreeMap::new(), INFO);
-        assert_eq!(usual.assumes, Assumptions::ASYNCHRONOUS);
+        assert_eq!(usual.assumes, SystemAssumptions::ASYNCHRONOUS);
         assert_eq!(usual.election_timeout, Some(Duration::from_millis(300)));
     }
 

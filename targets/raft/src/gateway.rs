@@ -8,7 +8,7 @@
 //! A request that was never sent to a leader fails with a definite error. A request that was sent is
 //! indeterminate when it times out.
 
-use ordalia_node::{ErrorCode, ErrorReply, NodeId, Ticket, Time};
+use ordalia_node::{ErrorCode, ErrorReply, NodeId, RequestHandle, Time};
 
 use crate::message::{Forward, ForwardResponses, Message, Op, Outcome, Proposal, SessionId};
 use crate::pending::{Gateway, Pending, Sent};
@@ -47,7 +47,7 @@ impl<S: StateMachine> Gateway<S> {
 }
 
 impl<S: StateMachine> Raft<S> {
-    pub(crate) fn on_request(&mut self, ticket: Ticket, op: Op<S>, cx: &mut Cx<'_, S>) {
+    pub(crate) fn on_request(&mut self, ticket: RequestHandle, op: Op<S>, cx: &mut Cx<'_, S>) {
         if let (Op::Query(query), Reads::Local) = (&op, self.settings.reads)
             && !S::needs_leader(query)
         {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_node::{NodeId, Ticket, Time};
+use ordalia_node::{NodeId, RequestHandle, Time};
 
 use crate::StateMachine;
 use crate::message::{Op, SessionId};
@@ -22,7 +22,7 @@ pub(crate) struct Gateway<S: StateMachine> {
 
 #[derive(Debug)]
 pub(crate) struct Pending<S: StateMachine> {
-    pub ticket: Ticket,
+    pub ticket: RequestHandle,
     pub op: Op<S>,
     pub since: Time,
     pub sent: Option<Sent>,
@@ -67,7 +67,7 @@ impl<S: StateMachine> Gateway<S> {
         self.pending.remove(&seq)
     }
 
-    pub fn add(&mut self, ticket: Ticket, op: Op<S>, now: Time) -> u64 {
+    pub fn add(&mut self, ticket: RequestHandle, op: Op<S>, now: Time) -> u64 {
         self.last_seq += 1;
         if matches!(op, Op::Command(_)) {
             self.commands.insert(self.last_seq);

@@ -5,8 +5,8 @@ use std::convert::identity;
 
 use ordalia_coordination::{Ensemble, Message, Request, ServiceResponse, embed, ensemble};
 use ordalia_node::{
-    Claim, Effects, Env, ErrorCode, ErrorReply, ExternalService, FaultModel, Group, Input, Invariant, Node,
-    NodeConfig, NodeId, NodeInfo, RecoveredState, SizeError, StartError, Status,
+    Claim, ClusterSizeError, Effects, Env, ErrorCode, ErrorReply, ExternalService, FaultModel, Input,
+    Invariant, Node, NodeConfig, NodeGroup, NodeId, NodeInfo, RecoveredState, StartError, Status,
 };
 
 use crate::options;
@@ -155,7 +155,7 @@ impl Node for SensorBarrier {
         ordalia_coordination::invariants(Self::member, Self::received)
     }
 
-    fn groups(nodes: u16, options: &BTreeMap<String, String>) -> Vec<Group> {
+    fn groups(nodes: u16, options: &BTreeMap<String, String>) -> Vec<NodeGroup> {
         embed::groups(nodes, options, "sensors", false)
     }
 
@@ -171,7 +171,7 @@ impl Node for SensorBarrier {
         Some(Box::new(Sink::new(options::API.text(options))))
     }
 
-    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), SizeError> {
+    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), ClusterSizeError> {
         embed::check_others(nodes, options, "sensor")
     }
 

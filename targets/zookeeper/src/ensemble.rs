@@ -9,7 +9,7 @@ use std::sync::{Mutex, PoisonError, Weak};
 use std::time::Duration;
 
 use ordalia_nemesis::FaultKind;
-use ordalia_node::{ExternalService, Group, NodeId};
+use ordalia_node::{ExternalService, NodeGroup, NodeId};
 use ordalia_runner::placement::{LaunchSpec, Placement, Site};
 use ordalia_runner::target::{
     BoxedFuture, Client, CompanionHandle, Layout, NodeEnvironment, NodeReport, Setup, Target, TargetError,
@@ -60,7 +60,7 @@ impl ZookeeperBackedTarget {
 }
 
 impl Layout for ZookeeperBackedTarget {
-    fn groups(&self, nodes: u16) -> Vec<Group> {
+    fn groups(&self, nodes: u16) -> Vec<NodeGroup> {
         self.own.layout().groups(nodes)
     }
 

@@ -9,7 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::wrong;
 use ordalia_checker::{
-    Budget, Checker, Findings, HistoryView, Judgement, Message, Metric, MetricInputs, message, wording,
+    Budget, Checker, FindingCollector, HistoryView, Judgement, Message, Metric, MetricInputs, message,
+    wording,
 };
 use ordalia_history::FaultWindow;
 use ordalia_history::verdict::text::time;
@@ -36,7 +37,7 @@ impl Checker for Accuracy {
         for query in &queries {
             monitored.entry(query.observer).or_insert(query.completed_ns);
         }
-        let mut findings = Findings::new(&["false-suspicion"]);
+        let mut findings = FindingCollector::new(&["false-suspicion"]);
         let mut reported = BTreeSet::new();
         for query in queries.iter().filter(|query| query.trusted.len() < monitored.len()) {
             let from_ns = query.remembers_from(&outages);

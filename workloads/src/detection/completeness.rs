@@ -12,7 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::wrong;
 use ordalia_checker::{
-    Budget, Checker, Findings, HistoryView, Judgement, Message, Metric, MetricInputs, Unit, message, wording,
+    Budget, Checker, FindingCollector, HistoryView, Judgement, Message, Metric, MetricInputs, MetricUnit,
+    message, wording,
 };
 use ordalia_history::verdict::details::Details;
 use ordalia_history::verdict::text::{duration, time};
@@ -48,7 +49,7 @@ impl Checker for Completeness {
         let outages = Outages::new(seen.events);
         let queries = queries(&seen.operations);
         let monitored = monitored(&queries);
-        let mut findings = Findings::new(&["not-detected"]);
+        let mut findings = FindingCollector::new(&["not-detected"]);
         let mut judged = BTreeSet::new();
         let mut reported = BTreeSet::new();
         for query in &queries {
@@ -77,7 +78,7 @@ impl Checker for Completeness {
         vec![Metric::quality(
             "kills_judged",
             "outages long enough to check completeness",
-            Unit::Count,
+            MetricUnit::Count,
             judged,
         )]
     }

@@ -13,13 +13,13 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSett
 use ordalia_history::Value;
 use ordalia_judge::Stats;
 use ordalia_node::{Body, Key};
-use ordalia_vocabulary::detection::{DetectionRequest, DetectionResponse, NODES};
+use ordalia_vocabulary::detection::{FailureDetectorRequest, FailureDetectorResponse, NODES};
 use serde_json::json;
 
 use crate::shared::settings::with_general;
 
 /// The types of request that a target must support.
-pub(crate) const REQUIRES: &[&str] = DetectionRequest::TYPES;
+pub(crate) const REQUIRES: &[&str] = FailureDetectorRequest::TYPES;
 /// The only operation.
 const QUERY: &str = "trusted";
 /// The default rate, in operations per second. It is low because each response lists all nodes.
@@ -65,12 +65,12 @@ impl Workload for Detection {
     }
 
     fn request(&self, _: &Op, _: u64) -> Body {
-        Body::new(&DetectionRequest::Members { key: Key::new(NODES) })
+        Body::new(&FailureDetectorRequest::Members { key: Key::new(NODES) })
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
         match reply.response() {
-            Some(DetectionResponse { nodes, within_ms, is_perfect }) => {
+            Some(FailureDetectorResponse { nodes, within_ms, is_perfect }) => {
                 Completion::ok(json!({ "nodes": nodes, "within_ms": within_ms, "is_perfect": is_perfect }))
             }
             None => Completion::unread(op, reply),

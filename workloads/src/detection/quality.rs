@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::{Metric, MetricInputs, Unit};
+use ordalia_checker::{Metric, MetricInputs, MetricUnit};
 
 use super::queries::{Query, monitored, queries};
 use crate::shared::averages::{mean, quantile_ms};
@@ -58,19 +58,19 @@ pub(super) fn metrics(run: &MetricInputs<'_>) -> Vec<Metric> {
         Metric::cost(
             "detection_ms",
             "detection time",
-            Unit::Milliseconds,
+            MetricUnit::Milliseconds,
             quantile_ms(totals.detections_ns, 0.5),
         ),
-        Metric::quality("detected", "crashes detected before the restart", Unit::Fraction, detected),
+        Metric::quality("detected", "crashes detected before the restart", MetricUnit::Fraction, detected),
         Metric::cost(
             "false_suspicions",
             "false suspicions per node pair per minute",
-            Unit::Count,
+            MetricUnit::Count,
             f64::from(totals.mistakes) / pair_minutes,
         ),
-        Metric::cost("mistake_ms", "mistake duration", Unit::Milliseconds, mistake_ms),
-        Metric::quality("query_accuracy", "query accuracy", Unit::Fraction, accuracy),
-        Metric::cost("messages_per_node", "messages per node", Unit::PerSecond, messages),
+        Metric::cost("mistake_ms", "mistake duration", MetricUnit::Milliseconds, mistake_ms),
+        Metric::quality("query_accuracy", "query accuracy", MetricUnit::Fraction, accuracy),
+        Metric::cost("messages_per_node", "messages per node", MetricUnit::PerSecond, messages),
     ]
 }
 

@@ -11,7 +11,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_checker::wording::{describe, expected, found, key_prefix, wrong};
-use ordalia_checker::{Budget, Checker, Findings, HistoryView, Judgement};
+use ordalia_checker::{Budget, Checker, FindingCollector, HistoryView, Judgement};
 use ordalia_history::verdict::{Message, message};
 use ordalia_history::{Operation, Outcome, Value};
 use serde::Deserialize;
@@ -64,7 +64,7 @@ impl Checker for CommittedOffsets {
 
     fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         let logs = logs(&seen.operations);
-        let mut findings = Findings::new(&[TOO_HIGH]);
+        let mut findings = FindingCollector::new(&[TOO_HIGH]);
         let mut asked = 0;
         let mut shown = 0;
         let mut listed = BTreeMap::<String, Listed>::new();

@@ -19,7 +19,7 @@
 use std::time::Duration;
 
 use ordalia_checker::wording::{KeyOperations, at, by_key, key_prefix, wrong};
-use ordalia_checker::{Budget, Checker, Findings, HistoryView, Judgement, message};
+use ordalia_checker::{Budget, Checker, FindingCollector, HistoryView, Judgement, message};
 use ordalia_history::{FaultEffect, FaultWindow, OpError, Operation, Outcome, Value, fault_windows, nanos};
 use ordalia_node::ErrorCode;
 
@@ -103,7 +103,7 @@ impl<'a> Granted<'a> {
         after_grant.chain(self.missed).min_by_key(|operation| done_ns(operation))
     }
 
-    fn check_early(&self, faults: &[FaultWindow], findings: &mut Findings) {
+    fn check_early(&self, faults: &[FaultWindow], findings: &mut FindingCollector) {
         let Some(miss) = self.first_without_lease() else { return };
         let promised_ns = self.ttl_ns() - self.ttl_ns() / DRIFT_DIVISOR;
         let is_broken = |operation: &&Operation| {
@@ -147,7 +147,7 @@ impl<'a> Granted<'a> {
         }
     }
 
-    fn check_late(&self, faults: &[FaultWindow], findings: &mut Findings) {
+    fn check_late(&self, faults: &[FaultWindow], findings: &mut FindingCollector) {
         let Some(read) = self.shown else { return };
         let of = || key_prefix(self.of.key);
         let what = || wrong(read);
@@ -186,7 +186,7 @@ impl Checker for TimeToLive {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["early", "returned", "lingering"]);
+        let mut findings = FindingCollector::new(&["early", "returned", "lingering"]);
         let faults = fault_windows(seen.events);
         let keys = by_key(&seen.operations);
         let mut kept = 0_u64;

@@ -6,7 +6,7 @@
 
 use ordalia_checker::wording::{KeyOperations, at, by_key, describe, key_prefix, wrong};
 use ordalia_checker::{
-    Budget, Checker, Findings, HistoryView, Judgement, Metric, MetricInputs, Unit, message,
+    Budget, Checker, FindingCollector, HistoryView, Judgement, Metric, MetricInputs, MetricUnit, message,
 };
 use ordalia_history::{Operation, Outcome};
 
@@ -36,7 +36,7 @@ impl Checker for MinimalMovement {
                 during.completed_ns.unwrap_or(u64::MAX),
             )
         };
-        let mut findings = Findings::new(&["moved"]);
+        let mut findings = FindingCollector::new(&["moved"]);
         let mut pairs = 0;
         for of in by_key(&seen.operations) {
             let owners = owners(&of);
@@ -62,14 +62,14 @@ impl Checker for MinimalMovement {
         let hops = mean(run.load("lookup").filter_map(|operation| operation.output["hops"].as_f64()));
         let requests = run.load("lookup").count() + run.load("insert").count();
         vec![
-            Metric::cost("hops", "hops per lookup", Unit::Count, hops),
+            Metric::cost("hops", "hops per lookup", MetricUnit::Count, hops),
             Metric::cost(
                 "messages_per_request",
                 "messages per request",
-                Unit::Count,
+                MetricUnit::Count,
                 run.messages_per(requests, |sent| sent.operation),
             ),
-            Metric::cost("moved", "keys that move when one node leaves", Unit::Fraction, moved(run)),
+            Metric::cost("moved", "keys that move when one node leaves", MetricUnit::Fraction, moved(run)),
         ]
     }
 }

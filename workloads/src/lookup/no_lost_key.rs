@@ -3,7 +3,7 @@
 //! During a fault and the repair after it, a lookup may miss a key (Stoica et al., *Chord*, SIGCOMM 2001, §5.1).
 
 use ordalia_checker::wording::{at, by_key, events, found, key_prefix, wrong};
-use ordalia_checker::{Budget, Checker, Findings, HistoryView, Judgement, message};
+use ordalia_checker::{Budget, Checker, FindingCollector, HistoryView, Judgement, message};
 use ordalia_history::{Operation, Outcome, fault_windows};
 
 use super::REPAIR_NS;
@@ -22,7 +22,7 @@ impl Checker for NoLostKey {
             let to_ns = operation.completed_ns.unwrap_or(u64::MAX);
             !faults.iter().any(|fault| fault.overlaps(from_ns, to_ns))
         };
-        let mut findings = Findings::new(&["lost", "made-up"]);
+        let mut findings = FindingCollector::new(&["lost", "made-up"]);
         let mut judged = 0;
         for of in by_key(&seen.operations) {
             let insert = of

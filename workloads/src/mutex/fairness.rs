@@ -7,7 +7,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::{Budget, Checker, HistoryView, Judgement, Metric, MetricInputs, Unit, Verdict};
+use ordalia_checker::{Budget, Checker, HistoryView, Judgement, Metric, MetricInputs, MetricUnit, Verdict};
 use ordalia_history::{Operation, Outcome};
 
 use crate::shared::averages::{mean, quantile_ms};
@@ -31,11 +31,16 @@ impl Checker for Fairness {
         let wait_ms = |q| quantile_ms(entries.iter().filter_map(|operation| operation.latency_ns()), q);
         let messages = run.messages_per(entries.len(), |sent| sent.operation);
         vec![
-            Metric::cost("messages_per_entry", "messages per entry", Unit::Count, messages),
-            Metric::cost("wait_p50_ms", "p50 waiting time", Unit::Milliseconds, wait_ms(0.5)),
-            Metric::cost("wait_p99_ms", "p99 waiting time", Unit::Milliseconds, wait_ms(0.99)),
-            Metric::quality("fairness", "fairness between nodes", Unit::Fraction, jain(&entries)),
-            Metric::cost("overtaken", "entries that were overtaken", Unit::Fraction, overtaken(&entries)),
+            Metric::cost("messages_per_entry", "messages per entry", MetricUnit::Count, messages),
+            Metric::cost("wait_p50_ms", "p50 waiting time", MetricUnit::Milliseconds, wait_ms(0.5)),
+            Metric::cost("wait_p99_ms", "p99 waiting time", MetricUnit::Milliseconds, wait_ms(0.99)),
+            Metric::quality("fairness", "fairness between nodes", MetricUnit::Fraction, jain(&entries)),
+            Metric::cost(
+                "overtaken",
+                "entries that were overtaken",
+                MetricUnit::Fraction,
+                overtaken(&entries),
+            ),
         ]
     }
 }

@@ -7,18 +7,18 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use ordalia_checker::wording::{KeyOperations, by_key, describe, expected, found, key_prefix, wrong};
 use ordalia_checker::{
-    Budget, Checker, CheckerInputs, Findings, HistoryView, Judgement, Message, Metric, MetricInputs, Unit,
-    Verdict, message,
+    Budget, Checker, CheckerInputs, FindingCollector, HistoryView, Judgement, Message, Metric, MetricInputs,
+    MetricUnit, Verdict, message,
 };
 use ordalia_history::verdict::OnlineChecker;
 use ordalia_history::{Operation, Outcome, Value};
-use ordalia_vocabulary::kv::Guarantee;
+use ordalia_vocabulary::kv::ConsistencyGuarantee;
 use serde::Deserialize;
 
 use super::atomic::{LINEARIZABLE, OnlineAtomic};
 
 /// Checks one guarantee, if the reads promise it.
-pub(super) struct Promised(pub Guarantee);
+pub(super) struct Promised(pub ConsistencyGuarantee);
 
 /// A read, and the earlier operation that had a newer value. Without one, nobody wrote the value of the read.
 type Anomaly<'a> = (&'a Operation, Option<&'a Operation>);
@@ -33,7 +33,7 @@ pub(super) fn value(operation: &Operation) -> &Value {
 
 /// The reads that violate a guarantee. For `Atomic` these are the *inversions*, in which a read has an older value than an
 /// earlier read; linearizability rules out more.
-fn anomalies<'a>(of: &KeyOperations<'a>, guarantee: Guarantee) -> Vec<Anomaly<'a>> {
+fn anomalies<'a>(of: &KeyOperations<'a>, guarantee: ConsistencyGuarantee) -> Vec<Anomaly<'a>> {
     let operations = || of.operations.iter().copied();
     let writes: HashMap<&Value, &Operation> = operations()
         .filter(|operation| operation.f == "write" && operation.outcome != Outcome::Fail)
@@ -43,16 +43,16 @@ fn anomalies<'a>(of: &KeyOperations<'a>, guarantee: Guarantee) -> Vec<Anomaly<'a
         writes.get(value(operation)).filter(|write| Some(write.invoke_index) < operation.complete_index)
     };
     let is_witness = |operation: &Operation| match guarantee {
-        Guarantee::Authentic => false,
-        Guarantee::Monotonic => true,
-        Guarantee::Regular => operation.f == "write",
-        Guarantee::Atomic => operation.f == "read",
+        ConsistencyGuarantee::Authentic => false,
+        ConsistencyGuarantee::Monotonic => true,
+        ConsistencyGuarantee::Regular => operation.f == "write",
+        ConsistencyGuarantee::Atomic => operation.f == "read",
     };
     let mut witnesses: Vec<&Operation> =
         operations().filter(|operation| operation.outcome == Outcome::Ok && is_witness(operation)).collect();
     witnesses.sort_by_key(|operation| std::cmp::Reverse(operation.complete_index));
     let scope = |operation: &'a Operation| {
-        if guarantee == Guarantee::Monotonic { operation.node.as_ref() } else { None }
+        if guarantee == ConsistencyGuarantee::Monotonic { operation.node.as_ref() } else { None }
     };
     // In each scope, the completed operation whose value was written last, and when that write began.
     let mut newest = BTreeMap::new();
@@ -68,7 +68,7 @@ fn anomalies<'a>(of: &KeyOperations<'a>, guarantee: Guarantee) -> Vec<Anomaly<'a
         }
         match (source(read), newest.get(&scope(read))) {
             (None, _) if !value(read).is_null() => {
-                found.extend((guarantee == Guarantee::Authentic).then_some((read, None)))
+                found.extend((guarantee == ConsistencyGuarantee::Authentic).then_some((read, None)))
             }
             (write, Some((began, witness)))
                 if write
@@ -98,27 +98,30 @@ fn sentence((read, witness): Anomaly<'_>) -> Message {
 impl Checker for Promised {
     fn name(&self) -> &str {
         match self.0 {
-            Guarantee::Authentic => "authentic",
-            Guarantee::Monotonic => "monotonic-at-node",
-            Guarantee::Regular => "regular",
-            Guarantee::Atomic => "atomic",
+            ConsistencyGuarantee::Authentic => "authentic",
+            ConsistencyGuarantee::Monotonic => "monotonic-at-node",
+            ConsistencyGuarantee::Regular => "regular",
+            ConsistencyGuarantee::Atomic => "atomic",
         }
     }
 
     fn inputs(&self) -> CheckerInputs {
-        CheckerInputs { budget: self.0 == Guarantee::Atomic, ..CheckerInputs::default() }
+        CheckerInputs { budget: self.0 == ConsistencyGuarantee::Atomic, ..CheckerInputs::default() }
     }
 
     fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["anomaly"]);
+        let mut findings = FindingCollector::new(&["anomaly"]);
         let reads = seen.operations.iter().filter(|operation| is_read(operation));
         if reads.clone().next().is_none_or(|read| !read.output.is_array()) {
             findings.unknown("nothing", || "expected reads that return a value and its guarantee".to_owned());
             return findings.conclude();
         }
-        let implies =
-            |promise| self.0 == Guarantee::Authentic || [self.0, Guarantee::Atomic].contains(&promise);
-        let is_weak = |read: &&Operation| !Guarantee::deserialize(&read.output[1]).ok().is_none_or(implies);
+        let implies = |promise| {
+            self.0 == ConsistencyGuarantee::Authentic
+                || [self.0, ConsistencyGuarantee::Atomic].contains(&promise)
+        };
+        let is_weak =
+            |read: &&Operation| !ConsistencyGuarantee::deserialize(&read.output[1]).ok().is_none_or(implies);
         let weak_keys: HashSet<_> = reads.filter(is_weak).map(|read| &read.key).collect();
         let promised: Vec<Operation> =
             seen.operations.iter().filter(|operation| !weak_keys.contains(&operation.key)).cloned().collect();
@@ -130,7 +133,7 @@ impl Checker for Promised {
             judgement.detail("not_checked", "the target does not make this guarantee");
             return judgement;
         }
-        if self.0 == Guarantee::Atomic {
+        if self.0 == ConsistencyGuarantee::Atomic {
             return LINEARIZABLE
                 .judge(&HistoryView { events: seen.events, operations: promised.into() }, budget);
         }
@@ -141,22 +144,22 @@ impl Checker for Promised {
     }
 
     fn online(&self, budget: &Budget) -> Option<Box<dyn OnlineChecker + '_>> {
-        (self.0 == Guarantee::Atomic).then(|| Box::new(OnlineAtomic::new(budget)) as _)
+        (self.0 == ConsistencyGuarantee::Atomic).then(|| Box::new(OnlineAtomic::new(budget)) as _)
     }
 
     /// For the other guarantees, only a later read may show that the target does not promise them.
     fn judges_prefixes(&self) -> bool {
-        matches!(self.0, Guarantee::Authentic | Guarantee::Atomic)
+        matches!(self.0, ConsistencyGuarantee::Authentic | ConsistencyGuarantee::Atomic)
     }
 
     fn metrics(&self, run: &MetricInputs<'_>) -> Vec<Metric> {
         let (name, title) = match self.0 {
-            Guarantee::Authentic => ("fabricated", "reads of values never written"),
-            Guarantee::Regular => ("stale", "stale reads"),
-            Guarantee::Atomic => ("inverted", "reads older than an earlier read"),
-            Guarantee::Monotonic => return super::balance::metrics(run),
+            ConsistencyGuarantee::Authentic => ("fabricated", "reads of values never written"),
+            ConsistencyGuarantee::Regular => ("stale", "stale reads"),
+            ConsistencyGuarantee::Atomic => ("inverted", "reads older than an earlier read"),
+            ConsistencyGuarantee::Monotonic => return super::balance::metrics(run),
         };
         let count: usize = by_key(&run.history.operations).iter().map(|of| anomalies(of, self.0).len()).sum();
-        vec![Metric::cost(name, title, Unit::Count, count as f64)]
+        vec![Metric::cost(name, title, MetricUnit::Count, count as f64)]
     }
 }

@@ -5,9 +5,9 @@ use std::collections::HashMap;
 use std::sync::LazyLock;
 
 use ordalia_checker::{Budget, Checker, Judgement, Verdict, models};
-use ordalia_history::verdict::{EvidenceFile, HistoryReloader, OnlineChecker, OnlineStatus};
+use ordalia_history::verdict::{EvidenceFile, HistoryReloader, OnlineChecker, OnlineCheckerStatus};
 use ordalia_history::{Operation, Value};
-use ordalia_vocabulary::kv::Guarantee;
+use ordalia_vocabulary::kv::ConsistencyGuarantee;
 use serde::Deserialize;
 
 use super::anomalies::{Promised, is_read, value};
@@ -49,8 +49,8 @@ impl OnlineChecker for OnlineAtomic {
         self.completed += 1;
         let is_promised = self.keys.entry(operation.key.clone()).or_default();
         if is_read(operation) {
-            match Guarantee::deserialize(&operation.output[1]) {
-                Ok(Guarantee::Atomic) => *is_promised = true,
+            match ConsistencyGuarantee::deserialize(&operation.output[1]) {
+                Ok(ConsistencyGuarantee::Atomic) => *is_promised = true,
                 Err(_) if operation.output.is_array() => {}
                 _ => self.inner = None,
             }
@@ -60,9 +60,9 @@ impl OnlineChecker for OnlineAtomic {
         }
     }
 
-    fn status(&mut self) -> OnlineStatus {
+    fn status(&mut self) -> OnlineCheckerStatus {
         let Some(inner) = &mut self.inner else {
-            return OnlineStatus { checked: self.completed, ..OnlineStatus::default() };
+            return OnlineCheckerStatus { checked: self.completed, ..OnlineCheckerStatus::default() };
         };
         let mut status = inner.status();
         let is_promised = |key: &Option<Value>| self.keys.get(key) == Some(&true);
@@ -78,7 +78,7 @@ impl OnlineChecker for OnlineAtomic {
         {
             return inner.finish(reread);
         }
-        let checker = Promised(Guarantee::Atomic);
+        let checker = Promised(ConsistencyGuarantee::Atomic);
         let Some(history) = reread(&Vec::from_iter(keys.into_keys())) else {
             let mut judgement = Judgement::new(Verdict::Unknown);
             judgement.unknown("unread", "cannot reread the history to check it as a whole");

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use ordalia_checker::{Metric, MetricInputs, Unit};
+use ordalia_checker::{Metric, MetricInputs, MetricUnit};
 use ordalia_history::Operation;
 
 use crate::shared::averages::mean;
@@ -38,7 +38,12 @@ pub(super) fn metrics(run: &MetricInputs<'_>) -> Vec<Metric> {
     let busiest: u32 = periods.values().filter_map(|loads| loads.values().max()).sum();
     let average: f64 = periods.values().map(|loads| mean(loads.values().copied())).sum();
     vec![
-        Metric::cost("load_factor", "peak-to-mean replica load", Unit::Count, f64::from(busiest) / average),
-        Metric::cost("moved", "reads rerouted while one node is down", Unit::Fraction, mean(moved)),
+        Metric::cost(
+            "load_factor",
+            "peak-to-mean replica load",
+            MetricUnit::Count,
+            f64::from(busiest) / average,
+        ),
+        Metric::cost("moved", "reads rerouted while one node is down", MetricUnit::Fraction, mean(moved)),
     ]
 }

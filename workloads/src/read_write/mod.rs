@@ -1,6 +1,6 @@
 //! `read-write`: registers without compare-and-set, checked against the target's declared guarantee.
 //!
-//! Each response declares its [`Guarantee`], which defaults to atomic. Anomalies that the guarantee permits
+//! Each response declares its [`ConsistencyGuarantee`], which defaults to atomic. Anomalies that the guarantee permits
 //! are only counted.
 
 mod anomalies;
@@ -13,7 +13,7 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::Value;
 use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode};
-use ordalia_vocabulary::kv::{Guarantee, KvResponse, ResponseWithGuarantee};
+use ordalia_vocabulary::kv::{ConsistencyGuarantee, KvResponse, ResponseWithGuarantee};
 use serde_json::json;
 
 use crate::register::{Register, Variant};
@@ -27,24 +27,24 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[
     CheckerInfo {
         name: "authentic",
         about: "every read returns a value that was written",
-        make: |_| Box::new(Promised(Guarantee::Authentic)),
+        make: |_| Box::new(Promised(ConsistencyGuarantee::Authentic)),
     },
     CheckerInfo {
         name: "monotonic-at-node",
         about: "a node never returns a value older than one it has already read or written, if the target \
              guarantees this",
-        make: |_| Box::new(Promised(Guarantee::Monotonic)),
+        make: |_| Box::new(Promised(ConsistencyGuarantee::Monotonic)),
     },
     CheckerInfo {
         name: "regular",
         about: "a read never returns a value that was overwritten before the read started, if the target \
              guarantees this",
-        make: |_| Box::new(Promised(Guarantee::Regular)),
+        make: |_| Box::new(Promised(ConsistencyGuarantee::Regular)),
     },
     CheckerInfo {
         name: "atomic",
         about: "reads and writes are linearizable, if the target guarantees this",
-        make: |_| Box::new(Promised(Guarantee::Atomic)),
+        make: |_| Box::new(Promised(ConsistencyGuarantee::Atomic)),
     },
 ];
 

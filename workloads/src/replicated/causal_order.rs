@@ -11,7 +11,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use ordalia_checker::wording::{at, events, wrong};
-use ordalia_checker::{Budget, Checker, Findings, HistoryView, Judgement, message, wording};
+use ordalia_checker::{Budget, Checker, FindingCollector, HistoryView, Judgement, message, wording};
 use ordalia_history::{Operation, Outcome, Value};
 
 use crate::shared::outages::Outages;
@@ -29,7 +29,7 @@ impl Checker for CausalOrder {
             .filter_map(|operation| Some((&operation.input, operation.node.as_deref()?)))
             .collect();
         let lists: BTreeMap<&str, &Vec<Value>> = named("read").filter_map(list).collect();
-        let mut findings = Findings::new(&["out-of-order", "cause-missing"]);
+        let mut findings = FindingCollector::new(&["out-of-order", "cause-missing"]);
         check_causes(seen, &mut findings);
         for (node, list) in &lists {
             let positions: HashMap<&Value, usize> = list.iter().zip(0..).collect();
@@ -61,7 +61,7 @@ let read = cited(read).with(read.map(wrong));
 /// A message's causes are whatever the last read on its sender returned before the broadcast. A read that
 /// contains the message but lacks a cause is reported as `cause-missing`. Operations are visited in
 /// invocation order.
-fn check_causes(seen: &HistoryView<'_>, findings: &mut Findings) {
+fn check_causes(seen: &HistoryView<'_>, findings: &mut FindingCollector) {
     let outages = Outages::new(seen.events);
     let mut last_reads: BTreeMap<&str, (&Operation, &[Value])> = BTreeMap::new();
     // For each sender, its messages in the order of their broadcasts, each with its causes.

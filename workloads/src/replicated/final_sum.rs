@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::{events, expected, found, wrong};
 use ordalia_checker::{
-    Budget, Checker, Findings, HistoryView, Judgement, Metric, MetricInputs, message, wording,
+    Budget, Checker, FindingCollector, HistoryView, Judgement, Metric, MetricInputs, message, wording,
 };
 use ordalia_history::{Operation, Outcome};
 
@@ -33,7 +33,7 @@ impl Checker for FinalSum {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["wrong-sum", "diverged"]);
+        let mut findings = FindingCollector::new(&["wrong-sum", "diverged"]);
         let reads = final_reads(&seen.operations).filter(|read| read.outcome == Outcome::Ok);
         let last: BTreeMap<_, _> = reads.map(|read| (replica(read), read)).collect();
         let sums = possible_sums(deltas(seen, Outcome::Ok), deltas(seen, Outcome::Info));

@@ -27,7 +27,7 @@ use ordalia_generator::{
 use ordalia_history::{Operation, Value};
 use ordalia_judge::Stats;
 use ordalia_node::{Body, NodeId};
-use ordalia_vocabulary::replicated::{Addition, ReplicaRequest, ReplicaResponse};
+use ordalia_vocabulary::replicated::{AddPayload, ReplicaRequest, ReplicaResponse};
 use rand::RngExt;
 use serde_json::json;
 
@@ -198,8 +198,8 @@ impl Workload for Replicated {
         Body::new(&match op.f {
             "topology" => ReplicaRequest::Topology { topology: value },
             "broadcast" => ReplicaRequest::Broadcast { message: value },
-            "add" if self.data == Data::GSet => ReplicaRequest::Add(Addition::Element { element: value }),
-            "add" => ReplicaRequest::Add(Addition::Delta { delta: value.as_i64().unwrap_or(0) as i32 }),
+            "add" if self.data == Data::GSet => ReplicaRequest::Add(AddPayload::Element { element: value }),
+            "add" => ReplicaRequest::Add(AddPayload::Delta { delta: value.as_i64().unwrap_or(0) as i32 }),
             _ => ReplicaRequest::Read,
         })
     }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_checker::{Metric, MetricInputs, Unit};
+use ordalia_checker::{Metric, MetricInputs, MetricUnit};
 use ordalia_history::Operation;
 use ordalia_vocabulary::replicated::LEARN;
 
@@ -21,9 +21,14 @@ pub(super) fn metrics(run: &MetricInputs<'_>) -> Vec<Metric> {
     let messages =
         run.messages_per(run.nodes.into(), |sent| sent.operation) * spread_ms / (run.load_ns as f64 / 1e6);
     vec![
-        Metric::cost("rounds", "rounds until all nodes have an update", Unit::Count, spread_ms / round_ms),
-        Metric::cost("spread_ms", "time until all nodes have an update", Unit::Milliseconds, spread_ms),
-        Metric::cost("spread_messages", "messages per node to spread an update", Unit::Count, messages),
+        Metric::cost(
+            "rounds",
+            "rounds until all nodes have an update",
+            MetricUnit::Count,
+            spread_ms / round_ms,
+        ),
+        Metric::cost("spread_ms", "time until all nodes have an update", MetricUnit::Milliseconds, spread_ms),
+        Metric::cost("spread_messages", "messages per node to spread an update", MetricUnit::Count, messages),
     ]
 }
 

@@ -10,7 +10,7 @@
 
 use std::collections::HashMap;
 
-use ordalia_checker::{Metric, MetricInputs, Unit};
+use ordalia_checker::{Metric, MetricInputs, MetricUnit};
 use ordalia_history::verdict::quantile;
 use ordalia_history::{Operation, Outcome, Value};
 
@@ -34,7 +34,7 @@ struct Element {
 pub(super) fn metrics(run: &MetricInputs<'_>) -> Vec<Metric> {
     let latencies_ns = latencies_ns(&run.history.operations);
     let metric = |(name, title, q)| {
-        Some(Metric::cost(name, title, Unit::Milliseconds, quantile(&latencies_ns, q)? as f64 / 1e6))
+        Some(Metric::cost(name, title, MetricUnit::Milliseconds, quantile(&latencies_ns, q)? as f64 / 1e6))
     };
     METRICS.into_iter().filter_map(metric).collect()
 }

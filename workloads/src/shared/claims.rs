@@ -4,8 +4,8 @@
 //! here either do not fit a workload or, like `convergence`, would accept a system that loses acknowledged
 //! writes.
 
-use ordalia_checker::properties::{Guarantee, PROPERTIES, TotalQueue};
-use ordalia_checker::transactions::{Isolation, Level};
+use ordalia_checker::properties::{PROPERTIES, SessionGuaranteeKind, TotalQueue};
+use ordalia_checker::transactions::{IsolationChecker, Level};
 use ordalia_checker::{Checker, ClaimInfo, linearizability_checker, models};
 use ordalia_history::Value;
 
@@ -37,7 +37,7 @@ pub(crate) fn linearizable(checkers: Vec<Box<dyn Checker>>) -> ClaimInfo {
 
 /// The claims of registers with read, write and cas, whose values are unique.
 pub(crate) fn registers() -> Vec<ClaimInfo> {
-    let sessions = Guarantee::ALL.map(Guarantee::name);
+    let sessions = SessionGuaranteeKind::ALL.map(SessionGuaranteeKind::name);
     let mut weaker = vec!["sequential"];
     weaker.extend(sessions);
 
@@ -97,7 +97,7 @@ pub(crate) fn levels() -> Vec<ClaimInfo> {
         let implied = Level::ALL.into_iter().filter(|(_, other)| *other != level && level.implies(*other));
         let weaker: Vec<&'static str> = implied.map(|(name, _)| name).collect();
         let about = format!("transactions satisfy the {name} isolation level");
-        let claim = ClaimInfo::new(name, &about, vec![Box::new(Isolation(level))]);
+        let claim = ClaimInfo::new(name, &about, vec![Box::new(IsolationChecker(level))]);
         let claim = claim.also_named(&level.aliases()).implying(&weaker);
         claims.push(if level == Level::STRICT { claim.by_default() } else { claim });
     }
@@ -120,7 +120,7 @@ pub(crate) fn locks() -> Vec<ClaimInfo> {
     let lease = ClaimInfo::new(
         "lease",
         "a lock may be lost but never has two holders, and fencing tokens increase",
-        vec![Box::new(models::LeaseLock::new("acquire", "release"))],
+        vec![Box::new(models::LeaseLockChecker::new("acquire", "release"))],
     );
     let mut claims = Vec::from_iter(fenced.map(|claim| claim.implying(&["lease", "mutex"])));
     claims.push(lease.by_default());

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia_checker::{Availability, Checker, Recovery};
+use ordalia_checker::{AvailabilityChecker, Checker, RecoveryTimeChecker};
 use ordalia_generator::{Generator, Op, generators};
 use ordalia_history::{Event, Operation, Value};
 use ordalia_judge::Stats;
@@ -67,8 +67,8 @@ pub(crate) fn lenient_stats() -> Stats {
 /// all workloads.
 pub(crate) fn with_general(mut own: Vec<Box<dyn Checker>>, stats: Stats) -> Vec<Box<dyn Checker>> {
     own.push(Box::new(stats));
-    own.push(Box::new(Availability::default()));
-    own.push(Box::new(Recovery::default()));
+    own.push(Box::new(AvailabilityChecker::default()));
+    own.push(Box::new(RecoveryTimeChecker::default()));
     own
 }
 

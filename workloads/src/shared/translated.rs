@@ -4,7 +4,7 @@
 //! The relevant operations are translated, and the rest are dropped.
 
 use ordalia_checker::{Budget, Checker, History, HistoryView, Judgement, clients};
-use ordalia_history::verdict::{EvidenceFile, HistoryReloader, OnlineChecker, OnlineStatus};
+use ordalia_history::verdict::{EvidenceFile, HistoryReloader, OnlineChecker, OnlineCheckerStatus};
 use ordalia_history::{Operation, Outcome, Value};
 
 /// Translates one operation to some on the same key, with the same invocation. One that is open must become those that it may
@@ -83,7 +83,7 @@ impl OnlineChecker for Online<'_> {
         self.surplus += ended.len() as i64 - 1;
     }
 
-    fn status(&mut self) -> OnlineStatus {
+    fn status(&mut self) -> OnlineCheckerStatus {
         let mut status = self.inner.status();
         status.checked = status.checked.saturating_add_signed(-self.surplus);
         if let Some(finding) = &mut status.violation {

@@ -9,7 +9,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub(crate) use bank::Bank;
 use lost_commits::{Ledger, LostCommits};
-use ordalia_checker::transactions::{BaseLevel, Isolation, Level};
+use ordalia_checker::transactions::{BaseIsolationLevel, IsolationChecker, Level};
 use ordalia_checker::{Checker, CheckerInfo, ClaimInfo, WRITING_TXN};
 use ordalia_generator::{
     Completion, Generator, Op, ReplicaAgreement, Reply, Workload, WorkloadSettings, generators,
@@ -37,10 +37,10 @@ const MARKER_PAUSE_NS: u64 = 500_000_000;
 /// The checkers of these workloads.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[
     CheckerInfo {
-        name: Isolation::NAME,
+        name: IsolationChecker::NAME,
         about: "transactions exhibit no anomaly forbidden by their isolation level; see --level, or \
              --claim when running a test",
-        make: |_| Box::new(Isolation(Level::STRICT)),
+        make: |_| Box::new(IsolationChecker(Level::STRICT)),
     },
     CheckerInfo {
         name: LostCommits::NAME,
@@ -134,8 +134,8 @@ impl Workload for Transactions {
         let Some(level) = claim.and_then(|name| name.parse::<Level>().ok()) else {
             return ReplicaAgreement::Ignored;
         };
-        let orders_writes = level.0 >= BaseLevel::SnapshotIsolation || self.ledger.is_some();
-        if orders_writes && level.0 > BaseLevel::ReadUncommitted {
+        let orders_writes = level.0 >= BaseIsolationLevel::SnapshotIsolation || self.ledger.is_some();
+        if orders_writes && level.0 > BaseIsolationLevel::ReadUncommitted {
             ReplicaAgreement::Required
         } else {
             ReplicaAgreement::Ignored

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ordalia_checker::{Budget, History, TestVerdict, Verdict};
 use ordalia_generator::{Workload, WorkloadSettings};
-use ordalia_history::verdict::WeakerClaims;
+use ordalia_history::verdict::WeakerClaimVerdicts;
 use ordalia_history::{Event, EventType, FaultPhase, Process, fault_event_value};
 use ordalia_judge::judge_claim;
 use serde_json::{Value, json};
@@ -67,7 +67,7 @@ fn judged(name: &str, claim: Option<&str>, text: &str) -> TestVerdict {
 }
 
 /// The weaker claims, for a history that violates its claim.
-fn weaker(name: &str, claim: Option<&str>, text: &str) -> WeakerClaims {
+fn weaker(name: &str, claim: Option<&str>, text: &str) -> WeakerClaimVerdicts {
     let verdict = judged(name, claim, text);
     assert_eq!(verdict.valid, Verdict::Invalid, "{verdict:?}");
     verdict.claim.unwrap().weaker.unwrap()

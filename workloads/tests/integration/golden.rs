@@ -9,7 +9,9 @@ use std::path::Path;
 use ordalia_generator::{Generator, Interpreter, InterpreterAction, Reply, Workload, WorkloadSettings};
 use ordalia_history::EventType;
 use ordalia_node::{Body, ErrorCode, ErrorReply};
-use ordalia_vocabulary::coordination::{Change, CoordinationRequest, CoordinationResponse, Event, Stat};
+use ordalia_vocabulary::coordination::{
+    CoordinationRequest, CoordinationResponse, Event, Stat, WatchEventType,
+};
 use ordalia_vocabulary::recipes::{Leadership, RecipeRequest, RecipeResponse};
 use ordalia_vocabulary::revisions::RevisionResponse;
 use serde_json::json;
@@ -63,7 +65,7 @@ fn answer(request: &Body, number: u64) -> Reply {
         | CoordinationRequest::Heartbeat { .. }
         | CoordinationRequest::SimpleWatch { .. } => {
             let path = "/a".to_owned();
-            let what = Change::Created;
+            let what = WatchEventType::Created;
             let version = Some(0);
             CoordinationResponse::Alive { events: vec![Event { number, zxid: number, path, what, version }] }
         }

@@ -12,7 +12,7 @@ pub const NODES: &str = "nodes";
 /// A request to a failure detector.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-pub enum DetectionRequest {
+pub enum FailureDetectorRequest {
     /// Lists the nodes that are not suspected.
     Members {
         /// The name of the group, which is [`NODES`].
@@ -20,7 +20,7 @@ pub enum DetectionRequest {
     },
 }
 
-impl DetectionRequest {
+impl FailureDetectorRequest {
     /// The request types on the wire.
     pub const TYPES: &'static [&'static str] = &["members"];
 }
@@ -28,7 +28,7 @@ impl DetectionRequest {
 /// A failure detector's response, including its guarantees.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "members_are")]
-pub struct DetectionResponse {
+pub struct FailureDetectorResponse {
     /// The nodes that are not suspected.
     #[serde(rename = "owners")]
     pub nodes: Vec<NodeId>,

@@ -97,7 +97,7 @@ mod tests {
 
 impl KvResponse {
     /// Attaches a guarantee to the response.
-    pub fn with(self, guarantee: Guarantee) -> ResponseWithGuarantee {
+    pub fn with(self, guarantee: ConsistencyGuarantee) -> ResponseWithGuarantee {
         ResponseWithGuarantee { response: self, guarantee, served_by: None }
     }
 }
@@ -108,7 +108,7 @@ pub const CRITICAL: &str = "critical";
 /// A response's consistency guarantee. Register terms follow Lamport, *On Interprocess Communication*, 1986.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Guarantee {
+pub enum ConsistencyGuarantee {
     /// A read returns a value that was written. A write may be lost.
     Authentic,
     /// Writes are durable. A read never returns an older value than the same node has already read or written.
@@ -128,7 +128,7 @@ pub struct ResponseWithGuarantee {
     pub response: KvResponse,
     /// The consistency that the store guarantees for this response.
     #[serde(default)]
-    pub guarantee: Guarantee,
+    pub guarantee: ConsistencyGuarantee,
     /// The replica that a load balancer chose.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub served_by: Option<NodeId>,

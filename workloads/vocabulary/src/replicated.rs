@@ -22,7 +22,7 @@ pub enum ReplicaRequest {
         message: Value,
     },
     /// Adds to the set, or to the counter.
-    Add(Addition),
+    Add(AddPayload),
     /// Reads this node's replica.
     Read,
 }
@@ -30,7 +30,7 @@ pub enum ReplicaRequest {
 /// The payload of an `add` request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged, expecting = "expected an element, or a delta of at most 32 bits")]
-pub enum Addition {
+pub enum AddPayload {
     /// An addition to the counter.
     Delta {
         /// The number to add; it may be negative.

@@ -12,7 +12,7 @@ pub enum RevisionRequest {
     /// not exist.
     Change {
         /// The action and new value for each key. The value is null for a delete.
-        txn: Vec<(Action, Key, Value)>,
+        txn: Vec<(KeyChangeKind, Key, Value)>,
     },
     /// Opens a watch, listens for a while, and closes it.
     WatchChanges(WatchRequest),
@@ -33,7 +33,7 @@ impl RevisionRequest {
 /// What a change does to a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Action {
+pub enum KeyChangeKind {
     /// Sets the key's value, creating the key if necessary.
     Put,
     /// Removes the key.
@@ -93,7 +93,7 @@ pub struct WatchEvent {
     pub key: Key,
     /// Whether the key was written or deleted.
     #[serde(rename = "type")]
-    pub action: Action,
+    pub action: KeyChangeKind,
     /// The new value; `None` for a delete.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<Value>,

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::JobResult;
-use ordalia_store::metrics::comparison::Unit;
+use ordalia_store::metrics::comparison::MetricUnit;
 use ordalia_store::metrics::statistics::median;
 
 /// How a run's conditions compare with the baseline's.
@@ -81,8 +81,8 @@ impl Metric {
     /// Formats a value with its unit.
     pub fn text(self, value: f64) -> String {
         match self {
-            Self::ResponseRate => Unit::Fraction.text(value),
-            Self::RecoveryMs | Self::P99Ms | Self::ControllerDelayMs => Unit::Milliseconds.text(value),
+            Self::ResponseRate => MetricUnit::Fraction.text(value),
+            Self::RecoveryMs | Self::P99Ms | Self::ControllerDelayMs => MetricUnit::Milliseconds.text(value),
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The interface of the algorithms that decide whether the history of one key is linearizable.
 
-use super::{BudgetTracker, Limit, Model, ObjectHistory, SearchRounds};
+use super::{BudgetLimit, BudgetTracker, Model, ObjectHistory, ResumableSearchState};
 
 /// The result of a linearization search. Calls are identified by their position in [`ObjectHistory::calls`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -15,24 +15,24 @@ pub enum LinearizationResult<S> {
     /// The budget ran out.
     Exhausted {
         /// The limit that was reached.
-        limit: Limit,
+        limit: BudgetLimit,
         /// The largest number of completed calls that the search linearized.
         placed: usize,
         /// The event the search had reached, for searches that advance event by event.
-        at: Option<SearchPosition>,
+        at: Option<SearchStopPosition>,
     },
 }
 
 impl<S> LinearizationResult<S> {
     /// Whether the searches have only used up the steps of their round.
     pub(super) fn is_unfinished(&self) -> bool {
-        matches!(self, Self::Exhausted { limit: Limit::Steps(_), .. })
+        matches!(self, Self::Exhausted { limit: BudgetLimit::Steps(_), .. })
     }
 }
 
 /// How far a search had progressed when its budget ran out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct SearchPosition {
+pub struct SearchStopPosition {
     /// The index of the next event.
     pub event: u64,
     /// The number of configurations before that event.
@@ -102,14 +102,14 @@ pub trait Algorithm<M: Model>: Send + Sync {
         (self.search(model, task, tracker), self.name())
     }
 
-    /// Searches like `decide`, but may return [`Limit::Steps`] to yield to other keys, in which case it is
+    /// Searches like `decide`, but may return [`BudgetLimit::Steps`] to yield to other keys, in which case it is
     /// called again with the same `rounds`.
     fn attempt(
         &self,
         model: &M,
         task: &ObjectHistory<M>,
         tracker: &BudgetTracker,
-        rounds: &mut SearchRounds,
+        rounds: &mut ResumableSearchState,
     ) -> (LinearizationResult<M::State>, &'static str) {
         let _ = rounds;
         self.decide(model, task, tracker)

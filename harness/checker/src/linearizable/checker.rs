@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use ordalia_history::Operations;
 use ordalia_history::verdict::details::CheckedModel;
 use ordalia_history::verdict::{
-    EvidenceFile, KeyAnalysis, LinearizabilityAnalysis, LinearizabilityChecker, OnlineChecker, Progress,
-    ShrunkHistory, UnsupportedOperation, Visualization, examine_with_evidence,
+    CheckProgress, EvidenceFile, KeyLinearizabilityAnalysis, LinearizabilityAnalysis, LinearizabilityChecker,
+    LinearizabilityVisualization, OnlineChecker, ShrunkHistory, UnsupportedOperation, examine_with_evidence,
 };
 
 use super::algorithm::{Algorithm, LinearizationResult};
@@ -72,7 +72,7 @@ impl<M: Model> Linearizable<M> {
         &self,
         operations: Operations<'_>,
         budget: &Budget,
-        progress: &Arc<Progress>,
+        progress: &Arc<CheckProgress>,
     ) -> LinearizabilityAnalysis {
         let model = &self.model;
         let mut judgement = Judgement::new(Verdict::Valid);
@@ -100,7 +100,7 @@ impl<M: Model> Linearizable<M> {
         let failures = judgement::conclude(model.object(), operations, &searched, decided_by, &mut judgement);
         drop(searched);
         let keys = keys.iter().zip(findings).zip(deciders).zip(failures);
-        let keys = keys.map(|(((key, finding), algorithm), failure)| KeyAnalysis {
+        let keys = keys.map(|(((key, finding), algorithm), failure)| KeyLinearizabilityAnalysis {
             failure,
             ..found(key, finding, algorithm)
         });
@@ -139,7 +139,7 @@ impl<M: Model> LinearizabilityChecker for Linearizable<M> {
         &self,
         operations: Operations<'_>,
         budget: &Budget,
-        progress: &Arc<Progress>,
+        progress: &Arc<CheckProgress>,
     ) -> LinearizabilityAnalysis {
         self.examine_all(operations, budget, progress)
     }
@@ -148,14 +148,23 @@ impl<M: Model> LinearizabilityChecker for Linearizable<M> {
         partition(&self.model, operations).map(drop)
     }
 
-    fn visualize(&self, history: &History, examination: &LinearizabilityAnalysis) -> Visualization {
+    fn visualize(
+        &self,
+        history: &History,
+        examination: &LinearizabilityAnalysis,
+    ) -> LinearizabilityVisualization {
         match partition(&self.model, &history.operations) {
             Ok(keys) => visualization::visualize(&self.model, &keys, examination),
-            Err(_) => Visualization::without_words(examination),
+            Err(_) => LinearizabilityVisualization::without_words(examination),
         }
     }
 
-    fn shrink(&self, history: &History, found: &KeyAnalysis, budget: &Budget) -> Option<ShrunkHistory> {
+    fn shrink(
+        &self,
+        history: &History,
+        found: &KeyLinearizabilityAnalysis,
+        budget: &Budget,
+    ) -> Option<ShrunkHistory> {
         shrink::shrink(&self.model, &history.operations, found, budget)
     }
 
@@ -186,7 +195,7 @@ fn found<M: Model>(
     key: &KeyTask<M>,
     finding: LinearizationResult<M::State>,
     algorithm: &'static str,
-) -> KeyAnalysis {
+) -> KeyLinearizabilityAnalysis {
     let (verdict, order, stuck) = match finding {
         LinearizationResult::Linearizable { order } => (Verdict::Valid, order, None),
         LinearizationResult::NotLinearizable(counterexample) => {
@@ -196,5 +205,5 @@ fn found<M: Model>(
     };
     let order = order.into_iter().map(|call| key.sources[call]).collect();
     let stuck = stuck.map(|call| key.sources[call]);
-    KeyAnalysis { key: key.key.clone(), verdict, algorithm, order, stuck, failure: None }
+    KeyLinearizabilityAnalysis { key: key.key.clone(), verdict, algorithm, order, stuck, failure: None }
 }

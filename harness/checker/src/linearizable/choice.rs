@@ -4,8 +4,8 @@ use thiserror::Error;
 
 use super::locate::{Suspicion, locate};
 use super::{
-    Algorithm, AutoAlgorithm, BudgetTracker, Decision, DecisionProcedure, FrontierSearch, Limit,
-    LinearizationResult, Model, ObjectHistory, Wgl,
+    Algorithm, AutoAlgorithm, BudgetLimit, BudgetTracker, DecisionProcedure, DecisionProcedureResult,
+    FrontierSearch, LinearizationResult, Model, ObjectHistory, Wgl,
 };
 
 /// The algorithms available for every model, each with its name and a short description.
@@ -70,10 +70,12 @@ impl<M: Model> Algorithm<M> for Alone<M> {
         tracker: &BudgetTracker,
     ) -> LinearizationResult<M::State> {
         match self.0.decide(model, task, tracker) {
-            Ok(Decision::Legal { order }) => LinearizationResult::Linearizable { order },
-            Ok(Decision::Illegal { core }) => locate(model, task, Suspicion::Core(&core), tracker),
-            Ok(Decision::Abstain(why)) => {
-                LinearizationResult::Exhausted { limit: Limit::NotApplicable(why), placed: 0, at: None }
+            Ok(DecisionProcedureResult::Legal { order }) => LinearizationResult::Linearizable { order },
+            Ok(DecisionProcedureResult::Illegal { core }) => {
+                locate(model, task, Suspicion::Core(&core), tracker)
+            }
+            Ok(DecisionProcedureResult::Abstain(why)) => {
+                LinearizationResult::Exhausted { limit: BudgetLimit::NotApplicable(why), placed: 0, at: None }
             }
             Err(limit) => LinearizationResult::Exhausted { limit, placed: 0, at: None },
         }

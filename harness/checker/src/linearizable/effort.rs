@@ -2,7 +2,7 @@
 
 use std::cell::Cell;
 
-use super::{BudgetTracker, Limit};
+use super::{BudgetLimit, BudgetTracker};
 
 /// Steps between two checks of the clock, and two reports of progress.
 const STEPS_PER_REPORT: u64 = 4096;
@@ -69,7 +69,7 @@ impl<'a> StepCounter<'a> {
     /// # Errors
     /// Fails shortly after the step or time limit is reached, or after the check is interrupted.
     #[inline]
-    pub fn spend(&self, steps: usize) -> Result<(), Limit> {
+    pub fn spend(&self, steps: usize) -> Result<(), BudgetLimit> {
         self.recent.set(self.recent.get() + steps as u64);
         if self.recent.get() < STEPS_PER_REPORT { Ok(()) } else { self.check() }
     }
@@ -86,12 +86,12 @@ impl<'a> StepCounter<'a> {
     }
 
     #[cold]
-    fn check(&self) -> Result<(), Limit> {
+    fn check(&self) -> Result<(), BudgetLimit> {
         self.report();
         self.tracker.check_time()?;
         let earned = self.allowance.steps_per_call.saturating_mul(self.placed.get());
         let allowed = self.allowance.steps.saturating_add(earned);
-        if self.spent.get() > allowed { Err(Limit::Steps(allowed)) } else { Ok(()) }
+        if self.spent.get() > allowed { Err(BudgetLimit::Steps(allowed)) } else { Ok(()) }
     }
 
     /// Reports the progress. Returns the number of calls that all searches of the history have reported.
@@ -117,7 +117,7 @@ mod tests {
     use std::sync::Arc;
 
     use super::*;
-    use crate::{Budget, Progress};
+    use crate::{Budget, CheckProgress};
 
     #[test]
     fn a_search_earns_steps_by_placing_calls() {
@@ -125,12 +125,12 @@ mod tests {
         let effort = StepCounter::new(&tracker, StepBudget { steps: 10_000, steps_per_call: 100 });
         assert_eq!(effort.spend(9_000), Ok(()));
         effort.reach(50);
-        assert_eq!((effort.spend(6_000), effort.spend(5_000)), (Ok(()), Err(Limit::Steps(15_000))));
+        assert_eq!((effort.spend(6_000), effort.spend(5_000)), (Ok(()), Err(BudgetLimit::Steps(15_000))));
     }
 
     #[test]
     fn calls_that_are_placed_again_are_reported_once() {
-        let progress = Arc::new(Progress::default());
+        let progress = Arc::new(CheckProgress::default());
         progress.expect(100);
         let tracker = BudgetTracker::with_progress(&Budget::default(), Arc::clone(&progress));
         let mut reported = 0;

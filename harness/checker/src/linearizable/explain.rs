@@ -9,7 +9,7 @@ use super::aftermath::Anomaly;
 use super::diagnosis::{Cause, Diagnosis};
 use super::overwritten::Overwritten;
 use super::searched::SearchedKey;
-use super::{Counterexample, Failure};
+use super::{Counterexample, LinearizabilityFailure};
 
 /// A failure with its context.
 pub(super) struct FailureContext<'a> {
@@ -31,8 +31,8 @@ impl<'a> FailureContext<'a> {
     }
 
     /// The explanation of the failure.
-    pub(super) fn failure(&self) -> Failure {
-        Failure {
+    pub(super) fn failure(&self) -> LinearizabilityFailure {
+        LinearizabilityFailure {
             finding: self.finding(),
             shown: self.key.show(self.diagnosis.stuck),
             states: self.diagnosis.states.clone(),
@@ -73,7 +73,10 @@ impl<'a> FailureContext<'a> {
             // A conditional write that is applied twice takes effect the first time, and is refused the second time.
             Cause::NeverWritten { state, failed: Some(failed) } if failed.received_response() => {
                 let why = never_written(&brief(state), Some(failed));
-                (Failure::DUPLICATED_WRITE, message!("{}, which suggests that it was applied twice", why))
+                (
+                    LinearizabilityFailure::DUPLICATED_WRITE,
+                    message!("{}, which suggests that it was applied twice", why),
+                )
             }
             Cause::NeverWritten { state, failed } => ("never-written", never_written(&brief(state), *failed)),
             Cause::FutureRead { state, writer } => {
@@ -82,7 +85,7 @@ impl<'a> FailureContext<'a> {
             Cause::Overwritten { state, proof, by_write, anomaly } => {
                 self.with_aftermath(*anomaly, self.overwritten(&brief(state), *proof, *by_write))
             }
-            Cause::Other(Some(reason)) => (Failure::UNEXPLAINED, Message::clone(reason)),
+            Cause::Other(Some(reason)) => (LinearizabilityFailure::UNEXPLAINED, Message::clone(reason)),
             Cause::Other(None) => self.with_sequel(self.every_order()),
         };
         let observed = self.diagnosis.observed.as_ref().unwrap_or(&stuck.output);
@@ -102,7 +105,7 @@ impl<'a> FailureContext<'a> {
                      was applied twice",
                     why
                 );
-                (Failure::DUPLICATED_WRITE, why)
+                (LinearizabilityFailure::DUPLICATED_WRITE, why)
             }
             Some(Cause::Overwritten { state, anomaly, .. }) => {
                 let state = brief(state);
@@ -111,19 +114,20 @@ impl<'a> FailureContext<'a> {
                     message!("{}; a later operation observed the overwritten value {state}", why),
                 )
             }
-            _ => (Failure::UNEXPLAINED, why),
+            _ => (LinearizabilityFailure::UNEXPLAINED, why),
         }
     }
 
     /// The kind of an anomaly, and its reason with what the later operations show.
     fn with_aftermath(&self, anomaly: Anomaly, why: Message) -> (&'static str, Message) {
         match anomaly {
-            Anomaly::StaleRead => (Failure::STALE_READ, why),
-            Anomaly::LostWrite => {
-                (Failure::LOST_WRITE, message!("{}; the system continued without the newer value", why))
-            }
+            Anomaly::StaleRead => (LinearizabilityFailure::STALE_READ, why),
+            Anomaly::LostWrite => (
+                LinearizabilityFailure::LOST_WRITE,
+                message!("{}; the system continued without the newer value", why),
+            ),
             Anomaly::DuplicatedWrite(call) => (
-                Failure::DUPLICATED_WRITE,
+                LinearizabilityFailure::DUPLICATED_WRITE,
                 message!("{}; {} appears to have taken effect twice", why, self.named(call)),
             ),
         }

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::verdict::details::{
-    FailureKinds, FirstFailure, FirstFailureContext, KeyCounts, OperationCount,
+    FirstNonlinearizablePoint, KeyCounts, LinearizabilityFailureKinds, NonlinearizablePointContext,
+    OperationCount,
 };
 use ordalia_history::verdict::{Finding, MessagePart, text};
 use ordalia_history::{Operations, Value};
@@ -13,7 +14,7 @@ use super::explain::FailureContext;
 use super::partition::sorted_by;
 use super::searched::SearchedKey;
 use super::task::peak_concurrency;
-use super::{Call, Failure, Limit, SearchPosition};
+use super::{BudgetLimit, Call, LinearizabilityFailure, SearchStopPosition};
 use crate::wording::{self, key_prefix};
 use crate::{Judgement, Message, message};
 
@@ -42,7 +43,7 @@ pub(super) fn conclude(
     keys: &Keys<'_>,
     decided_by: BTreeMap<String, u64>,
     judgement: &mut Judgement,
-) -> Vec<Option<Failure>> {
+) -> Vec<Option<LinearizabilityFailure>> {
     let calls: usize = keys.iter().map(|key| key.sources().len()).sum();
     let completed: usize = keys.iter().map(|key| key.completed()).sum();
     let observed = keys.iter().filter(|key| key.is_observed()).count();
@@ -84,11 +85,14 @@ pub(super) fn conclude(
 
 /// Turns a stale read into a lost write if another key lost a write at the same time. A busy key is often overwritten before its
 /// own history can show the difference.
-fn infer_loss(finding: &mut Finding, others: &[Option<Failure>]) {
-    let (Failure::STALE_READ, Some(own)) = (finding.kind.as_str(), finding.facts.interval) else { return };
-    for Failure { finding: other, .. } in others.iter().flatten() {
+fn infer_loss(finding: &mut Finding, others: &[Option<LinearizabilityFailure>]) {
+    let (LinearizabilityFailure::STALE_READ, Some(own)) = (finding.kind.as_str(), finding.facts.interval)
+    else {
+        return;
+    };
+    for LinearizabilityFailure { finding: other, .. } in others.iter().flatten() {
         let (Some(interval), Some(key)) = (other.facts.interval, &other.facts.key) else { continue };
-        if other.kind == Failure::LOST_WRITE
+        if other.kind == LinearizabilityFailure::LOST_WRITE
             && interval.start_ns <= own.end_ns
             && own.start_ns <= interval.end_ns
         {
@@ -103,13 +107,13 @@ fn infer_loss(finding: &mut Finding, others: &[Option<Failure>]) {
 }
 
 /// Only the first failure is a finding. The kinds of the others are a detail, so that a new defect cannot hide behind a known one.
-fn list_kinds(failures: &[Option<Failure>], judgement: &mut Judgement) {
+fn list_kinds(failures: &[Option<LinearizabilityFailure>], judgement: &mut Judgement) {
     let mut kinds = BTreeSet::new();
     for failure in failures.iter().flatten() {
         kinds.insert(failure.finding.kind.clone());
     }
     if kinds.len() > 1 {
-        judgement.set(&FailureKinds { failure_kinds: Vec::from_iter(kinds) });
+        judgement.set(&LinearizabilityFailureKinds { failure_kinds: Vec::from_iter(kinds) });
     }
 }
 
@@ -126,7 +130,7 @@ pub(super) const MAX_EXPLAINED: usize = 50;
 /// Explains the first failure in time. `failing` lists its key, and then the other keys that fail.
 fn explain_first(context: &FailureContext<'_>, failing: &[&Option<Value>], judgement: &mut Judgement) {
     if failing.len() > 1 {
-        judgement.broken(Failure::UNEXPLAINED, also_failing(failing[1..].iter().copied()));
+        judgement.broken(LinearizabilityFailure::UNEXPLAINED, also_failing(failing[1..].iter().copied()));
     }
     describe(context, failing, judgement);
 }
@@ -135,7 +139,7 @@ fn explain_first(context: &FailureContext<'_>, failing: &[&Option<Value>], judge
 fn describe(context: &FailureContext<'_>, failing: &[&Option<Value>], judgement: &mut Judgement) {
     let diagnosis = &context.diagnosis;
     let last = &diagnosis.prefix[diagnosis.prefix.len().saturating_sub(MAX_PREFIX)..];
-    judgement.set(&FirstFailure {
+    judgement.set(&FirstNonlinearizablePoint {
         key: context.key.key().clone(),
         failing_keys: failing.iter().take(MAX_KEYS).map(|key| (*key).clone()).collect(),
         operation: context.stuck().into(),
@@ -145,7 +149,7 @@ fn describe(context: &FailureContext<'_>, failing: &[&Option<Value>], judgement:
         linearized: last.iter().map(|call| context.key.interval(*call).invoke).collect(),
     });
     let concurrent = context.concurrent();
-    judgement.set(&FirstFailureContext {
+    judgement.set(&NonlinearizablePointContext {
         shown: context.key.show(diagnosis.stuck),
         key_operations: context.key.completed() as u64,
         since: diagnosis.setter.map(|call| context.mention(call)),
@@ -162,7 +166,7 @@ fn unknowns(keys: &Keys<'_>, counts: &mut KeyCounts, judgement: &mut Judgement) 
     let mut names = Vec::new();
     for key in keys {
         let Some((limit, placed, at)) = key.exhausted() else { continue };
-        if let Limit::Steps(_) = limit {
+        if let BudgetLimit::Steps(_) = limit {
             *counts.unfinished_key_count.get_or_insert(0) += 1;
             continue;
         }
@@ -170,7 +174,7 @@ fn unknowns(keys: &Keys<'_>, counts: &mut KeyCounts, judgement: &mut Judgement) 
         if names.len() <= MAX_KEYS {
             let of = key_prefix(key.key().as_ref());
             let total = key.completed();
-            let stood = at.map_or_else(Message::default, |SearchPosition { event, configurations }| {
+            let stood = at.map_or_else(Message::default, |SearchStopPosition { event, configurations }| {
                 message!(", at {} with {configurations} configurations", wording::event(event))
             });
             let advice = advice(limit, (0..key.sources().len()).map(|call| key.interval(call)).collect());
@@ -195,10 +199,10 @@ fn unknowns(keys: &Keys<'_>, counts: &mut KeyCounts, judgement: &mut Judgement) 
 const EASY_CONCURRENCY: usize = 8;
 
 /// What would help with a key that has these calls, as the end of a sentence.
-fn advice(limit: Limit, mut calls: Vec<Call<()>>) -> String {
+fn advice(limit: BudgetLimit, mut calls: Vec<Call<()>>) -> String {
     let limit = match limit {
-        Limit::Time(_) => "time",
-        Limit::Memory(_) => "memory",
+        BudgetLimit::Time(_) => "time",
+        BudgetLimit::Memory(_) => "memory",
         _ => return String::new(),
     };
     let crashed = calls.extract_if(.., |call| call.complete.is_none()).count();

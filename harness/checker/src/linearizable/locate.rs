@@ -8,8 +8,8 @@ use std::time::Duration;
 use super::partition::sorted_by;
 use super::unreachable::unreachable;
 use super::{
-    BudgetTracker, Call, Counterexample, Decision, FrontierSearch, HeuristicResult, Limit,
-    LinearizationResult, Model, ObjectHistory, StepBudget, StepCounter,
+    BudgetLimit, BudgetTracker, Call, Counterexample, DecisionProcedureResult, FrontierSearch,
+    HeuristicResult, LinearizationResult, Model, ObjectHistory, StepBudget, StepCounter,
 };
 
 /// The steps of each search that locates a failure.
@@ -121,7 +121,7 @@ fn by_cuts<M: Model>(
         match judge(model, &until(task, end(completed[at])), &tracker, allowance) {
             Ok(None) => return Ok(true),
             Ok(order) => prefix = order,
-            Err(Limit::Steps(_) | Limit::NotApplicable(_)) => prefix = None,
+            Err(BudgetLimit::Steps(_) | BudgetLimit::NotApplicable(_)) => prefix = None,
             Err(limit) => return Err(limit),
         }
         Ok(false)
@@ -139,12 +139,12 @@ fn judge<M: Model>(
     task: &ObjectHistory<M>,
     tracker: &BudgetTracker,
     allowance: StepBudget,
-) -> Result<Option<Vec<usize>>, Limit> {
+) -> Result<Option<Vec<usize>>, BudgetLimit> {
     for procedure in model.decision_procedures() {
         match procedure.decide(model, task, tracker)? {
-            Decision::Legal { order } => return Ok(Some(order)),
-            Decision::Illegal { .. } => return Ok(None),
-            Decision::Abstain(_) => {}
+            DecisionProcedureResult::Legal { order } => return Ok(Some(order)),
+            DecisionProcedureResult::Illegal { .. } => return Ok(None),
+            DecisionProcedureResult::Abstain(_) => {}
         }
     }
     let mut reservation = tracker.reservation();
@@ -163,7 +163,7 @@ fn judge<M: Model>(
 fn first_failing(
     guess: usize,
     last: usize,
-    fails: &mut dyn FnMut(usize) -> Result<bool, Limit>,
+    fails: &mut dyn FnMut(usize) -> Result<bool, BudgetLimit>,
 ) -> Result<usize, usize> {
     let mut low = 0;
     let mut high = last;
@@ -209,6 +209,6 @@ mod tests {
             });
             assert!(found == Ok(first) && tests <= most, "{guess} {first}: {found:?} after {tests}");
         }
-        assert_eq!(first_failing(7, 999, &mut |_| Err(Limit::Interrupted)), Err(7));
+        assert_eq!(first_failing(7, 999, &mut |_| Err(BudgetLimit::Interrupted)), Err(7));
     }
 }

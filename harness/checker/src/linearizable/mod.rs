@@ -42,30 +42,32 @@ mod verify;
 mod visualization;
 mod wgl;
 
-pub use algorithm::{Algorithm, Counterexample, LinearizationResult, SearchPosition};
-pub use barrier::Barrier;
+pub use algorithm::{Algorithm, Counterexample, LinearizationResult, SearchStopPosition};
+pub use barrier::BarrierModel;
 pub use checker::Linearizable;
 pub use choice::{ALGORITHMS, UnknownAlgorithm, algorithm};
 pub use decision_procedures::{
-    BagProcedure, CounterProcedure, FencedLockProcedure, LeaseProcedure, QueueProcedure, RegisterProcedure,
-    RevisionProcedure, SetProcedure, StackProcedure, VersionedRegisterProcedure,
+    CounterDecisionProcedure, FencedLockDecisionProcedure, LeaseDecisionProcedure, QueueDecisionProcedure,
+    RegisterDecisionProcedure, RevisionRegisterDecisionProcedure, SetDecisionProcedure,
+    StackDecisionProcedure, UnorderedQueueDecisionProcedure, VersionedRegisterDecisionProcedure,
 };
 pub use effort::{StepBudget, StepCounter};
 pub use frontier::FrontierSearch;
 pub use guides::{HeuristicResult, SearchHeuristic};
-pub use model::{Dependency, Model, ParsedOp};
+pub use model::{Model, ParsedOp, ShrinkDependency};
 pub use model_info::{CheckerFactory, HistoryOperationNames, ModelError, ModelInfo};
 pub use ordalia_history::verdict::{
-    FailingSubhistory, Failure, KeyAnalysis, KeyVisualization, LinearizabilityAnalysis,
-    LinearizabilityChecker, Progress, ShrunkHistory, UnsupportedOperation, Visualization,
+    CheckProgress, FailingSubhistory, KeyLinearizabilityAnalysis, KeyVisualization, LinearizabilityAnalysis,
+    LinearizabilityChecker, LinearizabilityFailure, LinearizabilityVisualization, ShrunkHistory,
+    UnsupportedOperation,
 };
 pub use portfolio::AutoAlgorithm;
-pub use procedure::{Decision, DecisionProcedure};
+pub use procedure::{DecisionProcedure, DecisionProcedureResult};
 pub use reachable::ReachableResults;
 pub use registry::linearizability_checker;
-pub use rounds::SearchRounds;
+pub use rounds::ResumableSearchState;
 pub use task::{Call, ObjectHistory};
-pub use tracker::{BudgetTracker, Limit, MemoryReservation};
+pub use tracker::{BudgetLimit, BudgetTracker, MemoryReservation};
 pub use values::{ValueId, ValueInterner};
 pub use wgl::Wgl;
 

@@ -7,8 +7,8 @@ use ordalia_history::verdict::Message;
 use ordalia_history::{Operation, Outcome, Value};
 
 use super::{
-    Call, DecisionProcedure, Limit, MemoryReservation, ObjectHistory, ReachableResults, SearchHeuristic,
-    UnsupportedOperation, ValueId, ValueInterner,
+    BudgetLimit, Call, DecisionProcedure, MemoryReservation, ObjectHistory, ReachableResults,
+    SearchHeuristic, UnsupportedOperation, ValueId, ValueInterner,
 };
 
 /// A sequential specification.
@@ -72,9 +72,9 @@ pub trait Model: Send + Sync {
 
     /// Returns the operation's dependencies. Shrinking uses them to determine which operations can be removed
     /// from a history without invalidating the proof of failure.
-    fn dependency(&self, op: &Self::Op) -> Dependency {
+    fn dependency(&self, op: &Self::Op) -> ShrinkDependency {
         let _ = op;
-        Dependency::All
+        ShrinkDependency::All
     }
 
     /// Returns this model's polynomial-time algorithms, fastest first. Each decides some histories and
@@ -89,18 +89,18 @@ pub trait Model: Send + Sync {
     /// Prepares model-specific necessary conditions and a guided search for one history.
     ///
     /// # Errors
-    /// Fails with [`Limit::NotApplicable`] if the model offers neither for this history. Also fails if memory
+    /// Fails with [`BudgetLimit::NotApplicable`] if the model offers neither for this history. Also fails if memory
     /// cannot be reserved.
     fn guide(
         &self,
         task: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Box<dyn SearchHeuristic>, Limit>
+    ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit>
     where
         Self: Sized,
     {
         let _ = (task, reservation);
-        Err(Limit::NotApplicable("the model has no guide"))
+        Err(BudgetLimit::NotApplicable("the model has no guide"))
     }
 
     /// Returns a model with fewer states that allows exactly the same orderings of this history, or `None` if
@@ -170,10 +170,10 @@ pub trait Model: Send + Sync {
 ///
 /// A model must uphold the following contract. Partition the operations of a legal order so that any two that
 /// share a value are in the same group. Removing entire groups must leave a legal order, provided that no
-/// remaining operation is [`Dependency::All`] or [`Dependency::AllValues`], and no removed operation is
-/// [`Dependency::Kept`].
+/// remaining operation is [`ShrinkDependency::All`] or [`ShrinkDependency::AllValues`], and no removed operation is
+/// [`ShrinkDependency::Kept`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Dependency {
+pub enum ShrinkDependency {
     /// The operation depends on all other operations. While it is kept, only observations can be removed.
     All,
     /// The operation observes all values, like a rejected cas or a read of an entire set. It must be removed

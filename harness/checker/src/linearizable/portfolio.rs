@@ -4,11 +4,11 @@
 //! a growing step limit. The total time is then within a constant factor of the best search's time.
 
 use super::locate::{Suspicion, locate, unexplained};
-use super::rounds::{SearchRounds, Turn};
+use super::rounds::{ResumableSearchState, Turn};
 use super::task::peak_concurrency;
 use super::{
-    Algorithm, BudgetTracker, Counterexample, Decision, FrontierSearch, HeuristicResult, Limit,
-    LinearizationResult, Model, ObjectHistory, Wgl,
+    Algorithm, BudgetLimit, BudgetTracker, Counterexample, DecisionProcedureResult, FrontierSearch,
+    HeuristicResult, LinearizationResult, Model, ObjectHistory, Wgl,
 };
 
 /// The default algorithm. It first tries the model's polynomial-time algorithms and looks for results that no
@@ -35,7 +35,7 @@ impl<M: Model> Algorithm<M> for AutoAlgorithm {
     }
 
     fn decide(&self, model: &M, task: &ObjectHistory<M>, tracker: &BudgetTracker) -> Decided<M> {
-        let mut rounds = SearchRounds::default();
+        let mut rounds = ResumableSearchState::default();
         loop {
             let (finding, name) = self.attempt(model, task, tracker, &mut rounds);
             if !finding.is_unfinished() {
@@ -49,7 +49,7 @@ impl<M: Model> Algorithm<M> for AutoAlgorithm {
         model: &M,
         task: &ObjectHistory<M>,
         tracker: &BudgetTracker,
-        rounds: &mut SearchRounds,
+        rounds: &mut ResumableSearchState,
     ) -> Decided<M> {
         let mut round = Round { model, task, tracker, rounds };
         match round.run() {
@@ -64,7 +64,7 @@ struct Round<'a, M: Model> {
     model: &'a M,
     task: &'a ObjectHistory<M>,
     tracker: &'a BudgetTracker,
-    rounds: &'a mut SearchRounds,
+    rounds: &'a mut ResumableSearchState,
 }
 
 impl<M: Model> Round<'_, M> {
@@ -120,7 +120,7 @@ impl<M: Model> Round<'_, M> {
 
             // Each completed call has two events, so a horizon of this length forgets nothing.
             if horizon as usize >= 2 * task.completed() {
-                break Limit::NotApplicable("all crashed calls are recent");
+                break BudgetLimit::NotApplicable("all crashed calls are recent");
             }
             match Wgl::with_horizon(reduced.unwrap_or(model), task, &effort, Some(horizon)) {
                 legal @ LinearizationResult::Linearizable { .. } => return Some((legal, "wgl-recent")),
@@ -138,10 +138,10 @@ impl<M: Model> Round<'_, M> {
         let Self { model, task, tracker, .. } = *self;
         for procedure in model.decision_procedures() {
             let finding = match procedure.decide(model, task, tracker) {
-                Ok(Decision::Abstain(_)) => continue,
-                Ok(Decision::Legal { order }) => LinearizationResult::Linearizable { order },
+                Ok(DecisionProcedureResult::Abstain(_)) => continue,
+                Ok(DecisionProcedureResult::Legal { order }) => LinearizationResult::Linearizable { order },
                 // The verdict is certain, but the report also needs the place where the history fails.
-                Ok(Decision::Illegal { core }) => unexplained(model, task, tracker)
+                Ok(DecisionProcedureResult::Illegal { core }) => unexplained(model, task, tracker)
                     .unwrap_or_else(|| locate(model, task, Suspicion::Core(&core), tracker)),
                 // Another algorithm may need less memory. If the time is up, it is up for all.
                 Err(limit) => {
@@ -189,7 +189,7 @@ impl<M: Model> Round<'_, M> {
                 return Some((locate(model, task, Suspicion::Near(near, allowance), tracker), name));
             }
             Ok(HeuristicResult::Legal { .. }) => {
-                Limit::NotApplicable("the guided search produced an illegal order")
+                BudgetLimit::NotApplicable("the guided search produced an illegal order")
             }
             Err(limit) => limit,
         };

@@ -1,10 +1,10 @@
 //! Polynomial algorithms, each for one model and for some of its histories.
 
-use super::{BudgetTracker, Limit, Model, ObjectHistory};
+use super::{BudgetLimit, BudgetTracker, Model, ObjectHistory};
 
 /// The result of a [`DecisionProcedure`]. Calls are identified by their position in [`ObjectHistory::calls`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Decision {
+pub enum DecisionProcedureResult {
     /// The history is linearizable.
     Legal {
         /// A legal order containing every completed call exactly once, plus the crashed calls that took
@@ -13,7 +13,7 @@ pub enum Decision {
     },
     /// The history is not linearizable.
     Illegal {
-        /// A small set of calls with no legal order. Under the [`Dependency`](super::Dependency) rules, all
+        /// A small set of calls with no legal order. Under the [`ShrinkDependency`](super::ShrinkDependency) rules, all
         /// other calls can be removed.
         core: Vec<usize>,
     },
@@ -30,5 +30,10 @@ pub trait DecisionProcedure<M: Model>: Send + Sync {
     ///
     /// # Errors
     /// Fails if the time or memory budget runs out.
-    fn decide(&self, model: &M, task: &ObjectHistory<M>, tracker: &BudgetTracker) -> Result<Decision, Limit>;
+    fn decide(
+        &self,
+        model: &M,
+        task: &ObjectHistory<M>,
+        tracker: &BudgetTracker,
+    ) -> Result<DecisionProcedureResult, BudgetLimit>;
 }

@@ -6,7 +6,7 @@
 //! found invalid and the explanation would depend on the machine, and simulated runs would not be exactly
 //! reproducible.
 
-use super::{BudgetTracker, Limit, LinearizationResult, SearchPosition, StepBudget, StepCounter};
+use super::{BudgetLimit, BudgetTracker, LinearizationResult, SearchStopPosition, StepBudget, StepCounter};
 
 /// The steps of the depth-first search in the first round. The others get four times as many, because it is the last resort.
 const FIRST: StepBudget = StepBudget { steps: 1 << 13, steps_per_call: 32 };
@@ -27,11 +27,11 @@ pub(super) enum Turn {
 
 /// A key's search state between calls to [`Algorithm::attempt`](super::Algorithm::attempt).
 #[derive(Clone, Copy, Debug, Default)]
-pub struct SearchRounds {
+pub struct ResumableSearchState {
     /// The number of rounds that have ended.
     ended: u32,
     /// For each search, the limit at which it last stopped.
-    stopped: [Option<Limit>; 4],
+    stopped: [Option<BudgetLimit>; 4],
     /// How often an algorithm has run out of memory.
     shortages: u32,
     /// How often the horizon of crashed calls has been too short for a legal order.
@@ -39,10 +39,10 @@ pub struct SearchRounds {
     /// The most completed calls that a search has placed.
     placed: usize,
     /// Where the frontier search came furthest.
-    at: Option<SearchPosition>,
+    at: Option<SearchStopPosition>,
 }
 
-impl SearchRounds {
+impl ResumableSearchState {
     pub(super) fn is_first(&self) -> bool {
         self.ended == 0
     }
@@ -57,7 +57,7 @@ impl SearchRounds {
     /// The effort of a search in this round. `None` if it has stopped for a reason that more steps do not remove.
     pub(super) fn begin<'a>(&self, turn: Turn, tracker: &'a BudgetTracker) -> Option<StepCounter<'a>> {
         let has_time = !self.stopped.iter().flatten().any(|limit| limit.ends_check());
-        let may_go_on = matches!(self.stopped[turn as usize], None | Some(Limit::Steps(_)));
+        let may_go_on = matches!(self.stopped[turn as usize], None | Some(BudgetLimit::Steps(_)));
         (has_time && may_go_on).then(|| StepCounter::after(self.placed as u64, tracker, self.allowance(turn)))
     }
 
@@ -65,9 +65,9 @@ impl SearchRounds {
     pub(super) fn stop(
         &mut self,
         turn: Turn,
-        limit: Limit,
+        limit: BudgetLimit,
         effort: &StepCounter<'_>,
-        at: Option<SearchPosition>,
+        at: Option<SearchStopPosition>,
     ) {
         self.note(limit);
         self.stopped[turn as usize] = Some(limit);
@@ -88,20 +88,20 @@ impl SearchRounds {
     }
 
     /// Notes a limit that an algorithm has reached.
-    pub(super) fn note(&mut self, limit: Limit) {
-        self.shortages += u32::from(matches!(limit, Limit::Memory(_)));
+    pub(super) fn note(&mut self, limit: BudgetLimit) {
+        self.shortages += u32::from(matches!(limit, BudgetLimit::Memory(_)));
     }
 
-    /// Ends a round in which no search has decided. The limit is [`Limit::Steps`] if another round may decide.
+    /// Ends a round in which no search has decided. The limit is [`BudgetLimit::Steps`] if another round may decide.
     pub(super) fn end<S>(&mut self) -> LinearizationResult<S> {
         self.ended += 1;
         let limit = self.stopped.into_iter().flatten().max_by_key(|limit| match limit {
-            Limit::NotApplicable(_) => 0,
-            Limit::Memory(_) => 1,
-            Limit::Steps(_) => 2,
-            Limit::Time(_) | Limit::Interrupted => 3,
+            BudgetLimit::NotApplicable(_) => 0,
+            BudgetLimit::Memory(_) => 1,
+            BudgetLimit::Steps(_) => 2,
+            BudgetLimit::Time(_) | BudgetLimit::Interrupted => 3,
         });
-        let limit = limit.unwrap_or(Limit::NotApplicable("no search has run"));
+        let limit = limit.unwrap_or(BudgetLimit::NotApplicable("no search has run"));
         LinearizationResult::Exhausted { limit, placed: self.placed, at: self.at }
     }
 

@@ -10,7 +10,7 @@ use rayon::iter::{ParallelBridge, ParallelIterator};
 use rayon::{ThreadPool, ThreadPoolBuilder};
 
 use super::partition::sorted_by;
-use super::{Limit, LinearizationResult, SearchRounds};
+use super::{BudgetLimit, LinearizationResult, ResumableSearchState};
 
 /// The threads that check keys in parallel; `None` if they cannot be started. Rayon's global pool would panic then.
 static THREADS: LazyLock<Option<ThreadPool>> = LazyLock::new(|| ThreadPoolBuilder::new().build().ok());
@@ -33,7 +33,7 @@ impl Status {
     pub(super) fn new<S>(finding: &LinearizationResult<S>) -> Self {
         match finding {
             LinearizationResult::NotLinearizable(_) => Self::Invalid,
-            LinearizationResult::Exhausted { limit: Limit::Memory(_), .. } => Self::OutOfMemory,
+            LinearizationResult::Exhausted { limit: BudgetLimit::Memory(_), .. } => Self::OutOfMemory,
             _ if finding.is_unfinished() => Self::Unfinished,
             _ => Self::Finished,
         }
@@ -41,14 +41,14 @@ impl Status {
 }
 
 /// One attempt at the key with this position.
-type Attempt<'a> = &'a (dyn Fn(usize, &mut SearchRounds) -> Status + Sync);
+type Attempt<'a> = &'a (dyn Fn(usize, &mut ResumableSearchState) -> Status + Sync);
 
 /// Makes attempts at keys with these numbers of calls, at least one at each. It is not generic, so that rayon is compiled once
 /// for all models.
 pub(super) fn in_rounds(sizes: &[usize], attempt: Attempt<'_>) {
     let largest_first = sorted_by((0..sizes.len()).collect(), &|key| u64::MAX - sizes[key] as u64);
-    let mut open: Vec<(usize, SearchRounds)> =
-        largest_first.into_iter().map(|key| (key, SearchRounds::default())).collect();
+    let mut open: Vec<(usize, ResumableSearchState)> =
+        largest_first.into_iter().map(|key| (key, ResumableSearchState::default())).collect();
     let mut is_short = sizes.iter().sum::<usize>() < MIN_PARALLEL_CALLS;
     while !open.is_empty() {
         let threads = if is_short || open.len() == 1 { None } else { THREADS.as_ref() };
@@ -68,11 +68,11 @@ pub(super) fn in_rounds(sizes: &[usize], attempt: Attempt<'_>) {
 /// One round. The keys share the memory, so one that lacked memory is tried again alone: its result must not depend on a race.
 fn in_parallel(
     threads: &ThreadPool,
-    open: &mut [(usize, SearchRounds)],
+    open: &mut [(usize, ResumableSearchState)],
     attempt: Attempt<'_>,
 ) -> Vec<Status> {
     let statuses = Mutex::new(vec![None; open.len()]);
-    let work = |(at, (key, rounds)): (usize, &mut (usize, SearchRounds))| {
+    let work = |(at, (key, rounds)): (usize, &mut (usize, ResumableSearchState))| {
         let mut after = *rounds;
         let status = attempt(*key, &mut after);
         if status != Status::OutOfMemory && !after.lacked_memory_since(rounds) {
@@ -82,7 +82,7 @@ fn in_parallel(
     };
     threads.install(|| open.iter_mut().enumerate().par_bridge().for_each(work));
     let statuses = statuses.into_inner().unwrap_or_else(PoisonError::into_inner);
-    let alone = |((key, rounds), status): (&mut (usize, SearchRounds), Option<Status>)| {
+    let alone = |((key, rounds), status): (&mut (usize, ResumableSearchState), Option<Status>)| {
         status.unwrap_or_else(|| attempt(*key, rounds))
     };
     open.iter_mut().zip(statuses).map(alone).collect()

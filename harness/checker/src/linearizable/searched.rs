@@ -5,7 +5,7 @@ use ordalia_history::{Operations, Value};
 
 use super::diagnosis::Diagnosis;
 use super::partition::KeyTask;
-use super::{Call, Limit, LinearizationResult, Model, SearchPosition};
+use super::{BudgetLimit, Call, LinearizationResult, Model, SearchStopPosition};
 
 /// The history of one key with the result of its search. Calls are named by their position in the task.
 pub(super) trait SearchedKey {
@@ -31,7 +31,7 @@ pub(super) trait SearchedKey {
     fn stuck(&self) -> Option<usize>;
 
     /// The fields of [`LinearizationResult::Exhausted`], if the budget ran out.
-    fn exhausted(&self) -> Option<(Limit, usize, Option<SearchPosition>)>;
+    fn exhausted(&self) -> Option<(BudgetLimit, usize, Option<SearchStopPosition>)>;
 
     /// The facts about the failure, if the history is not linearizable. This takes a few passes over the calls.
     fn diagnose<'a>(&'a self, operations: Operations<'a>) -> Option<Diagnosis<'a>>;
@@ -74,7 +74,7 @@ impl<M: Model> SearchedKey for Searched<'_, M> {
         Some(counterexample.stuck)
     }
 
-    fn exhausted(&self) -> Option<(Limit, usize, Option<SearchPosition>)> {
+    fn exhausted(&self) -> Option<(BudgetLimit, usize, Option<SearchStopPosition>)> {
         let LinearizationResult::Exhausted { limit, placed, at } = *self.finding else { return None };
         Some((limit, placed, at))
     }

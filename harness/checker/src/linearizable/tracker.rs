@@ -6,11 +6,11 @@ use std::time::{Duration, Instant};
 
 use thiserror::Error;
 
-use crate::{Budget, Progress};
+use crate::{Budget, CheckProgress};
 
 /// The limit that was reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
-pub enum Limit {
+pub enum BudgetLimit {
     /// The wall-clock time limit was reached.
     #[error("the time limit of {0:?} was reached")]
     Time(Duration),
@@ -28,7 +28,7 @@ pub enum Limit {
     Interrupted,
 }
 
-impl Limit {
+impl BudgetLimit {
     /// Returns whether this limit prevents every algorithm from continuing.
     pub fn ends_check(self) -> bool {
         matches!(self, Self::Time(_) | Self::Interrupted)
@@ -38,7 +38,7 @@ impl Limit {
 /// The budget of one check, shared by all its searches.
 #[derive(Debug)]
 pub struct BudgetTracker {
-    progress: Arc<Progress>,
+    progress: Arc<CheckProgress>,
     budget: Budget,
     /// `None` if the time limit is too large for the clock.
     deadline: Option<Instant>,
@@ -52,7 +52,7 @@ impl BudgetTracker {
     }
 
     /// Creates a tracker that reports the check's progress, and starts its timer.
-    pub fn with_progress(budget: &Budget, progress: Arc<Progress>) -> Self {
+    pub fn with_progress(budget: &Budget, progress: Arc<CheckProgress>) -> Self {
         let deadline = Instant::now().checked_add(budget.time);
         Self { progress, budget: *budget, deadline, used_bytes: AtomicU64::new(0) }
     }
@@ -87,12 +87,12 @@ impl BudgetTracker {
     ///
     /// # Errors
     /// Fails if the time limit has been reached or the check was interrupted.
-    pub fn check_time(&self) -> Result<(), Limit> {
+    pub fn check_time(&self) -> Result<(), BudgetLimit> {
         if self.progress.is_interrupted() || crate::shutdown::is_shutting_down() {
-            return Err(Limit::Interrupted);
+            return Err(BudgetLimit::Interrupted);
         }
         match self.deadline {
-            Some(deadline) if Instant::now() >= deadline => Err(Limit::Time(self.budget.time)),
+            Some(deadline) if Instant::now() >= deadline => Err(BudgetLimit::Time(self.budget.time)),
             _ => Ok(()),
         }
     }
@@ -115,12 +115,12 @@ impl MemoryReservation<'_> {
     ///
     /// # Errors
     /// Fails, without reserving anything, if there is not enough memory left.
-    pub fn charge(&mut self, bytes: usize) -> Result<(), Limit> {
+    pub fn charge(&mut self, bytes: usize) -> Result<(), BudgetLimit> {
         let bytes = bytes as u64;
         let limit = self.tracker.budget.memory_bytes;
         let fits = |used: u64| used.checked_add(bytes).filter(|sum| *sum <= limit);
         let taken = self.tracker.used_bytes.fetch_update(Ordering::Relaxed, Ordering::Relaxed, fits);
-        taken.map_err(|_| Limit::Memory(limit))?;
+        taken.map_err(|_| BudgetLimit::Memory(limit))?;
         self.bytes += bytes;
         Ok(())
     }
@@ -149,7 +149,7 @@ mod tests {
         let mut first = tracker.reservation();
         let mut second = tracker.reservation();
         assert_eq!(first.charge(80), Ok(()));
-        assert_eq!(second.charge(21), Err(Limit::Memory(100)));
+        assert_eq!(second.charge(21), Err(BudgetLimit::Memory(100)));
         first.release(10);
         assert_eq!(second.charge(21), Ok(()));
         drop((first, second));
@@ -158,14 +158,14 @@ mod tests {
 
     #[test]
     fn an_interrupt_ends_a_check_and_its_slices() {
-        let progress = Arc::new(Progress::default());
+        let progress = Arc::new(CheckProgress::default());
         let tracker = BudgetTracker::with_progress(&Budget::default(), Arc::clone(&progress));
         let slice = tracker.slice(Duration::MAX, 1);
         assert_eq!((tracker.check_time(), slice.check_time()), (Ok(()), Ok(())));
         progress.interrupt();
-        assert_eq!(tracker.check_time(), Err(Limit::Interrupted));
-        assert_eq!(slice.check_time(), Err(Limit::Interrupted));
-        assert_eq!(slice.slice(Duration::MAX, 1).check_time(), Err(Limit::Interrupted));
+        assert_eq!(tracker.check_time(), Err(BudgetLimit::Interrupted));
+        assert_eq!(slice.check_time(), Err(BudgetLimit::Interrupted));
+        assert_eq!(slice.slice(Duration::MAX, 1).check_time(), Err(BudgetLimit::Interrupted));
     }
 
     #[test]
@@ -181,7 +181,7 @@ mod tests {
     #[test]
     fn a_time_limit_of_zero_fails_at_once_and_an_infinite_one_never() {
         let zero = BudgetTracker::new(&Budget { time: Duration::ZERO, memory_bytes: 0 });
-        assert_eq!(zero.check_time(), Err(Limit::Time(Duration::ZERO)));
+        assert_eq!(zero.check_time(), Err(BudgetLimit::Time(Duration::ZERO)));
         assert_eq!(BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 0 }).check_time(), Ok(()));
     }
 }

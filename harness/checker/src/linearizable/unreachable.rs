@@ -5,7 +5,7 @@
 //! possible results only grows. Planners use the same relaxation to prove that a goal is unreachable (Bonet
 //! and Geffner, *Planning as heuristic search*, 2001).
 
-use super::{BudgetTracker, Limit, Model, ObjectHistory, ReachableResults};
+use super::{BudgetLimit, BudgetTracker, Model, ObjectHistory, ReachableResults};
 
 /// The first completed call whose result is impossible in every order. `None` if there is none, or the model
 /// does not support this.
@@ -16,7 +16,7 @@ pub(super) fn unreachable<M: Model>(
     model: &M,
     task: &ObjectHistory<M>,
     tracker: &BudgetTracker,
-) -> Result<Option<usize>, Limit> {
+) -> Result<Option<usize>, BudgetLimit> {
     let Some(reachable) = model.reachable(&task.init) else { return Ok(None) };
     let mut reservation = tracker.reservation();
     reservation.charge(task.calls.len().saturating_mul(size_of::<u64>()))?;

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use super::partition::KeyTask;
-use super::{KeyVisualization, LinearizabilityAnalysis, Model, Visualization};
+use super::{KeyVisualization, LinearizabilityAnalysis, LinearizabilityVisualization, Model};
 
 /// The maximum total length of one key's states, in characters. Above this, only the last states are written.
 const MAX_STATE_CHARACTERS: usize = 8 << 20;
@@ -19,8 +19,8 @@ pub(super) fn visualize<M: Model>(
     model: &M,
     keys: &[KeyTask<M>],
     examination: &LinearizabilityAnalysis,
-) -> Visualization {
-    let mut visualization = Visualization::without_words(examination);
+) -> LinearizabilityVisualization {
+    let mut visualization = LinearizabilityVisualization::without_words(examination);
     visualization.model = model.name().to_owned();
     visualization.object = model.object().to_owned();
     for (task, key) in keys.iter().zip(&mut visualization.keys) {

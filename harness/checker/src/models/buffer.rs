@@ -16,20 +16,20 @@ use ordalia_history::{Operation, Outcome, Value};
 use super::value_set::EverHeld;
 use super::words::{ParseContext, brief, returned_false};
 use crate::linearizable::{
-    Call, DecisionProcedure, Dependency, Limit, MemoryReservation, Model, ObjectHistory, ParsedOp,
-    ReachableResults, SearchHeuristic, UnsupportedOperation, ValueId, ValueInterner,
+    BudgetLimit, Call, DecisionProcedure, MemoryReservation, Model, ObjectHistory, ParsedOp,
+    ReachableResults, SearchHeuristic, ShrinkDependency, UnsupportedOperation, ValueId, ValueInterner,
 };
 
 /// A queue or a stack, depending on its discipline.
 #[derive(Clone, Debug, Default)]
-pub struct Buffer<D> {
+pub struct QueueOrStack<D> {
     initial: Vec<Value>,
     discipline: PhantomData<D>,
 }
 
 /// An operation on a buffer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum BufferOp {
+pub enum QueueOrStackOp {
     /// This value was added.
     Put(ValueId),
     /// This value was removed.
@@ -84,22 +84,22 @@ pub trait QueueDiscipline: Clone + Debug + Default + Send + Sync + 'static {
     fn show(state: &Self::State, values: &ValueInterner) -> String;
 
     /// Returns the polynomial-time algorithms for this discipline.
-    fn decision_procedures() -> Vec<Box<dyn DecisionProcedure<Buffer<Self>>>>;
+    fn decision_procedures() -> Vec<Box<dyn DecisionProcedure<QueueOrStack<Self>>>>;
 
     /// See [`Model::guide`].
     ///
     /// # Errors
     /// Fails if the discipline has no guide, or if the memory cannot be reserved.
     fn guide(
-        task: &ObjectHistory<Buffer<Self>>,
+        task: &ObjectHistory<QueueOrStack<Self>>,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Box<dyn SearchHeuristic>, Limit> {
+    ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
         let _ = (task, reservation);
-        Err(Limit::NotApplicable("the model has no guide"))
+        Err(BudgetLimit::NotApplicable("the model has no guide"))
     }
 }
 
-impl<D: QueueDiscipline> Buffer<D> {
+impl<D: QueueDiscipline> QueueOrStack<D> {
     /// Creates a buffer with the given initial values, in insertion order.
     pub fn new(initial: Vec<Value>) -> Self {
         Self { initial, discipline: PhantomData }
@@ -109,34 +109,34 @@ impl<D: QueueDiscipline> Buffer<D> {
         &self,
         operation: &Operation,
         values: &mut ValueInterner,
-    ) -> Result<ParsedOp<BufferOp>, UnsupportedOperation> {
+    ) -> Result<ParsedOp<QueueOrStackOp>, UnsupportedOperation> {
         if operation.input.is_null() {
             return Err(ParseContext { model: D::NAME, operation }.input("a value other than null"));
         }
         if returned_false(operation) {
             return Ok(ParsedOp::Ignored);
         }
-        let put = BufferOp::Put(values.intern(&operation.input));
+        let put = QueueOrStackOp::Put(values.intern(&operation.input));
         Ok(ParsedOp::update(put, operation.outcome))
     }
 
-    fn parse_take(operation: &Operation, values: &mut ValueInterner) -> ParsedOp<BufferOp> {
+    fn parse_take(operation: &Operation, values: &mut ValueInterner) -> ParsedOp<QueueOrStackOp> {
         let empty = |kind: &str| kind.trim_start_matches(':') == "empty";
         match operation.outcome {
-            Outcome::Ok if operation.output.is_null() => ParsedOp::Required(BufferOp::Empty),
-            Outcome::Ok => ParsedOp::Required(BufferOp::Take(values.intern(&operation.output))),
-            Outcome::Info => ParsedOp::Optional(BufferOp::TakeUnknown),
+            Outcome::Ok if operation.output.is_null() => ParsedOp::Required(QueueOrStackOp::Empty),
+            Outcome::Ok => ParsedOp::Required(QueueOrStackOp::Take(values.intern(&operation.output))),
+            Outcome::Info => ParsedOp::Optional(QueueOrStackOp::TakeUnknown),
             Outcome::Fail if operation.error.as_ref().is_some_and(|error| empty(&error.kind)) => {
-                ParsedOp::Required(BufferOp::Empty)
+                ParsedOp::Required(QueueOrStackOp::Empty)
             }
             Outcome::Fail => ParsedOp::Ignored,
         }
     }
 }
 
-impl<D: QueueDiscipline> Model for Buffer<D> {
+impl<D: QueueDiscipline> Model for QueueOrStack<D> {
     type State = D::State;
-    type Op = BufferOp;
+    type Op = QueueOrStackOp;
 
     fn name(&self) -> &'static str {
         D::NAME
@@ -154,7 +154,7 @@ impl<D: QueueDiscipline> Model for Buffer<D> {
         &self,
         operation: &Operation,
         values: &mut ValueInterner,
-    ) -> Result<ParsedOp<BufferOp>, UnsupportedOperation> {
+    ) -> Result<ParsedOp<QueueOrStackOp>, UnsupportedOperation> {
         match operation.f.as_str() {
             "enqueue" | "push" => self.parse_put(operation, values),
             "dequeue" | "pop" => Ok(Self::parse_take(operation, values)),
@@ -165,12 +165,12 @@ impl<D: QueueDiscipline> Model for Buffer<D> {
         }
     }
 
-    fn step(&self, state: &D::State, op: &BufferOp) -> Option<D::State> {
+    fn step(&self, state: &D::State, op: &QueueOrStackOp) -> Option<D::State> {
         match *op {
-            BufferOp::Put(value) => Some(D::put(state, value)),
-            BufferOp::Take(value) => D::take(state, value),
-            BufferOp::Empty => D::is_empty(state).then(|| state.clone()),
-            BufferOp::TakeUnknown => D::take_unknown(state),
+            QueueOrStackOp::Put(value) => Some(D::put(state, value)),
+            QueueOrStackOp::Take(value) => D::take(state, value),
+            QueueOrStackOp::Empty => D::is_empty(state).then(|| state.clone()),
+            QueueOrStackOp::TakeUnknown => D::take_unknown(state),
         }
     }
 
@@ -178,35 +178,35 @@ impl<D: QueueDiscipline> Model for Buffer<D> {
         D::heap_bytes(state)
     }
 
-    fn is_observation(&self, op: &BufferOp) -> bool {
-        matches!(op, BufferOp::Empty)
+    fn is_observation(&self, op: &QueueOrStackOp) -> bool {
+        matches!(op, QueueOrStackOp::Empty)
     }
 
-    fn depends_on_state(&self, op: &BufferOp) -> bool {
-        !matches!(op, BufferOp::Put(_))
+    fn depends_on_state(&self, op: &QueueOrStackOp) -> bool {
+        !matches!(op, QueueOrStackOp::Put(_))
     }
 
-    fn reachable(&self, init: &D::State) -> Option<Box<dyn ReachableResults<BufferOp>>> {
+    fn reachable(&self, init: &D::State) -> Option<Box<dyn ReachableResults<QueueOrStackOp>>> {
         Some(Box::new(EverHeld {
             values: D::held(init).into_iter().collect(),
-            found: |op: &BufferOp, values| match *op {
-                BufferOp::Take(value) => values.has(value),
-                BufferOp::Put(_) | BufferOp::Empty | BufferOp::TakeUnknown => true,
+            found: |op: &QueueOrStackOp, values| match *op {
+                QueueOrStackOp::Take(value) => values.has(value),
+                QueueOrStackOp::Put(_) | QueueOrStackOp::Empty | QueueOrStackOp::TakeUnknown => true,
             },
-            put: |op| if let BufferOp::Put(value) = op { Some(*value) } else { None },
+            put: |op| if let QueueOrStackOp::Put(value) = op { Some(*value) } else { None },
         }))
     }
 
-    fn dependency(&self, op: &BufferOp) -> Dependency {
+    fn dependency(&self, op: &QueueOrStackOp) -> ShrinkDependency {
         match *op {
             // Without the operation that takes it, an initial value would be in the way of others.
-            _ if !self.initial.is_empty() => Dependency::All,
-            BufferOp::Put(value) | BufferOp::Take(value) => Dependency::Values(vec![value]),
+            _ if !self.initial.is_empty() => ShrinkDependency::All,
+            QueueOrStackOp::Put(value) | QueueOrStackOp::Take(value) => ShrinkDependency::Values(vec![value]),
             // A buffer that is empty stays empty without a value that was put in and taken out.
-            BufferOp::Empty => Dependency::Values(Vec::new()),
+            QueueOrStackOp::Empty => ShrinkDependency::Values(Vec::new()),
             // If its value is left out, the crashed take need not have taken effect. But without the take,
             // its value would still be in the buffer.
-            BufferOp::TakeUnknown => Dependency::Kept,
+            QueueOrStackOp::TakeUnknown => ShrinkDependency::Kept,
         }
     }
 
@@ -218,22 +218,25 @@ impl<D: QueueDiscipline> Model for Buffer<D> {
         &self,
         task: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Box<dyn SearchHeuristic>, Limit> {
+    ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
         D::guide(task, reservation)
     }
 
     /// Finds a value that was taken more often than it was put in.
-    fn why(&self, calls: &[Call<BufferOp>], stuck: usize, values: &ValueInterner) -> Option<Message> {
-        let BufferOp::Take(value) = calls.get(stuck)?.op else { return None };
+    fn why(&self, calls: &[Call<QueueOrStackOp>], stuck: usize, values: &ValueInterner) -> Option<Message> {
+        let QueueOrStackOp::Take(value) = calls.get(stuck)?.op else { return None };
         let end = calls[stuck].complete?;
         if !self.initial.is_empty() {
             return None;
         }
-        let puts: Vec<u64> =
-            calls.iter().filter(|call| call.op == BufferOp::Put(value)).map(|call| call.invoke).collect();
+        let puts: Vec<u64> = calls
+            .iter()
+            .filter(|call| call.op == QueueOrStackOp::Put(value))
+            .map(|call| call.invoke)
+            .collect();
         let put = puts.iter().filter(|invoke| **invoke < end).count();
-        let taken_by = |call: &&Call<BufferOp>| {
-            call.op == BufferOp::Take(value) && call.complete.is_some_and(|complete| complete <= end)
+        let taken_by = |call: &&Call<QueueOrStackOp>| {
+            call.op == QueueOrStackOp::Take(value) && call.complete.is_some_and(|complete| complete <= end)
         };
         let taken = calls.iter().filter(taken_by).count();
         let [_, put_in, take] = D::WORDS;
@@ -255,8 +258,8 @@ impl<D: QueueDiscipline> Model for Buffer<D> {
         }
     }
 
-    fn state_after(&self, op: &BufferOp) -> Option<D::State> {
-        (*op == BufferOp::Empty).then(D::empty)
+    fn state_after(&self, op: &QueueOrStackOp) -> Option<D::State> {
+        (*op == QueueOrStackOp::Empty).then(D::empty)
     }
 
     fn renumber(&self, state: &D::State, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<D::State> {
@@ -267,29 +270,29 @@ impl<D: QueueDiscipline> Model for Buffer<D> {
         D::show(state, values)
     }
 
-    fn show(&self, op: &BufferOp, values: &ValueInterner) -> String {
+    fn show(&self, op: &QueueOrStackOp, values: &ValueInterner) -> String {
         let [put, _, take] = D::WORDS;
         match *op {
-            BufferOp::Put(value) => format!("{put} {}", values.text(value)),
-            BufferOp::Take(value) => format!("{take} {}", values.text(value)),
-            BufferOp::Empty => format!("{take} that found nothing"),
-            BufferOp::TakeUnknown => format!("{take} of an unknown value"),
+            QueueOrStackOp::Put(value) => format!("{put} {}", values.text(value)),
+            QueueOrStackOp::Take(value) => format!("{take} {}", values.text(value)),
+            QueueOrStackOp::Empty => format!("{take} that found nothing"),
+            QueueOrStackOp::TakeUnknown => format!("{take} of an unknown value"),
         }
     }
 
-    fn claim(&self, op: &BufferOp, values: &ValueInterner) -> String {
+    fn claim(&self, op: &QueueOrStackOp, values: &ValueInterner) -> String {
         match *op {
-            BufferOp::Put(value) => format!("{} {}", D::WORDS[1], values.text(value)),
-            BufferOp::Take(value) => format!("returned {}", values.text(value)),
-            BufferOp::Empty => "found nothing".to_owned(),
-            BufferOp::TakeUnknown => "removed an unknown value".to_owned(),
+            QueueOrStackOp::Put(value) => format!("{} {}", D::WORDS[1], values.text(value)),
+            QueueOrStackOp::Take(value) => format!("returned {}", values.text(value)),
+            QueueOrStackOp::Empty => "found nothing".to_owned(),
+            QueueOrStackOp::TakeUnknown => "removed an unknown value".to_owned(),
         }
     }
 
-    fn legal(&self, state: &D::State, op: &BufferOp, values: &ValueInterner) -> String {
+    fn legal(&self, state: &D::State, op: &QueueOrStackOp, values: &ValueInterner) -> String {
         match *op {
-            BufferOp::Put(_) => self.show(op, values),
-            _ if D::is_empty(state) => self.show(&BufferOp::Empty, values),
+            QueueOrStackOp::Put(_) => self.show(op, values),
+            _ if D::is_empty(state) => self.show(&QueueOrStackOp::Empty, values),
             _ => format!("{} {}", D::WORDS[2], brief(&D::takeable(state), " or ", values)),
         }
     }

@@ -13,8 +13,9 @@ use super::words::ParseContext;
 use crate::Checker;
 use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
 use crate::linearizable::{
-    CounterProcedure, DecisionProcedure, Dependency, Limit, Linearizable, MemoryReservation, Model,
-    ObjectHistory, ParsedOp, ReachableResults, SearchHeuristic, UnsupportedOperation, ValueInterner, guides,
+    BudgetLimit, CounterDecisionProcedure, DecisionProcedure, Linearizable, MemoryReservation, Model,
+    ObjectHistory, ParsedOp, ReachableResults, SearchHeuristic, ShrinkDependency, UnsupportedOperation,
+    ValueInterner, guides,
 };
 
 /// The entry of the model `counter` in the list of models.
@@ -187,21 +188,21 @@ impl Model for Counter {
         Some(Box::new(Range { low: *init, high: *init }))
     }
 
-    fn dependency(&self, op: &CounterOp) -> Dependency {
+    fn dependency(&self, op: &CounterOp) -> ShrinkDependency {
         // Every value depends on all earlier changes.
         let _ = op;
-        Dependency::All
+        ShrinkDependency::All
     }
 
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {
-        vec![Box::new(CounterProcedure)]
+        vec![Box::new(CounterDecisionProcedure)]
     }
 
     fn guide(
         &self,
         task: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Box<dyn SearchHeuristic>, Limit> {
+    ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
         guides::counter_guide(task, reservation)
     }
 

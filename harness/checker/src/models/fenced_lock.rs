@@ -12,7 +12,7 @@ use super::value_set::EverHeld;
 use super::words::{ParseContext, found_held};
 use crate::linearizable::model_info::{HistoryOperationNames, ModelError, ModelInfo, checker};
 use crate::linearizable::{
-    DecisionProcedure, Dependency, FencedLockProcedure, Model, ParsedOp, ReachableResults,
+    DecisionProcedure, FencedLockDecisionProcedure, Model, ParsedOp, ReachableResults, ShrinkDependency,
     UnsupportedOperation, ValueId, ValueInterner,
 };
 
@@ -216,20 +216,20 @@ impl Model for FencedLock {
         }))
     }
 
-    fn dependency(&self, op: &FencedLockOp) -> Dependency {
+    fn dependency(&self, op: &FencedLockOp) -> ShrinkDependency {
         match *op {
             FencedLockOp::Acquire(_, token) | FencedLockOp::Release(_, Some(token)) => {
-                Dependency::Values(vec![token.value])
+                ShrinkDependency::Values(vec![token.value])
             }
-            FencedLockOp::CrashedAcquire => Dependency::Values(Vec::new()),
+            FencedLockOp::CrashedAcquire => ShrinkDependency::Values(Vec::new()),
             // It does not name its acquire.
-            FencedLockOp::Release(_, None) => Dependency::All,
-            FencedLockOp::Held | FencedLockOp::NotHeld(_) => Dependency::AllValues,
+            FencedLockOp::Release(_, None) => ShrinkDependency::All,
+            FencedLockOp::Held | FencedLockOp::NotHeld(_) => ShrinkDependency::AllValues,
         }
     }
 
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {
-        vec![Box::new(FencedLockProcedure)]
+        vec![Box::new(FencedLockDecisionProcedure)]
     }
 
     fn state_after(&self, op: &FencedLockOp) -> Option<FencedLockState> {

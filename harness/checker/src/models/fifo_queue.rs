@@ -1,12 +1,12 @@
 //! A queue: the value that was enqueued first is dequeued first. See [`super::buffer`] for the operations.
 
-use super::buffer::{Buffer, QueueDiscipline};
+use super::buffer::{QueueDiscipline, QueueOrStack};
 use super::persistent::Sequence;
 use super::words::brief;
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, checker, list};
 use crate::linearizable::{
-    DecisionProcedure, Limit, Linearizable, MemoryReservation, ObjectHistory, QueueProcedure,
+    BudgetLimit, DecisionProcedure, Linearizable, MemoryReservation, ObjectHistory, QueueDecisionProcedure,
     SearchHeuristic, ValueId, ValueInterner, guides,
 };
 
@@ -20,7 +20,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
 };
 
 /// The `fifo-queue` model.
-pub type FifoQueue = Buffer<Fifo>;
+pub type FifoQueue = QueueOrStack<Fifo>;
 
 /// First in, first out.
 #[derive(Clone, Copy, Debug, Default)]
@@ -82,13 +82,13 @@ impl QueueDiscipline for Fifo {
     }
 
     fn decision_procedures() -> Vec<Box<dyn DecisionProcedure<FifoQueue>>> {
-        vec![Box::new(QueueProcedure)]
+        vec![Box::new(QueueDecisionProcedure)]
     }
 
     fn guide(
         task: &ObjectHistory<FifoQueue>,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Box<dyn SearchHeuristic>, Limit> {
+    ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
         guides::queue_guide(task, reservation)
     }
 }

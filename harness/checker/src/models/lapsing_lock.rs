@@ -18,13 +18,13 @@ use crate::{Budget, Checker, CheckerInputs, HistoryView, Judgement};
 
 /// Checks fenced locks that a client may lose before releasing them.
 #[derive(Clone, Debug)]
-pub struct LeaseLock {
+pub struct LeaseLockChecker {
     name: &'static str,
     take: &'static str,
     give: &'static str,
 }
 
-impl LeaseLock {
+impl LeaseLockChecker {
     /// Creates a checker from the names of the acquire and release operations. All other operations are
     /// ignored. An acquire must return a token, or a list that starts with one.
     pub fn new(take: &'static str, give: &'static str) -> Self {
@@ -79,7 +79,7 @@ fn lapse(acquire: &Operation, token: &Value) -> Operation {
     }
 }
 
-impl Checker for LeaseLock {
+impl Checker for LeaseLockChecker {
     fn name(&self) -> &str {
         self.name
     }
@@ -123,7 +123,7 @@ mod tests {
         };
         let operations = recorded.into_iter().map(operation).collect();
         let history = History { events: Vec::new(), operations };
-        LeaseLock::new("acquire", "release").check(&history, &Budget::default()).valid
+        LeaseLockChecker::new("acquire", "release").check(&history, &Budget::default()).valid
     }
 
     fn acquire(process: u64, token: u64, at: [u64; 2]) -> RecordedCall {

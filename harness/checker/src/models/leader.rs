@@ -17,8 +17,8 @@ use super::words::ParseContext;
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, checker, nothing};
 use crate::linearizable::{
-    BudgetTracker, Decision, DecisionProcedure, Dependency, Limit, Linearizable, Model, ObjectHistory,
-    ParsedOp, UnsupportedOperation, ValueId, ValueInterner,
+    BudgetLimit, BudgetTracker, DecisionProcedure, DecisionProcedureResult, Linearizable, Model,
+    ObjectHistory, ParsedOp, ShrinkDependency, UnsupportedOperation, ValueId, ValueInterner,
 };
 
 /// The entry of the model `leader` in the list of models.
@@ -135,8 +135,8 @@ impl Model for Leader {
         true
     }
 
-    fn dependency(&self, op: &LeaderObservation) -> Dependency {
-        Dependency::Values(vec![op.term])
+    fn dependency(&self, op: &LeaderObservation) -> ShrinkDependency {
+        ShrinkDependency::Values(vec![op.term])
     }
 
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {
@@ -184,7 +184,7 @@ impl DecisionProcedure<Leader> for OnePerTerm {
         _: &Leader,
         task: &ObjectHistory<Leader>,
         tracker: &BudgetTracker,
-    ) -> Result<Decision, Limit> {
+    ) -> Result<DecisionProcedureResult, BudgetLimit> {
         tracker.check_time()?;
         let mut reservation = tracker.reservation();
         reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;
@@ -193,16 +193,16 @@ impl DecisionProcedure<Leader> for OnePerTerm {
         for (at, call) in task.calls.iter().enumerate().filter(|(_, call)| call.complete.is_some()) {
             let initial = task.init.binary_search_by_key(&call.op.term, |(term, _)| *term);
             if initial.is_ok_and(|known| task.init[known].1 != call.op.leader) {
-                return Ok(Decision::Abstain("a report contradicts the initial state"));
+                return Ok(DecisionProcedureResult::Abstain("a report contradicts the initial state"));
             }
             let known = *first.entry(call.op.term).or_insert(at);
             if task.calls[known].op.leader != call.op.leader {
-                return Ok(Decision::Illegal { core: vec![known, at] });
+                return Ok(DecisionProcedureResult::Illegal { core: vec![known, at] });
             }
             order.push(at);
         }
         tracker.advance(order.len() as u64);
-        Ok(Decision::Legal { order })
+        Ok(DecisionProcedureResult::Legal { order })
     }
 }
 

@@ -14,8 +14,8 @@ use super::FencingToken;
 use super::words::{ParseContext, found_held};
 use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
 use crate::linearizable::{
-    DecisionProcedure, Dependency, LeaseProcedure, Model, ParsedOp, UnsupportedOperation, ValueId,
-    ValueInterner,
+    DecisionProcedure, LeaseDecisionProcedure, Model, ParsedOp, ShrinkDependency, UnsupportedOperation,
+    ValueId, ValueInterner,
 };
 
 /// The entry of the model `lease` in the list of models.
@@ -157,21 +157,21 @@ impl Model for Lease {
         !matches!(op, LeaseOp::Expired(_) | LeaseOp::Acquire(_, None))
     }
 
-    fn dependency(&self, op: &LeaseOp) -> Dependency {
+    fn dependency(&self, op: &LeaseOp) -> ShrinkDependency {
         use LeaseOp::{Acquire, Expired, Held, Release, Renew};
         match *op {
-            Acquire(_, token) => Dependency::Values(token.iter().map(|token| token.value).collect()),
+            Acquire(_, token) => ShrinkDependency::Values(token.iter().map(|token| token.value).collect()),
             Renew(LeaseRef::Token(token))
             | Release(LeaseRef::Token(token))
-            | Expired(LeaseRef::Token(token)) => Dependency::Values(vec![token.value]),
+            | Expired(LeaseRef::Token(token)) => ShrinkDependency::Values(vec![token.value]),
             // It does not name its acquire.
-            Renew(_) | Release(_) | Expired(_) => Dependency::All,
-            Held => Dependency::AllValues,
+            Renew(_) | Release(_) | Expired(_) => ShrinkDependency::All,
+            Held => ShrinkDependency::AllValues,
         }
     }
 
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {
-        vec![Box::new(LeaseProcedure)]
+        vec![Box::new(LeaseDecisionProcedure)]
     }
 
     fn state_after(&self, op: &LeaseOp) -> Option<LeaseState> {

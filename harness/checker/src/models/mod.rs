@@ -22,16 +22,16 @@ mod value_set;
 mod versioned_register;
 mod words;
 
-pub use buffer::{Buffer, BufferOp, QueueDiscipline};
+pub use buffer::{QueueDiscipline, QueueOrStack, QueueOrStackOp};
 pub use counter::{Counter, CounterOp};
 pub(crate) use counter::{change, integer, returned};
 pub use fenced_lock::{FencedLock, FencedLockOp, FencedLockState, FencingToken, LockHolder};
 pub use fifo_queue::{Fifo, FifoQueue};
 pub use kv::{Kv, KvOp, KvState, KvValue, PersistentString};
-pub use lapsing_lock::LeaseLock;
+pub use lapsing_lock::LeaseLockChecker;
 pub use leader::{Leader, LeaderObservation, LeadersByTerm};
 pub use lease::{Lease, LeaseOp, LeaseRef, LeaseState};
-pub use multi_register::{MultiRegister, RegisterAccess, Registers, Transaction};
+pub use multi_register::{MultiRegister, MultiRegisterState, MultiRegisterTxn, RegisterAccess};
 pub use mutex::{Mutex, MutexOp};
 pub(crate) use ordered_map::held;
 pub use ordered_map::{MapEntries, MapEntry, MapOp, OrderedMap, Scan};
@@ -39,7 +39,7 @@ pub use register::{Register, RegisterOp};
 pub use revision_register::{Revision, RevisionOp, RevisionRegister, RevisionRegisterState};
 pub use set::{Set, SetElements, SetOp};
 pub use stack::{Lifo, Stack};
-pub use unordered_queue::{Bag, Unordered, UnorderedQueue};
+pub use unordered_queue::{UnorderedDiscipline, UnorderedQueue, UnorderedQueueState};
 pub use versioned_register::{VersionedOp, VersionedRegister, VersionedRegisterState};
 pub(crate) use words::returned_false;
 

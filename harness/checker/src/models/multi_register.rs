@@ -15,8 +15,8 @@ use serde_json::Map;
 use super::value_set::ValueSet;
 use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
 use crate::linearizable::{
-    Dependency, Limit, MemoryReservation, Model, ObjectHistory, ParsedOp, ReachableResults, SearchHeuristic,
-    UnsupportedOperation, ValueId, ValueInterner, guides,
+    BudgetLimit, MemoryReservation, Model, ObjectHistory, ParsedOp, ReachableResults, SearchHeuristic,
+    ShrinkDependency, UnsupportedOperation, ValueId, ValueInterner, guides,
 };
 
 /// The entry of the model `multi-register` in the list of models.
@@ -45,7 +45,7 @@ pub struct MultiRegister {
 }
 
 /// The non-nil registers and their values, sorted by register ID.
-pub type Registers = Arc<[(ValueId, ValueId)]>;
+pub type MultiRegisterState = Arc<[(ValueId, ValueId)]>;
 
 /// One step of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -61,7 +61,7 @@ pub struct RegisterAccess {
 }
 
 /// A transaction's steps, excluding reads whose values are unknown.
-pub type Transaction = Arc<[RegisterAccess]>;
+pub type MultiRegisterTxn = Arc<[RegisterAccess]>;
 
 /// The maximum number of registers shown per state.
 const SHOWN: usize = 16;
@@ -88,7 +88,7 @@ impl MultiRegister {
         &self,
         operation: &Operation,
         values: &mut ValueInterner,
-    ) -> Result<Transaction, UnsupportedOperation> {
+    ) -> Result<MultiRegisterTxn, UnsupportedOperation> {
         let known = operation.outcome == Outcome::Ok && !operation.output.is_null();
         let value = match operation.f.as_str() {
             "write" => &operation.input,
@@ -174,12 +174,12 @@ fn name(register: ValueId, values: &ValueInterner) -> String {
 
 /// The initial values, and all pairs of register and value that may have been written.
 struct EverWritten {
-    init: Registers,
+    init: MultiRegisterState,
     pairs: ValueSet,
 }
 
-impl ReachableResults<Transaction> for EverWritten {
-    fn allows(&self, op: &Transaction) -> bool {
+impl ReachableResults<MultiRegisterTxn> for EverWritten {
+    fn allows(&self, op: &MultiRegisterTxn) -> bool {
         op.iter().enumerate().filter(|(_, step)| !step.writes).all(|(at, read)| {
             self.pairs.has(read.pair)
                 || held(&self.init, read.register) == read.value
@@ -187,7 +187,7 @@ impl ReachableResults<Transaction> for EverWritten {
         })
     }
 
-    fn note(&mut self, op: &Transaction) {
+    fn note(&mut self, op: &MultiRegisterTxn) {
         for step in op.iter().filter(|step| step.writes) {
             self.pairs.add(step.pair);
         }
@@ -195,8 +195,8 @@ impl ReachableResults<Transaction> for EverWritten {
 }
 
 impl Model for MultiRegister {
-    type State = Registers;
-    type Op = Transaction;
+    type State = MultiRegisterState;
+    type Op = MultiRegisterTxn;
 
     fn name(&self) -> &'static str {
         "multi-register"
@@ -206,7 +206,7 @@ impl Model for MultiRegister {
         "registers"
     }
 
-    fn init(&self, values: &mut ValueInterner) -> Registers {
+    fn init(&self, values: &mut ValueInterner) -> MultiRegisterState {
         let mut registers = Vec::new();
         for (name, value) in &self.initial {
             let register = values.intern(&Value::String(name.clone()));
@@ -219,12 +219,12 @@ impl Model for MultiRegister {
         &self,
         operation: &Operation,
         values: &mut ValueInterner,
-    ) -> Result<ParsedOp<Transaction>, UnsupportedOperation> {
+    ) -> Result<ParsedOp<MultiRegisterTxn>, UnsupportedOperation> {
         let steps = self.steps(operation, values)?;
         Ok(if steps.is_empty() { ParsedOp::Ignored } else { ParsedOp::update(steps, operation.outcome) })
     }
 
-    fn step(&self, state: &Registers, op: &Transaction) -> Option<Registers> {
+    fn step(&self, state: &MultiRegisterState, op: &MultiRegisterTxn) -> Option<MultiRegisterState> {
         if self.is_observation(op) {
             let legal = op.iter().all(|step| held(state, step.register) == step.value);
             return legal.then(|| Arc::clone(state));
@@ -240,37 +240,41 @@ impl Model for MultiRegister {
         Some(registers.into())
     }
 
-    fn heap_bytes(&self, state: &Registers) -> usize {
+    fn heap_bytes(&self, state: &MultiRegisterState) -> usize {
         size_of_val(&**state) + 2 * size_of::<usize>()
     }
 
-    fn is_observation(&self, op: &Transaction) -> bool {
+    fn is_observation(&self, op: &MultiRegisterTxn) -> bool {
         op.iter().all(|step| !step.writes)
     }
 
-    fn depends_on_state(&self, op: &Transaction) -> bool {
+    fn depends_on_state(&self, op: &MultiRegisterTxn) -> bool {
         op.iter().any(|step| !step.writes)
     }
 
-    fn reachable(&self, init: &Registers) -> Option<Box<dyn ReachableResults<Transaction>>> {
+    fn reachable(&self, init: &MultiRegisterState) -> Option<Box<dyn ReachableResults<MultiRegisterTxn>>> {
         Some(Box::new(EverWritten { init: Arc::clone(init), pairs: ValueSet::default() }))
     }
 
     /// Here a value is a pair of register and value: a read depends only on the last write to its register,
     /// so whole groups of such pairs can be left out.
-    fn dependency(&self, op: &Transaction) -> Dependency {
-        Dependency::Values(op.iter().map(|step| step.pair).collect())
+    fn dependency(&self, op: &MultiRegisterTxn) -> ShrinkDependency {
+        ShrinkDependency::Values(op.iter().map(|step| step.pair).collect())
     }
 
     fn guide(
         &self,
         task: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Box<dyn SearchHeuristic>, Limit> {
+    ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
         guides::multi_register_guide(task, reservation)
     }
 
-    fn renumber(&self, state: &Registers, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<Registers> {
+    fn renumber(
+        &self,
+        state: &MultiRegisterState,
+        new: &mut dyn FnMut(ValueId) -> ValueId,
+    ) -> Option<MultiRegisterState> {
         let mut registers = Vec::new();
         for (register, value) in state.iter() {
             write(&mut registers, new(*register), new(*value));
@@ -278,7 +282,7 @@ impl Model for MultiRegister {
         Some(registers.into())
     }
 
-    fn show_state(&self, state: &Registers, values: &ValueInterner) -> String {
+    fn show_state(&self, state: &MultiRegisterState, values: &ValueInterner) -> String {
         if state.is_empty() {
             return "nil".to_owned();
         }
@@ -288,15 +292,15 @@ impl Model for MultiRegister {
         if state.len() > SHOWN { format!("{shown} …") } else { shown }
     }
 
-    fn show(&self, op: &Transaction, values: &ValueInterner) -> String {
+    fn show(&self, op: &MultiRegisterTxn, values: &ValueInterner) -> String {
         self.show_steps(op, values, ["read", "write"])
     }
 
-    fn claim(&self, op: &Transaction, values: &ValueInterner) -> String {
+    fn claim(&self, op: &MultiRegisterTxn, values: &ValueInterner) -> String {
         self.show_steps(op, values, ["read", "wrote"])
     }
 
-    fn legal(&self, state: &Registers, op: &Transaction, values: &ValueInterner) -> String {
+    fn legal(&self, state: &MultiRegisterState, op: &MultiRegisterTxn, values: &ValueInterner) -> String {
         let mut registers = state.to_vec();
         let mut steps = op.to_vec();
         for step in &mut steps {

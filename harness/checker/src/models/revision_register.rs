@@ -18,8 +18,8 @@ use super::value_set::EverHeld;
 use super::words::{ParseContext, returned_false};
 use crate::linearizable::model_info::{ModelInfo, any, checker};
 use crate::linearizable::{
-    DecisionProcedure, Dependency, Model, ParsedOp, ReachableResults, RevisionProcedure,
-    UnsupportedOperation, ValueId, ValueInterner,
+    DecisionProcedure, Model, ParsedOp, ReachableResults, RevisionRegisterDecisionProcedure,
+    ShrinkDependency, UnsupportedOperation, ValueId, ValueInterner,
 };
 
 /// The entry of the model `revision-register` in the list of models.
@@ -234,20 +234,20 @@ impl Model for RevisionRegister {
         }))
     }
 
-    fn dependency(&self, op: &RevisionOp) -> Dependency {
+    fn dependency(&self, op: &RevisionOp) -> ShrinkDependency {
         match *op {
-            RevisionOp::Read(None) => Dependency::Values(Vec::new()),
+            RevisionOp::Read(None) => ShrinkDependency::Values(Vec::new()),
             RevisionOp::Read(Some((value, _))) | RevisionOp::Write(value, _) => {
-                Dependency::Values(vec![value])
+                ShrinkDependency::Values(vec![value])
             }
             // Any write with an unknown revision may have made the one that it replaces.
-            RevisionOp::Cas(..) => Dependency::All,
-            RevisionOp::Refused(_) => Dependency::AllValues,
+            RevisionOp::Cas(..) => ShrinkDependency::All,
+            RevisionOp::Refused(_) => ShrinkDependency::AllValues,
         }
     }
 
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {
-        vec![Box::new(RevisionProcedure)]
+        vec![Box::new(RevisionRegisterDecisionProcedure)]
     }
 
     fn observes(&self, op: &RevisionOp) -> Option<RevisionRegisterState> {

@@ -18,9 +18,9 @@ use super::words::{ParseContext, brief};
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, checker, list};
 use crate::linearizable::{
-    Call, DecisionProcedure, Dependency, Limit, Linearizable, MemoryReservation, Model, ObjectHistory,
-    ParsedOp, ReachableResults, SearchHeuristic, SetProcedure, UnsupportedOperation, ValueId, ValueInterner,
-    guides,
+    BudgetLimit, Call, DecisionProcedure, Linearizable, MemoryReservation, Model, ObjectHistory, ParsedOp,
+    ReachableResults, SearchHeuristic, SetDecisionProcedure, ShrinkDependency, UnsupportedOperation, ValueId,
+    ValueInterner, guides,
 };
 
 /// The entry of the model `set` in the list of models.
@@ -214,17 +214,17 @@ impl Model for Set {
         }))
     }
 
-    fn dependency(&self, op: &SetOp) -> Dependency {
+    fn dependency(&self, op: &SetOp) -> ShrinkDependency {
         match op {
             SetOp::Add(element) | SetOp::Remove(element) | SetOp::Contains(element, _) => {
-                Dependency::Values(vec![*element])
+                ShrinkDependency::Values(vec![*element])
             }
-            SetOp::Read(_) => Dependency::AllValues,
+            SetOp::Read(_) => ShrinkDependency::AllValues,
         }
     }
 
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {
-        vec![Box::new(SetProcedure)]
+        vec![Box::new(SetDecisionProcedure)]
     }
 
     /// Finds an update that has completed before a `contains`, and that nothing can have undone.
@@ -261,7 +261,7 @@ impl Model for Set {
         &self,
         task: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Box<dyn SearchHeuristic>, Limit> {
+    ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
         guides::set_guide(task, reservation)
     }
 

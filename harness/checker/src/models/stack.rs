@@ -1,10 +1,10 @@
 //! A stack: the value that was pushed last is popped first. See [`super::buffer`] for the operations.
 
-use super::buffer::{Buffer, QueueDiscipline};
+use super::buffer::{QueueDiscipline, QueueOrStack};
 use super::persistent::Sequence;
 use super::words::brief;
 use crate::linearizable::model_info::{ModelInfo, checker, list};
-use crate::linearizable::{DecisionProcedure, StackProcedure, ValueId, ValueInterner};
+use crate::linearizable::{DecisionProcedure, StackDecisionProcedure, ValueId, ValueInterner};
 
 /// The entry of the model `stack` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
@@ -15,7 +15,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
 };
 
 /// The `stack` model.
-pub type Stack = Buffer<Lifo>;
+pub type Stack = QueueOrStack<Lifo>;
 
 /// Last in, first out.
 #[derive(Clone, Copy, Debug, Default)]
@@ -69,6 +69,6 @@ impl QueueDiscipline for Lifo {
     }
 
     fn decision_procedures() -> Vec<Box<dyn DecisionProcedure<Stack>>> {
-        vec![Box::new(StackProcedure)]
+        vec![Box::new(StackDecisionProcedure)]
     }
 }

@@ -6,12 +6,14 @@
 //! that one. So the queue is empty as soon as the number of unknown removals reaches the number of values.
 //! Until then a value can be taken as long as enough values remain for the unknown removals.
 
-use super::buffer::{Buffer, QueueDiscipline};
+use super::buffer::{QueueDiscipline, QueueOrStack};
 use super::persistent::Multiset;
 use super::words::brief;
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, checker, list};
-use crate::linearizable::{BagProcedure, DecisionProcedure, Linearizable, ValueId, ValueInterner};
+use crate::linearizable::{
+    DecisionProcedure, Linearizable, UnorderedQueueDecisionProcedure, ValueId, ValueInterner,
+};
 
 /// The entry of the model `unordered-queue` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
@@ -22,11 +24,11 @@ pub(super) const INFO: ModelInfo = ModelInfo {
 };
 
 /// The `unordered-queue` model.
-pub type UnorderedQueue = Buffer<Unordered>;
+pub type UnorderedQueue = QueueOrStack<UnorderedDiscipline>;
 
 /// Values may be dequeued in any order.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Unordered;
+pub struct UnorderedDiscipline;
 
 impl UnorderedQueue {
     /// Returns this model's linearizability checker. Constructing it here ensures that the searches are
@@ -38,76 +40,79 @@ impl UnorderedQueue {
 
 /// The state of an unordered queue.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Bag {
+pub struct UnorderedQueueState {
     held: Multiset,
     /// The number of unknown removals: less than the number of values, or 0.
     unknown_removals: u64,
 }
 
-impl Bag {
+impl UnorderedQueueState {
     /// The values in the queue; `None` if there are removals of unknown values.
     pub(crate) fn certain(&self) -> Option<&Multiset> {
         (self.unknown_removals == 0).then_some(&self.held)
     }
 }
 
-impl QueueDiscipline for Unordered {
-    type State = Bag;
+impl QueueDiscipline for UnorderedDiscipline {
+    type State = UnorderedQueueState;
 
     const NAME: &'static str = "unordered-queue";
     const OBJECT: &'static str = "queue";
     const WORDS: [&'static str; 3] = ["enqueue", "enqueued", "dequeue"];
 
-    fn empty() -> Bag {
-        Bag::default()
+    fn empty() -> UnorderedQueueState {
+        UnorderedQueueState::default()
     }
 
-    fn put(state: &Bag, value: ValueId) -> Bag {
-        Bag { held: state.held.with(value), unknown_removals: state.unknown_removals }
+    fn put(state: &UnorderedQueueState, value: ValueId) -> UnorderedQueueState {
+        UnorderedQueueState { held: state.held.with(value), unknown_removals: state.unknown_removals }
     }
 
-    fn take(state: &Bag, value: ValueId) -> Option<Bag> {
+    fn take(state: &UnorderedQueueState, value: ValueId) -> Option<UnorderedQueueState> {
         let held = state.held.without(value)?;
         // Enough values must remain for the unknown removals. If exactly enough remain, the queue is empty.
         Some(if held.len() == state.unknown_removals {
-            Bag::default()
+            UnorderedQueueState::default()
         } else {
-            Bag { held, unknown_removals: state.unknown_removals }
+            UnorderedQueueState { held, unknown_removals: state.unknown_removals }
         })
     }
 
-    fn take_unknown(state: &Bag) -> Option<Bag> {
+    fn take_unknown(state: &UnorderedQueueState) -> Option<UnorderedQueueState> {
         let unknown_removals = state.unknown_removals + 1;
         match state.held.len() {
             0 => None,
-            held if held == unknown_removals => Some(Bag::default()),
-            _ => Some(Bag { held: state.held.clone(), unknown_removals }),
+            held if held == unknown_removals => Some(UnorderedQueueState::default()),
+            _ => Some(UnorderedQueueState { held: state.held.clone(), unknown_removals }),
         }
     }
 
-    fn is_empty(state: &Bag) -> bool {
+    fn is_empty(state: &UnorderedQueueState) -> bool {
         state.held.is_empty()
     }
 
-    fn takeable(state: &Bag) -> Vec<ValueId> {
+    fn takeable(state: &UnorderedQueueState) -> Vec<ValueId> {
         let mut values: Vec<ValueId> = state.held.iter().collect();
         values.dedup();
         values
     }
 
-    fn held(state: &Bag) -> Vec<ValueId> {
+    fn held(state: &UnorderedQueueState) -> Vec<ValueId> {
         state.held.iter().collect()
     }
 
-    fn renumber(state: &Bag, new: &mut dyn FnMut(ValueId) -> ValueId) -> Bag {
-        Bag { held: state.held.iter().map(new).collect(), unknown_removals: state.unknown_removals }
+    fn renumber(state: &UnorderedQueueState, new: &mut dyn FnMut(ValueId) -> ValueId) -> UnorderedQueueState {
+        UnorderedQueueState {
+            held: state.held.iter().map(new).collect(),
+            unknown_removals: state.unknown_removals,
+        }
     }
 
-    fn heap_bytes(state: &Bag) -> usize {
+    fn heap_bytes(state: &UnorderedQueueState) -> usize {
         state.held.bytes_of_a_version()
     }
 
-    fn show(state: &Bag, values: &ValueInterner) -> String {
+    fn show(state: &UnorderedQueueState, values: &ValueInterner) -> String {
         let held: Vec<ValueId> = state.held.iter().collect();
         let held = brief(&held, ", ", values);
         match state.unknown_removals {
@@ -117,6 +122,6 @@ impl QueueDiscipline for Unordered {
     }
 
     fn decision_procedures() -> Vec<Box<dyn DecisionProcedure<UnorderedQueue>>> {
-        vec![Box::new(BagProcedure)]
+        vec![Box::new(UnorderedQueueDecisionProcedure)]
     }
 }

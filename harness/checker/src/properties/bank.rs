@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use ordalia_history::{Operation, Outcome, Value};
 
 use crate::wording::{KeyOperations, by_key, describe, found, key_prefix, listed, show, wrong};
-use crate::{Budget, Checker, Findings, HistoryView, Judgement, Message, message, wording};
+use crate::{Budget, Checker, FindingCollector, HistoryView, Judgement, Message, message, wording};
 
 /// Checks that transfers preserve the total and leave every balance valid.
 #[derive(Clone, Copy, Debug, Default)]
@@ -44,7 +44,7 @@ impl Checker for Bank {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["wrong-total", "negative", "wrong-accounts"]);
+        let mut findings = FindingCollector::new(&["wrong-total", "negative", "wrong-accounts"]);
         let mut reads = 0;
         let mut transfers = 0;
         for of in by_key(&seen.operations) {
@@ -68,7 +68,7 @@ impl Checker for Bank {
 
 impl Bank {
     /// Checks one bank, and returns the number of its reads.
-    fn check_key(&self, of: &KeyOperations<'_>, findings: &mut Findings) -> usize {
+    fn check_key(&self, of: &KeyOperations<'_>, findings: &mut FindingCollector) -> usize {
         let mut reads: Vec<(&Operation, Balances)> = Vec::new();
         let mut reads_of_nil = 0;
         for operation in &of.operations {
@@ -140,7 +140,7 @@ fn without_nil(
     key: Option<&Value>,
     read: &Operation,
     returned: Returned,
-    findings: &mut Findings,
+    findings: &mut FindingCollector,
 ) -> Option<Balances> {
     let mut balances = Balances::new();
     let mut lacking = Vec::new();
@@ -162,7 +162,7 @@ fn without_nil(
 
 /// A system that ignores transfers keeps the total too. So the balances must differ between reads, unless the transfers
 /// between them are so few that they may cancel out. The reads must be in order of completion.
-fn check_movement(of: &KeyOperations<'_>, reads: &[(&Operation, Balances)], findings: &mut Findings) {
+fn check_movement(of: &KeyOperations<'_>, reads: &[(&Operation, Balances)], findings: &mut FindingCollector) {
     const MANY_TRANSFERS: usize = 10;
     let Some(((first, balances), (last, _))) = reads.first().zip(reads.last()) else { return };
     let is_between = |operation: &Operation| {

@@ -15,7 +15,7 @@ use std::collections::{HashMap, HashSet};
 use ordalia_history::{Operation, Outcome, Value};
 
 use crate::wording::{KeyOperations, by_key, describe, expected, found, key_prefix, show, wrong};
-use crate::{Budget, Checker, Findings, HistoryView, Judgement, message, wording};
+use crate::{Budget, Checker, FindingCollector, HistoryView, Judgement, message, wording};
 
 /// Checks that writes become visible in real-time order.
 #[derive(Clone, Copy, Debug, Default)]
@@ -36,7 +36,7 @@ impl Checker for CausalReverse {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["reversed", "made-up"]);
+        let mut findings = FindingCollector::new(&["reversed", "made-up"]);
         let mut reads = 0;
         for of in by_key(&seen.operations) {
             let Some(writes) = Writes::new(&of, &mut findings) else { continue };
@@ -62,7 +62,7 @@ impl Checker for CausalReverse {
 
 impl<'a> Writes<'a> {
     /// `None` if the operations of the key are not supported. `findings` then says why.
-    fn new(of: &KeyOperations<'a>, findings: &mut Findings) -> Option<Self> {
+    fn new(of: &KeyOperations<'a>, findings: &mut FindingCollector) -> Option<Self> {
         let mut writes = Self::default();
         // The reads of Jepsen's workload `sequential` have a key and a list.
         let writes_lists =
@@ -97,7 +97,7 @@ impl<'a> Writes<'a> {
         Some(writes)
     }
 
-    fn check(&self, read: &Operation, findings: &mut Findings) {
+    fn check(&self, read: &Operation, findings: &mut FindingCollector) {
         let elements = read.output.as_array().map_or(&[][..], Vec::as_slice);
         let key = || key_prefix(read.key.as_ref());
         let mut latest: Option<&Operation> = None;

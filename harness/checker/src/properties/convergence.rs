@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ordalia_history::{Operation, Outcome, Value};
 
 use crate::wording::{KeyOperations, at_event, by_key, events, found, key_prefix, listed};
-use crate::{Budget, Checker, Findings, HistoryView, Judgement, Message, message, wording};
+use crate::{Budget, Checker, FindingCollector, HistoryView, Judgement, Message, message, wording};
 
 /// Checks that the last reads from all nodes agree.
 #[derive(Clone, Copy, Debug, Default)]
@@ -36,7 +36,7 @@ impl Checker for Convergence {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["diverged"]);
+        let mut findings = FindingCollector::new(&["diverged"]);
         let nodes: BTreeSet<&str> =
             seen.operations.iter().filter_map(|operation| operation.node.as_deref()).collect();
         if nodes.len() < 2 {
@@ -61,7 +61,12 @@ fn is_read(operation: &Operation) -> bool {
 
 impl Convergence {
     /// Checks one key, and returns whether all nodes agree.
-    fn check_key(&self, of: &KeyOperations<'_>, nodes: &BTreeSet<&str>, findings: &mut Findings) -> bool {
+    fn check_key(
+        &self,
+        of: &KeyOperations<'_>,
+        nodes: &BTreeSet<&str>,
+        findings: &mut FindingCollector,
+    ) -> bool {
         let changes = || {
             of.operations.iter().filter(|operation| !is_read(operation) && operation.outcome != Outcome::Fail)
         };

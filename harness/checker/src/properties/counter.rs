@@ -18,7 +18,9 @@ use ordalia_history::{Operation, Outcome, Value};
 
 use crate::models::{change, integer, returned};
 use crate::wording::{KeyOperations, by_key, key_prefix, show, wrong};
-use crate::{Budget, Checker, CheckerInputs, Findings, HistoryView, Judgement, Message, message, wording};
+use crate::{
+    Budget, Checker, CheckerInputs, FindingCollector, HistoryView, Judgement, Message, message, wording,
+};
 
 /// Checks that every counter read falls within the bounds that the additions allow.
 #[derive(Clone, Copy, Debug, Default)]
@@ -80,7 +82,7 @@ impl Checker for Counter {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["out-of-bounds"]);
+        let mut findings = FindingCollector::new(&["out-of-bounds"]);
         let mut reads = 0;
         for of in by_key(&seen.operations) {
             reads += self.check_key(&of, &mut findings);
@@ -95,7 +97,7 @@ impl Checker for Counter {
 
 impl Counter {
     /// Checks one counter, and returns the number of values that were returned.
-    fn check_key(&self, of: &KeyOperations<'_>, findings: &mut Findings) -> u64 {
+    fn check_key(&self, of: &KeyOperations<'_>, findings: &mut FindingCollector) -> u64 {
         let operations = &of.operations;
         // Invocations and completions by event, the latter marked.
         let mut changes: Vec<(u64, bool, usize)> = Vec::new();
@@ -149,7 +151,7 @@ impl Counter {
         read: &Operation,
         found: i128,
         (begin, end): (Sums, Sums),
-        findings: &mut Findings,
+        findings: &mut FindingCollector,
     ) {
         let initial = i128::from(self.initial);
         let low = initial + begin.surely_added + end.subtracted;

@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, HashMap};
 use ordalia_history::{Operation, Outcome, Value};
 
 use crate::wording::{describe, show, wrong};
-use crate::{Budget, Checker, Findings, HistoryView, Judgement, Message, message, wording};
+use crate::{Budget, Checker, FindingCollector, HistoryView, Judgement, Message, message, wording};
 
 /// Checks that no two reads of a key group observe writes in opposite orders.
 #[derive(Clone, Copy, Debug, Default)]
@@ -45,7 +45,7 @@ impl Checker for LongFork {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["fork"]);
+        let mut findings = FindingCollector::new(&["fork"]);
         let mut groups = Groups::new();
         let mut written = Written::default();
         for operation in seen.operations.iter() {
@@ -88,7 +88,12 @@ impl Checker for LongFork {
 struct Written<'a>(HashMap<String, (&'a Operation, &'a Value)>);
 
 impl<'a> Written<'a> {
-    fn add(&mut self, operation: &'a Operation, (key, value): (String, &'a Value), findings: &mut Findings) {
+    fn add(
+        &mut self,
+        operation: &'a Operation,
+        (key, value): (String, &'a Value),
+        findings: &mut FindingCollector,
+    ) {
         if operation.outcome == Outcome::Fail {
             return;
         }
@@ -107,7 +112,7 @@ impl<'a> Written<'a> {
     }
 
     /// Checks that a read saw only values that were written.
-    fn expect(&self, read: &Operation, seen: &Seen<'_>, findings: &mut Findings) {
+    fn expect(&self, read: &Operation, seen: &Seen<'_>, findings: &mut FindingCollector) {
         for (key, value) in seen.iter().filter(|(_, value)| !value.is_null()) {
             if self.0.get(key).is_none_or(|(_, written)| written != value) {
                 findings.unknown("unsupported", || {
@@ -124,7 +129,7 @@ fn count(seen: &Seen<'_>) -> usize {
 }
 
 /// Checks that the second read saw all writes that the first saw. The first saw no more keys than the second.
-fn compare(first: &(&Operation, Seen<'_>), second: &(&Operation, Seen<'_>), findings: &mut Findings) {
+fn compare(first: &(&Operation, Seen<'_>), second: &(&Operation, Seen<'_>), findings: &mut FindingCollector) {
     let only_in = |seen: &Seen<'_>, other: &Seen<'_>| {
         let (key, _) = seen
             .iter()

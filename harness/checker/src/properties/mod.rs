@@ -3,7 +3,7 @@
 //! `ordalia explain NAME` describes a property and its operations. Each module's source also states the checker's assumptions about the
 //! history, and the consequences of a violation. If a history is inconclusive or unsupported, the verdict is
 //! `unknown` and includes the reason. No checker costs more than sorting the history, except [`Sequential`]
-//! and [`EtcdRequests`], whose searches are bounded by the budget.
+//! and [`EtcdRobustnessChecker`], whose searches are bounded by the budget.
 //!
 //! Workload-specific checkers are defined alongside their workloads.
 
@@ -31,9 +31,9 @@ pub use kafka::Kafka;
 pub use long_fork::LongFork;
 pub use monotonic::Monotonic;
 pub use registry::PROPERTIES;
-pub use revisions::{EtcdRequests, GlobalRevision};
+pub use revisions::{EtcdRobustnessChecker, RevisionOrderChecker};
 pub use sequential::Sequential;
-pub use session::{Guarantee, SessionGuarantee};
+pub use session::{SessionGuarantee, SessionGuaranteeKind};
 pub use set_full::{SetFull, StaleElements};
 pub use total_queue::{PossiblyLostValues, TotalQueue};
 pub use unique_ids::UniqueIds;

@@ -19,7 +19,7 @@ use std::collections::HashMap;
 use ordalia_history::{Operation, Outcome, Process, Value};
 
 use crate::wording::{KeyOperations, by_key, describe, expected, found, key_prefix, show, wrong};
-use crate::{Budget, Checker, Findings, HistoryView, Judgement, Message, message, wording};
+use crate::{Budget, Checker, FindingCollector, HistoryView, Judgement, Message, message, wording};
 
 /// Checks that values from a monotonically increasing source never go backwards.
 #[derive(Clone, Copy, Debug)]
@@ -49,7 +49,7 @@ impl Checker for Monotonic {
 
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut findings =
-            Findings::new(&["backwards-in-process", "backwards-in-real-time", "backwards-in-list"]);
+            FindingCollector::new(&["backwards-in-process", "backwards-in-real-time", "backwards-in-list"]);
         let mut reads = 0;
         for of in by_key(&seen.operations) {
             let observations = observations(&of, &mut findings);
@@ -65,7 +65,7 @@ impl Checker for Monotonic {
 }
 
 /// The observations of one key, in order of invocation.
-fn observations<'a>(of: &KeyOperations<'a>, findings: &mut Findings) -> Vec<Observation<'a>> {
+fn observations<'a>(of: &KeyOperations<'a>, findings: &mut FindingCollector) -> Vec<Observation<'a>> {
     let mut observations = Vec::new();
     for operation in &of.operations {
         match observation(operation) {
@@ -121,7 +121,7 @@ fn observation(operation: &Operation) -> Result<Option<Vec<i128>>, Message> {
 }
 
 impl Monotonic {
-    fn judge(&self, key: Option<&Value>, observations: &[Observation<'_>], findings: &mut Findings) {
+    fn judge(&self, key: Option<&Value>, observations: &[Observation<'_>], findings: &mut FindingCollector) {
         let mut by_completion: Vec<&Observation<'_>> = observations.iter().collect();
         by_completion.sort_by_key(|(operation, _)| operation.complete_index);
         let mut completed = by_completion.into_iter().peekable();

@@ -3,8 +3,9 @@
 use ordalia_history::Value;
 
 use super::{
-    Bank, CausalReverse, Convergence, Counter, EtcdRequests, GlobalRevision, Guarantee, Kafka, LongFork,
-    Monotonic, Sequential, SessionGuarantee, SetFull, TotalQueue, UniqueIds, Watch,
+    Bank, CausalReverse, Convergence, Counter, EtcdRobustnessChecker, Kafka, LongFork, Monotonic,
+    RevisionOrderChecker, Sequential, SessionGuarantee, SessionGuaranteeKind, SetFull, TotalQueue, UniqueIds,
+    Watch,
 };
 use crate::{Checker, CheckerInfo};
 
@@ -19,22 +20,22 @@ pub static PROPERTIES: &[CheckerInfo] = &[
     CheckerInfo {
         name: "read-your-writes",
         about: "a process that reads a register always sees its own latest write or a newer one",
-        make: |initial| session(Guarantee::ReadYourWrites, initial),
+        make: |initial| session(SessionGuaranteeKind::ReadYourWrites, initial),
     },
     CheckerInfo {
         name: "monotonic-reads",
         about: "a process never reads a register value older than one it has already read",
-        make: |initial| session(Guarantee::MonotonicReads, initial),
+        make: |initial| session(SessionGuaranteeKind::MonotonicReads, initial),
     },
     CheckerInfo {
         name: "monotonic-writes",
         about: "a process's register writes become visible in the order it issued them",
-        make: |initial| session(Guarantee::MonotonicWrites, initial),
+        make: |initial| session(SessionGuaranteeKind::MonotonicWrites, initial),
     },
     CheckerInfo {
         name: "writes-follow-reads",
         about: "any process that sees a write also sees everything the writer had previously read",
-        make: |initial| session(Guarantee::WritesFollowReads, initial),
+        make: |initial| session(SessionGuaranteeKind::WritesFollowReads, initial),
     },
     CheckerInfo {
         name: "set-full",
@@ -111,19 +112,19 @@ pub static PROPERTIES: &[CheckerInfo] = &[
         make: |_| Box::new(Watch),
     },
     CheckerInfo {
-        name: GlobalRevision::NAME,
+        name: RevisionOrderChecker::NAME,
         about: "all revision-register keys share one revision counter, which follows real-time order",
-        make: |_| Box::new(GlobalRevision),
+        make: |_| Box::new(RevisionOrderChecker),
     },
     CheckerInfo {
-        name: EtcdRequests::NAME,
+        name: EtcdRobustnessChecker::NAME,
         about: "the requests in an etcd robustness test report are linearizable, and watches deliver the \
              resulting changes",
-        make: |_| Box::new(EtcdRequests),
+        make: |_| Box::new(EtcdRobustnessChecker),
     },
 ];
 
-fn session(guarantee: Guarantee, initial: &Value) -> Box<dyn Checker> {
+fn session(guarantee: SessionGuaranteeKind, initial: &Value) -> Box<dyn Checker> {
     Box::new(SessionGuarantee::new(guarantee).beginning_with(initial.clone()))
 }
 

@@ -27,7 +27,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::models::returned_false;
 use crate::wording::{KeyOperations, by_key, describe, expected, found, key_prefix, show, wrong};
-use crate::{Budget, Checker, Findings, HistoryView, Judgement, Message, message, wording};
+use crate::{Budget, Checker, FindingCollector, HistoryView, Judgement, Message, message, wording};
 
 /// The stale reads that [`SetFull`] found, whether or not it allows them.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -94,7 +94,7 @@ struct Tally<'a> {
     /// The kinds of violation that were reported for the elements of copies.
     reported: HashSet<(&'static str, &'a Value)>,
     reads: usize,
-    findings: Findings,
+    findings: FindingCollector,
 }
 
 impl<'a> Tally<'a> {
@@ -166,7 +166,7 @@ impl SetFull {
     fn judge_keys(&self, add: &str, seen: &HistoryView<'_>, are_copies: bool) -> Judgement {
         let mut kinds = vec!["lost", "duplicated", "made-up"];
         kinds.extend(self.linearizable.then_some("stale"));
-        let findings = Findings::new(&kinds);
+        let findings = FindingCollector::new(&kinds);
         let mut tally =
             Tally { are_copies, fates: HashMap::new(), reported: HashSet::new(), reads: 0, findings };
         for of in by_key(&seen.operations) {

@@ -23,7 +23,7 @@ use crate::models::returned_false;
 use crate::wording::{
     KeyOperations, by_key, describe, expected, found, key_prefix, listed, show, values, wrong,
 };
-use crate::{Budget, Checker, Findings, HistoryView, Judgement, Message, message, wording};
+use crate::{Budget, Checker, FindingCollector, HistoryView, Judgement, Message, message, wording};
 
 /// A fault can still disturb a node for this long after the node has responded again, for example through an election.
 const AFTERMATH_NS: u64 = 1_000_000_000;
@@ -146,7 +146,7 @@ impl Checker for TotalQueue {
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
         let mut kinds = vec!["lost", "unexpected"];
         kinds.extend((!self.at_least_once).then_some("duplicated"));
-        let mut findings = Findings::new(&kinds);
+        let mut findings = FindingCollector::new(&kinds);
         let mut recovered = 0;
         let mut duplicated = 0;
         let mut taken = 0;
@@ -185,7 +185,7 @@ impl Checker for TotalQueue {
     }
 }
 
-fn read<'a>(of: &KeyOperations<'a>, findings: &mut Findings) -> Queue<'a> {
+fn read<'a>(of: &KeyOperations<'a>, findings: &mut FindingCollector) -> Queue<'a> {
     let mut queue = Queue::default();
     for operation in &of.operations {
         if let Err(expected) = queue.add(operation) {
@@ -232,7 +232,7 @@ impl TotalQueue {
     }
 
     /// Looks for values that should not have been dequeued.
-    fn judge_values(&self, key: Option<&Value>, queue: &Queue<'_>, findings: &mut Findings) {
+    fn judge_values(&self, key: Option<&Value>, queue: &Queue<'_>, findings: &mut FindingCollector) {
         for value in &queue.in_order {
             let Some(history) = queue.values.get(value) else { continue };
             let Some(taker) = history.taken.iter().min_by_key(|taker| taker.complete_index) else { continue };
@@ -272,7 +272,7 @@ fn twice(key: Option<&Value>, value: &Value, history: &ValueHistory<'_>) -> Mess
 impl TotalQueue {
     /// Looks for acknowledged values that were never dequeued. Returns the number of those that dequeues with unknown
     /// outcome may have taken.
-    fn judge_losses(&self, key: Option<&Value>, queue: &Queue<'_>, findings: &mut Findings) -> usize {
+    fn judge_losses(&self, key: Option<&Value>, queue: &Queue<'_>, findings: &mut FindingCollector) -> usize {
         let last_empty = if self.hides_values && !queue.ends_empty() { None } else { queue.last_empty };
         let mut lost = Vec::new();
         let mut waiting = Vec::new();

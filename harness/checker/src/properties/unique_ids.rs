@@ -14,7 +14,7 @@ use std::collections::HashMap;
 use ordalia_history::{Operation, Outcome, Value};
 
 use crate::wording::{describe, found, wrong};
-use crate::{Budget, Checker, Findings, HistoryView, Judgement, Message, message, wording};
+use crate::{Budget, Checker, FindingCollector, HistoryView, Judgement, Message, message, wording};
 
 /// Checks that all generated identifiers are distinct.
 #[derive(Clone, Copy, Debug, Default)]
@@ -30,7 +30,7 @@ impl Checker for UniqueIds {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["duplicated"]);
+        let mut findings = FindingCollector::new(&["duplicated"]);
         let mut first: HashMap<&Value, &Operation> = HashMap::new();
         let mut acknowledged = 0u64;
         for operation in seen.operations.iter() {

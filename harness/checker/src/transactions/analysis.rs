@@ -13,14 +13,14 @@ use crate::transactions::graph::{Edges, Graph, View, cycles};
 use crate::transactions::groups::Groups;
 use crate::transactions::search::{Limits, Stop, search};
 use crate::transactions::visibility::Visibility;
-use crate::transactions::{BaseLevel, Id, Level, NONE, OrderConstraint, Transactions, cursor};
+use crate::transactions::{BaseIsolationLevel, Id, Level, NONE, OrderConstraint, TransactionHistory, cursor};
 
 /// From this number of operations on, a weak level that holds is enough. The stronger ones would take much longer.
 const LARGE: usize = 250_000;
 /// The work of a search for a level that nobody has asked for: a base, and more for each operation.
 const SIDE_WORK: (u64, u64) = (5_000_000, 30);
 
-const REPEATABLE_READ: Level = Level(BaseLevel::RepeatableRead, OrderConstraint::Any);
+const REPEATABLE_READ: Level = Level(BaseIsolationLevel::RepeatableRead, OrderConstraint::Any);
 
 /// An analysis of which isolation levels a history satisfies.
 pub struct Analysis<'h> {
@@ -49,13 +49,13 @@ impl<'h> Analysis<'h> {
     /// required.
     ///
     /// The budget limits only the search for unresolved version orders and the vector clocks for `causal`.
-    pub fn new(history: &'h Transactions, level: Level, budget: &Budget) -> Self {
+    pub fn new(history: &'h TransactionHistory, level: Level, budget: &Budget) -> Self {
         Self::begin(history, level, budget).decide_all(true)
     }
 
     /// Analyses a history like [`Analysis::new`], but skips the search for any level that `level` does not
     /// imply.
-    pub fn up_to(history: &'h Transactions, level: Level, budget: &Budget) -> Self {
+    pub fn up_to(history: &'h TransactionHistory, level: Level, budget: &Budget) -> Self {
         Self::begin(history, level, budget).decide_all(false)
     }
 
@@ -78,7 +78,7 @@ impl<'h> Analysis<'h> {
                 && (includes_stronger || requested.implies(*level))
         });
         let (strong, weak): (Vec<Level>, Vec<Level>) =
-            possible.partition(|level| level.0 >= BaseLevel::SnapshotIsolation);
+            possible.partition(|level| level.0 >= BaseIsolationLevel::SnapshotIsolation);
         // Among the weak ones, the anomaly of the weakest says the most.
         for level in strong.into_iter().chain(weak.into_iter().rev()) {
             self.decide(level);
@@ -87,7 +87,12 @@ impl<'h> Analysis<'h> {
     }
 
     /// Decides only one level, and leaves out the open reads.
-    pub(crate) fn for_case(history: &'h Transactions, level: Level, budget: &Budget, is_side: bool) -> Self {
+    pub(crate) fn for_case(
+        history: &'h TransactionHistory,
+        level: Level,
+        budget: &Budget,
+        is_side: bool,
+    ) -> Self {
         let mut analysis = Self { is_side, ..Self::begin(history, level, budget) };
         if analysis.violation(level).is_none() {
             analysis.find_cycles();
@@ -100,7 +105,7 @@ impl<'h> Analysis<'h> {
     }
 
     /// Begins an analysis, with only the anomalies that need no graph.
-    pub(crate) fn begin(history: &'h Transactions, Level(base, order): Level, budget: &Budget) -> Self {
+    pub(crate) fn begin(history: &'h TransactionHistory, Level(base, order): Level, budget: &Budget) -> Self {
         let order = match order {
             OrderConstraint::RealTime if !history.has_invocations && history.has_sessions => {
                 OrderConstraint::Session
@@ -203,7 +208,7 @@ impl<'h> Analysis<'h> {
         let has_phantom = self.has_phantom(&proof);
         let finding = Finding::new(proof, has_phantom);
         match finding.level {
-            Level(BaseLevel::Serializable, OrderConstraint::Any) if !has_phantom => {
+            Level(BaseIsolationLevel::Serializable, OrderConstraint::Any) if !has_phantom => {
                 Finding { level: self.effective_level(REPEATABLE_READ), ..finding }
             }
             _ => finding,
@@ -216,7 +221,7 @@ impl<'h> Analysis<'h> {
 
     pub(crate) fn search(&self, level: Level) -> Result<Vec<Id>, Stop> {
         let (graph, readers) =
-            if level.0 == BaseLevel::RepeatableRead { self.item_graph() } else { self.whole() };
+            if level.0 == BaseIsolationLevel::RepeatableRead { self.item_graph() } else { self.whole() };
         // Cursor stability has no anti-dependencies, except those that the chains stand for.
         let nobody = (level == cursor::LEVEL)
             .then(|| Groups::from_pairs(self.facts.versions.len(), std::iter::empty()));
@@ -235,14 +240,15 @@ impl<'h> Analysis<'h> {
     }
 
     /// In a serial order, appends that nobody has read may come in any order.
-    fn needs_search(&self, base: BaseLevel) -> bool {
+    fn needs_search(&self, base: BaseIsolationLevel) -> bool {
         let has_update = |key| self.facts.known(self.facts.root(key)).child != NONE;
-        let is_cursor = base == BaseLevel::CursorStability;
+        let is_cursor = base == BaseIsolationLevel::CursorStability;
         let has_updates = is_cursor && self.facts.versions.iter().any(|known| known.child != NONE);
         (0..self.unplaced().count()).any(|key| {
             match (self.facts.history.is_list(key), self.unplaced().get(key).len()) {
                 (true, open) => {
-                    open > 1 && (base == BaseLevel::SnapshotIsolation || is_cursor && has_update(key))
+                    open > 1
+                        && (base == BaseIsolationLevel::SnapshotIsolation || is_cursor && has_update(key))
                 }
                 (false, open) => open > 0 && (!is_cursor || has_updates),
             }
@@ -280,8 +286,8 @@ impl<'h> Analysis<'h> {
     /// Decides a level that allows all cycles of the whole graph, as far as these were classified.
     fn decide_without_open_reads(&mut self, level: Level) -> Result<Answer, &'static str> {
         let direct = match level.0 {
-            BaseLevel::CursorStability => cursor::violation(&self.facts),
-            BaseLevel::RepeatableRead => {
+            BaseIsolationLevel::CursorStability => cursor::violation(&self.facts),
+            BaseIsolationLevel::RepeatableRead => {
                 let cycle = cycles(&self.item_graph().0)
                     .into_iter()
                     .find(|proof| proof.class().1 == OrderConstraint::Any);
@@ -290,7 +296,8 @@ impl<'h> Analysis<'h> {
             base if base.is_of_visibility() => self.visible(level)?.err(),
             _ => None,
         };
-        let may_search = level.0 == BaseLevel::CursorStability || level.0 >= BaseLevel::SnapshotIsolation;
+        let may_search = level.0 == BaseIsolationLevel::CursorStability
+            || level.0 >= BaseIsolationLevel::SnapshotIsolation;
         if direct.is_some() || !may_search || !self.needs_search(level.0) {
             return Ok(direct.map_or(Answer::Holds(Vec::new()), Answer::Refuted));
         }
@@ -305,17 +312,17 @@ impl<'h> Analysis<'h> {
     /// The finding of a proof that was made for a level.
     fn refuted(&self, level: Level, proof: Proof) -> Finding {
         match level.0 {
-            BaseLevel::CursorStability => cursor::refuted(proof),
-            BaseLevel::RepeatableRead => Finding { level, ..Finding::new(proof, false) },
+            BaseIsolationLevel::CursorStability => cursor::refuted(proof),
+            BaseIsolationLevel::RepeatableRead => Finding { level, ..Finding::new(proof, false) },
             _ => self.finding(proof),
         }
     }
 }
 
 /// Without predicate reads, repeatable read is serializability.
-fn effective_level(history: &Transactions, level: Level) -> Level {
+fn effective_level(history: &TransactionHistory, level: Level) -> Level {
     if level == REPEATABLE_READ && !history.has_predicates() {
-        Level(BaseLevel::Serializable, OrderConstraint::Any)
+        Level(BaseIsolationLevel::Serializable, OrderConstraint::Any)
     } else {
         level
     }

@@ -12,7 +12,7 @@ use ordalia_history::verdict::{Budget, Verdict};
 use super::claim::{Claim, Node};
 use super::finding::{Case, Evidence, Finding, Subject};
 use super::history::{Access, Op};
-use super::{Analysis, BaseLevel, Id, Level, Transactions};
+use super::{Analysis, BaseIsolationLevel, Id, Level, TransactionHistory};
 
 /// The maximum number of reads chosen at a time, which bounds the recursion depth.
 const DEEPEST: usize = 1_000;
@@ -66,7 +66,7 @@ enum Outcome {
 
 /// A copy of a history in which versions are chosen.
 pub(crate) struct Cases {
-    history: Transactions,
+    history: TransactionHistory,
     reads: Vec<Read>,
     level: Level,
 }
@@ -80,7 +80,7 @@ struct Allowance {
 }
 
 impl Cases {
-    pub fn new(history: &Transactions, level: Level) -> Self {
+    pub fn new(history: &TransactionHistory, level: Level) -> Self {
         let reads = (0..history.count()).flat_map(|txn| {
             history.ops.get(txn).iter().enumerate().filter_map(move |(at, op)| match op.kind {
                 Access::Open(query) => Some(Read { txn, at, key: op.key, query }),
@@ -101,7 +101,7 @@ impl Cases {
     }
 
     /// The history with these versions for its open reads; `None` unless each read has one that explains it.
-    pub fn chosen(mut self, versions: &[Id]) -> Option<Transactions> {
+    pub fn chosen(mut self, versions: &[Id]) -> Option<TransactionHistory> {
         let reads = std::mem::take(&mut self.reads);
         for (read, version) in reads.iter().zip(versions) {
             if !self.versions(*read).contains(version) {
@@ -201,8 +201,8 @@ impl Cases {
         let execution = analysis.execution().ok_or(TOO_MANY)?;
         let guesses = self.guess(&analysis, &execution);
         let outdated = guesses.iter().find(|guess| !guess.is_current).map(|guess| guess.read);
-        let needs_current =
-            self.level.0 == BaseLevel::SnapshotIsolation || self.level.0 == BaseLevel::Serializable;
+        let needs_current = self.level.0 == BaseIsolationLevel::SnapshotIsolation
+            || self.level.0 == BaseIsolationLevel::Serializable;
         let mut suspects = Vec::new();
         if outdated.is_none() || !needs_current {
             for guess in &guesses {
@@ -340,7 +340,7 @@ impl Refutation {
 
 impl Allowance {
     /// Charges the work of `passes` passes over a history. Fails if the work or the time is used up.
-    fn charge(&mut self, history: &Transactions, passes: usize) -> Result<(), &'static str> {
+    fn charge(&mut self, history: &TransactionHistory, passes: usize) -> Result<(), &'static str> {
         if let Some(work) = &mut self.work {
             *work = work.checked_sub(passes * (history.ops.items() + OVERHEAD)).ok_or(TOO_MANY)?;
         }
@@ -348,7 +348,11 @@ impl Allowance {
     }
 
     /// An analysis that has decided the level without the reads that are still open.
-    fn analyse<'h>(&mut self, history: &'h Transactions, level: Level) -> Result<Analysis<'h>, &'static str> {
+    fn analyse<'h>(
+        &mut self,
+        history: &'h TransactionHistory,
+        level: Level,
+    ) -> Result<Analysis<'h>, &'static str> {
         self.charge(history, 1)?;
         let budget = Budget { time: self.budget.time.saturating_sub(self.begun.elapsed()), ..self.budget };
         let analysis = Analysis::for_case(history, level, &budget, self.work.is_some());

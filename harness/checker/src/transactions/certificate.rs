@@ -15,7 +15,9 @@ use crate::transactions::finding::{Edge, Proof, Step};
 use crate::transactions::graph::{Graph, View};
 use crate::transactions::history::Access;
 use crate::transactions::search::Chain;
-use crate::transactions::{Analysis, BaseLevel, Id, Level, NONE, OrderConstraint, Transactions, cursor};
+use crate::transactions::{
+    Analysis, BaseIsolationLevel, Id, Level, NONE, OrderConstraint, TransactionHistory, cursor,
+};
 
 /// A proof that a history satisfies or violates an isolation level.
 #[derive(Debug, Serialize, Deserialize)]
@@ -80,7 +82,7 @@ impl Analysis<'_> {
 
     /// Each committed transaction twice, in an order that shows that the level holds.
     pub(crate) fn execution(&self) -> Option<Vec<Id>> {
-        let is_weak = self.level.0 < BaseLevel::SnapshotIsolation && self.level != cursor::LEVEL;
+        let is_weak = self.level.0 < BaseIsolationLevel::SnapshotIsolation && self.level != cursor::LEVEL;
         let weak = if is_weak { Some(self.weak_graph()?) } else { None };
         let view = View::new(weak.as_ref().unwrap_or_else(|| &self.whole().0), self.level);
         let vertices =
@@ -91,7 +93,10 @@ impl Analysis<'_> {
             .filter(|txn| self.facts.is_committed[*txn as usize]);
         Some(
             txns.flat_map(|txn| {
-                std::iter::repeat_n(txn, if self.level.0 == BaseLevel::SnapshotIsolation { 1 } else { 2 })
+                std::iter::repeat_n(
+                    txn,
+                    if self.level.0 == BaseIsolationLevel::SnapshotIsolation { 1 } else { 2 },
+                )
             })
             .collect(),
         )
@@ -112,15 +117,15 @@ impl Analysis<'_> {
             "each committed transaction must start and commit once",
         )?;
         let is_serial = execution.chunks(2).all(|pair| pair[0] == pair[1]);
-        demand(is_serial || self.level.0 == BaseLevel::SnapshotIsolation, "transactions overlap")?;
+        demand(is_serial || self.level.0 == BaseIsolationLevel::SnapshotIsolation, "transactions overlap")?;
         demand(respects(history, self.level.1, &spans), "session order or real-time order is not respected")?;
         let span = |version: &Id| &spans[history.writer(*version) as usize];
         let is_in_order =
             |[earlier, later]: [&[Id]; 2]| earlier.iter().map(span).max() < later.iter().map(span).min();
         demand(self.facts.successions().all(is_in_order), "the commit timestamps are not respected")?;
         demand(self.violation(self.level).is_none(), "the history has an anomaly")?;
-        if self.level.0 >= BaseLevel::SnapshotIsolation {
-            return execute(history, execution, &spans, self.level.0 == BaseLevel::RepeatableRead);
+        if self.level.0 >= BaseIsolationLevel::SnapshotIsolation {
+            return execute(history, execution, &spans, self.level.0 == BaseIsolationLevel::RepeatableRead);
         }
         if self.level == cursor::LEVEL {
             demand(
@@ -177,10 +182,10 @@ impl Analysis<'_> {
         // The cycle is real. It is a violation only if the level forbids its class.
         let (shape, order) = proof.class();
         let is_forbidden = match self.level.0 {
-            BaseLevel::CursorStability => {
+            BaseIsolationLevel::CursorStability => {
                 order == OrderConstraint::Any && proof.cycles().flatten().all(|edge| edge.kind != Kind::Rw)
             }
-            BaseLevel::RepeatableRead => order == OrderConstraint::Any && !self.has_phantom(proof),
+            BaseIsolationLevel::RepeatableRead => order == OrderConstraint::Any && !self.has_phantom(proof),
             _ => self.level.implies(Level(shape.base(), order)),
         };
         demand(is_forbidden, "this level allows such a cycle")
@@ -228,7 +233,7 @@ impl Analysis<'_> {
     }
 }
 
-fn respects(history: &Transactions, order: OrderConstraint, spans: &[Vec<usize>]) -> bool {
+fn respects(history: &TransactionHistory, order: OrderConstraint, spans: &[Vec<usize>]) -> bool {
     // The last commit among the first transactions that were ok.
     let mut latest = vec![None];
     history.txns.iter().zip(spans).all(|(txn, span)| {
@@ -247,7 +252,7 @@ fn respects(history: &Transactions, order: OrderConstraint, spans: &[Vec<usize>]
 /// Runs the transactions on a plain store. Each reads at its start, and holds the keys that it writes until its commit. With
 /// `allows_phantoms`, a predicate read may leave out a row because of any committed version.
 fn execute(
-    history: &Transactions,
+    history: &TransactionHistory,
     execution: &[Id],
     spans: &[Vec<usize>],
     allows_phantoms: bool,
@@ -294,7 +299,7 @@ impl Certificate {
     ///
     /// # Errors
     /// Fails if the certificate proves nothing about this history and level.
-    pub fn verify(&self, history: &Transactions, level: Level) -> Result<Verdict, CertificateError> {
+    pub fn verify(&self, history: &TransactionHistory, level: Level) -> Result<Verdict, CertificateError> {
         let analysis = Analysis::begin(history, level, &Budget::default());
         if self.level != analysis.level.to_string() {
             return Err(CertificateError::OtherLevel { expected: analysis.level, found: self.level.clone() });

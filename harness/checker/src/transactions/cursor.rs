@@ -6,9 +6,9 @@
 
 use super::facts::Facts;
 use super::finding::{Case, Evidence, Finding, Proof, Subject};
-use super::{BaseLevel, Id, Level, NONE, OrderConstraint};
+use super::{BaseIsolationLevel, Id, Level, NONE, OrderConstraint};
 
-pub(crate) const LEVEL: Level = Level(BaseLevel::CursorStability, OrderConstraint::Any);
+pub(crate) const LEVEL: Level = Level(BaseIsolationLevel::CursorStability, OrderConstraint::Any);
 const NAME: &str = "G-cursor";
 
 /// The finding of a search that has found no order of the versions.

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::claim::Node;
 use super::edge_kind::Kind;
-use crate::transactions::{BaseLevel, Id, Level, NONE, OrderConstraint, Transactions};
+use crate::transactions::{BaseIsolationLevel, Id, Level, NONE, OrderConstraint, TransactionHistory};
 
 /// The examples that are kept of each anomaly and level.
 pub(crate) const EXAMPLES: usize = 3;
@@ -47,7 +47,7 @@ pub(crate) struct Subject {
 
 impl Subject {
     /// A transaction has read this version.
-    pub fn read(history: &Transactions, reader: Id, version: Id) -> Self {
+    pub fn read(history: &TransactionHistory, reader: Id, version: Id) -> Self {
         Self { wrong: reader, key: history.key_of(version), found: version }
     }
 
@@ -114,12 +114,12 @@ impl Shape {
     }
 
     /// The weakest level that forbids a cycle of this shape.
-    pub fn base(self) -> BaseLevel {
+    pub fn base(self) -> BaseIsolationLevel {
         match self {
-            Shape::G0 => BaseLevel::ReadUncommitted,
-            Shape::G1c => BaseLevel::ReadCommitted,
-            Shape::Single | Shape::Nonadjacent => BaseLevel::SnapshotIsolation,
-            Shape::G2 => BaseLevel::Serializable,
+            Shape::G0 => BaseIsolationLevel::ReadUncommitted,
+            Shape::G1c => BaseIsolationLevel::ReadCommitted,
+            Shape::Single | Shape::Nonadjacent => BaseIsolationLevel::SnapshotIsolation,
+            Shape::G2 => BaseIsolationLevel::Serializable,
         }
     }
 }

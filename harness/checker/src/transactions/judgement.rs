@@ -7,18 +7,18 @@ use ordalia_history::verdict::{Budget, Checker, HistoryView, Judgement, Message,
 use serde::{Deserialize, Serialize};
 
 use crate::transactions::history::Access;
-use crate::transactions::{Analysis, AnomalyExample, Builder, Level, OrderConstraint};
+use crate::transactions::{Analysis, AnomalyExample, Level, OrderConstraint, TransactionHistoryBuilder};
 
 /// Checks an isolation level.
 #[derive(Clone, Copy, Debug)]
-pub struct Isolation(pub Level);
+pub struct IsolationChecker(pub Level);
 
-impl Isolation {
+impl IsolationChecker {
     /// The name of the checker in verdicts.
     pub const NAME: &str = "isolation";
 }
 
-/// The details of an [`Isolation`] judgement, which also includes [`LevelVerdicts`].
+/// The details of an [`IsolationChecker`] judgement, which also includes [`LevelVerdicts`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct IsolationDetails {
     /// The name of the level that the verdict applies to.
@@ -37,7 +37,7 @@ pub struct IsolationDetails {
 
 impl Details for IsolationDetails {}
 
-impl Checker for Isolation {
+impl Checker for IsolationChecker {
     fn name(&self) -> &str {
         Self::NAME
     }
@@ -47,7 +47,7 @@ impl Checker for Isolation {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
-        Builder::from_events(seen.events).map_or_else(
+        TransactionHistoryBuilder::from_events(seen.events).map_or_else(
             |(event, why)| {
                 let mut judgement = Judgement::new(Verdict::Unknown);
                 judgement.unknown("unsupported", message!("{}: {why}", wording::event(event)));

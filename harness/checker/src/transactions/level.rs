@@ -7,7 +7,7 @@ use std::str::FromStr;
 /// forbid, with two exceptions: the three after cursor stability allow lost updates, and repeatable read
 /// allows phantoms, unlike the four before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum BaseLevel {
+pub enum BaseIsolationLevel {
     /// The writes of concurrent transactions do not interleave.
     ReadUncommitted,
     /// Reads see only final, committed writes.
@@ -31,7 +31,7 @@ pub enum BaseLevel {
     Serializable,
 }
 
-impl BaseLevel {
+impl BaseIsolationLevel {
     /// Whether the level is defined by the writes that are visible to a read.
     pub(crate) fn is_of_visibility(self) -> bool {
         matches!(self, Self::MonotonicAtomicView | Self::ReadAtomic | Self::Causal)
@@ -59,36 +59,42 @@ pub enum OrderConstraint {
 
 /// An isolation level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Level(pub BaseLevel, pub OrderConstraint);
+pub struct Level(pub BaseIsolationLevel, pub OrderConstraint);
 
 impl Level {
     /// The strongest level.
-    pub const STRICT: Self = Self(BaseLevel::Serializable, OrderConstraint::RealTime);
+    pub const STRICT: Self = Self(BaseIsolationLevel::Serializable, OrderConstraint::RealTime);
 
     /// All levels and their names. No level implies a different level that appears earlier in the list.
     pub const ALL: [(&str, Self); 19] = [
         ("strict-serializable", Self::STRICT),
-        ("strong-session-serializable", Self(BaseLevel::Serializable, OrderConstraint::Session)),
-        ("serializable", Self(BaseLevel::Serializable, OrderConstraint::Any)),
-        ("repeatable-read", Self(BaseLevel::RepeatableRead, OrderConstraint::Any)),
-        ("strong-snapshot-isolation", Self(BaseLevel::SnapshotIsolation, OrderConstraint::RealTime)),
-        ("strong-session-snapshot-isolation", Self(BaseLevel::SnapshotIsolation, OrderConstraint::Session)),
-        ("snapshot-isolation", Self(BaseLevel::SnapshotIsolation, OrderConstraint::Any)),
-        ("causal", Self(BaseLevel::Causal, OrderConstraint::Session)),
-        ("strong-session-read-atomic", Self(BaseLevel::ReadAtomic, OrderConstraint::Session)),
-        ("read-atomic", Self(BaseLevel::ReadAtomic, OrderConstraint::Any)),
+        ("strong-session-serializable", Self(BaseIsolationLevel::Serializable, OrderConstraint::Session)),
+        ("serializable", Self(BaseIsolationLevel::Serializable, OrderConstraint::Any)),
+        ("repeatable-read", Self(BaseIsolationLevel::RepeatableRead, OrderConstraint::Any)),
+        ("strong-snapshot-isolation", Self(BaseIsolationLevel::SnapshotIsolation, OrderConstraint::RealTime)),
+        (
+            "strong-session-snapshot-isolation",
+            Self(BaseIsolationLevel::SnapshotIsolation, OrderConstraint::Session),
+        ),
+        ("snapshot-isolation", Self(BaseIsolationLevel::SnapshotIsolation, OrderConstraint::Any)),
+        ("causal", Self(BaseIsolationLevel::Causal, OrderConstraint::Session)),
+        ("strong-session-read-atomic", Self(BaseIsolationLevel::ReadAtomic, OrderConstraint::Session)),
+        ("read-atomic", Self(BaseIsolationLevel::ReadAtomic, OrderConstraint::Any)),
         (
             "strong-session-monotonic-atomic-view",
-            Self(BaseLevel::MonotonicAtomicView, OrderConstraint::Session),
+            Self(BaseIsolationLevel::MonotonicAtomicView, OrderConstraint::Session),
         ),
-        ("monotonic-atomic-view", Self(BaseLevel::MonotonicAtomicView, OrderConstraint::Any)),
-        ("cursor-stability", Self(BaseLevel::CursorStability, OrderConstraint::Any)),
-        ("strong-read-committed", Self(BaseLevel::ReadCommitted, OrderConstraint::RealTime)),
-        ("strong-session-read-committed", Self(BaseLevel::ReadCommitted, OrderConstraint::Session)),
-        ("read-committed", Self(BaseLevel::ReadCommitted, OrderConstraint::Any)),
-        ("strong-read-uncommitted", Self(BaseLevel::ReadUncommitted, OrderConstraint::RealTime)),
-        ("strong-session-read-uncommitted", Self(BaseLevel::ReadUncommitted, OrderConstraint::Session)),
-        ("read-uncommitted", Self(BaseLevel::ReadUncommitted, OrderConstraint::Any)),
+        ("monotonic-atomic-view", Self(BaseIsolationLevel::MonotonicAtomicView, OrderConstraint::Any)),
+        ("cursor-stability", Self(BaseIsolationLevel::CursorStability, OrderConstraint::Any)),
+        ("strong-read-committed", Self(BaseIsolationLevel::ReadCommitted, OrderConstraint::RealTime)),
+        ("strong-session-read-committed", Self(BaseIsolationLevel::ReadCommitted, OrderConstraint::Session)),
+        ("read-committed", Self(BaseIsolationLevel::ReadCommitted, OrderConstraint::Any)),
+        ("strong-read-uncommitted", Self(BaseIsolationLevel::ReadUncommitted, OrderConstraint::RealTime)),
+        (
+            "strong-session-read-uncommitted",
+            Self(BaseIsolationLevel::ReadUncommitted, OrderConstraint::Session),
+        ),
+        ("read-uncommitted", Self(BaseIsolationLevel::ReadUncommitted, OrderConstraint::Any)),
     ];
 
     /// The names of all levels, in the order of [`Self::ALL`].
@@ -118,11 +124,13 @@ impl Level {
     #[must_use]
     pub fn with_sessions(self) -> Self {
         match self {
-            Self(BaseLevel::CursorStability, _) => self,
-            Self(BaseLevel::ReadCommitted, OrderConstraint::Any) => {
-                Self(BaseLevel::MonotonicAtomicView, OrderConstraint::Session)
+            Self(BaseIsolationLevel::CursorStability, _) => self,
+            Self(BaseIsolationLevel::ReadCommitted, OrderConstraint::Any) => {
+                Self(BaseIsolationLevel::MonotonicAtomicView, OrderConstraint::Session)
             }
-            Self(BaseLevel::RepeatableRead, _) => Self(BaseLevel::Serializable, OrderConstraint::Session),
+            Self(BaseIsolationLevel::RepeatableRead, _) => {
+                Self(BaseIsolationLevel::Serializable, OrderConstraint::Session)
+            }
             Self(base, order) => Self(base, order.max(OrderConstraint::Session)),
         }
     }
@@ -135,13 +143,13 @@ impl fmt::Display for Level {
 }
 
 impl FromStr for Level {
-    type Err = UnknownLevel;
+    type Err = UnknownIsolationLevel;
 
-    fn from_str(text: &str) -> Result<Self, UnknownLevel> {
+    fn from_str(text: &str) -> Result<Self, UnknownIsolationLevel> {
         let is_it = |name: &str| name.eq_ignore_ascii_case(text.trim_start_matches(':'));
         let alias = ALIASES.iter().find(|(alias, _)| is_it(alias)).map(|(_, name)| *name);
         let found = Self::ALL.iter().find(|(name, _)| is_it(name) || alias == Some(name));
-        found.map(|(_, level)| *level).ok_or(UnknownLevel)
+        found.map(|(_, level)| *level).ok_or(UnknownIsolationLevel)
     }
 }
 
@@ -165,4 +173,4 @@ const ALIASES: [(&str, &str); 13] = [
 /// A name that matches no isolation level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("expected one of {}", Level::NAMES.join(", "))]
-pub struct UnknownLevel;
+pub struct UnknownIsolationLevel;

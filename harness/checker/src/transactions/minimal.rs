@@ -8,7 +8,7 @@ use ordalia_history::Event;
 use crate::transactions::finding::{Evidence, Finding};
 use crate::transactions::part::Part;
 use crate::transactions::search::Chain;
-use crate::transactions::{Analysis, Builder, Id, NONE};
+use crate::transactions::{Analysis, Id, NONE, TransactionHistoryBuilder};
 
 impl Analysis<'_> {
     /// Returns the events of a subhistory that exhibits the first anomaly. Time permitting, it is shrunk
@@ -27,9 +27,11 @@ impl Analysis<'_> {
         let shows = |txns: &[Id], keys: &[Id]| {
             let is_same = |found: &Finding| found.name == finding.name && self.level.implies(found.level);
             begun.elapsed() < self.budget.time
-                && Builder::assuming(history.assumptions.clone()).finish_with(&part(txns, keys)).is_ok_and(
-                    |part| Analysis::new(&part, self.level, &self.budget).facts.findings.iter().any(is_same),
-                )
+                && TransactionHistoryBuilder::assuming(history.assumptions.clone())
+                    .finish_with(&part(txns, keys))
+                    .is_ok_and(|part| {
+                        Analysis::new(&part, self.level, &self.budget).facts.findings.iter().any(is_same)
+                    })
         };
         let keys_of = |txns: &[Id]| {
             Vec::from_iter(

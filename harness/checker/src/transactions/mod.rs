@@ -41,9 +41,9 @@ mod visibility;
 pub use analysis::Analysis;
 pub use certificate::{Certificate, CertificateError};
 pub use explanation::{AnomalyExample, AnomalyTransaction, CycleEdge};
-pub use history::{Assumptions, Builder, EventError, Transactions};
-pub use judgement::{Isolation, IsolationDetails};
-pub use level::{BaseLevel, Level, OrderConstraint, UnknownLevel};
+pub use history::{HistoryAssumptions, TransactionEventError, TransactionHistory, TransactionHistoryBuilder};
+pub use judgement::{IsolationChecker, IsolationDetails};
+pub use level::{BaseIsolationLevel, Level, OrderConstraint, UnknownIsolationLevel};
 
 /// The position of a transaction, a key or a version in its table.
 type Id = u32;

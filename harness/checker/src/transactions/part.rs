@@ -6,11 +6,11 @@ use ordalia_history::{Event, EventType, Process, Value};
 use serde_json::{Map, json};
 
 use crate::transactions::history::{Access, INIT, Op, Step};
-use crate::transactions::{Id, NONE, Transactions};
+use crate::transactions::{Id, NONE, TransactionHistory};
 
 /// Some transactions on some keys. Both lists are sorted.
 pub(crate) struct Part<'a> {
-    pub history: &'a Transactions,
+    pub history: &'a TransactionHistory,
     pub txns: &'a [Id],
     pub keys: &'a [Id],
     /// The only key that is kept even if it has a flaw.

@@ -10,7 +10,7 @@ use crate::transactions::finding::{Case, Evidence, Finding, Subject};
 use crate::transactions::graph::{Edges, Graph, Hop, Paths, View};
 use crate::transactions::groups::Groups;
 use crate::transactions::history::Access;
-use crate::transactions::{BaseLevel, Id, Level, NONE, OrderConstraint};
+use crate::transactions::{BaseIsolationLevel, Id, Level, NONE, OrderConstraint};
 
 /// A reader has read a version, although another writer of its key is visible to it.
 #[derive(Clone, Copy)]
@@ -34,7 +34,7 @@ impl<'a> Visibility<'a> {
         Ok(Self {
             facts,
             level,
-            clocks: (level.0 == BaseLevel::Causal).then(|| Clocks::new(facts, bytes)).transpose()?,
+            clocks: (level.0 == BaseIsolationLevel::Causal).then(|| Clocks::new(facts, bytes)).transpose()?,
         })
     }
 
@@ -112,9 +112,9 @@ impl<'a> Visibility<'a> {
                 .then(|| format!("so each of {} must commit before the next", cycle.join(", "))),
         );
         let name = match self.level {
-            Level(BaseLevel::Causal, _) => "causality-violation",
-            Level(BaseLevel::ReadAtomic, OrderConstraint::Any) => "fractured-read",
-            Level(BaseLevel::ReadAtomic, _) => "fractured-read-process",
+            Level(BaseIsolationLevel::Causal, _) => "causality-violation",
+            Level(BaseIsolationLevel::ReadAtomic, OrderConstraint::Any) => "fractured-read",
+            Level(BaseIsolationLevel::ReadAtomic, _) => "fractured-read-process",
             Level(_, OrderConstraint::Any) => "non-monotonic-read",
             Level(..) => "non-monotonic-read-process",
         };
@@ -133,7 +133,7 @@ impl<'a> Visibility<'a> {
             return clocks.sights(self.facts, visit);
         }
         self.visit_writer_sights(visit);
-        if self.level == Level(BaseLevel::ReadAtomic, OrderConstraint::Session) {
+        if self.level == Level(BaseIsolationLevel::ReadAtomic, OrderConstraint::Session) {
             self.visit_session_sights(visit);
         }
     }
@@ -175,7 +175,7 @@ impl<'a> Visibility<'a> {
                 if writes.len() < 2 || std::mem::replace(&mut last_reader[other as usize], reader) == reader {
                     continue;
                 }
-                let since = if self.level.0 == BaseLevel::ReadAtomic {
+                let since = if self.level.0 == BaseIsolationLevel::ReadAtomic {
                     0
                 } else {
                     next_step(facts.kinds(reader), at)

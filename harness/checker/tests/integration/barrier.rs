@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_checker::linearizable::{Barrier, LinearizabilityChecker};
+use ordalia_checker::linearizable::{BarrierModel, LinearizabilityChecker};
 use ordalia_checker::{Budget, History, Verdict};
 use ordalia_history::{Operation, Outcome, Process, Value};
 use rand::{RngExt, SeedableRng};
@@ -114,7 +114,7 @@ fn operation(f: &str, generation: u64, party: u64, span: (u64, Option<u64>)) -> 
 fn compare(operations: &[Operation], parties: Option<u64>) -> bool {
     let expected = oracle(operations, parties);
     let history = History { events: Vec::new(), operations: operations.to_vec() };
-    let found = Barrier::new(parties).examine(&history, &Budget::default(), &std::sync::Arc::default());
+    let found = BarrierModel::new(parties).examine(&history, &Budget::default(), &std::sync::Arc::default());
     let passes = |operation: &&Operation| operation.complete_index.is_some() && operation.f != "arrive";
     let is_observed = operations.iter().any(|operation| passes(&operation));
     let verdict = if expected { Verdict::Valid } else { Verdict::Invalid };

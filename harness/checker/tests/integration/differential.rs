@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use ordalia_checker::Budget;
 use ordalia_checker::linearizable::{
-    BudgetTracker, Call, Decision, Model, ObjectHistory, ParsedOp, ValueInterner,
+    BudgetTracker, Call, DecisionProcedureResult, Model, ObjectHistory, ParsedOp, ValueInterner,
 };
 use ordalia_checker::models::{
     Counter, FifoQueue, Kv, Leader, MultiRegister, Register, Set, Stack, UnorderedQueue, VersionedRegister,
@@ -54,14 +54,14 @@ fn judge<M: Model>(model: &M, task: &ObjectHistory<M>) -> (bool, u64) {
         let name = procedure.name();
         let calls = &task.calls;
         match procedure.decide(model, task, &tracker).unwrap_or_else(|limit| panic!("{name}: {limit}")) {
-            Decision::Abstain(_) => continue,
-            Decision::Legal { order } => {
+            DecisionProcedureResult::Abstain(_) => continue,
+            DecisionProcedureResult::Legal { order } => {
                 assert!(expected, "{name}: wrongly legal: {calls:#?}");
                 replay(model, task, &order);
                 let left_out = |call: &usize| calls[*call].complete.is_some() && !order.contains(call);
                 assert_eq!((0..calls.len()).find(left_out), None, "{name}: {order:?} {calls:#?}");
             }
-            Decision::Illegal { core } => {
+            DecisionProcedureResult::Illegal { core } => {
                 assert!(!expected, "{name}: wrongly illegal: {calls:#?}");
                 let calls = core.iter().map(|call| calls[*call].clone()).collect();
                 let alone = ObjectHistory { init: task.init.clone(), calls };

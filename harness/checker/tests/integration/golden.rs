@@ -5,7 +5,9 @@
 use std::collections::BTreeSet;
 
 use ordalia_checker::properties::PROPERTIES;
-use ordalia_checker::{Availability, Checker, CheckerScope, Recovery, linearizability_checker};
+use ordalia_checker::{
+    AvailabilityChecker, Checker, CheckerScope, RecoveryTimeChecker, linearizability_checker,
+};
 use ordalia_history::{Event, EventType, Process};
 use ordalia_judge::Stats;
 use serde_json::Value;
@@ -22,8 +24,8 @@ fn checker(golden: &Golden) -> Box<dyn Checker> {
     match golden.checker.split_whitespace().collect::<Vec<_>>()[..] {
         ["linearizable", model] => linearizability_checker(model, None, "auto").unwrap(),
         ["stats"] => Box::new(Stats { min_answered: 2, min_ok: 1, ..Stats::default() }),
-        ["availability"] => Box::new(Availability::default()),
-        ["recovery"] => Box::new(Recovery::default()),
+        ["availability"] => Box::new(AvailabilityChecker::default()),
+        ["recovery"] => Box::new(RecoveryTimeChecker::default()),
         [name] => property(name, &Value::Null),
         [name, initial] => property(name, &serde_json::from_str(initial).unwrap()),
         ref other => panic!("no checker: {other:?}"),

@@ -12,7 +12,7 @@ use ordalia_checker::linearizable::{
 use ordalia_checker::models::{
     Counter, FifoQueue, Kv, MultiRegister, OrderedMap, Register, Set, Stack, UnorderedQueue,
 };
-use ordalia_checker::{Budget, History, Linearizable, Progress, Verdict};
+use ordalia_checker::{Budget, CheckProgress, History, Linearizable, Verdict};
 use ordalia_history::{Operation, Outcome};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -224,7 +224,7 @@ fn decide<M: Model>(model: M, make: Maker, clients: usize, stale: &[(&str, Value
     let mut operations = simulate(&mut ChaCha8Rng::seed_from_u64(1), make().as_mut(), clients, 600, 5);
     let checker = Linearizable::new(model);
     let budget = Budget { time: Duration::MAX, memory_bytes: 1 << 21 };
-    let examine = |operations: &[Operation], progress: &Arc<Progress>| {
+    let examine = |operations: &[Operation], progress: &Arc<CheckProgress>| {
         checker.examine(&History { events: Vec::new(), operations: operations.to_vec() }, &budget, progress)
     };
     let progress = Arc::default();

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use ordalia_checker::Budget;
 use ordalia_checker::linearizable::{
-    BudgetTracker, Call, Decision, DecisionProcedure, Dependency, FencedLockProcedure, LinearizationResult,
-    Model, ObjectHistory, ValueId, ValueInterner, Wgl,
+    BudgetTracker, Call, DecisionProcedure, DecisionProcedureResult, FencedLockDecisionProcedure,
+    LinearizationResult, Model, ObjectHistory, ShrinkDependency, ValueId, ValueInterner, Wgl,
 };
 use ordalia_checker::models::{FencedLock, FencedLockOp, FencedLockState, FencingToken, Mutex, MutexOp};
 use ordalia_tiers::second_tier;
@@ -67,18 +67,18 @@ fn confirm(calls: &[Call<FencedLockOp>]) -> (bool, bool) {
     let task = task(calls);
     let expected = compare(&FencedLock, &task);
     let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 1 << 24 });
-    match FencedLockProcedure.decide(&FencedLock, &task, &tracker).unwrap() {
-        Decision::Legal { order } => {
+    match FencedLockDecisionProcedure.decide(&FencedLock, &task, &tracker).unwrap() {
+        DecisionProcedureResult::Legal { order } => {
             assert!(expected, "wrongly legal: {calls:#?}");
             replay(&FencedLock, &task, &order);
             let missing = (0..calls.len()).find(|at| !order.contains(at) && calls[*at].complete.is_some());
             assert_eq!(missing, None, "{calls:#?}");
         }
-        Decision::Illegal { core } => {
+        DecisionProcedureResult::Illegal { core } => {
             assert!(!expected, "wrongly illegal: {calls:#?} {core:?}");
             check_core(calls, &core);
         }
-        Decision::Abstain(why) => {
+        DecisionProcedureResult::Abstain(why) => {
             assert!(!qualifies(calls), "{why}: {calls:#?}");
             return (expected, true);
         }
@@ -96,12 +96,12 @@ fn check_core(calls: &[Call<FencedLockOp>], core: &[usize]) {
         .filter(|at| !core.contains(at) && !FencedLock.is_observation(&calls[*at].op))
         .collect();
     assert!(
-        left.is_empty() || (0..calls.len()).all(|at| dependency(&at) != Dependency::All),
+        left.is_empty() || (0..calls.len()).all(|at| dependency(&at) != ShrinkDependency::All),
         "{calls:#?} {core:?}"
     );
     for outside in &left {
-        let Dependency::Values(named) = dependency(outside) else { panic!("{calls:#?} {core:?}") };
-        let shared = |at: &usize| matches!(dependency(at), Dependency::Values(all) if all.iter().any(|value| named.contains(value)));
+        let ShrinkDependency::Values(named) = dependency(outside) else { panic!("{calls:#?} {core:?}") };
+        let shared = |at: &usize| matches!(dependency(at), ShrinkDependency::Values(all) if all.iter().any(|value| named.contains(value)));
         assert!(!core.iter().any(shared), "{outside} is tied to the core {core:?}: {calls:#?}");
     }
 }

@@ -12,7 +12,7 @@ use ordalia_checker::models::{
     RevisionRegister, Set, Stack, UnorderedQueue, VersionedRegister,
 };
 use ordalia_checker::{Budget, Checker, History, Judgement, Linearizable, Verdict};
-use ordalia_history::verdict::{EvidenceFile, MINIMAL, OnlineStatus};
+use ordalia_history::verdict::{EvidenceFile, MINIMAL, OnlineCheckerStatus};
 use ordalia_history::{Operation, Outcome, Process};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -26,7 +26,7 @@ use crate::support::objects::{
 /// What the online checker made of a history.
 struct Followed {
     /// The status after the last event.
-    status: OnlineStatus,
+    status: OnlineCheckerStatus,
     judgement: Judgement,
     files: Vec<EvidenceFile>,
     /// The number of keys that were read again.
@@ -244,7 +244,7 @@ fn a_busy_key_with_crashes_is_never_read_again() {
     time_out(rng, &mut operations);
     let followed = follow(&register(), &operations, 64, usize::MAX);
     assert_eq!((followed.judgement.valid, followed.reread), (Verdict::Valid, 0));
-    assert_eq!(followed.status, OnlineStatus { checked: 5_000, ..OnlineStatus::default() });
+    assert_eq!(followed.status, OnlineCheckerStatus { checked: 5_000, ..OnlineCheckerStatus::default() });
 }
 
 #[test]

@@ -4,10 +4,10 @@
 
 use std::sync::Arc;
 
-use ordalia_checker::certificate::{KeyOrder, VerificationError, VerifiedVerdict, Violation};
+use ordalia_checker::certificate::{KeyLinearization, VerificationError, VerifiedVerdict, Violation};
 use ordalia_checker::linearizable::{
-    Call, Dependency, FailingSubhistory, LinearizabilityAnalysis, LinearizabilityChecker, Linearizable,
-    Model, ObjectHistory, ParsedOp, ShrunkHistory, ValueId, ValueInterner,
+    Call, FailingSubhistory, LinearizabilityAnalysis, LinearizabilityChecker, Linearizable, Model,
+    ObjectHistory, ParsedOp, ShrinkDependency, ShrunkHistory, ValueId, ValueInterner,
 };
 use ordalia_checker::models::{
     Counter, FencedLock, FifoQueue, Kv, Leader, Lease, MultiRegister, Mutex, OrderedMap, Register,
@@ -267,14 +267,15 @@ fn reduced<M: Model>(rng: &mut ChaCha8Rng, model: &M, mut pieces: Vec<Piece<M>>)
 fn ungrouped<M: Model>(rng: &mut ChaCha8Rng, model: &M, pieces: Vec<Piece<M>>) -> Option<Vec<Piece<M>>> {
     let mutators: Vec<usize> =
         (0..pieces.len()).filter(|at| !model.is_observation(&pieces[*at].call.op)).collect();
-    let dependencies: Vec<Dependency> = pieces.iter().map(|piece| model.dependency(&piece.call.op)).collect();
+    let dependencies: Vec<ShrinkDependency> =
+        pieces.iter().map(|piece| model.dependency(&piece.call.op)).collect();
     let mut gone = vec![*mutators.choose(rng)?];
     let mut values: Vec<ValueId> = Vec::new();
     while let Some(at) = gone.last().copied() {
-        let Dependency::Values(named) = &dependencies[at] else { return None };
+        let ShrinkDependency::Values(named) = &dependencies[at] else { return None };
         values.extend(named);
         let hangs = |other: &&usize| {
-            let Dependency::Values(named) = &dependencies[**other] else { return false };
+            let ShrinkDependency::Values(named) = &dependencies[**other] else { return false };
             !gone.contains(other) && named.iter().any(|value| values.contains(value))
         };
         match mutators.iter().find(hangs) {
@@ -286,7 +287,7 @@ fn ungrouped<M: Model>(rng: &mut ChaCha8Rng, model: &M, pieces: Vec<Piece<M>>) -
     let mut fixed = false;
     for (at, piece) in pieces.into_iter().enumerate().filter(|(at, _)| !gone.contains(at)) {
         match &dependencies[at] {
-            Dependency::Values(named) if named.iter().all(|value| !values.contains(value)) => {
+            ShrinkDependency::Values(named) if named.iter().all(|value| !values.contains(value)) => {
                 kept.push(piece)
             }
             _ => fixed |= !model.is_observation(&piece.call.op),
@@ -382,7 +383,7 @@ fn valid<M: Model>(
 }
 
 /// Whether brute force accepts an order.
-fn in_order<M: Model>(model: &M, history: &History, claimed: &KeyOrder) -> bool {
+fn in_order<M: Model>(model: &M, history: &History, claimed: &KeyLinearization) -> bool {
     let (mut state, pieces) = pieces(model, history, &claimed.key);
     let mut placed: Vec<&Piece<M>> = Vec::new();
     for event in &claimed.linearization {
@@ -469,7 +470,7 @@ fn forged<M: Model>(
     };
     let order = |key: &Option<Value>| invoked.iter().copied().filter(|event| of_key(event, key)).collect();
     let orders = keys(history).into_iter();
-    let orders = orders.map(|key| KeyOrder { linearization: order(&key), key }).collect();
+    let orders = orders.map(|key| KeyLinearization { linearization: order(&key), key }).collect();
     let ordered = Certificate { keys: orders, ..certificate };
     assert!(legal || checker.verify(history, &ordered).is_err(), "{ordered:?} {history:#?}");
 }

@@ -8,8 +8,9 @@ use std::time::Duration;
 
 use ordalia_checker::Budget;
 use ordalia_checker::linearizable::{
-    Algorithm, AutoAlgorithm, BudgetTracker, Call, Decision, DecisionProcedure, FrontierSearch,
-    LinearizationResult, ObjectHistory, ValueId, ValueInterner, VersionedRegisterProcedure,
+    Algorithm, AutoAlgorithm, BudgetTracker, Call, DecisionProcedure, DecisionProcedureResult,
+    FrontierSearch, LinearizationResult, ObjectHistory, ValueId, ValueInterner,
+    VersionedRegisterDecisionProcedure,
 };
 use ordalia_checker::models::{VersionedOp, VersionedRegister};
 use rand::{RngExt, SeedableRng};
@@ -38,14 +39,14 @@ fn tracker() -> BudgetTracker {
 /// Compares the algorithm with the correct verdict, and checks its proof. Returns whether it abstained.
 fn held_to(task: &ObjectHistory<VersionedRegister>, expected: bool) -> bool {
     let calls = &task.calls;
-    match VersionedRegisterProcedure.decide(&model(), task, &tracker()).unwrap() {
-        Decision::Legal { order } => {
+    match VersionedRegisterDecisionProcedure.decide(&model(), task, &tracker()).unwrap() {
+        DecisionProcedureResult::Legal { order } => {
             assert!(expected, "wrongly legal: {calls:#?}");
             replay(&model(), task, &order);
             let missing = (0..calls.len()).find(|at| calls[*at].complete.is_some() && !order.contains(at));
             assert_eq!(missing, None, "{order:?} {calls:#?}");
         }
-        Decision::Illegal { core } => {
+        DecisionProcedureResult::Illegal { core } => {
             assert!(!expected, "wrongly illegal: {calls:#?} {core:?}");
             let writes = |at: &usize| matches!(calls[*at].op, VersionedOp::Write(..) | VersionedOp::Cas(..));
             assert!((0..calls.len()).filter(writes).all(|at| core.contains(&at)), "{core:?} {calls:#?}");
@@ -53,7 +54,7 @@ fn held_to(task: &ObjectHistory<VersionedRegister>, expected: bool) -> bool {
             let alone = ObjectHistory { init: task.init, calls: alone };
             assert!(!oracle(&model(), &alone), "a legal core {core:?}: {calls:#?}");
         }
-        Decision::Abstain(why) => {
+        DecisionProcedureResult::Abstain(why) => {
             let untold = |call: &Call<VersionedOp>| {
                 matches!(call.op, VersionedOp::Write(_, None)) && call.complete.is_some()
             };
@@ -246,12 +247,12 @@ fn long_histories_agree_with_the_search() {
             LinearizationResult::Exhausted { .. } => continue,
         };
         verdicts[usize::from(legal)] += 1;
-        match VersionedRegisterProcedure.decide(&model(), &task, &tracker()).unwrap() {
-            Decision::Legal { order } => {
+        match VersionedRegisterDecisionProcedure.decide(&model(), &task, &tracker()).unwrap() {
+            DecisionProcedureResult::Legal { order } => {
                 assert!(legal && replay(&model(), &task, &order) != Some((ValueId::NIL, 0)))
             }
-            Decision::Illegal { .. } => assert!(!legal, "{:#?}", task.calls),
-            Decision::Abstain(why) => panic!("{why}"),
+            DecisionProcedureResult::Illegal { .. } => assert!(!legal, "{:#?}", task.calls),
+            DecisionProcedureResult::Abstain(why) => panic!("{why}"),
         }
     }
     assert!(verdicts.iter().all(|count| *count > 10), "{verdicts:?}");

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use ordalia_checker::Budget;
 use ordalia_checker::linearizable::{
-    Algorithm, BudgetTracker, Call, Decision, DecisionProcedure, Dependency, LinearizationResult, Model,
-    ObjectHistory, RegisterProcedure, ValueId, ValueInterner, Wgl,
+    Algorithm, BudgetTracker, Call, DecisionProcedure, DecisionProcedureResult, LinearizationResult, Model,
+    ObjectHistory, RegisterDecisionProcedure, ShrinkDependency, ValueId, ValueInterner, Wgl,
 };
 use ordalia_checker::models::{Register, RegisterOp};
 use rand::{RngExt, SeedableRng};
@@ -30,9 +30,9 @@ fn values(count: usize) -> Vec<ValueId> {
     std::iter::once(ValueId::NIL).chain((1..count).map(|value| values.intern(&json!(value)))).collect()
 }
 
-fn decide(task: &ObjectHistory<Register>) -> Decision {
+fn decide(task: &ObjectHistory<Register>) -> DecisionProcedureResult {
     let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 1 << 28 });
-    RegisterProcedure.decide(&model(), task, &tracker).unwrap()
+    RegisterDecisionProcedure.decide(&model(), task, &tracker).unwrap()
 }
 
 /// Whether the algorithm must decide: each value is written once, and no cas was refused.
@@ -50,18 +50,18 @@ fn qualifies(calls: &Calls) -> bool {
 fn confirm(calls: &Calls, expected: bool) -> bool {
     let task = ObjectHistory::<Register> { init: ValueId::NIL, calls: calls.clone() };
     match decide(&task) {
-        Decision::Legal { order } => {
+        DecisionProcedureResult::Legal { order } => {
             assert!(expected, "wrongly legal: {calls:#?}");
             replay(&model(), &task, &order);
             let placed: HashSet<usize> = order.into_iter().collect();
             let missing = (0..calls.len()).filter(|call| !placed.contains(call));
             assert!(missing.into_iter().all(|call| calls[call].complete.is_none()), "{calls:#?}");
         }
-        Decision::Illegal { core } => {
+        DecisionProcedureResult::Illegal { core } => {
             assert!(!expected, "wrongly illegal: {calls:#?} {core:?}");
             check_core(calls, &core);
         }
-        Decision::Abstain(why) => {
+        DecisionProcedureResult::Abstain(why) => {
             assert!(!qualifies(calls), "{why}: {calls:#?}");
             return true;
         }
@@ -76,7 +76,7 @@ fn check_core(calls: &Calls, core: &[usize]) {
     let finding = search(&Wgl, &model(), &alone);
     assert!(matches!(finding, LinearizationResult::NotLinearizable(_)), "{calls:#?} {core:?}");
     let named = |call: &Call<RegisterOp>| match model().dependency(&call.op) {
-        Dependency::Values(values) => values,
+        ShrinkDependency::Values(values) => values,
         other => panic!("{other:?}: {calls:#?} {core:?}"),
     };
     let inside: HashSet<ValueId> = core.iter().flat_map(|call| named(&calls[*call])).collect();
@@ -284,6 +284,6 @@ fn too_little_memory_is_a_limit() {
     );
     let task = ObjectHistory::<Register> { init: ValueId::NIL, calls };
     let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 10_000 });
-    assert!(RegisterProcedure.decide(&model(), &task, &tracker).is_err());
+    assert!(RegisterDecisionProcedure.decide(&model(), &task, &tracker).is_err());
     assert_eq!(tracker.reservation().charge(10_000), Ok(()), "all was given back");
 }

@@ -7,7 +7,7 @@ use anyhow::Context;
 use ordalia::Error;
 use ordalia_history::edn::KeyEncoding;
 use ordalia_history::verdict::text::many;
-use ordalia_history::{Event, EventType, Format, HistorySink, LoadedHistory, edn, jsonl};
+use ordalia_history::{Event, EventType, Format, HistoryFileWriter, LoadedHistory, edn, jsonl};
 
 use crate::args::{ConvertArgs, HistoryOutputFormat};
 use crate::exit::Outcome;
@@ -67,8 +67,11 @@ fn by_name(path: &Path) -> Result<HistoryOutputFormat, Error> {
 
 /// Writes all events to a file, or to the standard output.
 fn write(path: &Path, written: HistoryOutputFormat, keys: KeyEncoding, events: &[Event]) -> io::Result<()> {
-    let mut sink =
-        if path == Path::new("-") { HistorySink::plain(stdout()) } else { HistorySink::create(path)? };
+    let mut sink = if path == Path::new("-") {
+        HistoryFileWriter::plain(stdout())
+    } else {
+        HistoryFileWriter::create(path)?
+    };
     for event in events {
         match written {
             HistoryOutputFormat::Jsonl => jsonl::write_event(&mut sink, event)?,

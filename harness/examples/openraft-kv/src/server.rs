@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::io::net::TcpListener;
 use crate::kv::{Reply, Request, TIMEOUT, UNAVAILABLE};
 use crate::log::Log;
-use crate::peers::{Response, Call, CallError, Peers};
+use crate::peers::{Call, CallError, Peers, Response};
 use crate::state::State;
 use crate::wire::serve;
 use crate::{Bug, Types};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia_turmoil::ordalia::node::{BugInfo, NodeConfig, NodeId, NodeInfo, ErrorReply, Status};
+use ordalia_turmoil::ordalia::node::{BugInfo, ErrorReply, NodeConfig, NodeId, NodeInfo, Status};
 use ordalia_turmoil::turmoil::Result;
 use ordalia_turmoil::{DATA, Service};
 

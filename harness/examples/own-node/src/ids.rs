@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 
 use ordalia::node::{
-    BugInfo, Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, RecoveredState, StartError, Status,
+    BugInfo, Effects, Env, Input, Node, NodeConfig, NodeGroup, NodeId, NodeInfo, RecoveredState, StartError,
+    Status,
 };
 use serde::{Deserialize, Serialize};
 
@@ -70,7 +71,7 @@ impl Node for Ids {
         Status { role: "generator".to_owned(), ..Status::default() }
     }
 
-    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        Group::all_leaderless(nodes)
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<NodeGroup> {
+        NodeGroup::all_leaderless(nodes)
     }
 }

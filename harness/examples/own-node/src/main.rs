@@ -8,7 +8,7 @@ use ordalia::generator::{
 };
 use ordalia::judge::Stats;
 use ordalia::node::{Body, Value};
-use own_node::ids::{Response, Ids, Request};
+use own_node::ids::{Ids, Request, Response};
 
 const INFO: WorkloadInfo = WorkloadInfo {
     name: "unique-ids",

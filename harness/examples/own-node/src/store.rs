@@ -1,7 +1,7 @@
 use std::collections::BTreeMap;
 
 use ordalia::node::{
-    BugInfo, Effects, Env, ErrorCode, Group, Input, Key, Node, NodeConfig, NodeInfo, RecoveredState,
+    BugInfo, Effects, Env, ErrorCode, Input, Key, Node, NodeConfig, NodeGroup, NodeInfo, RecoveredState,
     StartError, Status, Value,
 };
 use ordalia::vocabulary::kv::{KvRequest, KvResponse};
@@ -70,8 +70,8 @@ impl Node for Store {
         Status { role: "store".to_owned(), ..Status::default() }
     }
 
-    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        Group::all_leaderless(nodes)
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<NodeGroup> {
+        NodeGroup::all_leaderless(nodes)
     }
 
     fn sizes() -> &'static [u16] {

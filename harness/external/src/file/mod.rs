@@ -17,7 +17,7 @@ use std::time::Duration;
 pub(crate) use client::{ClientSpec, Errors, Pattern, Protocol, RequestSpec, Secret, TlsSpec};
 pub(crate) use elsewhere::{ComposeSpec, RunningSpec};
 pub(crate) use faults::{CustomSpec, DiskSpec, Faults, MembershipSpec, PowerLossSpec, UpgradeSpec};
-use ordalia_node::{Group, NodeId};
+use ordalia_node::{NodeGroup, NodeId};
 use ordalia_runner::target::StartupTimeout;
 use ordalia_store::plan::SettingsTable;
 use ordalia_store::record::{Programs, ReportedStatusField};
@@ -330,18 +330,18 @@ impl Description {
     /// Returns one group per role that has nodes in a cluster of this size. Client-facing roles come first,
     /// because they hold the data that faults damage. All client-facing roles without their own leader form a
     /// single replica set.
-    pub fn groups(&self, nodes: u16) -> Vec<Group> {
+    pub fn groups(&self, nodes: u16) -> Vec<NodeGroup> {
         let is_in_main_set = |role: &Role| role.takes_clients() && role.leader.is_none();
         let shares_main_set = self.roles.iter().filter(|role| is_in_main_set(role)).count() > 1;
 
         let mut groups = Vec::new();
         for (role, members) in self.cast(nodes) {
             let has_probe = self.leader_probe(role).is_some();
-            let mut group = Group {
+            let mut group = NodeGroup {
                 takes_clients: role.takes_clients(),
                 followers_refuse: self.client.followers_refuse.unwrap_or(has_probe),
                 elects: has_probe || (role.takes_clients() && self.client.protocol == Protocol::Etcd),
-                ..Group::new(&role.name, members)
+                ..NodeGroup::new(&role.name, members)
             };
             if role.name.is_empty() {
                 group.name = if role.takes_clients() { "nodes" } else { "helpers" }.to_owned();

@@ -87,7 +87,7 @@ pub(super) fn support(file: &Description, options: &Values) -> FaultCapabilities
 #[cfg(test)]
 mod tests {
     use ordalia_nemesis::{AllowedFaults, Profile};
-    use ordalia_node::Assumptions;
+    use ordalia_node::SystemAssumptions;
 
     use super::*;
     use crate::file::Source;
@@ -100,7 +100,8 @@ mod tests {
     fn scope(keys: &str) -> AllowedFaults {
         let file = read(keys).unwrap();
         let kinds = kinds(&file, Some(Transport::Streams));
-        AllowedFaults::new(&kinds, Assumptions::ASYNCHRONOUS, true).supporting(support(&file, &Values::new()))
+        AllowedFaults::new(&kinds, SystemAssumptions::ASYNCHRONOUS, true)
+            .supporting(support(&file, &Values::new()))
     }
 
     const CUSTOM: &str = "faults.compact = { start = 'compact', proof.log = 'compacted' }";

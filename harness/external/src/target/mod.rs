@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
 use ordalia_nemesis::{FaultKind, Version};
-use ordalia_node::{FaultModel, Group, NodeId};
+use ordalia_node::{FaultModel, NodeGroup, NodeId};
 use ordalia_runner::placement::{LaunchSpec, LocalPlacement, Pipes, Placement, Site};
 use ordalia_runner::target::{
     BoxedFuture, CachedConnection, Client, ClientKind, CompanionHandle, CustomFaults, DataFaultPolicy,
@@ -195,7 +195,7 @@ impl External {
 }
 
 impl Layout for External {
-    fn groups(&self, nodes: u16) -> Vec<Group> {
+    fn groups(&self, nodes: u16) -> Vec<NodeGroup> {
         self.file.groups(nodes)
     }
 

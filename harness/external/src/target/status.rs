@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use ordalia_node::{Group, Status};
+use ordalia_node::{NodeGroup, Status};
 use ordalia_runner::target::{CachedConnection, TargetError};
 use ordalia_store::record::StateHash;
 
@@ -112,7 +112,7 @@ impl External {
     pub(super) async fn check_leaders(&self) -> Result<(), TargetError> {
         let members = &self.deployment().members;
         let groups = self.file.groups(u16::try_from(members.len()).unwrap_or(u16::MAX));
-        for set in Group::replica_sets(&groups) {
+        for set in NodeGroup::replica_sets(&groups) {
             let own: Vec<&Member> = set.nodes.iter().filter_map(|node| members.get(node)).collect();
             let Some(role) = own.first().map(|member| &member.role) else { continue };
             let Some(probe) = self.file.leader_probe(role) else { continue };

@@ -2,9 +2,9 @@
 
 use std::collections::VecDeque;
 
-use ordalia_history::verdict::NodeReads;
+use ordalia_history::verdict::NodeFinalReads;
 use ordalia_history::{Event, OpError};
-use ordalia_node::{Group, NodeId};
+use ordalia_node::{NodeGroup, NodeId};
 
 use crate::{Context, Thread};
 
@@ -84,9 +84,9 @@ pub(super) struct NodeState {
 }
 
 impl NodeState {
-    /// Creates the state of each node that takes clients. Threads prefer the same nodes as in [`Routing`](crate::Routing).
-    pub fn all(groups: &[Group], threads: usize) -> Vec<Self> {
-        let ids = Group::for_clients(groups);
+    /// Creates the state of each node that takes clients. Threads prefer the same nodes as in [`ClientRouting`](crate::ClientRouting).
+    pub fn all(groups: &[NodeGroup], threads: usize) -> Vec<Self> {
+        let ids = NodeGroup::for_clients(groups);
         let mut nodes = Vec::new();
         for (position, &id) in ids.iter().enumerate() {
             let has_guest = position >= threads;
@@ -232,7 +232,11 @@ impl NodeState {
     }
 
     /// The node's results, with all counts at 0.
-    pub fn empty_results(&self) -> NodeReads {
-        NodeReads { name: self.id.to_string(), last_error: self.last_error.clone(), ..NodeReads::default() }
+    pub fn empty_results(&self) -> NodeFinalReads {
+        NodeFinalReads {
+            name: self.id.to_string(),
+            last_error: self.last_error.clone(),
+            ..NodeFinalReads::default()
+        }
     }
 }

@@ -54,8 +54,10 @@ const SETUP: Setup =
 /// Runs the reads one at a time. Each takes a millisecond.
 fn play(setup: &Setup, mut respond: impl FnMut(&Sent) -> Completion) -> (FinalReadResults, Vec<Sent>) {
     let reads = (0..setup.keys).map(|key| Op { f: "read", key: Some(key.into()), value: Value::Null });
-    let groups =
-        [Group { followers_refuse: setup.followers_refuse, ..Group::all_electing(setup.nodes).remove(0) }];
+    let groups = [NodeGroup {
+        followers_refuse: setup.followers_refuse,
+        ..NodeGroup::all_electing(setup.nodes).remove(0)
+    }];
     let reads =
         ConvergenceReads::new(&Missing, reads.collect(), &groups, |_| true, setup.threads, PATIENCE).unwrap();
     let mut interpreter = Interpreter::new(setup.threads);
@@ -87,7 +89,7 @@ fn fails(kind: &str) -> Completion {
     Completion::fail(Value::Null, OpError::new(kind))
 }
 
-fn per_node(results: &FinalReadResults, count: fn(&NodeReads) -> u64) -> Vec<u64> {
+fn per_node(results: &FinalReadResults, count: fn(&NodeFinalReads) -> u64) -> Vec<u64> {
     results.nodes.iter().map(count).collect()
 }
 

@@ -40,11 +40,11 @@ fn probe(
     followers_refuse: bool,
     latency_ns: u64,
     error: impl Fn(u16, &str) -> Option<&'static str>,
-) -> (ProbeResults, Vec<Value>) {
+) -> (LivenessProbeResults, Vec<Value>) {
     let mut interpreter = Interpreter::new(1);
     let mut now = 0;
     let mut values = Vec::new();
-    let groups = [Group { followers_refuse, ..Group::all_electing(3).remove(0) }];
+    let groups = [NodeGroup { followers_refuse, ..NodeGroup::all_electing(3).remove(0) }];
     interpreter.begin(workload.load(), now);
     loop {
         match interpreter.poll(now) {
@@ -71,7 +71,7 @@ fn probe(
     }
 }
 
-fn confirmed(probed: &ProbeResults) -> Vec<bool> {
+fn confirmed(probed: &LivenessProbeResults) -> Vec<bool> {
     probed.nodes.iter().map(|node| probed.is_confirmed(node)).collect()
 }
 
@@ -138,7 +138,7 @@ fn the_probe_waits_for_a_load_that_waits_for_its_program() {
     let workload = Slow(0);
     let kinds = BTreeMap::from([("read", InvokedKind { f: "read", thread: 0 })]);
     let load = SuspendedLoad { generator: Box::new(FromProgram { asked: 0 }), time_ns: 0, kinds };
-    let probe = LivenessProbe::new(&workload, load, &Group::all_electing(3), |_| true, LIMIT).unwrap();
+    let probe = LivenessProbe::new(&workload, load, &NodeGroup::all_electing(3), |_| true, LIMIT).unwrap();
     let mut interpreter = Interpreter::new(1);
     let mut now = 0;
     interpreter.begin_probe(probe, now);

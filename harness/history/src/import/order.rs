@@ -3,7 +3,9 @@
 use foldhash::HashMap;
 
 use super::time::{BILLION, Time};
-use crate::{Event, EventHeader, EventType, LineMap, LoadedHistory, PackedEvents, PackedHistory, ParseError};
+use crate::{
+    Event, EventHeader, EventLineNumbers, EventType, LoadedHistory, PackedEvents, PackedHistory, ParseError,
+};
 
 /// The time of the events before the first one that has a time. It is earlier than all others.
 const NO_TIME: Time = Time(i128::MIN);
@@ -13,7 +15,7 @@ const SORTING_BYTES: u64 = 100;
 
 pub(super) struct Collector {
     events: PackedEvents,
-    lines: LineMap,
+    lines: EventLineNumbers,
     /// The time of the last event. An event without a time inherits its predecessor's.
     last: Time,
     /// The time of each event. It is empty as long as the events have their final times: if the times of the file are rising
@@ -28,7 +30,7 @@ impl Collector {
         let limit = (bytes, max_bytes.unwrap_or(u64::MAX));
         Self {
             events: PackedEvents::default(),
-            lines: LineMap::default(),
+            lines: EventLineNumbers::default(),
             last: NO_TIME,
             times: Vec::new(),
             limit,

@@ -19,7 +19,7 @@ use crate::import::Draft;
 use crate::parallel::in_order;
 use crate::read_error::excerpt;
 use crate::source::{MAX_FORM_BYTES, open};
-use crate::{Event, LineMap, ParseError};
+use crate::{Event, EventLineNumbers, ParseError};
 pub use crate::{LoadedHistory, ReadError};
 
 /// Reads a history from a file, which may be compressed with gzip or zstd.
@@ -91,7 +91,7 @@ fn parse_blocks(reader: impl BufRead, take: &mut dyn FnMut(Vec<Event>)) -> Resul
 struct Block {
     events: Vec<Event>,
     /// The lines of the events, starting at 0.
-    event_lines: LineMap,
+    event_lines: EventLineNumbers,
     /// The number of lines before the one with an error.
     lines: u64,
     /// The error in the next line, and its text.

@@ -8,7 +8,7 @@ use super::events::{Begun, EventHeader, PackedEvents, Rest};
 use crate::name::SharedName;
 use crate::operation::{Open, begin, outcome};
 use crate::verdict::History;
-use crate::{Event, EventType, Name, Operation, Outcome, PairError, Process};
+use crate::{Event, EventPairingError, EventType, Name, Operation, Outcome, Process};
 
 /// The completion of an operation that has none.
 const NONE: u32 = u32::MAX;
@@ -54,8 +54,8 @@ impl PackedHistory {
     /// Pairs the events like [`pair`](crate::pair). There must be at most [`Self::MAX_EVENTS`] events.
     ///
     /// # Errors
-    /// Fails at the first event that is inconsistent with earlier events; see [`PairError`].
-    pub fn new(events: PackedEvents) -> Result<Self, PairError> {
+    /// Fails at the first event that is inconsistent with earlier events; see [`EventPairingError`].
+    pub fn new(events: PackedEvents) -> Result<Self, EventPairingError> {
         let mut operations: Vec<[u32; 2]> = Vec::with_capacity(events.len() / 2 + 1);
         let mut open = Open::default();
         let mut previous = 0;
@@ -64,7 +64,7 @@ impl PackedHistory {
         for at in 0..events.len() {
             let event @ Begun { head: EventHeader { index, time, process, kind }, f, .. } = events.begin(at);
             if time < previous {
-                return Err(PairError::TimeBackwards { index, time, previous });
+                return Err(EventPairingError::TimeBackwards { index, time, previous });
             }
             previous = time;
             if process == Process::Nemesis {
@@ -73,18 +73,18 @@ impl PackedHistory {
             if kind == EventType::Invoke {
                 if let Some(other) = open.insert(process, operations.len()) {
                     let open = operations[other][0].into();
-                    return Err(PairError::AlreadyOpen { index, process, f: name(f), open });
+                    return Err(EventPairingError::AlreadyOpen { index, process, f: name(f), open });
                 }
                 operations.push([at as u32, NONE]);
                 continue;
             }
-            let nothing_open = || PairError::NothingOpen { index, process, f: name(f) };
+            let nothing_open = || EventPairingError::NothingOpen { index, process, f: name(f) };
             let [invocation, completion] = &mut operations[open.remove(process).ok_or_else(nothing_open)?];
             let invoked = events.begin(*invocation as usize);
             if invoked.f != f {
                 let open = (*invocation).into();
                 let expected = name(invoked.f);
-                return Err(PairError::OtherOperation { index, process, f: name(f), open, expected });
+                return Err(EventPairingError::OtherOperation { index, process, f: name(f), open, expected });
             }
             *completion = at as u32;
             if kind == EventType::Ok {

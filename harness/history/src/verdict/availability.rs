@@ -16,12 +16,12 @@ use crate::{FaultWindow, Operation, Outcome, nanos};
 /// Measures the fraction of operations that succeeded, and the gaps during which clients were waiting but
 /// none received a response. A rejection based on the object's state counts as a response.
 #[derive(Clone, Copy, Debug)]
-pub struct Availability {
+pub struct AvailabilityChecker {
     /// The minimum length of a gap.
     pub min_gap: Duration,
 }
 
-impl Default for Availability {
+impl Default for AvailabilityChecker {
     /// Reports gaps of at least half a second.
     fn default() -> Self {
         Self { min_gap: Duration::from_millis(500) }
@@ -47,7 +47,7 @@ impl AvailabilityGap {
     }
 }
 
-impl Checker for Availability {
+impl Checker for AvailabilityChecker {
     fn name(&self) -> &str {
         Self::NAME
     }
@@ -61,7 +61,7 @@ impl Checker for Availability {
     }
 }
 
-impl Availability {
+impl AvailabilityChecker {
     /// The name of the checker in verdicts.
     pub const NAME: &str = "availability";
 
@@ -90,7 +90,7 @@ impl Availability {
         judgement.detail("unavailable_ns", gaps.iter().map(length).sum::<u64>());
         judgement.detail("unavailable_without_fault_ns", calm.map(length).sum::<u64>());
         let longest_gap_ns = gaps.iter().map(length).max().unwrap_or(0);
-        judgement.set(&Unavailability { min_gap_ns, longest_gap_ns, gaps });
+        judgement.set(&AvailabilityGapSummary { min_gap_ns, longest_gap_ns, gaps });
         judgement
     }
 }
@@ -192,7 +192,7 @@ impl AvailabilityGapFinder {
 
 /// The periods during which clients were waiting and none received a response.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Unavailability {
+pub struct AvailabilityGapSummary {
     /// The minimum length of a gap. Shorter ones are ignored.
     pub min_gap_ns: u64,
     /// The length of the longest gap; 0 if there is none.
@@ -201,4 +201,4 @@ pub struct Unavailability {
     pub gaps: Vec<AvailabilityGap>,
 }
 
-impl Details for Unavailability {}
+impl Details for AvailabilityGapSummary {}

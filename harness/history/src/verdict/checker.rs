@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::Value;
 use crate::verdict::details::Details;
 use crate::verdict::{
-    CheckerScope, History, HistoryView, JudgedClaim, Judgement, Metric, MetricInputs, OnlineChecker,
+    CheckedClaim, CheckerScope, History, HistoryView, Judgement, Metric, MetricInputs, OnlineChecker,
     OperationSource, Verdict,
 };
 
@@ -162,7 +162,7 @@ pub struct TestVerdict {
     pub metrics: Vec<Metric>,
     /// The claim that a stored run was checked against. Absent if its workload offers no choice of claims.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub claim: Option<JudgedClaim>,
+    pub claim: Option<CheckedClaim>,
 }
 
 impl TestVerdict {

@@ -82,7 +82,7 @@ impl ClaimInfo {
 /// The claim that a run was checked against.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-pub struct JudgedClaim {
+pub struct CheckedClaim {
     /// The claim's name, as passed to `--claim`.
     pub name: String,
     /// A one-line description of what the claim guarantees.
@@ -92,13 +92,13 @@ pub struct JudgedClaim {
     /// The results for weaker claims. Present only if the claim is violated and the workload has weaker
     /// claims.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub weaker: Option<WeakerClaims>,
+    pub weaker: Option<WeakerClaimVerdicts>,
 }
 
 /// The claims implied by a violated claim, checked against the same history.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-pub struct WeakerClaims {
+pub struct WeakerClaimVerdicts {
     /// The strongest claims that hold. None of them implies another.
     pub strongest: Vec<String>,
     /// The claims that are also violated.
@@ -109,16 +109,16 @@ pub struct WeakerClaims {
 
 /// The checkers and claims that a run's history is checked against.
 #[derive(Default)]
-pub struct Criteria {
+pub struct VerdictCriteria {
     /// The checkers that determine the verdict: the claim's checkers plus the workload's other checkers.
     pub checkers: Vec<Box<dyn Checker>>,
     /// The chosen claim; `None` if the workload has no claims.
-    pub claim: Option<JudgedClaim>,
+    pub claim: Option<CheckedClaim>,
     /// The claims implied by the chosen claim, strongest first.
     pub weaker: Vec<ClaimInfo>,
 }
 
-impl Criteria {
+impl VerdictCriteria {
     /// Combines a workload's `checkers` with the claim named `chosen` from its `claims`, or with the default
     /// claim if none is chosen. If no claim has that name, the verdict cannot be valid.
     pub fn new(
@@ -147,12 +147,12 @@ impl Criteria {
         all_checkers.append(&mut checkers);
 
         claims.retain(|other| implies.contains(&other.name));
-        let claim = JudgedClaim { name: name.to_owned(), about, checkers: names, weaker: None };
+        let claim = CheckedClaim { name: name.to_owned(), about, checkers: names, weaker: None };
         Self { checkers: all_checkers, claim: Some(claim), weaker: claims }
     }
 }
 
-impl From<Vec<Box<dyn Checker>>> for Criteria {
+impl From<Vec<Box<dyn Checker>>> for VerdictCriteria {
     fn from(checkers: Vec<Box<dyn Checker>>) -> Self {
         Self { checkers, ..Self::default() }
     }

@@ -17,32 +17,32 @@ pub trait Details: Serialize + DeserializeOwned {}
 
 /// A caveat that qualifies a valid verdict. It is shown in the run summary.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Note {
+pub struct VerdictCaveat {
     /// The caveat, as a single sentence.
     pub note: String,
 }
 
-impl Details for Note {}
+impl Details for VerdictCaveat {}
 
 /// Suggestions for a history that may be invalid only because it was imported incorrectly.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Hints {
+pub struct ImportHints {
     /// One sentence per suggestion, each with the flags that make the history valid.
     pub hints: Vec<String>,
 }
 
-impl Details for Hints {}
+impl Details for ImportHints {}
 
 /// The duration of a check. Only `ordalia check` records it.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub struct CheckTime {
+pub struct CheckDuration {
     /// Wall-clock time, excluding the time spent reading the file.
     pub seconds: f64,
 }
 
-impl Details for CheckTime {}
+impl Details for CheckDuration {}
 
-/// Where a property is violated; see [`Findings::broken_at`](super::Findings::broken_at).
+/// Where a property is violated; see [`FindingCollector::broken_at`](super::FindingCollector::broken_at).
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ViolationLocations {
     /// Distinct JSON objects in the checker's own format.
@@ -123,22 +123,22 @@ impl Details for KeyCounts {}
 
 /// The kinds of failure explained by a linearizability check. Present only if there is more than one kind.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct FailureKinds {
+pub struct LinearizabilityFailureKinds {
     /// Distinct kinds of findings, such as `stale-read`.
     pub failure_kinds: Vec<String>,
 }
 
-impl Details for FailureKinds {}
+impl Details for LinearizabilityFailureKinds {}
 
 /// The earliest point at which a history stops being linearizable.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct FirstFailure {
+pub struct FirstNonlinearizablePoint {
     /// The key that fails first; `None` if the test has a single object.
     pub key: Option<Value>,
     /// The first few failing keys, starting with `key`.
     pub failing_keys: Vec<Option<Value>>,
     /// The operation that cannot be linearized.
-    pub operation: FailedOperation,
+    pub operation: NonlinearizableOperation,
     /// The results that would have been legal, as formatted by the model.
     pub legal: Vec<String>,
     /// The object's possible states before the failing operation, as formatted by the model.
@@ -149,11 +149,11 @@ pub struct FirstFailure {
     pub linearized: Vec<u64>,
 }
 
-impl Details for FirstFailure {}
+impl Details for FirstNonlinearizablePoint {}
 
-/// The operations around a [`FirstFailure`]. Present only if a search found the failure.
+/// The operations around a [`FirstNonlinearizablePoint`]. Present only if a search found the failure.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct FirstFailureContext {
+pub struct NonlinearizablePointContext {
     /// The operation that cannot be linearized, as formatted by the model.
     pub shown: String,
     /// The number of completed operations on the key.
@@ -166,7 +166,7 @@ pub struct FirstFailureContext {
     pub concurrent_count: u64,
 }
 
-impl Details for FirstFailureContext {}
+impl Details for NonlinearizablePointContext {}
 
 /// Identifies an operation in a history.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -215,7 +215,7 @@ pub struct CitedOperation {
 
 /// The operation that cannot be linearized, as it was recorded.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct FailedOperation {
+pub struct NonlinearizableOperation {
     /// Where the operation is in the history.
     #[serde(flatten)]
     pub at: OperationRef,
@@ -233,7 +233,7 @@ pub struct FailedOperation {
     pub completed_ns: Option<u64>,
 }
 
-impl From<&Operation> for FailedOperation {
+impl From<&Operation> for NonlinearizableOperation {
     fn from(operation: &Operation) -> Self {
         Self {
             at: OperationRef::new(operation),

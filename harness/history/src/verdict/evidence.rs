@@ -7,7 +7,7 @@ use crate::verdict::{
     Budget, EvidenceFile, History, Judgement, LinearizabilityAnalysis, LinearizabilityChecker, Verdict,
 };
 
-/// The name of the file that stores the [`Visualization`](crate::verdict::Visualization) needed to render a
+/// The name of the file that stores the [`LinearizabilityVisualization`](crate::verdict::LinearizabilityVisualization) needed to render a
 /// diagram of a non-linearizable history.
 pub const LINEARIZATION: &str = "linearization.json";
 

@@ -12,20 +12,22 @@ pub struct LinearizabilityAnalysis {
     /// The judgement on the whole history.
     pub judgement: Judgement,
     /// The per-key results, ordered by each key's first operation.
-    pub keys: Vec<KeyAnalysis>,
+    pub keys: Vec<KeyLinearizabilityAnalysis>,
 }
 
 impl LinearizabilityAnalysis {
     /// Returns the key with the earliest failure.
-    pub fn first_failure(&self, history: &History) -> Option<&KeyAnalysis> {
-        let failed = |key: &&KeyAnalysis| key.stuck.and_then(|at| history.operations.get(at)?.complete_index);
+    pub fn first_failure(&self, history: &History) -> Option<&KeyLinearizabilityAnalysis> {
+        let failed = |key: &&KeyLinearizabilityAnalysis| {
+            key.stuck.and_then(|at| history.operations.get(at)?.complete_index)
+        };
         self.keys.iter().filter(|key| key.stuck.is_some()).min_by_key(failed)
     }
 }
 
 /// The result for one key. Operations are identified by their position in [`History::operations`].
 #[derive(Clone, Debug)]
-pub struct KeyAnalysis {
+pub struct KeyLinearizabilityAnalysis {
     /// The key; `None` if the test has a single object.
     pub key: Option<Value>,
     /// Whether the key's history is linearizable.
@@ -38,12 +40,12 @@ pub struct KeyAnalysis {
     /// The operation that cannot be linearized; `None` unless the key is invalid.
     pub stuck: Option<usize>,
     /// The explanation of the failure. It is present only for the first few keys that are invalid.
-    pub failure: Option<Failure>,
+    pub failure: Option<LinearizabilityFailure>,
 }
 
 /// Explains why the history of a key is not linearizable.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Failure {
+pub struct LinearizabilityFailure {
     /// The failure as a finding.
     pub finding: Finding,
     /// A description of the operation that cannot be linearized.
@@ -58,7 +60,7 @@ pub struct Failure {
     pub window_ns: (u64, u64),
 }
 
-impl Failure {
+impl LinearizabilityFailure {
     /// The finding kind for a failure that has no simple explanation such as a stale read, and can only be
     /// explained by a minimal history.
     pub const UNEXPLAINED: &str = "not-linearizable";

@@ -8,19 +8,19 @@ use crate::OpError;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FinalReadResults {
     /// The nodes that had to be read, in order.
-    pub nodes: Vec<NodeReads>,
+    pub nodes: Vec<NodeFinalReads>,
     /// Whether the reads were stopped while still making progress, in which case missing data is not
     /// necessarily lost.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_cut_off: bool,
     /// Present only if the replicas were required to converge and still differed after the liveness limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub divergence: Option<Divergence>,
+    pub divergence: Option<ReplicaDivergence>,
 }
 
 /// The final reads on one node. A retried read is counted once.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NodeReads {
+pub struct NodeFinalReads {
     /// The node name, such as `n2`.
     pub name: String,
     /// The number of reads that the node served.
@@ -38,7 +38,7 @@ pub struct NodeReads {
 
 /// Replicas that kept returning different results for the same read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Divergence {
+pub struct ReplicaDivergence {
     /// The number of final reads with different results.
     pub reads: u64,
     /// A description of the first divergent read, such as `read of "k3"`.

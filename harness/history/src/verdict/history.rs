@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use crate::{Event, Operation, PairError, pair};
+use crate::{Event, EventPairingError, Operation, pair};
 
 /// A history prepared for checking: its events and the operations they form.
 #[derive(Clone, Debug)]
@@ -17,8 +17,8 @@ impl History {
     /// Creates a history by pairing the events into operations.
     ///
     /// # Errors
-    /// Fails if the events cannot be paired; see [`PairError`].
-    pub fn new(events: Vec<Event>) -> Result<Self, PairError> {
+    /// Fails if the events cannot be paired; see [`EventPairingError`].
+    pub fn new(events: Vec<Event>) -> Result<Self, EventPairingError> {
         let operations = pair(&events)?;
         Ok(Self { events, operations })
     }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::EventNumbering;
-use crate::verdict::details::{Details, FirstFailure, FirstFailureContext};
+use crate::verdict::details::{Details, FirstNonlinearizablePoint, NonlinearizablePointContext};
 use crate::verdict::finding::shallow;
 use crate::verdict::{Finding, Message, Verdict};
 
@@ -154,7 +154,7 @@ impl Judgement {
         for finding in &mut self.findings {
             finding.renumber(numbering);
         }
-        if let Some(mut failure) = self.get::<FirstFailure>() {
+        if let Some(mut failure) = self.get::<FirstNonlinearizablePoint>() {
             failure.operation.at.renumber(numbering);
             for index in &mut failure.linearized {
                 *index = numbering.number(*index);
@@ -165,7 +165,7 @@ impl Judgement {
             }
             self.set(&failure);
         }
-        if let Some(mut surroundings) = self.get::<FirstFailureContext>() {
+        if let Some(mut surroundings) = self.get::<NonlinearizablePointContext>() {
             for mention in surroundings.since.iter_mut().chain(&mut surroundings.concurrent) {
                 mention.at.renumber(numbering);
             }
@@ -226,7 +226,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::verdict::details::Note;
+    use crate::verdict::details::VerdictCaveat;
 
     #[test]
     fn failures_with_a_common_kind_are_similar() {
@@ -261,12 +261,12 @@ mod tests {
     fn typed_details_are_flat_members_of_the_stored_judgement() {
         let mut judgement = Judgement::new(Verdict::Valid);
         judgement.detail("reads", 3);
-        judgement.set(&Note { note: "n1 lagged".to_owned() });
+        judgement.set(&VerdictCaveat { note: "n1 lagged".to_owned() });
         let stored = serde_json::to_value(&judgement).unwrap();
         assert_eq!(stored, json!({"valid": true, "reads": 3, "note": "n1 lagged"}));
         let read = Judgement::deserialize(stored).unwrap();
-        assert_eq!(read.get::<Note>().unwrap().note, "n1 lagged");
-        assert!(read.get::<FirstFailure>().is_none());
+        assert_eq!(read.get::<VerdictCaveat>().unwrap().note, "n1 lagged");
+        assert!(read.get::<FirstNonlinearizablePoint>().is_none());
     }
 
     #[test]

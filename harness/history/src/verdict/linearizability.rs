@@ -5,8 +5,8 @@ use std::sync::Arc;
 use crate::Operations;
 use crate::verdict::certificate::{Certificate, VerificationError, VerifiedVerdict};
 use crate::verdict::{
-    Budget, Checker, History, KeyAnalysis, LinearizabilityAnalysis, Progress, ShrunkHistory,
-    UnsupportedOperation, Visualization,
+    Budget, CheckProgress, Checker, History, KeyLinearizabilityAnalysis, LinearizabilityAnalysis,
+    LinearizabilityVisualization, ShrunkHistory, UnsupportedOperation,
 };
 
 /// A checker that also produces detailed results, shrunk failing histories and certificates.
@@ -16,7 +16,7 @@ pub trait LinearizabilityChecker: Checker {
         &self,
         history: &History,
         budget: &Budget,
-        progress: &Arc<Progress>,
+        progress: &Arc<CheckProgress>,
     ) -> LinearizabilityAnalysis {
         self.examine_operations((&history.operations).into(), budget, progress)
     }
@@ -26,12 +26,17 @@ pub trait LinearizabilityChecker: Checker {
         &self,
         operations: Operations<'_>,
         budget: &Budget,
-        progress: &Arc<Progress>,
+        progress: &Arc<CheckProgress>,
     ) -> LinearizabilityAnalysis;
 
     /// Shrinks one key's failure to the relevant operations. Returns `None` if the key did not fail or this
     /// checker does not support shrinking.
-    fn shrink(&self, history: &History, found: &KeyAnalysis, budget: &Budget) -> Option<ShrunkHistory> {
+    fn shrink(
+        &self,
+        history: &History,
+        found: &KeyLinearizabilityAnalysis,
+        budget: &Budget,
+    ) -> Option<ShrunkHistory> {
         let _ = (history, found, budget);
         None
     }
@@ -61,8 +66,12 @@ pub trait LinearizabilityChecker: Checker {
 
     /// Returns the result with the model's labels, for rendering a diagram. Without a model, there are no
     /// labels.
-    fn visualize(&self, history: &History, examination: &LinearizabilityAnalysis) -> Visualization {
+    fn visualize(
+        &self,
+        history: &History,
+        examination: &LinearizabilityAnalysis,
+    ) -> LinearizabilityVisualization {
         let _ = history;
-        Visualization::without_words(examination)
+        LinearizabilityVisualization::without_words(examination)
     }
 }

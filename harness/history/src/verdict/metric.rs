@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::verdict::{History, Unit};
+use crate::verdict::{History, MetricUnit};
 
 /// Whether higher or lower values of the metric are better.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,7 +26,7 @@ pub struct Metric {
     /// The title of the metric in tables and plots.
     pub title: String,
     /// The unit of the metric's values.
-    pub unit: Unit,
+    pub unit: MetricUnit,
     /// Whether higher or lower values of the metric are better.
     pub better: MetricDirection,
     /// The value, in the metric's unit. Non-finite metrics, such as the mean of an empty sample, are omitted
@@ -36,12 +36,12 @@ pub struct Metric {
 
 impl Metric {
     /// Creates a metric for which lower values are better.
-    pub fn cost(name: &str, title: &str, unit: Unit, value: f64) -> Self {
+    pub fn cost(name: &str, title: &str, unit: MetricUnit, value: f64) -> Self {
         Self { name: name.to_owned(), title: title.to_owned(), unit, better: MetricDirection::Lower, value }
     }
 
     /// Creates a metric for which higher values are better.
-    pub fn quality(name: &str, title: &str, unit: Unit, value: f64) -> Self {
+    pub fn quality(name: &str, title: &str, unit: MetricUnit, value: f64) -> Self {
         Self { better: MetricDirection::Higher, ..Self::cost(name, title, unit, value) }
     }
 }
@@ -49,7 +49,7 @@ impl Metric {
 /// The number of messages that nodes sent during the load phase, by purpose. Includes messages to crashed
 /// nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct MessageCounts {
+pub struct NetworkMessageCounts {
     /// The number of messages sent to handle client requests.
     pub operation: u64,
     /// The number of messages sent for elections.
@@ -69,7 +69,7 @@ pub struct MetricInputs<'a> {
     pub load_ns: u64,
     /// The run's message counts; `None` unless the run was simulated, because only the simulator counts
     /// messages.
-    pub messages: Option<MessageCounts>,
+    pub messages: Option<NetworkMessageCounts>,
 }
 
 impl MetricInputs<'_> {
@@ -83,7 +83,7 @@ impl MetricInputs<'_> {
 
     /// Divides the message count selected by `some` by `number`. The result is not finite if messages were
     /// not counted.
-    pub fn messages_per(&self, number: usize, some: fn(&MessageCounts) -> u64) -> f64 {
+    pub fn messages_per(&self, number: usize, some: fn(&NetworkMessageCounts) -> u64) -> f64 {
         self.messages.map_or(f64::NAN, |counts| some(&counts) as f64 / number as f64)
     }
 }

@@ -4,7 +4,7 @@
 //! unknown < invalid) and its [`Finding`]s. A [`LinearizabilityChecker`] also produces detailed results and
 //! proves them with a [`Certificate`]. The checkers in this crate measure outages and recovery. The pass
 //! criteria are in the `ordalia-judge` crate. Consistency checkers are in the `ordalia-checker` crate, which
-//! is slow to compile, or alongside the workloads that use them. Use [`Findings`] and [`wording`] to write a
+//! is slow to compile, or alongside the workloads that use them. Use [`FindingCollector`] and [`wording`] to write a
 //! custom checker.
 
 mod availability;
@@ -36,14 +36,18 @@ mod visualization;
 #[doc(hidden)]
 pub mod wording;
 
-pub use availability::{Availability, AvailabilityGap, AvailabilityGapFinder, Unavailability};
+pub use availability::{AvailabilityChecker, AvailabilityGap, AvailabilityGapFinder, AvailabilityGapSummary};
 pub use certificate::Certificate;
 pub use checker::{Budget, Checker, CheckerInfo, CheckerInputs, EvidenceFile, TestVerdict};
-pub use claim::{ClaimInfo, Criteria, JudgedClaim, WeakerClaims};
+pub use claim::{CheckedClaim, ClaimInfo, VerdictCriteria, WeakerClaimVerdicts};
 pub use evidence::{LINEARIZATION, MINIMAL, evidence, examine_with_evidence};
-pub use examination::{Failure, KeyAnalysis, LinearizabilityAnalysis, UnsupportedOperation};
-pub use final_reads::{Divergence, FinalReadResults, NodeReads};
-pub use finding::{Finding, FindingEvidence, Findings, Interval, Message, MessagePart, MessageWriter};
+pub use examination::{
+    KeyLinearizabilityAnalysis, LinearizabilityAnalysis, LinearizabilityFailure, UnsupportedOperation,
+};
+pub use final_reads::{FinalReadResults, NodeFinalReads, ReplicaDivergence};
+pub use finding::{
+    Finding, FindingCollector, FindingEvidence, Interval, Message, MessagePart, MessageWriter,
+};
 pub use history::{CheckerScope, History, HistoryView, clients};
 pub use judgement::Judgement;
 pub use kind::{
@@ -52,15 +56,17 @@ pub use kind::{
 };
 pub use lattice::Verdict;
 pub use linearizability::LinearizabilityChecker;
-pub use metric::{MessageCounts, Metric, MetricDirection, MetricInputs};
-pub use online::{HistoryReloader, OnlineChecker, OnlineStatus};
-pub use probed::{ProbeAttempts, ProbeResults, ProbedNode};
-pub use progress::Progress;
+pub use metric::{Metric, MetricDirection, MetricInputs, NetworkMessageCounts};
+pub use online::{HistoryReloader, OnlineChecker, OnlineCheckerStatus};
+pub use probed::{LivenessProbeOutcomes, LivenessProbeResults, NodeLivenessResults};
+pub use progress::CheckProgress;
 pub use quantile::quantile;
-pub use recovery::{FaultRecovery, FirstResponses, Recoveries, Recovery, recoveries};
+pub use recovery::{
+    FaultRecovery, FaultRecoverySummary, RecoveryTimeChecker, ResponsesAfterFaults, recoveries,
+};
 pub use source::OperationSource;
-pub use unit::Unit;
-pub use visualization::{KeyVisualization, Visualization};
+pub use unit::MetricUnit;
+pub use visualization::{KeyVisualization, LinearizabilityVisualization};
 
 pub use self::core::{FailingSubhistory, ShrunkHistory};
 pub use crate::message;

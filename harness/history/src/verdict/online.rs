@@ -9,7 +9,7 @@ pub type HistoryReloader<'a> = dyn Fn(&[Option<Value>]) -> Option<History> + 'a;
 
 /// The progress of an [`OnlineChecker`].
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct OnlineStatus {
+pub struct OnlineCheckerStatus {
     /// The number of completed operations checked so far.
     pub checked: u64,
     /// The keys that are no longer checked incrementally, and are deferred to [`OnlineChecker::finish`].
@@ -32,7 +32,7 @@ pub trait OnlineChecker: Send {
     fn completed(&mut self, operation: &Operation);
 
     /// Performs any outstanding work and returns the check's progress.
-    fn status(&mut self) -> OnlineStatus;
+    fn status(&mut self) -> OnlineCheckerStatus;
 
     /// Finishes the check. Invalid and undecided keys are reloaded so that they can be checked and explained
     /// in full.

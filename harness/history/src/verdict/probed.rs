@@ -13,7 +13,7 @@ const ENOUGH_FAILED: u64 = 20;
 
 /// The outcomes of a set of probe operations.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ProbeAttempts {
+pub struct LivenessProbeOutcomes {
     /// The number of operations that succeeded.
     pub ok: u64,
     /// The number of operations that the node rejected with a definite error.
@@ -25,7 +25,7 @@ pub struct ProbeAttempts {
     pub last_error: Option<OpError>,
 }
 
-impl ProbeAttempts {
+impl LivenessProbeOutcomes {
     /// Returns the number of operations that did not succeed.
     pub fn failed(&self) -> u64 {
         self.refused.saturating_add(self.unanswered)
@@ -48,18 +48,18 @@ impl ProbeAttempts {
 
 /// The probe results for one node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ProbedNode {
+pub struct NodeLivenessResults {
     /// The node name, such as `n2`.
     pub name: String,
     /// The outcomes by [operation type](crate::verdict::operation_kind). Types that were not sent to the node
     /// are absent.
-    pub attempts: BTreeMap<String, ProbeAttempts>,
+    pub attempts: BTreeMap<String, LivenessProbeOutcomes>,
 }
 
-impl ProbedNode {
+impl NodeLivenessResults {
     /// Returns the combined outcomes of all operation types.
-    pub fn total(&self) -> ProbeAttempts {
-        ProbeAttempts::sum(self.attempts.values())
+    pub fn total(&self) -> LivenessProbeOutcomes {
+        LivenessProbeOutcomes::sum(self.attempts.values())
     }
 
     /// Returns whether an operation of the given type succeeded on the node.
@@ -76,7 +76,7 @@ impl ProbedNode {
 /// The results of the end-of-run probe. Probe operations are not recorded in the history, so they cannot mask
 /// what the final reads found.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ProbeResults {
+pub struct LivenessProbeResults {
     /// How long the probe took, in nanoseconds.
     pub took_ns: u64,
     /// The [operation types](crate::verdict::operation_kind) that must succeed. If empty, any operation is
@@ -88,13 +88,13 @@ pub struct ProbeResults {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub followers_refuse: bool,
     /// The nodes that were probed, in order.
-    pub nodes: Vec<ProbedNode>,
+    pub nodes: Vec<NodeLivenessResults>,
 }
 
-impl ProbeResults {
+impl LivenessProbeResults {
     /// Returns the outcomes of one operation type across all nodes.
-    pub fn attempts_of(&self, kind: &str) -> ProbeAttempts {
-        ProbeAttempts::sum(self.nodes.iter().filter_map(|node| node.attempts.get(kind)))
+    pub fn attempts_of(&self, kind: &str) -> LivenessProbeOutcomes {
+        LivenessProbeOutcomes::sum(self.nodes.iter().filter_map(|node| node.attempts.get(kind)))
     }
 
     /// Returns the required operation types that did not succeed on any node.
@@ -103,7 +103,7 @@ impl ProbeResults {
     }
 
     /// Returns whether a node has met all the probe's requirements.
-    pub fn is_confirmed(&self, node: &ProbedNode) -> bool {
+    pub fn is_confirmed(&self, node: &NodeLivenessResults) -> bool {
         if self.followers_refuse {
             node.replied() && self.failing_kinds().next().is_none()
         } else {

@@ -5,14 +5,14 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 /// The progress of a check. Another thread can read it, and interrupt the check.
 #[derive(Debug, Default)]
-pub struct Progress {
+pub struct CheckProgress {
     placed: AtomicU64,
     total: AtomicU64,
     steps: AtomicU64,
     interrupted: Arc<AtomicBool>,
 }
 
-impl Progress {
+impl CheckProgress {
     /// Returns the number of completed operations checked so far, and the total. The first number may lag
     /// behind, and never exceeds the second.
     pub fn read(&self) -> (u64, u64) {
@@ -66,7 +66,7 @@ mod tests {
 
     #[test]
     fn progress_never_exceeds_the_total() {
-        let progress = Progress::default();
+        let progress = CheckProgress::default();
         progress.expect(5);
         progress.advance(3);
         assert_eq!(progress.read(), (3, 5));

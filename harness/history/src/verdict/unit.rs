@@ -7,7 +7,7 @@ use crate::verdict::text::{count, duration, three_digits};
 /// The unit of a metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-pub enum Unit {
+pub enum MetricUnit {
     /// A plain number without a unit.
     #[serde(rename = "count")]
     Count,
@@ -31,7 +31,7 @@ pub enum Unit {
     BytesPerOperation,
 }
 
-impl Unit {
+impl MetricUnit {
     /// Formats a value with three significant digits and its unit: `1.24 ms`, `998/s`, `2.31`.
     pub fn text(self, value: f64) -> String {
         let sign = if value < 0.0 { "−" } else { "" };
@@ -46,13 +46,13 @@ impl Unit {
 
     fn unsigned(self, value: f64) -> String {
         match self {
-            Unit::PerSecond => format!("{}/s", number(value)),
-            Unit::Microseconds | Unit::Milliseconds if value == 0.0 => "0 ms".to_owned(),
-            Unit::Microseconds => duration((value * 1e3) as u64),
-            Unit::Milliseconds => duration((value * 1e6) as u64),
-            Unit::Fraction => format!("{:.2} %", value * 100.0),
-            Unit::Count | Unit::PerOperation => number(value),
-            Unit::BytesPerOperation => format!("{} B", number(value)),
+            MetricUnit::PerSecond => format!("{}/s", number(value)),
+            MetricUnit::Microseconds | MetricUnit::Milliseconds if value == 0.0 => "0 ms".to_owned(),
+            MetricUnit::Microseconds => duration((value * 1e3) as u64),
+            MetricUnit::Milliseconds => duration((value * 1e6) as u64),
+            MetricUnit::Fraction => format!("{:.2} %", value * 100.0),
+            MetricUnit::Count | MetricUnit::PerOperation => number(value),
+            MetricUnit::BytesPerOperation => format!("{} B", number(value)),
         }
     }
 }
@@ -68,16 +68,16 @@ mod tests {
 
     #[test]
     fn metrics_have_three_digits_and_a_unit_that_fits() {
-        assert_eq!(Unit::Microseconds.text(812.4), "812 µs");
-        assert_eq!(Unit::Microseconds.text(1240.0), "1.24 ms");
-        assert_eq!(Unit::Milliseconds.text(0.05), "50.0 µs");
-        assert_eq!(Unit::Milliseconds.signed(-12_400.0), "−12.4 s");
-        assert_eq!(Unit::PerSecond.signed(31.26), "+31.3/s");
-        assert_eq!(Unit::Fraction.text(0.98765), "98.77 %");
+        assert_eq!(MetricUnit::Microseconds.text(812.4), "812 µs");
+        assert_eq!(MetricUnit::Microseconds.text(1240.0), "1.24 ms");
+        assert_eq!(MetricUnit::Milliseconds.text(0.05), "50.0 µs");
+        assert_eq!(MetricUnit::Milliseconds.signed(-12_400.0), "−12.4 s");
+        assert_eq!(MetricUnit::PerSecond.signed(31.26), "+31.3/s");
+        assert_eq!(MetricUnit::Fraction.text(0.98765), "98.77 %");
         assert_eq!(
-            (Unit::Count.text(12345.0), Unit::PerOperation.text(2.314)),
+            (MetricUnit::Count.text(12345.0), MetricUnit::PerOperation.text(2.314)),
             ("12,345".into(), "2.31".into())
         );
-        assert_eq!(Unit::Milliseconds.signed(0.0), "0 ms");
+        assert_eq!(MetricUnit::Milliseconds.signed(0.0), "0 ms");
     }
 }

@@ -3,12 +3,15 @@
 use serde::{Deserialize, Serialize};
 
 use crate::Value;
-use crate::verdict::{Failure, Finding, KeyAnalysis, LinearizabilityAnalysis, ShrunkHistory, Verdict};
+use crate::verdict::{
+    Finding, KeyLinearizabilityAnalysis, LinearizabilityAnalysis, LinearizabilityFailure, ShrunkHistory,
+    Verdict,
+};
 
 /// The result of a check, with display labels. It is stored with the run so that the diagram can be rendered
 /// without rerunning the check.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Visualization {
+pub struct LinearizabilityVisualization {
     /// The overall verdict across all keys.
     pub verdict: Verdict,
     /// The findings behind the verdict.
@@ -40,7 +43,7 @@ pub struct KeyVisualization {
     /// The operation that cannot be linearized.
     pub stuck: Option<usize>,
     /// The explanation of the failure; `None` if there is none for this key.
-    pub failure: Option<Failure>,
+    pub failure: Option<LinearizabilityFailure>,
     /// The operations that prove the failure, if they were searched for.
     pub core: Vec<usize>,
     /// The smallest set of operations that demonstrates the failure: either `core` or, if `core` is long, an
@@ -58,7 +61,7 @@ pub struct KeyVisualization {
     pub states: Vec<Option<u32>>,
 }
 
-impl Visualization {
+impl LinearizabilityVisualization {
     /// Creates a visualization without the model's labels.
     pub fn without_words(examination: &LinearizabilityAnalysis) -> Self {
         Self {
@@ -72,7 +75,7 @@ impl Visualization {
     }
 }
 
-impl Visualization {
+impl LinearizabilityVisualization {
     /// Adds the operations that prove and illustrate a key's failure.
     pub fn mark(&mut self, shrunk: &ShrunkHistory) {
         for key in self.keys.iter_mut().filter(|key| key.key == shrunk.proof.key) {
@@ -93,7 +96,7 @@ impl Visualization {
 }
 
 impl KeyVisualization {
-    fn without_words(key: &KeyAnalysis) -> Self {
+    fn without_words(key: &KeyLinearizabilityAnalysis) -> Self {
         Self {
             key: key.key.clone(),
             verdict: key.verdict,

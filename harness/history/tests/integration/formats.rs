@@ -311,7 +311,7 @@ fn a_truncated_compressed_file_says_how_far_it_could_be_read() {
     let directory = tempfile::tempdir().unwrap();
     for (name, format) in [("history.gz", "gzip"), ("history.zst", "zstd")] {
         let path = directory.path().join(name);
-        let mut sink = ordalia_history::HistorySink::create(&path).unwrap();
+        let mut sink = ordalia_history::HistoryFileWriter::create(&path).unwrap();
         sink.write_all(KEY_VALUE.as_bytes()).unwrap();
         sink.finish().unwrap();
         let whole = fs::read(&path).unwrap();

@@ -14,7 +14,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use ordalia_history::edn::KeyEncoding;
-use ordalia_history::{Event, Format, HistorySink, edn, jsonl, pair, read, read_auto, read_with};
+use ordalia_history::{Event, Format, HistoryFileWriter, edn, jsonl, pair, read, read_auto, read_with};
 use ordalia_tiers::second_tier;
 
 const SAMPLES: [&str; 4] = [
@@ -144,7 +144,7 @@ impl Rng {
 
 /// Writes the events, and reads them again.
 fn again(path: &Path, format: Format, events: &[Event]) -> Vec<Event> {
-    let mut sink = HistorySink::create(path).unwrap();
+    let mut sink = HistoryFileWriter::create(path).unwrap();
     for event in events {
         match format {
             Format::Edn => edn::write_event(&mut sink, event, KeyEncoding::Tagged).unwrap(),
@@ -163,7 +163,7 @@ fn trial(rng: &mut Rng, directory: &Path) -> bool {
         rng.damage(&mut text);
     }
     let path = directory.join(["h", "h.gz", "h.zst"][rng.below(8).saturating_sub(5)]);
-    let mut sink = HistorySink::create(&path).unwrap();
+    let mut sink = HistoryFileWriter::create(&path).unwrap();
     sink.write_all(&text).unwrap();
     sink.finish().unwrap();
     if path.extension().is_some() && rng.below(2) == 0 {

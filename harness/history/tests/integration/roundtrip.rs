@@ -6,7 +6,8 @@ use std::io::Write;
 
 use ordalia_history::edn::KeyEncoding;
 use ordalia_history::{
-    Event, EventType, Format, HistorySink, Name, OpError, Process, Value, edn, jsonl, read_auto, read_with,
+    Event, EventType, Format, HistoryFileWriter, Name, OpError, Process, Value, edn, jsonl, read_auto,
+    read_with,
 };
 use proptest::collection::vec;
 use proptest::option;
@@ -85,11 +86,11 @@ fn through(
     name: &str,
     events: &[Event],
     keys: KeyEncoding,
-    write: impl Fn(&mut HistorySink, &Event) -> std::io::Result<()>,
+    write: impl Fn(&mut HistoryFileWriter, &Event) -> std::io::Result<()>,
 ) -> Vec<Event> {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join(name);
-    let mut sink = HistorySink::create(&path).unwrap();
+    let mut sink = HistoryFileWriter::create(&path).unwrap();
     for event in events {
         write(&mut sink, event).unwrap();
     }
@@ -104,7 +105,7 @@ proptest! {
     fn json_lines_roundtrip_through_edn(events in history()) {
         let lines = through("h.jsonl", &events, KeyEncoding::Tagged, jsonl::write_event);
         prop_assert_eq!(&lines, &events);
-        let edn = |keys| move |sink: &mut HistorySink, event: &Event| edn::write_event(sink, event, keys);
+        let edn = |keys| move |sink: &mut HistoryFileWriter, event: &Event| edn::write_event(sink, event, keys);
         prop_assert_eq!(&through("h.edn.gz", &lines, KeyEncoding::Tagged, edn(KeyEncoding::Tagged)), &events);
     }
 
@@ -114,7 +115,7 @@ proptest! {
             let nemesis = event.process == Process::Nemesis;
             event.key = if nemesis { None } else { event.key.take().or(Some(json!("k"))) };
         }
-        let edn = |sink: &mut HistorySink, event: &Event| edn::write_event(sink, event, KeyEncoding::Plain);
+        let edn = |sink: &mut HistoryFileWriter, event: &Event| edn::write_event(sink, event, KeyEncoding::Plain);
         prop_assert_eq!(&through("h.edn", &events, KeyEncoding::Plain, edn), &events);
     }
 }
@@ -152,7 +153,7 @@ fn compression_is_detected_from_the_content() {
     let directory = tempfile::tempdir().unwrap();
     for (name, magic) in [("a.gz", &[0x1f, 0x8b][..]), ("a.zst", &[0x28, 0xb5, 0x2f, 0xfd]), ("a", b"{\"")] {
         let path = directory.path().join(name);
-        let mut sink = HistorySink::create(&path).unwrap();
+        let mut sink = HistoryFileWriter::create(&path).unwrap();
         sink.write_all(text.as_bytes()).unwrap();
         sink.finish().unwrap();
         let bytes = std::fs::read(&path).unwrap();

@@ -109,7 +109,7 @@ impl Fixture {
     /// Adds requests to the inbox, with tickets from 0.
     fn request(&self, requests: impl IntoIterator<Item = Body>) {
         for (ticket, request) in requests.into_iter().enumerate() {
-            assert!(self.inbox.push(Inbound::Request { ticket: Ticket(ticket as u64), request }));
+            assert!(self.inbox.push(Inbound::Request { ticket: RequestHandle(ticket as u64), request }));
         }
     }
 
@@ -120,7 +120,7 @@ impl Fixture {
     }
 
     fn ticks(&mut self) -> serde_json::Value {
-        assert!(self.inbox.push(Inbound::Status { ticket: Ticket(99) }));
+        assert!(self.inbox.push(Inbound::Status { ticket: RequestHandle(99) }));
         self.batch();
         self.status.borrow().fields["ticks"].clone()
     }
@@ -143,7 +143,7 @@ fn one_sync_commits_a_batch_and_the_effects_after_it_wait() {
     let directory = tempfile::tempdir().unwrap();
     let mut fixture = Fixture::over(directory.path());
     fixture.request([read("x"), write("x", 1), read("x"), write("y", 2)]);
-    assert!(fixture.inbox.push(Inbound::Status { ticket: Ticket(9) }));
+    assert!(fixture.inbox.push(Inbound::Status { ticket: RequestHandle(9) }));
     assert_eq!(
         fixture.batch(),
         [

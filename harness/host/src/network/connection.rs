@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::rc::Rc;
 use std::time::Duration;
 
-use ordalia_node::Ticket;
+use ordalia_node::RequestHandle;
 
 use tokio::net::TcpStream;
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
@@ -57,7 +57,7 @@ impl Connection {
     }
 
     /// Issues a ticket for a request, or returns `None` if too many requests are pending.
-    pub(super) fn ticket(&self, client: &str, msg_id: u64) -> Option<Ticket> {
+    pub(super) fn ticket(&self, client: &str, msg_id: u64) -> Option<RequestHandle> {
         self.tickets.issue(PendingRequest { client: self.intern(client), msg_id })
     }
 

@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use ordalia_node::process::Program;
 use ordalia_node::wire::{Envelope, ReplyBody, RequestBody, StatusBody};
-use ordalia_node::{Body, ErrorCode, ErrorReply, NodeConfig, NodeId, Status, Ticket};
+use ordalia_node::{Body, ErrorCode, ErrorReply, NodeConfig, NodeId, RequestHandle, Status};
 use serde::Serialize;
 use tokio::net::tcp::OwnedWriteHalf;
 
@@ -134,7 +134,7 @@ impl Router {
         connection: &Connection,
         client: &str,
         msg_id: u64,
-        inbound: impl FnOnce(Ticket) -> Inbound,
+        inbound: impl FnOnce(RequestHandle) -> Inbound,
     ) {
         let Some(ticket) = connection.ticket(client, msg_id) else {
             self.warn(connection, "too many pending requests; closing the connection");
@@ -246,7 +246,7 @@ impl Router {
     }
 
     /// Finds the connection and the request of a ticket. Nothing happens if the client has disconnected.
-    fn answer(&self, ticket: Ticket, write: impl FnOnce(&Connection, &PendingRequest)) {
+    fn answer(&self, ticket: RequestHandle, write: impl FnOnce(&Connection, &PendingRequest)) {
         let connection = self.connections.borrow().get(&Tickets::connection_of(ticket)).cloned();
         let Some(connection) = connection else { return };
         if let Some(pending) = connection.tickets.redeem(ticket) {

@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
 use std::rc::Rc;
 
-use ordalia_node::Ticket;
+use ordalia_node::RequestHandle;
 
 /// The maximum number of pending requests. Exceeding it closes the connection.
 const MAX_UNANSWERED: usize = 64 * 1024;
@@ -31,7 +31,7 @@ impl Tickets {
     }
 
     /// Issues a ticket for a request, or returns `None` if too many requests are pending.
-    pub(crate) fn issue(&self, pending: PendingRequest) -> Option<Ticket> {
+    pub(crate) fn issue(&self, pending: PendingRequest) -> Option<RequestHandle> {
         let mut unanswered = self.unanswered.borrow_mut();
         if unanswered.len() >= MAX_UNANSWERED {
             return None;
@@ -39,16 +39,16 @@ impl Tickets {
         let ticket = self.next.get();
         self.next.set(ticket.wrapping_add(1));
         unanswered.insert(ticket, pending);
-        Some(Ticket(u64::from(self.connection) << 32 | u64::from(ticket)))
+        Some(RequestHandle(u64::from(self.connection) << 32 | u64::from(ticket)))
     }
 
     /// The number of the connection of a ticket.
-    pub(crate) fn connection_of(ticket: Ticket) -> u32 {
+    pub(crate) fn connection_of(ticket: RequestHandle) -> u32 {
         (ticket.0 >> 32) as u32
     }
 
     /// Removes a ticket's request, or returns `None` if it has already received a response.
-    pub(crate) fn redeem(&self, ticket: Ticket) -> Option<PendingRequest> {
+    pub(crate) fn redeem(&self, ticket: RequestHandle) -> Option<PendingRequest> {
         self.unanswered.borrow_mut().remove(&(ticket.0 as u32))
     }
 

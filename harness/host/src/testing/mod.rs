@@ -12,8 +12,8 @@ use std::time::Duration;
 use memory::{Image, MemoryDisk};
 use ordalia_node::process::{Payload, program};
 use ordalia_node::{
-    Body, ErrorReply, HttpCallError, Node, NodeConfig, NodeEvent, NodeId, RecoveredState, Status, Ticket,
-    Time,
+    Body, ErrorReply, HttpCallError, Node, NodeConfig, NodeEvent, NodeId, RecoveredState, RequestHandle,
+    Status, Time,
 };
 
 use crate::HostError;
@@ -144,7 +144,7 @@ impl<N: Node> TestHost<N> {
     }
 
     /// Adds a client request to the inbox. [`Event::Replied`] echoes its `request_id`.
-    pub fn request(&self, request_id: u64, request: Body) -> Option<Ticket> {
+    pub fn request(&self, request_id: u64, request: Body) -> Option<RequestHandle> {
         let (_, inbox, tickets) = self.process.as_ref()?;
         let ticket = tickets.issue(PendingRequest { client: "test".into(), msg_id: request_id })?;
         inbox.push(Inbound::Request { ticket, request }).then_some(ticket)

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_history::verdict::{Budget, Criteria, History};
+use ordalia_history::verdict::{Budget, History, VerdictCriteria};
 use ordalia_history::{FaultEffect, nanos};
 use ordalia_nemesis::{
     FaultKind, HealTrigger, Outage, PossibleLeader, RequestedFault, Schedule, TimedFault, WaitCondition,
 };
-use ordalia_node::Group;
-use ordalia_store::plan::Failover;
+use ordalia_node::NodeGroup;
+use ordalia_store::plan::FailoverExpectation;
 use ordalia_store::record::{ReportedStatusField, RunInfo};
 
 use super::failovers::SERVING_LAG_NS;
@@ -31,7 +31,7 @@ pub(super) const COMMON_EFFECTS: [(FaultEffect, &str); 7] = [
 ///
 /// An external workload program reveals its operation types only at run time, at which point they also become
 /// requirements.
-pub fn requirements(info: &RunInfo, schedule: &Schedule, criteria: &Criteria) -> Vec<CoverageEntry> {
+pub fn requirements(info: &RunInfo, schedule: &Schedule, criteria: &VerdictCriteria) -> Vec<CoverageEntry> {
     let stats = criteria.checkers.iter().find(|checker| checker.name() == Stats::NAME);
     let empty = History { events: Vec::new(), operations: Vec::new() };
     let mut operations = Vec::new();
@@ -45,7 +45,7 @@ pub fn requirements(info: &RunInfo, schedule: &Schedule, criteria: &Criteria) ->
 pub(super) fn derive(
     info: &RunInfo,
     schedule: &Schedule,
-    criteria: &Criteria,
+    criteria: &VerdictCriteria,
     operations: Vec<CoverageEntry>,
 ) -> Vec<CoverageEntry> {
     let mut entries = Vec::new();
@@ -65,7 +65,7 @@ pub(super) fn derive(
 }
 
 /// The name of the claim, or else the names of the workload's checkers.
-fn claim_name(criteria: &Criteria) -> String {
+fn claim_name(criteria: &VerdictCriteria) -> String {
     if let Some(claim) = &criteria.claim {
         return claim.name.clone();
     }
@@ -117,8 +117,9 @@ fn add_faults(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEnt
 
 fn add_failovers(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEntry>) {
     let groups = info.all_groups();
-    let main = Group::electing(&groups);
-    let is_replicated = if main.is_empty() { Group::for_clients(&groups).len() > 1 } else { main.len() > 1 };
+    let main = NodeGroup::electing(&groups);
+    let is_replicated =
+        if main.is_empty() { NodeGroup::for_clients(&groups).len() > 1 } else { main.len() > 1 };
     // The simulator knows all leaders, so a simulated target without one has nothing to fail over.
     if !is_replicated || (main.is_empty() && info.simulated) {
         return;
@@ -131,7 +132,7 @@ fn add_failovers(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<Coverage
         return;
     }
 
-    let others = Group::with_other_leaders(&groups).into_iter().map(|group| Some(group.name.clone()));
+    let others = NodeGroup::with_other_leaders(&groups).into_iter().map(|group| Some(group.name.clone()));
     for group in [None].into_iter().chain(others) {
         let need = failover_need(info, schedule, &groups, &group);
         entries.push(CoverageEntry::new(Requirement::Failover { group: group.clone(), cause: None }, need));
@@ -155,7 +156,7 @@ fn add_failovers(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<Coverage
 fn failover_need(
     info: &RunInfo,
     schedule: &Schedule,
-    groups: &[Group],
+    groups: &[NodeGroup],
     group: &Option<String>,
 ) -> RequirementScope {
     match &schedule.request {
@@ -169,7 +170,7 @@ fn failover_need(
         Some(request) if request.is_sampled => RequirementScope::Batch,
         Some(_) => RequirementScope::Run,
         // A majority-based target of two nodes cannot fail over.
-        None if info.simulated && !Group::has_spare_elector(groups) => RequirementScope::Optional,
+        None if info.simulated && !NodeGroup::has_spare_elector(groups) => RequirementScope::Optional,
         None if !is_planned(info, schedule, groups, group, None) => RequirementScope::Optional,
         None if schedule.seed.is_some() => RequirementScope::Batch,
         None => RequirementScope::Run,
@@ -180,7 +181,7 @@ fn failover_need(
 fn is_planned(
     info: &RunInfo,
     schedule: &Schedule,
-    groups: &[Group],
+    groups: &[NodeGroup],
     group: &Option<String>,
     cause: Option<Outage>,
 ) -> bool {
@@ -216,12 +217,12 @@ fn disturbs_successor(schedule: &Schedule, timed: &TimedFault) -> bool {
 
 /// Whether a handwritten schedule requires a failover if one of the nodes that it names turns out to be the leader.
 pub(super) fn may_name_leader(info: &RunInfo, schedule: &Schedule) -> bool {
-    let can_fail_over = !info.simulated || Group::has_spare_elector(&info.all_groups());
+    let can_fail_over = !info.simulated || NodeGroup::has_spare_elector(&info.all_groups());
     schedule.request.is_none() && schedule.seed.is_none() && can_fail_over && !declares_no_failover(info)
 }
 
 fn declares_no_failover(info: &RunInfo) -> bool {
-    info.plan.failover_time == Some(Failover::Never) || info.lacks_failover
+    info.plan.failover_time == Some(FailoverExpectation::Never) || info.lacks_failover
 }
 
 /// Adds what nobody has asked for, but what a reader should know about.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_history::FaultEffect;
-use ordalia_history::verdict::{Criteria, Judgement, Verdict};
+use ordalia_history::verdict::{Judgement, Verdict, VerdictCriteria};
 use ordalia_nemesis::{CrashPointHit, PossibleLeader};
 use ordalia_store::record::{RunInfo, StateHash};
 
@@ -21,7 +21,7 @@ const MAX_LISTED: usize = 8;
 /// The evidence of one run.
 struct Evidence<'a> {
     run: &'a Replayed<'a>,
-    criteria: &'a Criteria,
+    criteria: &'a VerdictCriteria,
     judgements: &'a BTreeMap<String, Judgement>,
     faults: &'a FaultEvidence<'a>,
     failovers: FailoverEvidence<'a>,
@@ -33,7 +33,7 @@ struct Evidence<'a> {
 pub(crate) fn measure(
     run: &Replayed<'_>,
     leadership: &Leadership,
-    criteria: &Criteria,
+    criteria: &VerdictCriteria,
     judgements: &BTreeMap<String, Judgement>,
     operations: Vec<CoverageEntry>,
 ) -> Coverage {

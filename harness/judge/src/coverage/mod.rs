@@ -29,7 +29,7 @@ pub(crate) use faults::effects_shown;
 pub(crate) use measure::measure;
 use ordalia_history::verdict::details::Details;
 use ordalia_history::verdict::text::many;
-use ordalia_history::verdict::{JudgedClaim, Judgement, TestVerdict, Verdict};
+use ordalia_history::verdict::{CheckedClaim, Judgement, TestVerdict, Verdict};
 pub use pool::{BatchVerdict, CoveragePool};
 pub use requirement::{CoverageEntry, Requirement, RequirementScope};
 use serde::{Deserialize, Serialize};
@@ -133,7 +133,7 @@ impl RunVerdict {
     }
 
     /// Adds the claim by which the run was judged.
-    pub(crate) fn with_claim(mut self, claim: Option<JudgedClaim>) -> Self {
+    pub(crate) fn with_claim(mut self, claim: Option<CheckedClaim>) -> Self {
         self.verdict.claim = claim;
         self
     }

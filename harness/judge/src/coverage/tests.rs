@@ -1,14 +1,14 @@
 use std::time::Duration;
 
-use ordalia_history::verdict::{Budget, Checker, Criteria, History, HistoryView};
+use ordalia_history::verdict::{Budget, Checker, History, HistoryView, VerdictCriteria};
 use ordalia_history::{Event, EventType, FaultPhase, Process, Value};
 use ordalia_nemesis::{
     CutMode, FaultKind, FaultRecord, FaultRequest, HealTrigger, Kill, Partition, PartitionShape, Pause,
     PowerLoss, RequestedFault, Role, Roles, Schedule, Targets, TimedFault, UnsyncedDataLoss, Upgrade,
     Version, WaitCondition, both_ways,
 };
-use ordalia_node::{Group, NodeId, Status};
-use ordalia_store::plan::Failover;
+use ordalia_node::{NodeGroup, NodeId, Status};
+use ordalia_store::plan::FailoverExpectation;
 use ordalia_store::record::{HealInfo, Phase, RunInfo, StatusSample};
 
 use super::failovers::LeaderChange;
@@ -157,7 +157,7 @@ impl Run {
             history: &history,
             is_torn: false,
         };
-        let criteria = Criteria::from(vec![Box::new(Lenient) as Box<dyn Checker>]);
+        let criteria = VerdictCriteria::from(vec![Box::new(Lenient) as Box<dyn Checker>]);
         let judgements = [("lenient".to_owned(), Judgement::new(Verdict::Valid))].into();
         let observed = CoverageEntry {
             observed: 1,
@@ -309,7 +309,7 @@ fn the_return_of_a_leader_whose_successor_has_served_nobody_is_no_failover() {
 #[test]
 fn a_fault_that_outlasts_the_failover_time_must_cause_a_failover_itself() {
     let mut run = Run { changes_s: vec![70], ..leader_kill(&[(1, 1), (80, 2)]) };
-    run.info.plan.failover_time = Some(Failover::After(Duration::from_secs(20)));
+    run.info.plan.failover_time = Some(FailoverExpectation::After(Duration::from_secs(20)));
     assert_eq!(run.unmet(), ["a failover after a crash"]);
     assert!(run.advice().contains("--failover-time above 20s"), "{}", run.advice());
 }
@@ -317,8 +317,8 @@ fn a_fault_that_outlasts_the_failover_time_must_cause_a_failover_itself() {
 #[test]
 fn each_group_with_a_leader_needs_its_own_failover() {
     let mut run = Run { changes_s: vec![30], ..leader_kill(&[(1, 1), (35, 2)]) };
-    let groups = <[Group; 2]>::from(Group::split(4, ("store", 2), "metadata"));
-    run.info.groups = groups.map(|group| Group { elects: true, ..group }).to_vec();
+    let groups = <[NodeGroup; 2]>::from(NodeGroup::split(4, ("store", 2), "metadata"));
+    run.info.groups = groups.map(|group| NodeGroup { elects: true, ..group }).to_vec();
     run.request().failovers.push(Some("metadata".to_owned()));
     assert_eq!(run.unmet(), ["a failover of metadata"]);
 }
@@ -351,7 +351,7 @@ fn a_partition_proves_nothing_about_nodes_that_share_data_without_messages() {
 #[test]
 fn a_declaration_waives_the_failover() {
     let mut declared = leader_kill(&[(1, 1)]);
-    declared.info.plan.failover_time = Some(Failover::Never);
+    declared.info.plan.failover_time = Some(FailoverExpectation::Never);
     assert_eq!(declared.unmet(), NONE);
     assert_eq!(declared.coverage().not_tested()[0], "a failover, because the target declares none");
 
@@ -403,7 +403,7 @@ fn a_step_that_times_out_is_named_with_its_line() {
 #[test]
 fn a_role_that_no_fault_has_hit_is_listed_but_not_required() {
     let mut run = Run::new(vec![kill(10, 1, node(1))], &[(1, 1)]);
-    run.info.groups = <[Group; 2]>::from(Group::split(3, ("store", 2), "cache")).to_vec();
+    run.info.groups = <[NodeGroup; 2]>::from(NodeGroup::split(3, ("store", 2), "cache")).to_vec();
     assert_eq!(run.unmet(), NONE);
     assert!(run.coverage().not_tested().contains(&"a fault on only the cache role".to_owned()));
 }

@@ -55,19 +55,24 @@ fn means_full(error: &OpError) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_history::verdict::{ProbeAttempts, ProbeResults, ProbedNode};
+    use ordalia_history::verdict::{LivenessProbeOutcomes, LivenessProbeResults, NodeLivenessResults};
 
     use super::*;
 
     /// The liveness verdict of a run whose writes fail with this message at the end.
     fn verdict(message: &str) -> Verdict {
         let last_error = Some(OpError::with_text("crash", message));
-        let attempts =
-            [("write".to_owned(), ProbeAttempts { refused: 30, last_error, ..ProbeAttempts::default() })]
-                .into();
-        let nodes = vec![ProbedNode { name: "n1".to_owned(), attempts }];
-        let probe =
-            Some(ProbeResults { kinds: ["write".to_owned()].into(), nodes, ..ProbeResults::default() });
+        let attempts = [(
+            "write".to_owned(),
+            LivenessProbeOutcomes { refused: 30, last_error, ..LivenessProbeOutcomes::default() },
+        )]
+        .into();
+        let nodes = vec![NodeLivenessResults { name: "n1".to_owned(), attempts }];
+        let probe = Some(LivenessProbeResults {
+            kinds: ["write".to_owned()].into(),
+            nodes,
+            ..LivenessProbeResults::default()
+        });
 
         let mut liveness = Judgement::new(Verdict::Valid);
         liveness.broken(KIND_NOT_RECOVERED, "no write succeeds");

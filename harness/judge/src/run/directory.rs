@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 
-use ordalia_history::verdict::{Budget, Checker, Criteria, EvidenceFile, Judgement, OperationSource};
+use ordalia_history::verdict::{Budget, Checker, EvidenceFile, Judgement, OperationSource, VerdictCriteria};
 use ordalia_nemesis::Schedule;
 use ordalia_store::record::JudgeError;
 
@@ -31,7 +31,7 @@ use ordalia_store::record::{
 /// Fails if the run is still in progress, one of its files is missing or corrupt, or a checker fails.
 pub fn judge_directory(
     directory: &RunDirectory,
-    criteria: &Criteria,
+    criteria: &VerdictCriteria,
     budget: &Budget,
 ) -> Result<RunVerdict, JudgeError> {
     let checkers = criteria.checkers.as_slice();
@@ -90,7 +90,7 @@ pub fn find_shortfall(
     directory: &RunDirectory,
     info: &RunInfo,
     schedule: &Schedule,
-    criteria: &Criteria,
+    criteria: &VerdictCriteria,
 ) -> Result<CoverageShortfall, JudgeError> {
     let faults = read_fault_records(&directory.faults())?;
     let history = StoredHistory::open(&directory.history())?;
@@ -142,7 +142,8 @@ fn write_evidence(directory: &RunDirectory, files: Vec<EvidenceFile>) -> Result<
 mod tests {
     use crate::Stats;
     use ordalia_history::verdict::{
-        Availability, HistoryReloader, HistoryView, OnlineChecker, OnlineStatus, Recovery, Verdict,
+        AvailabilityChecker, HistoryReloader, HistoryView, OnlineChecker, OnlineCheckerStatus,
+        RecoveryTimeChecker, Verdict,
     };
     use ordalia_history::{Event, Operation};
     use serde_json::json;
@@ -178,7 +179,9 @@ mod tests {
         let short = stored(&directory, 8);
         let long = stored(&directory, 7);
         let stats = Stats::default().observing(&["write"], |_| true);
-        for checker in [&stats as &dyn Checker, &Availability::default(), &Recovery::default()] {
+        for checker in
+            [&stats as &dyn Checker, &AvailabilityChecker::default(), &RecoveryTimeChecker::default()]
+        {
             let judged =
                 |history| check(checker, history, &Budget::default()).0.with_property(checker.name());
             assert_eq!(judged(&long), judged(&short));
@@ -216,8 +219,8 @@ mod tests {
             self.told.push(format!("-{}", operation.invoke_index));
         }
 
-        fn status(&mut self) -> OnlineStatus {
-            OnlineStatus::default()
+        fn status(&mut self) -> OnlineCheckerStatus {
+            OnlineCheckerStatus::default()
         }
 
         fn finish(self: Box<Self>, reread: &HistoryReloader<'_>) -> (Judgement, Vec<EvidenceFile>) {

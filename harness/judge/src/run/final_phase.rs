@@ -2,10 +2,12 @@
 
 use std::collections::HashMap;
 
-use ordalia_history::verdict::details::Note;
+use ordalia_history::verdict::details::VerdictCaveat;
 use ordalia_history::verdict::text::{count, many, one_line, shorten};
 use ordalia_history::verdict::wording::{listed, node};
-use ordalia_history::verdict::{Divergence, Finding, Judgement, NodeReads, Verdict, message, objects_shown};
+use ordalia_history::verdict::{
+    Finding, Judgement, NodeFinalReads, ReplicaDivergence, Verdict, message, objects_shown,
+};
 use ordalia_history::{Operation, Outcome, Value};
 
 use ordalia_store::plan::span;
@@ -83,13 +85,13 @@ impl FinalPhase {
 }
 
 /// The nodes that had to serve the final reads, with what each of them served. A node with damaged data need not serve.
-pub(crate) fn required_reads(info: &RunInfo) -> impl Iterator<Item = &NodeReads> {
+pub(crate) fn required_reads(info: &RunInfo) -> impl Iterator<Item = &NodeFinalReads> {
     let nodes = info.final_reads.iter().flat_map(|results| &results.nodes);
     nodes.filter(|reads| !info.damaged.contains(&reads.name))
 }
 
 /// Says why a node has not served all of its final reads, and what to change.
-pub(crate) fn advise_on_unread(info: &RunInfo, reads: &NodeReads) -> String {
+pub(crate) fn advise_on_unread(info: &RunInfo, reads: &NodeFinalReads) -> String {
     let total = many(reads.served.saturating_add(reads.unread), "final read");
     let shortfall = format!("{} did not serve {} of its {total}", reads.name, count(reads.unread));
     let was_cut_off = info.final_reads.as_ref().is_some_and(|results| results.was_cut_off);
@@ -130,9 +132,9 @@ pub(super) fn judge_convergence(info: &RunInfo, judgement: &mut Judgement) {
             "the final reads stopped after {limit} without new data; if the system takes longer to \
              repair or redeliver data, raise --liveness"
         );
-        judgement.set(&Note { note });
+        judgement.set(&VerdictCaveat { note });
     }
-    let Some(Divergence { reads, example, groups }) =
+    let Some(ReplicaDivergence { reads, example, groups }) =
         info.final_reads.as_ref().and_then(|results| results.divergence.as_ref())
     else {
         return;
@@ -163,7 +165,7 @@ mod tests {
     #[test]
     fn replicas_that_still_differ_are_a_violation() {
         let groups = vec![vec!["n2".to_owned()], vec!["n1".to_owned()]];
-        let divergence = Some(Divergence { reads: 1, example: "read".to_owned(), groups });
+        let divergence = Some(ReplicaDivergence { reads: 1, example: "read".to_owned(), groups });
         let judgement = judged(FinalReadResults { divergence, ..FinalReadResults::default() });
         assert_eq!(judgement.valid, Verdict::Invalid);
         assert!(judgement.reasons()[0].ends_with("where n2 disagreed with n1"));

@@ -36,7 +36,7 @@ pub(crate) use final_phase::{advise_on_unread, required_reads};
 use names::RESPONSES;
 pub use names::{ASSERTIONS, CLIENTS, JUDGEMENTS, LIVENESS, REQUIRED_AVAILABILITY, STATUS};
 use ordalia_history::verdict::{
-    Budget, Checker, Criteria, History, Judgement, Metric, MetricInputs, TestVerdict, Verdict,
+    Budget, Checker, History, Judgement, Metric, MetricInputs, TestVerdict, Verdict, VerdictCriteria,
 };
 use ordalia_node::Assertions;
 pub use probe::FailingOperationTypes;
@@ -56,7 +56,7 @@ use crate::{RunVerdict, Stats, TOO_FEW, is_shortage};
 pub fn judge(
     run: &RecordedRun<'_>,
     status: &[StatusSample],
-    criteria: &Criteria,
+    criteria: &VerdictCriteria,
     budget: &Budget,
 ) -> RunVerdict {
     let RecordedRun { info, schedule, faults, history, is_torn } = *run;
@@ -78,7 +78,7 @@ fn conclude(
     run: &Replayed<'_>,
     loaded_history: Option<&History>,
     leadership: &Leadership,
-    criteria: &Criteria,
+    criteria: &VerdictCriteria,
     mut judgements: BTreeMap<String, Judgement>,
 ) -> RunVerdict {
     let operations = judgements.get_mut(Stats::NAME).map(Stats::take_requirements).unwrap_or_default();

@@ -1,6 +1,6 @@
 //! Whether the data that was written before the load has survived the faults.
 
-use ordalia_history::verdict::details::Note;
+use ordalia_history::verdict::details::VerdictCaveat;
 use ordalia_history::verdict::text::{count, many, one_line, shorten};
 use ordalia_history::verdict::wording::node;
 use ordalia_history::verdict::{Judgement, Verdict, message};
@@ -28,7 +28,7 @@ pub(super) fn judge_preload(info: &RunInfo) -> Option<Judgement> {
         None => {}
     }
     if info.probe.as_ref().is_some_and(|probe| probe.failing_kinds().next().is_some()) {
-        judgement.set(&Note {
+        judgement.set(&VerdictCaveat {
             note: "if the store rejects writes because it is full, use --preload none".to_owned(),
         });
     }
@@ -75,7 +75,7 @@ fn judge_reads(check: &PreloadCheck, judgement: &mut Judgement) {
         );
     }
     if check.allows_loss && check.nodes.iter().any(|reads| reads.lost.is_some()) {
-        judgement.set(&Note {
+        judgement.set(&VerdictCaveat {
             note: "some preloaded values were missing at the end, which the claim allows".to_owned(),
         });
     }
@@ -91,12 +91,12 @@ fn advice(reads: &PreloadReads) -> String {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_store::plan::{Preload, TestPlan};
+    use ordalia_store::plan::{PreloadSize, TestPlan};
 
     use super::*;
 
     fn verdict(preload_check: Option<PreloadCheck>) -> Verdict {
-        let plan = TestPlan { preload: Some(Preload(8_000)), ..TestPlan::default() };
+        let plan = TestPlan { preload: Some(PreloadSize(8_000)), ..TestPlan::default() };
         judge_preload(&RunInfo { plan, preload_check, ..RunInfo::default() }).unwrap().valid
     }
 

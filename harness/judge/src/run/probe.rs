@@ -10,8 +10,8 @@ use ordalia_history::verdict::details::Details;
 use ordalia_history::verdict::text::{many, one_line, shorten};
 use ordalia_history::verdict::wording::{at, describe, listed, node, span};
 use ordalia_history::verdict::{
-    Judgement, Message, OperationSource, ProbeAttempts, ProbeResults, ProbedNode, Verdict, message,
-    operation_kind,
+    Judgement, LivenessProbeOutcomes, LivenessProbeResults, Message, NodeLivenessResults, OperationSource,
+    Verdict, message, operation_kind,
 };
 use ordalia_history::{Operation, Outcome};
 use serde::{Deserialize, Serialize};
@@ -34,7 +34,7 @@ impl Details for FailingOperationTypes {}
 
 /// Adds the findings of the probe, and its [`FailingOperationTypes`].
 pub(super) fn judge_probe(
-    probed: &ProbeResults,
+    probed: &LivenessProbeResults,
     followers_served: bool,
     history: &dyn OperationSource,
     judgement: &mut Judgement,
@@ -47,7 +47,7 @@ pub(super) fn judge_probe(
     }
 
     // Group the nodes by their shortfall, and report each group once.
-    let mut groups: BTreeMap<Shortfall<'_>, Vec<&ProbedNode>> = BTreeMap::new();
+    let mut groups: BTreeMap<Shortfall<'_>, Vec<&NodeLivenessResults>> = BTreeMap::new();
     for node in &probed.nodes {
         if let Some(mut shortfall) = Shortfall::new(node, probed, &failing, history) {
             // Even where followers serve, a node may be limited to some kinds by design, for example when its disk is full.
@@ -75,7 +75,12 @@ pub(super) fn judge_probe(
 }
 
 /// Judges a kind of operation that always failed.
-fn judge_kind(kind: &str, probed: &ProbeResults, history: &dyn OperationSource, judgement: &mut Judgement) {
+fn judge_kind(
+    kind: &str,
+    probed: &LivenessProbeResults,
+    history: &dyn OperationSource,
+    judgement: &mut Judgement,
+) {
     let tried = failures(&probed.attempts_of(kind), probed);
     let is_of_kind = |operation: &Operation| operation_kind(&operation.f, &operation.input) == kind;
     match last_success(history, is_of_kind) {
@@ -108,8 +113,8 @@ impl<'a> Shortfall<'a> {
     ///
     /// `failing` are the kinds that no node serves. They are not held against a single node.
     fn new(
-        node: &ProbedNode,
-        probed: &'a ProbeResults,
+        node: &NodeLivenessResults,
+        probed: &'a LivenessProbeResults,
         failing: &[&str],
         history: &dyn OperationSource,
     ) -> Option<Self> {
@@ -139,8 +144,8 @@ impl<'a> Shortfall<'a> {
 
     fn report(
         &self,
-        nodes: &[&ProbedNode],
-        probed: &ProbeResults,
+        nodes: &[&NodeLivenessResults],
+        probed: &LivenessProbeResults,
         history: &dyn OperationSource,
         judgement: &mut Judgement,
     ) {
@@ -177,11 +182,11 @@ impl<'a> Shortfall<'a> {
 }
 
 /// The outcomes at a node of one kind of operation, or of all.
-fn attempts(node: &ProbedNode, kind: Option<&str>) -> ProbeAttempts {
+fn attempts(node: &NodeLivenessResults, kind: Option<&str>) -> LivenessProbeOutcomes {
     kind.map_or_else(|| node.total(), |kind| node.attempts.get(kind).cloned().unwrap_or_default())
 }
 
-fn sent_to(node: &ProbedNode, kind: Option<&str>) -> impl Fn(&Operation) -> bool {
+fn sent_to(node: &NodeLivenessResults, kind: Option<&str>) -> impl Fn(&Operation) -> bool {
     move |operation| {
         operation.node.as_deref() == Some(node.name.as_str())
             && kind.is_none_or(|kind| operation_kind(&operation.f, &operation.input) == kind)
@@ -189,7 +194,7 @@ fn sent_to(node: &ProbedNode, kind: Option<&str>) -> impl Fn(&Operation) -> bool
 }
 
 /// Describes failed attempts: `31 attempts in 30.0 s failed (timeout: …)`
-fn failures(attempts: &ProbeAttempts, probed: &ProbeResults) -> Message {
+fn failures(attempts: &LivenessProbeOutcomes, probed: &LivenessProbeResults) -> Message {
     let error =
         attempts.last_error.as_ref().map(|error| shorten(&one_line(&error.to_string()), ERROR_LENGTH));
     let count = many(attempts.failed(), "attempt");

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_history::verdict::{Failure, Finding};
+use ordalia_history::verdict::{Finding, LinearizabilityFailure};
 use ordalia_history::{FaultEffect, FaultPhase, FaultWindow, Operation};
 use ordalia_nemesis::{CrashPointHit, FaultRecord, Injection};
 use ordalia_node::NodeId;
@@ -60,7 +60,7 @@ impl<'a> SuspectFaults<'a> {
             return faults;
         };
 
-        if finding.kind == Failure::STALE_READ {
+        if finding.kind == LinearizabilityFailure::STALE_READ {
             // The reader's node has missed the write.
             faults.sort_by_cached_key(|fault| {
                 (is_mild(fault), !self.affects(fault, wrong.node.as_deref()), distance(fault, write))
@@ -217,26 +217,29 @@ mod tests {
 
     #[test]
     fn a_lost_write_is_attributed_to_the_next_fault() {
-        assert_eq!(suspect(Failure::LOST_WRITE, &[("n3", 500), ("n2", 900)]), 0);
+        assert_eq!(suspect(LinearizabilityFailure::LOST_WRITE, &[("n3", 500), ("n2", 900)]), 0);
     }
 
     #[test]
     fn a_power_loss_that_discarded_far_more_is_preferred() {
-        assert_eq!(suspect(Failure::LOST_WRITE, &[("n1", 270), ("n3", 122_589)]), 1);
+        assert_eq!(suspect(LinearizabilityFailure::LOST_WRITE, &[("n1", 270), ("n3", 122_589)]), 1);
     }
 
     #[test]
     fn the_second_power_loss_of_a_node_cannot_have_discarded_the_write() {
-        assert_eq!(suspect(Failure::LOST_WRITE, &[("n1", 270), ("n1", 122_589)]), 0);
+        assert_eq!(suspect(LinearizabilityFailure::LOST_WRITE, &[("n1", 270), ("n1", 122_589)]), 0);
     }
 
     #[test]
     fn a_stale_read_is_attributed_to_a_fault_of_its_node() {
-        assert_eq!(suspect(Failure::STALE_READ, &[("n3", 0), ("n2", 0), ("n1", 0)]), 1);
+        assert_eq!(suspect(LinearizabilityFailure::STALE_READ, &[("n3", 0), ("n2", 0), ("n1", 0)]), 1);
     }
 
     #[test]
     fn a_node_that_was_down_during_the_write_has_not_lost_it() {
-        assert_eq!(suspect_of_write_at(12, Failure::LOST_WRITE, &[("n3", 500), ("n2", 500)]), Some(1));
+        assert_eq!(
+            suspect_of_write_at(12, LinearizabilityFailure::LOST_WRITE, &[("n3", 500), ("n2", 500)]),
+            Some(1)
+        );
     }
 }

@@ -2,7 +2,8 @@
 
 use ordalia_history::verdict::details::LevelVerdicts;
 use ordalia_history::verdict::{
-    Budget, ClaimInfo, Criteria, History, JudgedClaim, Judgement, TestVerdict, Verdict, WeakerClaims,
+    Budget, CheckedClaim, ClaimInfo, History, Judgement, TestVerdict, Verdict, VerdictCriteria,
+    WeakerClaimVerdicts,
 };
 
 use crate::Stats;
@@ -17,11 +18,11 @@ const TIME_DIVISOR: u32 = 6;
 /// also checked. `history` is `None` if it does not fit in memory, in which case claims that require it are
 /// undecided.
 pub fn judge_claim(
-    criteria: &Criteria,
+    criteria: &VerdictCriteria,
     verdict: &TestVerdict,
     history: Option<&History>,
     budget: &Budget,
-) -> Option<JudgedClaim> {
+) -> Option<CheckedClaim> {
     let mut claim = criteria.claim.clone()?;
     let judgements = claim.checkers.iter().filter_map(|name| verdict.checkers.get(name));
     let failed: Vec<&Judgement> =
@@ -76,8 +77,8 @@ fn check(claim: &ClaimInfo, history: Option<&History>, budget: &Budget) -> Verdi
 }
 
 /// Sorts the claims by their verdicts. Those that follow from a claim that holds are left out.
-fn summarize(judged: &[(&ClaimInfo, Verdict)]) -> WeakerClaims {
-    let mut claims = WeakerClaims::default();
+fn summarize(judged: &[(&ClaimInfo, Verdict)]) -> WeakerClaimVerdicts {
+    let mut claims = WeakerClaimVerdicts::default();
     for (claim, verdict) in judged {
         let is_implied = judged
             .iter()

@@ -4,7 +4,7 @@
 //! the roles, in which case a pass means little. A schedule therefore starts with an agenda, ordered by
 //! importance, and random faults fill the remaining time.
 
-use ordalia_node::Group;
+use ordalia_node::NodeGroup;
 
 use crate::definition::Weighted;
 use crate::pace::{Length, SystemTiming, TABLE_FAILOVER_MS};
@@ -131,10 +131,10 @@ pub(super) fn request(
     table: &FaultTable,
 ) -> FaultRequest {
     let mut request = FaultRequest { is_sampled: profile.is_sampled, ..FaultRequest::default() };
-    let main = Group::electing(&subject.groups);
+    let main = NodeGroup::electing(&subject.groups);
     for item in items.iter().filter(|item| item.purpose == Purpose::Failover) {
         let other =
-            item.group(subject).filter(|name| Group::electing_for(&subject.groups, Some(name)) != main);
+            item.group(subject).filter(|name| NodeGroup::electing_for(&subject.groups, Some(name)) != main);
         let group = other.map(str::to_owned);
         if !request.failovers.contains(&group) {
             request.failovers.push(group);
@@ -252,7 +252,7 @@ impl Removal {
 /// For each kind of the table that can do so, the row that takes the leader away. Without a known leader, it takes any single
 /// serving node.
 fn removals(subject: &ClusterUnderTest, table: &FaultTable) -> Vec<Removal> {
-    let serving = Group::for_clients(&subject.groups);
+    let serving = NodeGroup::for_clients(&subject.groups);
     let has_leader = subject.has_leader();
     let selects = |row: &Weighted, selection: NodeSelection| match row.aim {
         Some((_, aimed)) if has_leader => aimed == selection && selection == NodeSelection::Leader,
@@ -327,7 +327,7 @@ fn other_leaders(subject: &ClusterUnderTest, profile: &Profile, unit_ms: u64, rn
     kinds.truncate(2);
 
     let mut items = Vec::new();
-    for group in Group::with_other_leaders(&subject.groups) {
+    for group in NodeGroup::with_other_leaders(&subject.groups) {
         let count = if profile.agenda == GuaranteedFaults::Full { kinds.len() } else { 1 };
         let mut purpose = if profile.needs_failover { Purpose::Failover } else { Purpose::Breadth };
         for kind in rng.shuffled(&kinds).into_iter().take(count) {
@@ -439,7 +439,7 @@ pub(super) fn is_met(
 
 /// Whether random faults happen to hit each role that these items are aimed at.
 pub(super) fn has_roles(items: &[Item], schedule: &Schedule, subject: &ClusterUnderTest) -> bool {
-    let is_hit_alone = |group: &Group| {
+    let is_hit_alone = |group: &NodeGroup| {
         schedule.faults.iter().any(|timed| match timed.fault.targets() {
             _ if timed.group.as_ref() == Some(&group.name) => true,
             Some(Targets::Nodes(nodes)) => nodes.iter().all(|node| group.nodes.contains(node)),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_node::{Group, NodeId};
+use ordalia_node::{NodeGroup, NodeId};
 
 use super::*;
 use crate::{
@@ -45,7 +45,7 @@ const SUM_OF_EIGHT_SEEDS: u64 = 0x6f01_96b5_1b94_fac0;
 
 fn two_groups(first: u16, all: u16) -> ClusterUnderTest {
     let (ensemble, sensors) = NodeId::all(all).into_iter().partition(|node| node.number() <= first);
-    let group = |name, nodes| Group { takes_clients: true, elects: true, ..Group::new(name, nodes) };
+    let group = |name, nodes| NodeGroup { takes_clients: true, elects: true, ..NodeGroup::new(name, nodes) };
     let groups = vec![group("ensemble", ensemble), group("sensors", sensors)];
     ClusterUnderTest { groups, ..ClusterUnderTest::electing(all) }
 }
@@ -166,7 +166,7 @@ fn the_triggers_mix_is_empty_for_a_target_without_triggers() {
 
 #[test]
 fn without_a_leader_no_fault_targets_the_leader() {
-    let subject = ClusterUnderTest { groups: Group::all_leaderless(5), ..ClusterUnderTest::electing(5) };
+    let subject = ClusterUnderTest { groups: NodeGroup::all_leaderless(5), ..ClusterUnderTest::electing(5) };
     let profile = Profile::parse("all,triggers,rounds").unwrap();
     for seed in 0..10 {
         let schedule = generate_for(seed, &subject, 60_000, &profile);
@@ -320,7 +320,7 @@ fn each_role_is_hit_alone() {
 #[test]
 fn without_a_known_leader_each_node_is_cut_off_and_killed_for_longer_than_a_failover() {
     let subject =
-        ClusterUnderTest { groups: ordalia_node::Group::all_leaderless(5), ..ClusterUnderTest::new(5) };
+        ClusterUnderTest { groups: ordalia_node::NodeGroup::all_leaderless(5), ..ClusterUnderTest::new(5) };
     let nodes = ordalia_node::NodeId::all(5);
     for schedule in slow_schedules(&subject, &slow_profile()) {
         let mut removed = std::collections::BTreeSet::new();

@@ -14,7 +14,7 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-use ordalia_node::{NodeId, Trigger};
+use ordalia_node::{FaultTrigger, NodeId};
 use progress::Progress;
 
 use crate::{ClusterView, Fault, FaultRecord, FaultRequest, Injection, Link, Outcome, Schedule, TimedFault};
@@ -54,7 +54,7 @@ pub struct PollingConfig {
     /// The time between two requests for a cluster view, in nanoseconds. It must not be 0.
     pub interval_ns: u64,
     /// The triggers that the nemesis looks for in the status. The driver reports all others with [`Input::Fired`].
-    pub triggers: Vec<Trigger>,
+    pub triggers: Vec<FaultTrigger>,
 }
 
 impl PollingConfig {
@@ -70,7 +70,7 @@ impl PollingConfig {
         self.interval_ns.max(waited_ns / 50)
     }
 
-    fn trigger(&self, name: &str) -> Option<&Trigger> {
+    fn trigger(&self, name: &str) -> Option<&FaultTrigger> {
         self.triggers.iter().find(|trigger| trigger.name == name)
     }
 
@@ -254,7 +254,7 @@ impl Nemesis {
     }
 
     /// Returns the group that a fault targets. Views for this fault must come from the group's
-    /// [voters](ordalia_node::Group::electing_for).
+    /// [voters](ordalia_node::NodeGroup::electing_for).
     pub fn group(&self, handle: FaultHandle) -> Option<&str> {
         self.faults.get(handle.0)?.timed.group.as_deref()
     }

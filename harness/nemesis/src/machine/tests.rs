@@ -20,7 +20,7 @@ struct Driver {
 impl Driver {
     fn new(fault: TimedFault) -> Self {
         let in_status: fn(&Status) -> bool = |status| status.role == "candidate";
-        let election = Trigger { name: "election", events: &[], in_status: Some(in_status) };
+        let election = FaultTrigger { name: "election", events: &[], in_status: Some(in_status) };
         let polling = PollingConfig { interval_ns: 10 * MS, triggers: vec![election] };
         let nemesis = Nemesis::new(&Schedule::new(3, None, vec![fault]), polling);
         let mut driver = Self {

@@ -1,6 +1,6 @@
 //! What the moves need to know about a system.
 
-use ordalia_node::{Group, NodeId};
+use ordalia_node::{NodeGroup, NodeId};
 
 use crate::pace::ELECTION_MS;
 use crate::{AllowedFaults, ClusterUnderTest, TimedFault};
@@ -37,9 +37,9 @@ impl Cluster {
             Some(timeout) => timeout.as_millis().clamp(min_ms, MAX_ELECTION_MS) as u64,
             None => ELECTION_MS,
         };
-        let mut voters = Group::electing(&subject.groups);
+        let mut voters = NodeGroup::electing(&subject.groups);
         if voters.is_empty() {
-            voters = Group::for_clients(&subject.groups);
+            voters = NodeGroup::for_clients(&subject.groups);
         }
         let mut triggers = subject.triggers.clone();
         if scope.support.is_simulated {

@@ -1,6 +1,6 @@
 //! Compiles a script into a schedule.
 
-use ordalia_node::{Group, NodeId};
+use ordalia_node::{NodeGroup, NodeId};
 
 use super::{ScriptStep, StepError, StepStart};
 use crate::aim::{hit, retarget};
@@ -16,7 +16,7 @@ struct Name<'a> {
     kind: FaultKind,
     custom: Option<&'a CustomKind>,
     variant: Option<&'static str>,
-    group: Option<&'a Group>,
+    group: Option<&'a NodeGroup>,
     selection: Option<NodeSelection>,
 }
 
@@ -77,7 +77,7 @@ impl Schedule {
 
 impl<'a> Name<'a> {
     /// Parses `KIND`, followed by a variant, a role and a selection, each optional and after a colon.
-    fn parse(text: &str, groups: &'a [Group], custom: &'a [CustomKind]) -> Result<Self, String> {
+    fn parse(text: &str, groups: &'a [NodeGroup], custom: &'a [CustomKind]) -> Result<Self, String> {
         let mut parts = text.split(':');
         let first = parts.next().unwrap_or_default();
         let built_in = FaultKind::ALL.iter().copied().filter(|kind| *kind != FaultKind::Custom);
@@ -203,7 +203,7 @@ fn choose_nodes(
     if selection == NodeSelection::Leader && name.kind.is_of_links() && name.kind != FaultKind::Partition {
         return Err("a partition is the only network fault that can target a leader".to_owned());
     }
-    let everyone = Group::new("", NodeId::all(draw.nodes.len() as u16));
+    let everyone = NodeGroup::new("", NodeId::all(draw.nodes.len() as u16));
     retarget(fault, name.group.unwrap_or(&everyone), selection, draw);
     Ok(())
 }

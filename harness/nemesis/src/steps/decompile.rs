@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_node::{Group, NodeId};
+use ordalia_node::{NodeGroup, NodeId};
 use serde_json::Value;
 
 use super::{ScriptStep, StepStart};
@@ -15,7 +15,7 @@ use crate::{
 impl Schedule {
     /// Returns steps that produce the same faults in a cluster with these groups, using roles instead of
     /// nodes and links where possible.
-    pub fn to_steps(&self, groups: &[Group]) -> Vec<ScriptStep> {
+    pub fn to_steps(&self, groups: &[NodeGroup]) -> Vec<ScriptStep> {
         let mut steps = Vec::new();
         let mut previous_ms = 0;
         let mut end_ms = 0;
@@ -42,7 +42,12 @@ impl Schedule {
 }
 
 /// The step of a fault, without its start.
-fn describe(timed: &TimedFault, groups: &[Group], leader: Option<NodeId>, cluster_size: u16) -> ScriptStep {
+fn describe(
+    timed: &TimedFault,
+    groups: &[NodeGroup],
+    leader: Option<NodeId>,
+    cluster_size: u16,
+) -> ScriptStep {
     let mut step = ScriptStep {
         fault: timed.fault.evidence_name().to_owned(),
         for_ms: Some(timed.for_ms),

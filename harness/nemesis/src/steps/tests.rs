@@ -1,4 +1,4 @@
-use ordalia_node::{Group, NodeId};
+use ordalia_node::{NodeGroup, NodeId};
 
 use super::*;
 use crate::{
@@ -8,9 +8,9 @@ use crate::{
 
 /// Three nodes that elect a leader, and a cache.
 fn cluster() -> ClusterUnderTest {
-    let (store, cache) = Group::split(4, ("store", 3), "cache");
+    let (store, cache) = NodeGroup::split(4, ("store", 3), "cache");
     ClusterUnderTest {
-        groups: vec![Group { elects: true, takes_clients: true, ..store }, cache],
+        groups: vec![NodeGroup { elects: true, takes_clients: true, ..store }, cache],
         ..ClusterUnderTest::new(4)
     }
 }

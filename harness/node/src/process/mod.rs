@@ -20,7 +20,7 @@ pub use shell::program;
 use crate::byzantine::Behaviour;
 use crate::{
     Body, EffectTypes, Env, ErrorReply, HttpCallError, Invariant, MessagePurpose, NodeConfig, NodeId,
-    RecoveredState, ReplicaDump, StartError, Status, Ticket, Time, Topology,
+    RecoveredState, ReplicaDump, RequestHandle, StartError, Status, Time, Topology,
 };
 
 /// The code that all nodes of a cluster run.
@@ -115,7 +115,7 @@ pub enum Input {
     /// A client's request arrived.
     Request {
         /// Identifies the request in the reply.
-        ticket: Ticket,
+        ticket: RequestHandle,
         /// The parsed request.
         request: Request,
     },

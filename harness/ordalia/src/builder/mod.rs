@@ -15,9 +15,9 @@ use ordalia_report::Reporter;
 use ordalia_store::plan::{PlanError, TestPlan};
 use ordalia_store::record::RunDirectory;
 #[cfg(feature = "real")]
-pub use real::{Real, real, system};
+pub use real::{RealProcessEngine, real, system};
 pub use report::{FailedRun, TestReport};
-pub use simulated::{Simulated, sim};
+pub use simulated::{SimulatorEngine, sim};
 
 use crate::catalog::WorkloadEntry;
 use crate::{Catalog, Error};

@@ -24,7 +24,7 @@ use crate::{Catalog, Error};
 
 /// Marks a [`Test`] that runs real processes.
 #[derive(Clone, Copy, Debug)]
-pub struct Real;
+pub struct RealProcessEngine;
 
 /// Creates a test that runs nodes of type `N` as real processes. The default seed is 0.
 ///
@@ -43,7 +43,7 @@ pub struct Real;
 ///
 /// # Panics
 /// Panics only in a node process, if the node cannot start. The message appears in that node's log.
-pub fn real<N: Node + 'static>() -> Test<Real> {
+pub fn real<N: Node + 'static>() -> Test<RealProcessEngine> {
     if let Ok(settings) = env::var(HostSettings::VARIABLE) {
         match run_node::<N>(&settings) {
             Ok(()) => process::exit(0),
@@ -53,7 +53,7 @@ pub fn real<N: Node + 'static>() -> Test<Real> {
             Err(error) => panic!("the node cannot run: {error:#}"),
         }
     }
-    Test::new(Catalog::default().target::<N>(), N::INFO.name, 0..1, Real)
+    Test::new(Catalog::default().target::<N>(), N::INFO.name, 0..1, RealProcessEngine)
 }
 
 fn run_node<N: Node + 'static>(settings: &str) -> anyhow::Result<()> {
@@ -71,17 +71,17 @@ fn run_node<N: Node + 'static>(settings: &str) -> anyhow::Result<()> {
 /// report.assert_valid();
 /// # Ok::<(), ordalia::Error>(())
 /// ```
-pub fn system(target: &str) -> Test<Real> {
+pub fn system(target: &str) -> Test<RealProcessEngine> {
     let files = TargetFileSupport {
         load: ordalia_external::load,
         template: ordalia_external::TEMPLATE,
         schema: ordalia_external::SCHEMA,
         add_section: ordalia_external::add_section,
     };
-    Test::new(Catalog::default().with_files(files), target, 0..1, Real)
+    Test::new(Catalog::default().with_files(files), target, 0..1, RealProcessEngine)
 }
 
-impl Test<Real> {
+impl Test<RealProcessEngine> {
     /// Stops a run at its first violation. This is a usage error if all of the workload's checkers require the complete history.
     pub fn fail_fast(self) -> Self {
         self.plan(|plan| plan.fail_fast = true)

@@ -15,7 +15,7 @@ use crate::{Catalog, Error};
 
 /// Marks a [`Test`] that runs in the simulator.
 #[derive(Clone, Copy, Debug)]
-pub struct Simulated {
+pub struct SimulatorEngine {
     shrink_time: Duration,
     check_determinism: bool,
 }
@@ -28,26 +28,26 @@ pub struct Simulated {
 /// ordalia::sim::<Store>().workload_named("register").seeds(0..5).assert_valid();
 /// # }
 /// ```
-pub fn sim<N: Node + 'static>() -> Test<Simulated> {
+pub fn sim<N: Node + 'static>() -> Test<SimulatorEngine> {
     Test::simulating(TargetEntry::new::<N>())
 }
 
-impl Test<Simulated> {
+impl Test<SimulatorEngine> {
     /// Creates a test for a target with its own simulator, as `ordalia-turmoil` does.
     #[doc(hidden)]
     pub fn simulating(target: TargetEntry) -> Self {
-        let engine = Simulated { shrink_time: Duration::from_secs(30), check_determinism: false };
+        let engine = SimulatorEngine { shrink_time: Duration::from_secs(30), check_determinism: false };
         Self::new(Catalog::default().with_entry(target), target.info.name, 0..100, engine)
     }
 
     /// Also runs each seed twice with a trace, and fails at the first event that differs.
     pub fn check_determinism(self) -> Self {
-        Self { engine: Simulated { check_determinism: true, ..self.engine }, ..self }
+        Self { engine: SimulatorEngine { check_determinism: true, ..self.engine }, ..self }
     }
 
     /// Limits the time spent shrinking a failing run. The default is 30 seconds.
     pub fn shrink_time(self, shrink_time: Duration) -> Self {
-        Self { engine: Simulated { shrink_time, ..self.engine }, ..self }
+        Self { engine: SimulatorEngine { shrink_time, ..self.engine }, ..self }
     }
 
     /// Runs the test like `run`, and asserts that it passes.

@@ -28,7 +28,7 @@ use ordalia_judge::{RunVerdict, STORE_FULL};
 use ordalia_nemesis::{Profile, Schedule};
 use ordalia_runner::placement::Site;
 use ordalia_runner::{Observer, lock};
-use ordalia_store::plan::{Failover, Mode, Preload, Rate, TestPlan, span};
+use ordalia_store::plan::{FailoverExpectation, Mode, PreloadSize, Rate, TestPlan, span};
 use ordalia_store::record::{ExitReason, RunDirectory, RunInfo, last_lines};
 use tokio::sync::watch;
 
@@ -54,7 +54,7 @@ const LIMIT: Duration = Duration::from_secs(90);
 /// The shortest such wait, for a target with a short election timeout.
 const MIN_LIMIT: Duration = Duration::from_secs(15);
 /// The data that is written before the load, if the system stores large values. Many systems send a snapshot in parts of 64 KiB.
-const PRELOAD: Preload = Preload(500_000);
+const PRELOAD: PreloadSize = PreloadSize(500_000);
 /// Below this number of operations per second, the gaps between requests dominate the measured times.
 const MIN_PRECISE_RATE: f64 = 10.0;
 /// The number of lines that are shown of each log.
@@ -181,7 +181,7 @@ impl RealTest {
         interrupted: &watch::Receiver<bool>,
     ) -> Result<Calibration, Error> {
         let mut plan = self.calibration_plan(catalog)?;
-        if self.settings().plan.failover_time == Some(Failover::Never) {
+        if self.settings().plan.failover_time == Some(FailoverExpectation::Never) {
             observer.note("calibrating recovery only, because the target declares that it has no failover");
         } else {
             observer.note(&format!(
@@ -205,7 +205,7 @@ impl RealTest {
             && !*interrupted.borrow()
         {
             observer.note(&format!("no large values will be tested, because {}", one_line(&why)));
-            plan.preload = Some(Preload(0));
+            plan.preload = Some(PreloadSize(0));
             (run, verdict) = self.run_calibration(catalog, &plan, observer, interrupted)?;
         }
         if *interrupted.borrow() && verdict.valid != Verdict::Invalid {
@@ -248,7 +248,7 @@ impl RealTest {
     /// # Errors
     /// Fails if the target does not support the test's faults.
     pub fn calibration_schedule(&self) -> Result<Schedule, Error> {
-        let may_fail_over = self.settings().plan.failover_time != Some(Failover::Never);
+        let may_fail_over = self.settings().plan.failover_time != Some(FailoverExpectation::Never);
         let groups = self.target().layout().groups(self.settings().schedule.nodes);
         let limits = script::Limits { failover: self.calibration_limit(), recovery: self.recovery_limit() };
         let schedule = script::schedule(&groups, &self.requested()?, may_fail_over, limits);

@@ -4,7 +4,7 @@
 //! irrelevant to the test.
 
 use ordalia_nemesis::{FaultKind, NodeSelection, Profile, Role, Roles, Schedule};
-use ordalia_node::{Group, NodeId};
+use ordalia_node::{NodeGroup, NodeId};
 
 /// The nodes that one fault of a calibration hits.
 #[derive(Clone, Copy, Debug)]
@@ -35,7 +35,7 @@ pub(super) struct Requested {
 
 impl Requested {
     /// The faults that a list such as `kill:cache,partition` requests.
-    pub(super) fn from_profile(profile: &Profile, groups: &[Group], is_exact: bool) -> Self {
+    pub(super) fn from_profile(profile: &Profile, groups: &[NodeGroup], is_exact: bool) -> Self {
         let cluster = cluster(groups);
         let mut requests = Vec::new();
         for (&kind, variants) in &profile.kinds {
@@ -72,13 +72,13 @@ impl Requested {
     }
 
     /// The faults that a script requests.
-    pub(super) fn from_script(schedule: &Schedule, groups: &[Group], is_exact: bool) -> Self {
+    pub(super) fn from_script(schedule: &Schedule, groups: &[NodeGroup], is_exact: bool) -> Self {
         let cluster = cluster(groups);
         let mut requests = Vec::new();
         for timed in &schedule.faults {
             let kind = timed.fault.kind();
             if timed.fault.role() == Some(Role::Leader) {
-                let nodes = Group::electing_for(groups, timed.group.as_deref());
+                let nodes = NodeGroup::electing_for(groups, timed.group.as_deref());
                 requests.push(Request { kind, nodes, selection: Some(NodeSelection::Leader) });
                 continue;
             }
@@ -90,7 +90,7 @@ impl Requested {
                 continue;
             }
             // The seed may have chosen the node, and the timing must suit every seed.
-            for set in Group::replica_sets(groups) {
+            for set in NodeGroup::replica_sets(groups) {
                 if nodes.is_empty() || nodes.iter().any(|node| set.nodes.contains(node)) {
                     requests.push(Request { kind, nodes: set.nodes, selection: Some(NodeSelection::One) });
                 }
@@ -138,6 +138,6 @@ fn selection(kind: FaultKind, variant: &str) -> NodeSelection {
 }
 
 /// All nodes of the groups.
-pub(super) fn cluster(groups: &[Group]) -> Vec<NodeId> {
+pub(super) fn cluster(groups: &[NodeGroup]) -> Vec<NodeId> {
     groups.iter().flat_map(|group| group.nodes.iter().copied()).collect()
 }

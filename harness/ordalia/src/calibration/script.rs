@@ -6,7 +6,7 @@ use ordalia_nemesis::{
     ClusterUnderTest, FaultKind, HealTrigger, MAX_SUSPECTS, Schedule, ScriptStep, StepError, StepStart,
     SystemTiming, TimedFault, WaitCondition,
 };
-use ordalia_node::{Group, NodeId};
+use ordalia_node::{NodeGroup, NodeId};
 use ordalia_store::plan::span;
 
 use super::requested::{Requested, Victims, cluster};
@@ -34,25 +34,25 @@ pub(super) struct Limits {
 
 /// Builds the schedule of a calibration from the requested faults. Unless the system `may_fail_over`, only its recovery is measured.
 pub(super) fn schedule(
-    groups: &[Group],
+    groups: &[NodeGroup],
     requested: &Requested,
     may_fail_over: bool,
     limits: Limits,
 ) -> Result<Schedule, StepError> {
     let mut script = Steps { requested, failover_limit_ms: span::in_ms(limits.failover), steps: Vec::new() };
     let cluster = cluster(groups);
-    let electing = Group::electing(groups);
-    let serving = Group::for_clients(groups);
+    let electing = NodeGroup::electing(groups);
+    let serving = NodeGroup::for_clients(groups);
 
     if !may_fail_over && serving.len() > 1 {
         script.restart(&serving);
     } else if electing.len() > 1 {
-        script.remove_main_leader(&electing, Group::with_other_leaders(groups).is_empty());
+        script.remove_main_leader(&electing, NodeGroup::with_other_leaders(groups).is_empty());
     } else if serving.len() > 1 {
         script.remove_in_turn(&serving, cluster.len());
     }
     if may_fail_over {
-        for group in Group::with_other_leaders(groups) {
+        for group in NodeGroup::with_other_leaders(groups) {
             script.remove_leader(&format!("{}:leader", group.name), &group.nodes, &REMOVALS);
         }
     }
@@ -182,12 +182,13 @@ mod tests {
     use super::*;
 
     /// A database of three nodes with a leader, and the cache n4.
-    fn groups() -> Vec<Group> {
-        let database = Group { takes_clients: true, elects: true, ..Group::new("db", NodeId::all(3)) };
-        vec![database, Group::new("cache", vec![NodeId::new(4)])]
+    fn groups() -> Vec<NodeGroup> {
+        let database =
+            NodeGroup { takes_clients: true, elects: true, ..NodeGroup::new("db", NodeId::all(3)) };
+        vec![database, NodeGroup::new("cache", vec![NodeId::new(4)])]
     }
 
-    fn labels(groups: &[Group], requested: &Requested) -> Vec<String> {
+    fn labels(groups: &[NodeGroup], requested: &Requested) -> Vec<String> {
         let limits = Limits { failover: Duration::from_secs(1), recovery: Duration::from_secs(1) };
         let schedule = schedule(groups, requested, true, limits).unwrap();
         schedule.faults.iter().map(|timed| timed.fault.label(None)).collect()
@@ -233,7 +234,7 @@ mod tests {
 
     #[test]
     fn a_script_allows_only_its_own_nodes_of_a_running_system() {
-        let groups = Group::all_leaderless(3);
+        let groups = NodeGroup::all_leaderless(3);
         let steps = [step("kill".to_owned(), &[NodeId::new(3)])];
         let subject = ClusterUnderTest { groups: groups.clone(), ..ClusterUnderTest::new(3) };
         let script = Schedule::from_steps(&steps, &subject, &[], &SystemTiming::default(), 0).unwrap();

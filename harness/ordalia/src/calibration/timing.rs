@@ -8,8 +8,8 @@ use ordalia_history::verdict::only_reads;
 use ordalia_history::verdict::text::duration;
 use ordalia_history::{FaultPhase, Outcome, Process, nanos};
 use ordalia_nemesis::{FaultRecord, HealTrigger, Injection, RecoveryWaitOutcome, Schedule, TimedFault};
-use ordalia_node::{Group, NodeId};
-use ordalia_store::plan::{Failover, HelpSection, Preload, SETTINGS, Setting, TestPlan, span};
+use ordalia_node::{NodeGroup, NodeId};
+use ordalia_store::plan::{FailoverExpectation, HelpSection, PreloadSize, SETTINGS, Setting, TestPlan, span};
 use ordalia_store::record::{RunDirectory, RunInfo, StoredHistory, read_fault_records, read_json};
 use serde::Deserialize;
 
@@ -167,9 +167,9 @@ fn from_faults(
 
     measured.lacks_failover = measured.missed_failover.is_some() && failover_ns.is_none();
     measured.timing.failover_time = Some(match failover_ns {
-        Some(time_ns) => Failover::After(rounded(time_ns)),
-        None if is_replicated(info) => Failover::After(NOMINAL_FAILOVER),
-        None => Failover::Never,
+        Some(time_ns) => FailoverExpectation::After(rounded(time_ns)),
+        None if is_replicated(info) => FailoverExpectation::After(NOMINAL_FAILOVER),
+        None => FailoverExpectation::Never,
     });
     // If no node was restarted or cut off, the start of the cluster is the best estimate of a recovery.
     let start_ns = info.start_ms.unwrap_or(0).saturating_mul(NANOS_PER_MS);
@@ -188,8 +188,8 @@ fn is_replicated(info: &RunInfo) -> bool {
         return info.nodes > 1;
     }
     let has_electorate =
-        Group::replica_sets(&info.groups).iter().any(|set| set.elects && set.nodes.len() > 1);
-    has_electorate || Group::for_clients(&info.groups).len() > 1
+        NodeGroup::replica_sets(&info.groups).iter().any(|set| set.elects && set.nodes.len() > 1);
+    has_electorate || NodeGroup::for_clients(&info.groups).len() > 1
 }
 
 fn describe_missed_failover(label: &str, length_ns: u64) -> String {
@@ -316,7 +316,7 @@ pub fn slowest(timings: &[TestPlan]) -> TestPlan {
         sustained_rate: timings.iter().filter_map(|plan| plan.sustained_rate).min(),
         timeouts: (!timeouts.is_empty()).then(|| timeouts.into_iter().copied().collect()),
         // A side must not get the preload of its own file if the others get none.
-        preload: preload.or(has_any_preload.then_some(Preload(0))),
+        preload: preload.or(has_any_preload.then_some(PreloadSize(0))),
         ..TestPlan::default()
     }
 }
@@ -341,7 +341,7 @@ mod tests {
 
     /// The failover time of three nodes whose leader was killed once for each of these faults. Each fault has its length in
     /// seconds, and whether a successor ended it.
-    fn failover_time(faults: &[(u64, bool)]) -> Option<Failover> {
+    fn failover_time(faults: &[(u64, bool)]) -> Option<FailoverExpectation> {
         let mut timed = Vec::new();
         let mut records = Vec::new();
         for (id, &(seconds, has_fired)) in (0_u64..).zip(faults) {
@@ -365,13 +365,13 @@ mod tests {
     #[test]
     fn the_longest_observed_failover_counts_even_if_a_later_one_never_happened() {
         let measured = failover_time(&[(1, true), (60, true), (90, false)]);
-        assert_eq!(measured, Some(Failover::After(Duration::from_secs(60))));
+        assert_eq!(measured, Some(FailoverExpectation::After(Duration::from_secs(60))));
     }
 
     #[test]
     fn a_replicated_system_is_never_taken_to_have_no_failover() {
-        assert_eq!(failover_time(&[(90, false)]), Some(Failover::After(NOMINAL_FAILOVER)));
-        assert_eq!(failover_time(&[]), Some(Failover::After(NOMINAL_FAILOVER)));
+        assert_eq!(failover_time(&[(90, false)]), Some(FailoverExpectation::After(NOMINAL_FAILOVER)));
+        assert_eq!(failover_time(&[]), Some(FailoverExpectation::After(NOMINAL_FAILOVER)));
     }
 
     #[test]

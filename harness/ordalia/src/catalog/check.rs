@@ -112,7 +112,7 @@ mod tests {
         fn missing(&self) -> Option<String> {
             None
         }
-        fn check_size(&self, _: u16) -> Result<(), ordalia_node::SizeError> {
+        fn check_size(&self, _: u16) -> Result<(), ordalia_node::ClusterSizeError> {
             Ok(())
         }
         fn target(&self, _: &ordalia_store::plan::TestPlan) -> Result<Box<dyn Target>, TargetError> {

@@ -1,7 +1,7 @@
 //! What a system may have promised instead of the property that was guessed from its operations.
 
 use crate::Catalog;
-use ordalia_checker::properties::GlobalRevision;
+use ordalia_checker::properties::RevisionOrderChecker;
 use ordalia_checker::{Checker as _, History, Verdict};
 use ordalia_history::Value;
 
@@ -44,7 +44,7 @@ impl Property {
     fn holds(self, catalog: &Catalog, history: &History, initial: Option<&Value>) -> bool {
         if let Model(name) = self
             && shares_revisions(name, (&history.operations).into())
-            && GlobalRevision.check(history, &budget()).valid != Verdict::Valid
+            && RevisionOrderChecker.check(history, &budget()).valid != Verdict::Valid
         {
             return false;
         }

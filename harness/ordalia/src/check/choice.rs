@@ -2,7 +2,7 @@
 
 use crate::Error;
 use ordalia_checker::linearizable::{HistoryOperationNames, MODELS, ModelInfo};
-use ordalia_checker::transactions::Isolation;
+use ordalia_checker::transactions::IsolationChecker;
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
 use ordalia_history::{Operation, Operations, Outcome};
 
@@ -18,7 +18,7 @@ const FOR_EMPTY: &str = "cas-register";
 /// # Errors
 /// Fails if the flags contradict each other.
 pub fn as_transactions(check: &Check) -> Result<Option<bool>, Error> {
-    let has_level = check.level.is_some() || check.checkers.iter().any(|name| name == Isolation::NAME);
+    let has_level = check.level.is_some() || check.checkers.iter().any(|name| name == IsolationChecker::NAME);
     match check.model.as_deref() {
         Some(model) if has_level && !is_of_transactions(model) => Err(Error::usage(format!(
             "isolation levels require the list-append or rw-register model, found {model}"

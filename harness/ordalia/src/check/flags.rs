@@ -5,7 +5,7 @@
 
 use crate::Error;
 use crate::check::Source;
-use ordalia_checker::transactions::{Isolation, Transactions};
+use ordalia_checker::transactions::{IsolationChecker, TransactionHistory};
 use ordalia_checker::{Checker, CheckerInputs};
 use ordalia_history::{Format, ImportSetting, Value};
 
@@ -149,12 +149,12 @@ pub fn for_objects(
 /// Fails if a flag has no effect, or if another checker is selected too.
 pub fn for_transactions(
     check: &Check,
-    history: &Transactions,
+    history: &TransactionHistory,
     format: Format,
     initial: Option<&Value>,
 ) -> Result<(), Error> {
     use Flag::*;
-    if let Some(other) = check.checkers.iter().find(|name| *name != Isolation::NAME) {
+    if let Some(other) = check.checkers.iter().find(|name| *name != IsolationChecker::NAME) {
         return Err(Error::usage(format!("--checker {other} cannot be combined with an isolation level")));
     }
     if initial.is_some_and(Value::is_object) {

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use crate::Catalog;
-use ordalia_checker::properties::GlobalRevision;
+use ordalia_checker::properties::RevisionOrderChecker;
 use ordalia_checker::{Budget, History, TestVerdict, Verdict};
-use ordalia_history::verdict::details::Hints;
+use ordalia_history::verdict::details::ImportHints;
 use ordalia_history::{EventNumbering, Operation, Outcome, Value, coerce, replace_by_nil};
 use ordalia_store::plan::Command;
 
@@ -60,7 +60,7 @@ pub fn add_to_properties(
                 "hint: the totals are correct; if accounts may be overdrawn, use --negative-balances"
                     .to_owned(),
             )
-        } else if name == GlobalRevision::NAME && is_linearizable {
+        } else if name == RevisionOrderChecker::NAME && is_linearizable {
             Some(
                 "hint: if each key has its own revision counter, the history is valid with --checker \
                  linearizable"
@@ -71,7 +71,7 @@ pub fn add_to_properties(
         };
         if let Some(hint) = hint {
             check.note(&hint);
-            judgement.set(&Hints { hints: vec![hint] });
+            judgement.set(&ImportHints { hints: vec![hint] });
         }
     }
 }

@@ -6,11 +6,11 @@ use std::path::Path;
 use crate::Error;
 use anyhow::anyhow;
 use ordalia_checker::History;
-use ordalia_checker::transactions::{Assumptions, Builder, Transactions};
+use ordalia_checker::transactions::{HistoryAssumptions, TransactionHistory, TransactionHistoryBuilder};
 use ordalia_history::verdict::text::{many, value};
 use ordalia_history::{
-    Event, LoadedHistory, Outcome, PackedEvents, PairError, ReadError, RecordDropReason, StreamItem, Value,
-    too_large,
+    Event, EventPairingError, LoadedHistory, Outcome, PackedEvents, ReadError, RecordDropReason, StreamItem,
+    Value, too_large,
 };
 use ordalia_store::record::{ConfinedPath, RunInfo};
 
@@ -22,7 +22,7 @@ const MAX_EVENTS_TO_GUESS: usize = 200;
 /// A history that was read from a file.
 pub enum Input {
     /// The transactions, and all that is known about their file apart from its events.
-    Transactions(Box<Transactions>, Source),
+    Transactions(Box<TransactionHistory>, Source),
     /// The events, and all else that is known about their file.
     Events(PackedEvents, Source),
 }
@@ -31,7 +31,7 @@ pub enum Input {
 /// and are checked with the model multi-register.
 fn is_elle_transaction(event: &Event) -> bool {
     let verb = event.value[0][0].as_str().unwrap_or_default().trim_start_matches(':').to_lowercase();
-    let has_objects = event.value[0].get("key").is_some() && Builder::takes(event);
+    let has_objects = event.value[0].get("key").is_some() && TransactionHistoryBuilder::takes(event);
     has_objects
         || ["append", "rp", "insert"].contains(&verb.as_str())
         || ["r", "w"].contains(&verb.as_str()) && !["read", "write"].contains(&event.f.as_str())
@@ -119,7 +119,7 @@ pub fn unpack(check: &Check, events: &PackedEvents, source: &mut Source) -> Resu
 }
 
 /// The error for events that cannot be paired.
-pub fn unpaired(file: &Path, source: &LoadedHistory, error: PairError) -> Error {
+pub fn unpaired(file: &Path, source: &LoadedHistory, error: EventPairingError) -> Error {
     anyhow!("{}: {}", source.lines.location(file, error.index()), error.renumbered(&source.numbering)).into()
 }
 
@@ -134,7 +134,7 @@ pub fn read(
     let file = check.file.as_path();
     let keys = &check.keys;
     let builder = || {
-        Builder::assuming(Assumptions {
+        TransactionHistoryBuilder::assuming(HistoryAssumptions {
             initial: initial.cloned().unwrap_or_default(),
             ties_are_concurrent: has_ties(file),
         })
@@ -180,7 +180,7 @@ pub fn read(
 }
 
 /// Combines transactions with their source, and counts the records that were not transactions as dropped.
-fn transactions(mut history: Transactions, mut source: Source) -> Input {
+fn transactions(mut history: TransactionHistory, mut source: Source) -> Input {
     history.numbering = source.numbering.clone();
     history.has_sessions = !source.reading.lacks_processes;
     let records = history.ignored / source.events_per_record();
@@ -192,7 +192,11 @@ fn transactions(mut history: Transactions, mut source: Source) -> Input {
 ///
 /// Returns `None` if the file has no transactions, or if sorting or splitting its events may help. `is_certain` is true if
 /// the file is already known to hold transactions.
-fn streamed(check: &Check, mut builder: Builder, mut is_certain: bool) -> Result<Option<Input>, Error> {
+fn streamed(
+    check: &Check,
+    mut builder: TransactionHistoryBuilder,
+    mut is_certain: bool,
+) -> Result<Option<Input>, Error> {
     let mut event_count = 0;
     let max_bytes = check.max_history_bytes();
     let result = check.reader().stream(&check.file, &mut |streamed| {

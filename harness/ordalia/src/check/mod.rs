@@ -55,6 +55,6 @@ pub use checked::{CheckedHistoryKind, ClientOutcomeCounts, HistoryCheckResult};
 #[doc(hidden)]
 pub use model::{LINEARIZABLE, TRANSACTION_MODELS, has_proofs};
 use observer::Source;
-pub use observer::{Observer, Phase};
+pub use observer::{Phase, ProgressObserver};
 pub use settings::Check;
-pub use verify::VerificationResult;
+pub use verify::CertificateVerification;

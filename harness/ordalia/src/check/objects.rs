@@ -7,10 +7,10 @@ use std::time::Instant;
 
 use crate::Catalog;
 use crate::Error;
-use ordalia_checker::linearizable::{LinearizabilityAnalysis, LinearizabilityChecker, Progress};
-use ordalia_checker::properties::GlobalRevision;
+use ordalia_checker::linearizable::{CheckProgress, LinearizabilityAnalysis, LinearizabilityChecker};
+use ordalia_checker::properties::RevisionOrderChecker;
 use ordalia_checker::{Checker, CheckerScope, History, TestVerdict, Verdict, wording};
-use ordalia_history::verdict::details::{CheckTime, CompatibleModels, Hints};
+use ordalia_history::verdict::details::{CheckDuration, CompatibleModels, ImportHints};
 use ordalia_history::verdict::message;
 use ordalia_history::{EventNumbering, PackedEvents, RecordDropReason, Value};
 
@@ -31,7 +31,7 @@ struct Checks<'a> {
     /// The name of the model and its checker, if linearizability is checked.
     linearizable: Option<(String, Box<dyn LinearizabilityChecker>)>,
     others: Vec<Box<dyn Checker>>,
-    progress: Arc<Progress>,
+    progress: Arc<CheckProgress>,
     /// Whether `--html` is the whole report, so that the timeline goes to a file beside it.
     has_report: bool,
     /// The catalog in which to look for alternatives to a guessed model. `None` if the user chose what to check.
@@ -156,7 +156,7 @@ impl<'a> Checks<'a> {
             flags::for_objects(check, Some(&model), &checks.others, initial)?;
             let checker = make(&model, initial, check.algorithm())?;
             if check.checkers.is_empty() && properties::shares_revisions(&model, history.operations()) {
-                checks.others.push(Box::new(GlobalRevision));
+                checks.others.push(Box::new(RevisionOrderChecker));
             }
             checks.linearizable = Some((model, checker));
         }
@@ -291,7 +291,7 @@ impl<'a> Checks<'a> {
             let _display = self.check.observer.enter(Phase::Linearizability(&self.progress));
             let started = Instant::now();
             let mut examination = checker.examine_operations(history.operations(), &budget, &self.progress);
-            examination.judgement.set(&CheckTime { seconds: started.elapsed().as_secs_f64() });
+            examination.judgement.set(&CheckDuration { seconds: started.elapsed().as_secs_f64() });
             examination
         });
         // A packed history is unpacked only if another checker needs that.
@@ -370,7 +370,7 @@ impl<'a> Checks<'a> {
             check.note(hint);
         }
         if !hints.is_empty() {
-            judgement.set(&Hints { hints: hints.clone() });
+            judgement.set(&ImportHints { hints: hints.clone() });
         }
 
         // The history is packed only if no file is to be written.

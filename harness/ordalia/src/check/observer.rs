@@ -5,7 +5,7 @@ use std::fmt;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
-use ordalia_checker::linearizable::Progress;
+use ordalia_checker::linearizable::CheckProgress;
 use ordalia_history::LoadedHistory;
 
 /// A potentially slow phase of a check.
@@ -15,12 +15,12 @@ pub enum Phase<'a> {
     Reading,
     /// Checking transactions.
     Isolation,
-    /// Linearizability is checked. [`Progress::interrupt`] ends the check with an unknown verdict.
-    Linearizability(&'a Arc<Progress>),
+    /// Linearizability is checked. [`CheckProgress::interrupt`] ends the check with an unknown verdict.
+    Linearizability(&'a Arc<CheckProgress>),
 }
 
 /// Receives a check's progress and notes. The check itself prints nothing.
-pub trait Observer {
+pub trait ProgressObserver {
     /// Receives an assumption of the check, such as a guessed model, or a hint for the user.
     fn note(&self, _text: &str) {}
 
@@ -30,7 +30,7 @@ pub trait Observer {
     }
 }
 
-impl fmt::Debug for dyn Observer {
+impl fmt::Debug for dyn ProgressObserver {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Observer")
     }
@@ -39,12 +39,12 @@ impl fmt::Debug for dyn Observer {
 /// An observer that ignores everything.
 pub(super) struct Silent;
 
-impl Observer for Silent {}
+impl ProgressObserver for Silent {}
 
 /// What is known about a file that was read, with the observer of its check.
 pub(super) struct Source {
     pub recorded: LoadedHistory,
-    pub observer: Arc<dyn Observer>,
+    pub observer: Arc<dyn ProgressObserver>,
 }
 
 impl Source {

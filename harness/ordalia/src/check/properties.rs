@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use crate::Catalog;
 use crate::Error;
-use ordalia_checker::linearizable::Progress;
-use ordalia_checker::properties::{Bank, EtcdRequests, StaleElements};
+use ordalia_checker::linearizable::CheckProgress;
+use ordalia_checker::properties::{Bank, EtcdRobustnessChecker, StaleElements};
 use ordalia_checker::{Budget, Checker, History, Judgement, TestVerdict, Verdict};
 use ordalia_external::programs::{self, CustomChecker};
 use ordalia_history::verdict::text::many;
@@ -44,7 +44,7 @@ pub fn note_limits(verdict: &TestVerdict, source: &mut Source) {
             "set-full allows the stale reads of {elements}; --checker set-full-linearizable does not"
         ));
     }
-    if verdict.checkers.contains_key(EtcdRequests::NAME) {
+    if verdict.checkers.contains_key(EtcdRobustnessChecker::NAME) {
         source.notice("compactions and defragmentations are not checked");
     }
 }
@@ -115,7 +115,7 @@ pub fn judge(
     checkers: &[Box<dyn Checker>],
     budget: &Budget,
     history: &History,
-    progress: &Progress,
+    progress: &CheckProgress,
 ) -> TestVerdict {
     let mut verdict = TestVerdict { valid: Verdict::Valid, ..TestVerdict::compose(BTreeMap::new()) };
     for checker in checkers {

@@ -8,7 +8,7 @@ use crate::check::Source;
 use std::collections::BTreeSet;
 
 use crate::Catalog;
-use ordalia_checker::properties::EtcdRequests;
+use ordalia_checker::properties::EtcdRobustnessChecker;
 use ordalia_history::{Event, EventType, PackedEvents, Value};
 
 use super::jepsen::Test;
@@ -18,7 +18,7 @@ type Rule = (&'static str, &'static str, fn(&Shape<'_>) -> bool);
 
 /// The first rule that applies decides.
 const RULES: &[Rule] = &[
-    (EtcdRequests::NAME, "the operations are requests from etcd's robustness tests", |shape| {
+    (EtcdRobustnessChecker::NAME, "the operations are requests from etcd's robustness tests", |shape| {
         shape.has_requests
     }),
     ("bank", "reads return account balances", |shape| {

@@ -8,7 +8,7 @@ use ordalia_checker::Budget;
 use ordalia_checker::transactions::Level;
 use ordalia_history::{ImportOptions, Value};
 
-use super::observer::{Observer, Silent};
+use super::observer::{ProgressObserver, Silent};
 use crate::Error;
 
 /// The memory that a history may take, in bytes. A larger [`Check::check_memory`] raises it.
@@ -49,7 +49,7 @@ pub struct Check {
     /// How the file is read.
     pub import: ImportOptions,
     /// Receives notes and progress. The default ignores them.
-    pub observer: Arc<dyn Observer>,
+    pub observer: Arc<dyn ProgressObserver>,
     /// The level to check, as soon as it is known from its name or from the directory of the test.
     pub(super) level: Option<Level>,
 }

@@ -7,10 +7,10 @@ use std::time::Instant;
 
 use crate::{Catalog, Error};
 use ordalia_checker::transactions::{
-    Analysis, Isolation, IsolationDetails, Level, OrderConstraint, Transactions,
+    Analysis, IsolationChecker, IsolationDetails, Level, OrderConstraint, TransactionHistory,
 };
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
-use ordalia_history::verdict::details::CheckTime;
+use ordalia_history::verdict::details::CheckDuration;
 use ordalia_history::verdict::text::many;
 use ordalia_history::{EventType, Format};
 
@@ -37,7 +37,7 @@ pub fn judge(
     catalog: &Catalog,
     check: &Check,
     test: Option<&Test>,
-    history: &Transactions,
+    history: &TransactionHistory,
     mut source: Source,
 ) -> Result<HistoryCheckResult, Error> {
     if check.model.is_none() {
@@ -55,7 +55,7 @@ pub fn judge(
 
     let analysis = Analysis::up_to(history, level, &check.budget());
     let mut judgement = analysis.judgement();
-    judgement.set(&CheckTime { seconds: started.elapsed().as_secs_f64() });
+    judgement.set(&CheckDuration { seconds: started.elapsed().as_secs_f64() });
     if lacks_real_time {
         without_real_time(check, analysis.level, &mut judgement);
     }
@@ -79,7 +79,7 @@ pub fn judge(
     judgement.renumber(&source.numbering);
     let html = if test.is_none() { check.html.as_deref() } else { None };
     write_files(check, html, &analysis, &judgement)?;
-    let mut verdict = TestVerdict::compose([(Isolation::NAME.to_owned(), judgement)].into());
+    let mut verdict = TestVerdict::compose([(IsolationChecker::NAME.to_owned(), judgement)].into());
     if let Some(test) = test
         && (check.html.is_some() || test.requirements.availability.is_some())
     {
@@ -119,7 +119,7 @@ fn without_real_time(check: &Check, analysed: Level, judgement: &mut Judgement) 
 }
 
 /// Says which commit timestamps are missing, or could be used.
-fn note_timestamps(check: &Check, history: &Transactions, source: &Source) {
+fn note_timestamps(check: &Check, history: &TransactionHistory, source: &Source) {
     // Recognizes field names such as `commit`, `committed_at` or `commit_ts`.
     let is_timestamp = |name: &&String| {
         let name = name.to_lowercase();

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::Error;
-use ordalia_checker::transactions::Isolation;
+use ordalia_checker::transactions::IsolationChecker;
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
 
 use super::{CheckedHistoryKind, HistoryCheckResult};
@@ -34,7 +34,7 @@ pub fn as_unknown(failure: Error) -> Result<HistoryCheckResult, Error> {
     let Some(UnsupportedLevel(why)) = error.find_cause() else { return Err(failure) };
     let mut judgement = Judgement::new(Verdict::Unknown);
     judgement.unknown("unsupported-level", why.clone());
-    let verdict = TestVerdict::compose([(Isolation::NAME.to_owned(), judgement)].into());
+    let verdict = TestVerdict::compose([(IsolationChecker::NAME.to_owned(), judgement)].into());
     Ok(HistoryCheckResult {
         verdict,
         subject: CheckedHistoryKind::Unsupported,

@@ -7,9 +7,9 @@ use std::fmt;
 
 use crate::Error;
 use anyhow::{Context, anyhow};
-use ordalia_checker::certificate::{Fingerprint, VerificationError, VerifiedVerdict};
+use ordalia_checker::certificate::{HistoryFingerprint, VerificationError, VerifiedVerdict};
 use ordalia_checker::transactions::{
-    Certificate as IsolationCertificate, Level, OrderConstraint, Transactions,
+    Certificate as IsolationCertificate, Level, OrderConstraint, TransactionHistory,
 };
 use ordalia_checker::{Certificate, History, Verdict};
 use ordalia_history::Value;
@@ -29,7 +29,7 @@ const SAME_FLAGS: &str = "if the original check used input flags such as --map, 
 
 /// What a certificate proves.
 #[derive(Debug)]
-pub struct VerificationResult {
+pub struct CertificateVerification {
     /// The proven verdict. It is unknown if the proof is too large to verify, or proves less than was asked for.
     pub verdict: Verdict,
     /// What was verified, as lines of text.
@@ -41,7 +41,7 @@ impl Check {
     ///
     /// # Errors
     /// Fails if the certificate is wrong or proves something else, or if a file cannot be read.
-    pub fn verify(&self, certificate: &Path) -> Result<VerificationResult, Error> {
+    pub fn verify(&self, certificate: &Path) -> Result<CertificateVerification, Error> {
         let mut check = self.clone();
         check.level = check.level_name.as_deref().map(levels::named).transpose()?;
         let initial = check.initial_value()?;
@@ -79,7 +79,7 @@ fn verify_objects(
     text: &str,
     initial: Option<Value>,
     mut source: Source,
-) -> Result<VerificationResult, Error> {
+) -> Result<CertificateVerification, Error> {
     let named = || path.display().to_string();
     let certificate = Certificate::read(text.as_bytes()).with_context(named)?;
 
@@ -107,7 +107,7 @@ fn verify_objects(
     let proved = match checker.verify(&history, &certificate) {
         Err(reason @ VerificationError::TooLarge(..)) => {
             check.note(&format!("{}: {reason}; {SMALLER_PROOFS}", named()));
-            return Ok(VerificationResult { verdict: Verdict::Unknown, statement: Vec::new() });
+            return Ok(CertificateVerification { verdict: Verdict::Unknown, statement: Vec::new() });
         }
         Err(reason @ VerificationError::Refuted(_)) => {
             return Err(anyhow!("{}: {reason}; {SAME_FLAGS}", named()).into());
@@ -138,7 +138,8 @@ fn as_checked(history: History, certificate: &Certificate, has_ties: bool) -> Hi
     match order {
         Some(untied) if certificate.violation.is_some() => untied.applied_to(&history),
         Some(untied)
-            if untied.loosened.is_none() && certificate.history != Fingerprint::new(&history.operations) =>
+            if untied.loosened.is_none()
+                && certificate.history != HistoryFingerprint::new(&history.operations) =>
         {
             untied.applied_to(&history)
         }
@@ -149,9 +150,9 @@ fn as_checked(history: History, certificate: &Certificate, has_ties: bool) -> Hi
 fn verify_transactions(
     check: &Check,
     text: &str,
-    history: &Transactions,
+    history: &TransactionHistory,
     level: Level,
-) -> anyhow::Result<VerificationResult> {
+) -> anyhow::Result<CertificateVerification> {
     let certificate: IsolationCertificate =
         serde_json::from_str(text).context("expected a certificate for transactions")?;
     let mut verdict = certificate.verify(history, level).map_err(|why| anyhow!("{why}; {SAME_FLAGS}"))?;
@@ -168,7 +169,7 @@ fn verify_transactions(
         check.note(&format!("there are no {missing}, so {level} is not proved"));
         verdict = Verdict::Unknown;
     }
-    Ok(VerificationResult { verdict, statement })
+    Ok(CertificateVerification { verdict, statement })
 }
 
 /// The object that a history is of, as far as the caller chooses it.
@@ -198,7 +199,7 @@ fn describe(
     proved: &VerifiedVerdict,
     certificate: &Certificate,
     specification: &Specification<'_>,
-) -> VerificationResult {
+) -> CertificateVerification {
     match proved {
         VerifiedVerdict::Valid { keys, operations } => {
             let operations = many(*operations, "operation");
@@ -207,7 +208,7 @@ fn describe(
                 format!("verified: the history is linearizable as {specification}"),
                 format!("  the certificate contains a legal order for {operations} on {objects}"),
             ];
-            VerificationResult { verdict: Verdict::Valid, statement }
+            CertificateVerification { verdict: Verdict::Valid, statement }
         }
         VerifiedVerdict::Invalid { operations } => {
             let key = certificate.violation.as_ref().and_then(|violation| violation.key.as_ref());
@@ -217,7 +218,7 @@ fn describe(
                 format!("verified: the history is not linearizable as {specification}"),
                 format!("  {operations}{key} have no legal order, regardless of the other operations"),
             ];
-            VerificationResult { verdict: Verdict::Invalid, statement }
+            CertificateVerification { verdict: Verdict::Invalid, statement }
         }
     }
 }

@@ -3,8 +3,8 @@
 use ordalia_nemesis::{
     AllowedFaults, ClusterUnderTest, GuaranteedFaults, Profile, ProfileError, Schedule, UnsupportedFaultError,
 };
-use ordalia_node::Group;
-use ordalia_store::plan::{Failover, Mode, TestPlan, span};
+use ordalia_node::NodeGroup;
+use ordalia_store::plan::{FailoverExpectation, Mode, TestPlan, span};
 use ordalia_store::record::{UNOPTIMISED_NOTE, is_optimised};
 
 use super::side::Side;
@@ -54,8 +54,8 @@ impl Conditions {
             check_all_sides(schedule, sides)?;
         }
         let is_external = sides.iter().any(|side| matches!(side.entry, RunnableTarget::System(_)));
-        let needs_failover =
-            plan.failover_time != Some(Failover::Never) && fitting::is_replicated(&groups, is_external);
+        let needs_failover = plan.failover_time != Some(FailoverExpectation::Never)
+            && fitting::is_replicated(&groups, is_external);
         let profile = Profile { needs_failover, ..profile(&plan, sides, &mut notes)? };
         let direct = sides.iter().any(|side| !side.scope.possible.iter().any(|kind| kind.is_of_links()));
         // If one side cannot use proxies, no side does.
@@ -102,8 +102,8 @@ impl Conditions {
 }
 
 /// Returns the groups used to generate faults. If the sides' groups differ, all nodes form one group.
-fn common_groups(sides: &[Side], nodes: u16, notes: &mut Vec<String>) -> Vec<Group> {
-    let groups_by_side: Vec<Vec<Group>> = sides.iter().map(|side| side.groups(nodes)).collect();
+fn common_groups(sides: &[Side], nodes: u16, notes: &mut Vec<String>) -> Vec<NodeGroup> {
+    let groups_by_side: Vec<Vec<NodeGroup>> = sides.iter().map(|side| side.groups(nodes)).collect();
     if groups_by_side.iter().all(|groups| *groups == groups_by_side[0]) {
         return groups_by_side[0].clone();
     }
@@ -114,8 +114,8 @@ fn common_groups(sides: &[Side], nodes: u16, notes: &mut Vec<String>) -> Vec<Gro
                 .to_owned(),
         );
     }
-    let have_leaders = groups_by_side.iter().all(|groups| !Group::electing(groups).is_empty());
-    if have_leaders { Group::all_electing(nodes) } else { Group::all_leaderless(nodes) }
+    let have_leaders = groups_by_side.iter().all(|groups| !NodeGroup::electing(groups).is_empty());
+    if have_leaders { NodeGroup::all_electing(nodes) } else { NodeGroup::all_leaderless(nodes) }
 }
 
 /// The faults that all sides support.

@@ -8,7 +8,7 @@ use std::time::Instant;
 use ordalia_campaign::{Checkpoint, pool};
 use ordalia_history::verdict::text::many;
 use ordalia_runner::Observer;
-use ordalia_store::metrics::comparison::{ComparisonInput, Unit, compare};
+use ordalia_store::metrics::comparison::{ComparisonInput, MetricUnit, compare};
 use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::RunDirectory;
 use serde::{Deserialize, Serialize};
@@ -241,9 +241,9 @@ fn describe(side: &str, seed: u64, entry: &ComparisonInput) -> String {
     let metrics = &entry.metrics;
     let p99 = metrics
         .latency
-        .map_or("–".to_owned(), |latency| Unit::Microseconds.text(latency.invocation.p99_us));
-    let unavailable = Unit::Milliseconds.text(metrics.unavailable_ms as f64);
+        .map_or("–".to_owned(), |latency| MetricUnit::Microseconds.text(latency.invocation.p99_us));
+    let unavailable = MetricUnit::Milliseconds.text(metrics.unavailable_ms as f64);
     let verdict = entry.verdict.valid;
-    let ok = Unit::PerSecond.text(metrics.ok_per_s);
+    let ok = MetricUnit::PerSecond.text(metrics.ok_per_s);
     format!("seed {seed}, {side}: {verdict}, {ok} ok, p99 {p99}, unavailable {unavailable}")
 }

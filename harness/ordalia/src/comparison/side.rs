@@ -1,7 +1,7 @@
 //! The sides of a comparison.
 
 use ordalia_nemesis::{AllowedFaults, ClusterUnderTest};
-use ordalia_node::{FaultModel, Group, PredictedMetric};
+use ordalia_node::{FaultModel, NodeGroup, PredictedMetric};
 use ordalia_runner::target::Target;
 use ordalia_store::plan::{Mode, TestPlan};
 
@@ -65,7 +65,7 @@ impl Side {
     }
 
     /// The input for generating a fault schedule. Some triggers are visible only in the simulator.
-    pub fn subject(&self, groups: Vec<Group>, mode: Mode) -> ClusterUnderTest {
+    pub fn subject(&self, groups: Vec<NodeGroup>, mode: Mode) -> ClusterUnderTest {
         let model = match (&self.real, &self.entry) {
             (Some(real), _) => real.info().fault_model,
             (None, RunnableTarget::Own(entry)) => (entry.topology.fault_model)(&self.own.options),
@@ -93,11 +93,11 @@ impl Side {
     }
 
     /// The groups of the side's nodes, in a cluster of this size.
-    pub fn groups(&self, nodes: u16) -> Vec<Group> {
+    pub fn groups(&self, nodes: u16) -> Vec<NodeGroup> {
         match (&self.real, &self.entry) {
             (Some(real), _) => real.layout().groups(nodes),
             (None, RunnableTarget::Own(entry)) => (entry.topology.groups)(nodes, &self.own.options),
-            (None, _) => Group::all_electing(nodes),
+            (None, _) => NodeGroup::all_electing(nodes),
         }
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use ordalia_history::verdict::text::many;
 use ordalia_nemesis::{ClusterUnderTest, GuaranteedFaults, PossibleLeader, Profile, Schedule, needed_ms};
-use ordalia_node::Group;
+use ordalia_node::NodeGroup;
 use ordalia_store::plan::{Rate, TestPlan, ValueSize, span};
 
 use crate::Error;
@@ -51,12 +51,12 @@ const LONG_TEST_MS: u64 = 360_000;
 
 /// Whether a cluster is expected to continue without any one node, unless its target declares otherwise. A built-in target says
 /// whether it has a leader, and elects it by majority. An external system may have a leader that its target file does not mention.
-pub(crate) fn is_replicated(groups: &[Group], is_external: bool) -> bool {
+pub(crate) fn is_replicated(groups: &[NodeGroup], is_external: bool) -> bool {
     if !is_external {
-        return Group::has_spare_elector(groups);
+        return NodeGroup::has_spare_elector(groups);
     }
-    match Group::electing(groups).len() {
-        0 => Group::for_clients(groups).len() > 1,
+    match NodeGroup::electing(groups).len() {
+        0 => NodeGroup::for_clients(groups).len() > 1,
         electors => electors > 1,
     }
 }

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use ordalia_nemesis::{AllowedFaults, ClusterUnderTest, FaultKind, Profile, ProfileError, Schedule};
-use ordalia_node::{Group, NodeId};
+use ordalia_node::{NodeGroup, NodeId};
 use ordalia_runner::target::Target;
-use ordalia_store::plan::{Failover, TestPlan};
+use ordalia_store::plan::{FailoverExpectation, TestPlan};
 
 use super::{fitting, random_schedule, wrong_faults};
 use crate::Error;
@@ -85,8 +85,8 @@ impl Generator<'_> {
             && self.scope.claimed.contains(&FaultKind::Partition)
             && !plan.direct
             && !profile.kinds.contains_key(&FaultKind::Partition);
-        let has_leader = !Group::electing(&subject.groups).is_empty();
-        let needs_failover = plan.failover_time != Some(Failover::Never)
+        let has_leader = !NodeGroup::electing(&subject.groups).is_empty();
+        let needs_failover = plan.failover_time != Some(FailoverExpectation::Never)
             && fitting::is_replicated(&subject.groups, self.target.probes().is_some())
             && (has_leader || !is_left_to_others);
         Ok(fitting::timed_profile(Profile { is_sampled: self.is_sampled, needs_failover, ..profile }, plan))
@@ -109,9 +109,9 @@ impl Generator<'_> {
     }
 
     /// Whether the nodes of the first group are connected to each other.
-    fn has_inner_links(&self, groups: &[Group]) -> bool {
+    fn has_inner_links(&self, groups: &[NodeGroup]) -> bool {
         let node_ids = NodeId::all(self.nodes);
-        let sets = Group::replica_sets(groups);
+        let sets = NodeGroup::replica_sets(groups);
         let first = sets.first().map_or(&[][..], |group| &group.nodes);
         let is_linked = |node: &NodeId| {
             self.target.layout().neighbours(*node, &node_ids).iter().any(|peer| first.contains(peer))

@@ -3,14 +3,14 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ordalia_checker::{Budget, Criteria, Verdict};
+use ordalia_checker::{Budget, Verdict, VerdictCriteria};
 use ordalia_external::programs::judged_by;
 use ordalia_generator::Workload;
 use ordalia_judge::{CoverageEntry, RunVerdict, judge_directory};
 use ordalia_nemesis::Schedule;
 use ordalia_runner::target::Target;
 use ordalia_runner::{BuiltInTarget, Observer, TestSettings, check_test, run_test};
-use ordalia_store::plan::{Command, Concurrency, Failover, TestPlan};
+use ordalia_store::plan::{Command, Concurrency, FailoverExpectation, TestPlan};
 use ordalia_store::record::{JudgeError, RunDirectory};
 use tokio::sync::watch;
 
@@ -397,7 +397,7 @@ fn plan_to_repeat(given: &TestPlan, plan: &TestPlan, schedule: &Schedule) -> Tes
 fn lacks_failover(entry: &RunnableTarget, given: &TestPlan, target: &dyn Target, nodes: u16) -> bool {
     let declared = entry.with_defaults(TestPlan { failover_time: None, ..given.clone() });
     let is_replicated = fitting::is_replicated(&target.layout().groups(nodes), target.probes().is_some());
-    declared.failover_time == Some(Failover::Never) || (nodes > 1 && !is_replicated)
+    declared.failover_time == Some(FailoverExpectation::Never) || (nodes > 1 && !is_replicated)
 }
 
 /// The size of a cluster for which none is given: one node for each host if the target allows that, and otherwise its default.
@@ -433,7 +433,7 @@ fn choose_claim(
 /// Fails if the run's files are corrupt. A failure in a custom model or checker is a usage error.
 pub fn judge_run(
     directory: &RunDirectory,
-    criteria: &Criteria,
+    criteria: &VerdictCriteria,
     budget: &Budget,
 ) -> Result<RunVerdict, Error> {
     judge_directory(directory, criteria, budget).map_err(|error| match error {

@@ -2,7 +2,7 @@
 
 use crate::script::Script;
 use ordalia_nemesis::{ClusterUnderTest, CustomKind};
-use ordalia_node::Group;
+use ordalia_node::NodeGroup;
 use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
@@ -95,7 +95,7 @@ pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<(RunnableTar
 }
 
 /// Returns the groups and the custom faults of a cluster with this size, or with the default size of its target.
-type Cluster<'a> = &'a dyn Fn(Option<u16>) -> Result<(Vec<Group>, Vec<CustomKind>), Error>;
+type Cluster<'a> = &'a dyn Fn(Option<u16>) -> Result<(Vec<NodeGroup>, Vec<CustomKind>), Error>;
 
 /// Checks the workload, the claim, the load, the schedule and the number of nodes, for a target of any kind.
 fn settings(

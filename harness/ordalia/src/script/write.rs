@@ -4,7 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use ordalia_nemesis::{Schedule, ScriptStep, StepStart};
-use ordalia_node::Group;
+use ordalia_node::NodeGroup;
 use ordalia_store::plan::span;
 use serde_json::{Value, json};
 
@@ -12,7 +12,7 @@ use super::{RENAMED_SETTINGS, Script};
 
 impl Script {
     /// Creates a script that produces a schedule's faults in a cluster with these groups.
-    pub fn from_schedule(schedule: &Schedule, groups: &[Group]) -> Self {
+    pub fn from_schedule(schedule: &Schedule, groups: &[NodeGroup]) -> Self {
         let steps = schedule.to_steps(groups);
         // The assumed leader matters only to steps that name nodes.
         let names_nodes =

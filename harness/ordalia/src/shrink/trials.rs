@@ -372,6 +372,6 @@ pub(super) fn failing(
 /// Whether a smaller test's finding matches the original. A violation with no simple explanation in the
 /// original run often has one, such as a stale read, in a smaller test.
 fn is_of_kind(finding: &Finding, kind: &str) -> bool {
-    use ordalia_history::verdict::Failure;
-    Failure::are_related(&finding.kind, kind) || kind == Failure::UNEXPLAINED
+    use ordalia_history::verdict::LinearizabilityFailure;
+    LinearizabilityFailure::are_related(&finding.kind, kind) || kind == LinearizabilityFailure::UNEXPLAINED
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use maud::{Markup, PreEscaped, html};
 use ordalia_history::verdict::Verdict;
-use ordalia_store::metrics::comparison::{ComparedRun, ComparedSystem, Comparison, Unit};
+use ordalia_store::metrics::comparison::{ComparedRun, ComparedSystem, Comparison, MetricUnit};
 
 use super::recoveries;
 use super::table::{swatch, table};
@@ -209,9 +209,9 @@ fn run_row(comparison: &Comparison, run: &ComparedRun) -> Markup {
             td.number { (format::count(metrics.ok)) }
             td.number { (format::count(metrics.fail)) }
             td.number { (format::count(metrics.info)) }
-            td.number { (Unit::PerSecond.text(metrics.ok_per_s)) }
-            td.number { (metrics.latency.map_or("–".to_owned(), |latency| Unit::Microseconds.text(latency.invocation.p99_us))) }
-            td.number { (Unit::Milliseconds.text(metrics.unavailable_ms as f64)) }
+            td.number { (MetricUnit::PerSecond.text(metrics.ok_per_s)) }
+            td.number { (metrics.latency.map_or("–".to_owned(), |latency| MetricUnit::Microseconds.text(latency.invocation.p99_us))) }
+            td.number { (MetricUnit::Milliseconds.text(metrics.unavailable_ms as f64)) }
             td { a href={ (run.directory) "/report/index.html" } title=(run.reproduce) { "report" } }
         }
     }

@@ -81,7 +81,7 @@ impl Scale {
         let powers = self.low as i32..=(self.high.max(self.low + 1.0)) as i32;
         let tick = |power: i32| {
             let ms = 10f64.powi(power);
-            (self.x(ms), ordalia_store::metrics::comparison::Unit::Milliseconds.text(ms))
+            (self.x(ms), ordalia_store::metrics::comparison::MetricUnit::Milliseconds.text(ms))
         };
         powers.map(tick).collect()
     }
@@ -111,7 +111,8 @@ fn groups(comparison: &Comparison) -> Vec<Group> {
 }
 
 fn hint(seed: u64, after: &FaultImpact) -> String {
-    let taken = ordalia_store::metrics::comparison::Unit::Milliseconds.text(after.recovery_ms.unwrap_or(0.0));
+    let taken =
+        ordalia_store::metrics::comparison::MetricUnit::Milliseconds.text(after.recovery_ms.unwrap_or(0.0));
     format!("seed {seed}, {} at {:.1} s: {taken}", format::shorten(&after.label, 80), after.at_ms / 1e3)
 }
 
@@ -133,7 +134,7 @@ fn render_group(group: &Group, top: f64, scale: &Scale, comparison: &Comparison)
                 @let x = format!("{:.1}", scale.x(middle));
                 line x1=(x) x2=(x) y1=(y - 8.0) y2=(y + 8.0) stroke=(colour) stroke-width="3" {}
                 text x=(RIGHT + 12.0) y=(y + 4.0) fill=(palette::TEXT.hex()) {
-                    (ordalia_store::metrics::comparison::Unit::Milliseconds.text(middle))
+                    (ordalia_store::metrics::comparison::MetricUnit::Milliseconds.text(middle))
                     @if strip.without > 0 { " (" (strip.without) " missing)" }
                 }
             }

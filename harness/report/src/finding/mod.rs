@@ -14,9 +14,9 @@ pub(crate) mod timeline;
 
 use std::collections::BTreeSet;
 
-use ordalia_checker::transactions::{Isolation, IsolationDetails};
+use ordalia_checker::transactions::{IsolationChecker, IsolationDetails};
 use ordalia_history::verdict::details::CheckedModel;
-use ordalia_history::verdict::{Failure, Finding, Interval, Judgement, MessagePart, Verdict};
+use ordalia_history::verdict::{Finding, Interval, Judgement, LinearizabilityFailure, MessagePart, Verdict};
 use ordalia_history::{Operation, Outcome};
 use ordalia_node::NodeId;
 pub use story::FindingSummary;
@@ -52,7 +52,7 @@ fn end(operation: &Operation) -> u64 {
 /// minimal history's operations are included too.
 fn core<'a>(loaded: &'a Loaded, finding: &Finding) -> Vec<&'a Operation> {
     let cited = finding.facts.wrong.iter().chain(&finding.facts.operations);
-    let is_unexplained = finding.kind == Failure::UNEXPLAINED;
+    let is_unexplained = finding.kind == LinearizabilityFailure::UNEXPLAINED;
     let keys = loaded.visualization.iter().flat_map(|shown| &shown.keys);
     let key = keys.filter(|key| is_unexplained && key.key == finding.facts.key);
     let minimal = key.flat_map(|key| key.minimal.iter().rev()).filter_map(|at| loaded.depicted().get(*at));
@@ -87,9 +87,9 @@ impl<'a> Explanation<'a> {
         let (checker, judgement) = failed.min_by_key(|(name, judgement)| {
             let has_operations =
                 judgement.main_finding().is_some_and(|finding| !finding.facts.operations.is_empty());
-            let is_wrong_data = judgement
-                .main_finding()
-                .is_some_and(|finding| Failure::are_related(&finding.kind, Failure::LOST_WRITE));
+            let is_wrong_data = judgement.main_finding().is_some_and(|finding| {
+                LinearizabilityFailure::are_related(&finding.kind, LinearizabilityFailure::LOST_WRITE)
+            });
             let precedes_crash = is_wrong_data && start_ns(judgement) < crash_ns;
             (!precedes_crash, *name != "run", *name == ordalia_judge::LIVENESS, inside(name), !has_operations)
         })?;
@@ -113,7 +113,7 @@ impl<'a> Explanation<'a> {
         // unordered queues.
         if let Some(claim) = claim::of_checker(self.loaded, self.checker)
             && claim.name != self.checker
-            && self.checker != Isolation::NAME
+            && self.checker != IsolationChecker::NAME
         {
             return format::sentence(&format!(
                 "the {} claim: {} ({})",
@@ -127,7 +127,7 @@ impl<'a> Explanation<'a> {
                 "the cluster behaves like a single {object}: each operation sees the effects of every \
                  operation that completed before it began"
             ),
-            (Isolation::NAME, _, Some(IsolationDetails { level, .. })) => {
+            (IsolationChecker::NAME, _, Some(IsolationDetails { level, .. })) => {
                 format!("transactions satisfy the {level} isolation level")
             }
             _ => self.demand(reporter).unwrap_or("this property holds").to_owned(),
@@ -176,8 +176,9 @@ impl<'a> Explanation<'a> {
     /// Whether the checker's other findings are only further instances of this one.
     pub fn has_one_kind(&self) -> bool {
         let is_whole = self.finding.sentence().chars().count() <= MAX_CHARACTERS;
-        let is_alike =
-            |other: &Finding| other.kind == self.finding.kind || other.kind == Failure::UNEXPLAINED;
+        let is_alike = |other: &Finding| {
+            other.kind == self.finding.kind || other.kind == LinearizabilityFailure::UNEXPLAINED
+        };
         is_whole && self.judgement.findings.iter().all(is_alike)
     }
 

@@ -79,7 +79,7 @@ fn violations(key: &str, [a, b]: [&str; 2]) -> Vec<Loaded> {
         set.judged(Box::new(SetFull::default())),
         queue().judged(Box::new(TotalQueue::default())),
         queue().judged(Box::new(Linearizable::new(FifoQueue::default()))),
-        lists.judged(Box::new(Isolation(Level::ALL[0].1))),
+        lists.judged(Box::new(IsolationChecker(Level::ALL[0].1))),
     ]
 }
 

@@ -12,7 +12,7 @@ mod rows;
 mod selection;
 
 pub(crate) use data::Fault;
-use ordalia_history::verdict::{Finding, Visualization, text};
+use ordalia_history::verdict::{Finding, LinearizabilityVisualization, text};
 use ordalia_history::{EventNumbering, FaultWindow, Operation};
 
 use crate::format;
@@ -27,7 +27,7 @@ pub struct LinearizationPage<'a> {
     /// The name of the history, for the heading.
     pub title: &'a str,
     /// The result of the linearizability checker.
-    pub visualization: &'a Visualization,
+    pub visualization: &'a LinearizabilityVisualization,
     /// The operations of the history. The visualization refers to them by position.
     pub operations: &'a [Operation],
     /// The faults with their times; empty if the history has none.

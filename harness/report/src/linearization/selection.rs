@@ -3,13 +3,13 @@
 use std::ops::Range;
 
 use ordalia_history::Operation;
-use ordalia_history::verdict::{KeyVisualization, Visualization};
+use ordalia_history::verdict::{KeyVisualization, LinearizabilityVisualization};
 
 /// The maximum number of operations rendered.
 pub(super) const MAX_DRAWN: usize = 110_000;
 
 /// The positions of the operations to draw.
-pub(super) fn drawn(visualization: &Visualization, operations: &[Operation]) -> Range<usize> {
+pub(super) fn drawn(visualization: &LinearizabilityVisualization, operations: &[Operation]) -> Range<usize> {
     if operations.len() <= MAX_DRAWN {
         return 0..operations.len();
     }
@@ -22,7 +22,10 @@ pub(super) fn drawn(visualization: &Visualization, operations: &[Operation]) -> 
 
 /// The key to show first: the one that fails first, else the first undecided one, else the one with the longest
 /// linearization.
-pub(super) fn first_to_show(visualization: &Visualization, operations: &[Operation]) -> Option<usize> {
+pub(super) fn first_to_show(
+    visualization: &LinearizabilityVisualization,
+    operations: &[Operation],
+) -> Option<usize> {
     let ends = |key: &KeyVisualization| {
         key.stuck.and_then(|at| operations.get(at)).map(|operation| operation.complete_index)
     };

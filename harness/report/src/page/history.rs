@@ -2,7 +2,7 @@
 //! its verdict.
 
 use maud::{Markup, html};
-use ordalia_checker::transactions::Isolation;
+use ordalia_checker::transactions::IsolationChecker;
 use ordalia_history::verdict::{History, TestVerdict};
 
 use super::{LATENCY_PLOT, VIOLATION_PLOT, faults, statistics, verdict, violation};
@@ -68,7 +68,7 @@ impl HistoryReport<'_> {
 
 fn sections(loaded: &Loaded, finding: Option<&Explanation<'_>>, plots: &[Plot]) -> Markup {
     let find = |file: &str| plots.iter().find(|plot| plot.file == file);
-    let isolation = loaded.verdict.as_ref().and_then(|verdict| verdict.checkers.get(Isolation::NAME));
+    let isolation = loaded.verdict.as_ref().and_then(|verdict| verdict.checkers.get(IsolationChecker::NAME));
     html! {
         @if let Some(judgement) = isolation { (isolation::section(judgement, Names::default())) }
         @else if let Some(plot) = find(VIOLATION_PLOT) { (plot.figure()) }

@@ -16,7 +16,7 @@ mod violation;
 
 pub use history::HistoryReport;
 use maud::{Markup, PreEscaped, html};
-use ordalia_checker::transactions::Isolation;
+use ordalia_checker::transactions::IsolationChecker;
 use ordalia_store::record::UNOPTIMISED_NOTE;
 
 use crate::finding::{self, Explanation};
@@ -45,8 +45,8 @@ pub(crate) fn render(
     let find = |file: &str| plots.iter().find(|plot| plot.file == file);
     let title = loaded.title();
     let finding = Explanation::new(loaded);
-    let is_of_isolation = finding.as_ref().is_some_and(|finding| finding.checker == Isolation::NAME);
-    let isolation = loaded.verdict.as_ref().and_then(|verdict| verdict.checkers.get(Isolation::NAME));
+    let is_of_isolation = finding.as_ref().is_some_and(|finding| finding.checker == IsolationChecker::NAME);
+    let isolation = loaded.verdict.as_ref().and_then(|verdict| verdict.checkers.get(IsolationChecker::NAME));
     let violation_plot = if is_of_isolation { None } else { find(VIOLATION_PLOT) };
     let main = html! {
         (header(loaded, &title))

@@ -1,9 +1,9 @@
 //! The verdict, and the judgement of each checker.
 
 use maud::{Markup, html};
-use ordalia_history::verdict::Unavailability;
-use ordalia_history::verdict::details::Hints;
-use ordalia_history::verdict::{Availability, Judgement, Verdict};
+use ordalia_history::verdict::AvailabilityGapSummary;
+use ordalia_history::verdict::details::ImportHints;
+use ordalia_history::verdict::{AvailabilityChecker, Judgement, Verdict};
 
 use super::details;
 use crate::finding::Explanation;
@@ -93,7 +93,7 @@ fn tested(loaded: &Loaded) -> Markup {
 /// The flags with which `check` has found that the history would be valid.
 fn hints(loaded: &Loaded) -> impl Iterator<Item = String> {
     let judgements = loaded.verdict.iter().flat_map(|verdict| verdict.checkers.values());
-    judgements.filter_map(Judgement::get::<Hints>).flat_map(|found| found.hints)
+    judgements.filter_map(Judgement::get::<ImportHints>).flat_map(|found| found.hints)
 }
 
 /// Why the run ended early, unless a finding ended it: then nothing is missing.
@@ -151,7 +151,7 @@ fn metric(value: &str, name: &str) -> Markup {
 /// The longest time without an ok operation, from the availability checker. If there is none above the checker's
 /// minimum, the text is `<` and that minimum.
 fn longest_gap(loaded: &Loaded) -> Option<String> {
-    let gaps: Unavailability = loaded.verdict.as_ref()?.get(Availability::NAME)?;
+    let gaps: AvailabilityGapSummary = loaded.verdict.as_ref()?.get(AvailabilityChecker::NAME)?;
     match gaps.longest_gap_ns {
         0 => Some(format!("< {}", format::duration(gaps.min_gap_ns))),
         longest => Some(format::duration(longest)),

@@ -1,6 +1,6 @@
 //! A plot of lines whose horizontal axis is not the time.
 
-use ordalia_history::verdict::Unit;
+use ordalia_history::verdict::MetricUnit;
 use plotters::prelude::*;
 
 use super::frame::{Axis, Chart, Drawn, Frame, SMALL};
@@ -45,12 +45,12 @@ impl Scale {
         let (low, high) = ends(&ticks);
         let margin = (high - low).max(1.0) * 0.03;
         let label =
-            move |at: f64| Unit::Count.text(if is_logarithmic { 10_f64.powf(at).round() } else { at });
+            move |at: f64| MetricUnit::Count.text(if is_logarithmic { 10_f64.powf(at).round() } else { at });
         Self { axis: Axis::new(low - margin, high + margin, ticks, label), is_logarithmic }
     }
 
     /// A scale with round ticks that includes these values. If it is linear, it begins at 0.
-    pub fn around(values: &[f64], unit: Unit) -> Self {
+    pub fn around(values: &[f64], unit: MetricUnit) -> Self {
         let (smallest, largest) = ends(values);
         let is_logarithmic = smallest > 0.0 && largest >= WIDE * smallest;
         let axis = if is_logarithmic {
@@ -76,7 +76,7 @@ fn ends(values: &[f64]) -> (f64, f64) {
 }
 
 /// The SVG element of the plot, in the colours of the page.
-pub(crate) fn render(all_series: &[Series], x: &Scale, unit: Unit) -> Result<String, ReportError> {
+pub(crate) fn render(all_series: &[Series], x: &Scale, unit: MetricUnit) -> Result<String, ReportError> {
     let points = all_series.iter().flat_map(|series| &series.points);
     let heights: Vec<f64> = points.flat_map(|point| point.range.map_or([point.y; 2], Into::into)).collect();
     let y = Scale::around(&heights, unit);

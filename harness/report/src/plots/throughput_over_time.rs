@@ -1,8 +1,8 @@
 //! Operations per second, by outcome.
 
 use maud::html;
-use ordalia_history::verdict::Availability;
-use ordalia_history::verdict::Unavailability;
+use ordalia_history::verdict::AvailabilityChecker;
+use ordalia_history::verdict::AvailabilityGapSummary;
 use plotters::prelude::*;
 
 use super::frame::{Axis, Chart, Drawn, Frame, LegendSymbol, legend, px};
@@ -74,7 +74,10 @@ fn lines(chart: &mut Chart<'_>, rates: &[Rates]) -> Drawn {
 
 /// The times without an ok operation, from the availability checker, in nanoseconds.
 fn gaps(loaded: &Loaded) -> Vec<(u64, u64)> {
-    let found = loaded.verdict.as_ref().and_then(|verdict| verdict.get::<Unavailability>(Availability::NAME));
+    let found = loaded
+        .verdict
+        .as_ref()
+        .and_then(|verdict| verdict.get::<AvailabilityGapSummary>(AvailabilityChecker::NAME));
     let gaps = found.into_iter().flat_map(|found| found.gaps);
     gaps.map(|gap| (gap.start_ns, gap.end_ns)).collect()
 }

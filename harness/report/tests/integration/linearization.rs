@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ordalia_checker::linearizability_checker;
-use ordalia_history::verdict::{Budget, History, KeyVisualization, Verdict, Visualization};
+use ordalia_history::verdict::{Budget, History, KeyVisualization, LinearizabilityVisualization, Verdict};
 use ordalia_history::{Operation, Outcome, fault_windows};
 use ordalia_report::LinearizationPage;
 use serde_json::{Value, json};
@@ -25,7 +25,7 @@ fn stale(value: impl Fn(u64) -> Value) -> History {
     History::new(events.into_iter().map(|event| serde_json::from_value(event).unwrap()).collect()).unwrap()
 }
 
-fn page(history: &History, visualization: &Visualization) -> String {
+fn page(history: &History, visualization: &LinearizabilityVisualization) -> String {
     let faults = fault_windows(&history.events);
     let operations = &history.operations;
     LinearizationPage {
@@ -134,7 +134,7 @@ fn a_page_of_100_000_operations_is_below_five_megabytes() {
         states: (0..100_000).map(Some).collect(),
         ..KeyVisualization::default()
     };
-    let visualization = Visualization {
+    let visualization = LinearizabilityVisualization {
         verdict: Verdict::Valid,
         findings: Vec::new(),
         model: "register".to_owned(),

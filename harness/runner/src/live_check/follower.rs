@@ -5,7 +5,7 @@ use std::io;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use ordalia_history::verdict::{Budget, Checker, History, OnlineChecker, OnlineStatus, Verdict};
+use ordalia_history::verdict::{Budget, Checker, History, OnlineChecker, OnlineCheckerStatus, Verdict};
 use ordalia_history::{Operation, Value};
 
 use super::tail::Tail;
@@ -26,7 +26,7 @@ pub(super) struct Follower<'a> {
     online: Option<Box<dyn OnlineChecker + 'a>>,
     history: &'a Path,
     budget: Budget,
-    status: OnlineStatus,
+    status: OnlineCheckerStatus,
     completed: u64,
     /// The index of the last event of a client.
     last_index: u64,
@@ -46,7 +46,7 @@ impl<'a> Follower<'a> {
             online: checker.online(&budget),
             history,
             budget: Budget { time: budget.time.min(PREFIX_TIME), ..budget },
-            status: OnlineStatus::default(),
+            status: OnlineCheckerStatus::default(),
             completed: 0,
             last_index: 0,
             prefix_due: checks_prefixes.then(Instant::now),

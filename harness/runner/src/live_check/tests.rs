@@ -2,7 +2,7 @@ use std::fs::File;
 use std::io::Write;
 
 use ordalia_history::verdict::{
-    EvidenceFile, HistoryReloader, HistoryView, Judgement, OnlineChecker, OnlineStatus, Verdict,
+    EvidenceFile, HistoryReloader, HistoryView, Judgement, OnlineChecker, OnlineCheckerStatus, Verdict,
 };
 use ordalia_history::{Event, EventType, Operation, Process, Value, jsonl};
 
@@ -42,8 +42,8 @@ impl OnlineChecker for Defers {
 
     fn completed(&mut self, _: &Operation) {}
 
-    fn status(&mut self) -> OnlineStatus {
-        OnlineStatus { deferred: vec![Some(1.into())], ..OnlineStatus::default() }
+    fn status(&mut self) -> OnlineCheckerStatus {
+        OnlineCheckerStatus { deferred: vec![Some(1.into())], ..OnlineCheckerStatus::default() }
     }
 
     fn finish(self: Box<Self>, _: &HistoryReloader<'_>) -> (Judgement, Vec<EvidenceFile>) {

@@ -12,7 +12,9 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ordalia_generator::{Interpreter, InterpreterAction, Invocation, Op, Reply, Routing, Thread, Workload};
+use ordalia_generator::{
+    ClientRouting, Interpreter, InterpreterAction, Invocation, Op, Reply, Thread, Workload,
+};
 use ordalia_history::verdict::only_reads;
 use ordalia_history::{Event, EventType};
 use ordalia_node::NodeId;
@@ -38,7 +40,7 @@ pub(crate) struct Load<'a> {
     pub(crate) service: &'a RefCell<Service>,
     pub(crate) interpreter: Interpreter<'a>,
     pub(crate) clients: Clients,
-    pub(crate) routing: Routing,
+    pub(crate) routing: ClientRouting,
     pub(crate) audit: Audit<'a>,
     pub(crate) timeouts: Timeouts,
     /// How long a client waits for a reply.

@@ -104,7 +104,7 @@ fn check_fault(target: &TargetInfo, fault: &TimedFault, is_direct: bool) -> Resu
 /// expected.
 pub fn check_rotate_leaders(target: &dyn Target, nodes: u16) -> Result<(), TargetError> {
     let groups = target.layout().groups(nodes);
-    match ordalia_node::Group::electing(&groups).len() {
+    match ordalia_node::NodeGroup::electing(&groups).len() {
         0 => Err(TargetError::Config(
             "expected a target with a leader, such as a target file with [leader]".to_owned(),
         )),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ordalia_driver::{Engine, FollowerCapabilities};
-use ordalia_generator::{Interpreter, Routing};
+use ordalia_generator::{ClientRouting, Interpreter};
 use ordalia_history::Event;
 use ordalia_nemesis::{CutMode, Link, LinkChange};
 use ordalia_node::NodeId;
@@ -51,7 +51,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
         &mut self.load.interpreter
     }
 
-    fn routing(&mut self) -> &mut Routing {
+    fn routing(&mut self) -> &mut ClientRouting {
         &mut self.load.routing
     }
 

@@ -18,9 +18,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ordalia_driver::Driver;
-use ordalia_generator::{Interpreter, Routing, Workload};
+use ordalia_generator::{ClientRouting, Interpreter, Workload};
 use ordalia_history::verdict::text::many;
-use ordalia_history::verdict::{FinalReadResults, NodeReads};
+use ordalia_history::verdict::{FinalReadResults, NodeFinalReads};
 use ordalia_judge::LIVENESS;
 use ordalia_nemesis::Schedule;
 use ordalia_store::plan::{Mode, TestPlan};
@@ -309,7 +309,7 @@ impl Test<'_> {
     async fn start_clients(&self, world: &World<'_>) -> Clients {
         let threads = self.settings.threads();
         let mut clients = Clients::start(world, threads, self.settings.plan.real_client_timeout());
-        let mut routing = Routing::new(world.for_clients.clone(), threads);
+        let mut routing = ClientRouting::new(world.for_clients.clone(), threads);
         let mut starting = 0;
         for thread in 0..threads {
             starting += usize::from(clients.start_program(thread, routing.node(thread, 0)));
@@ -427,7 +427,7 @@ impl Test<'_> {
                 .long_timeout
                 .map(|patience| (threads - threads / 3..threads, patience)),
             waiting: BTreeMap::new(),
-            routing: Routing::new(world.for_clients.clone(), threads),
+            routing: ClientRouting::new(world.for_clients.clone(), threads),
             audit: Audit::new(world),
             timeouts: Timeouts::new(timeout),
             invoked: 0,
@@ -507,9 +507,11 @@ pub fn requirements(
 ) -> Vec<ordalia_judge::CoverageEntry> {
     let mut info = describe(target, settings);
     if !workload.final_reads(1).is_empty() {
-        let serving = ordalia_node::Group::for_clients(&info.all_groups());
-        let nodes =
-            serving.iter().map(|node| NodeReads { name: node.to_string(), ..NodeReads::default() }).collect();
+        let serving = ordalia_node::NodeGroup::for_clients(&info.all_groups());
+        let nodes = serving
+            .iter()
+            .map(|node| NodeFinalReads { name: node.to_string(), ..NodeFinalReads::default() })
+            .collect();
         info.final_reads = Some(FinalReadResults { nodes, ..FinalReadResults::default() });
     }
     let criteria = workload.criteria(info.plan.claim.as_deref(), &info.target.options);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ordalia_node::NodeId;
-use ordalia_store::plan::Preload;
+use ordalia_store::plan::PreloadSize;
 use ordalia_store::record::{Finding, PreloadCheck};
 
 use super::Test;
@@ -25,7 +25,7 @@ impl Test<'_> {
     /// Writes the data that the plan asks for before the load. Returns the numbers of the keys whose write was acknowledged.
     pub(super) async fn preload(&mut self, world: &World<'_>) -> Result<Vec<u64>, RunError> {
         let plan = &self.settings.plan;
-        let Some(Preload(bytes @ 1..)) = plan.preload else { return Ok(Vec::new()) };
+        let Some(PreloadSize(bytes @ 1..)) = plan.preload else { return Ok(Vec::new()) };
         self.observer.phase("loading data");
         // A calibrated system is known to serve in the end, and its calibration may have waited this long.
         let warm_up =

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ordalia_nemesis::Schedule;
-use ordalia_node::Group;
+use ordalia_node::NodeGroup;
 use ordalia_store::plan::{Command, span};
 use ordalia_store::record::write_json;
 use tokio::sync::watch;
@@ -48,7 +48,7 @@ impl Test<'_> {
     /// How long a recovery waits until each node takes writes again.
     fn rejoin_time(&self, world: &World<'_>) -> Duration {
         // Where there is a leader, the status of a node says whether the node has rejoined.
-        if !Group::electing(&world.groups).is_empty() {
+        if !NodeGroup::electing(&world.groups).is_empty() {
             return Duration::ZERO;
         }
         // A calibration never continues without a node.

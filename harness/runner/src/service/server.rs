@@ -18,7 +18,7 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
-use ordalia_node::{ExternalService, ServiceReply, Value};
+use ordalia_node::{ExternalService, ExternalServiceReply, Value};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use tokio::net::{TcpListener, TcpStream};
@@ -76,7 +76,7 @@ struct State {
 }
 
 impl State {
-    fn post(&mut self, path: &str, body: &Value) -> ServiceReply {
+    fn post(&mut self, path: &str, body: &Value) -> ExternalServiceReply {
         let Self { service, rng, history } = self;
         let mut reply = service.post(history.time_ns(), path, body, &mut || rng.random());
         for event in reply.events.drain(..) {
@@ -148,11 +148,21 @@ mod tests {
     struct Echo;
 
     impl ExternalService for Echo {
-        fn post(&mut self, _: u64, path: &str, body: &Value, rng: &mut dyn FnMut() -> u64) -> ServiceReply {
+        fn post(
+            &mut self,
+            _: u64,
+            path: &str,
+            body: &Value,
+            rng: &mut dyn FnMut() -> u64,
+        ) -> ExternalServiceReply {
             let status = body.as_u64().and_then(|status| u16::try_from(status).ok());
             let note = format!("{path} {}", rng() != rng());
             let events = vec![NodeEvent::new(0, NodeEventKind::Ok, "posted", note)];
-            ServiceReply { after: Duration::ZERO, status: status.filter(|status| *status > 0), events }
+            ExternalServiceReply {
+                after: Duration::ZERO,
+                status: status.filter(|status| *status > 0),
+                events,
+            }
         }
     }
 

@@ -11,7 +11,7 @@ use ordalia_host::HostSettings;
 use ordalia_host::client::{self, ClientError, WireClient};
 use ordalia_nemesis::{FaultCapabilities, FaultKind, Injector, UpgradeSupport, Version};
 use ordalia_node::{
-    Body, ExternalService, Group, NodeConfig, NodeId, NodeInfo, ReconfigureRequest, Topology,
+    Body, ExternalService, NodeConfig, NodeGroup, NodeId, NodeInfo, ReconfigureRequest, Topology,
 };
 use ordalia_store::record::{ReportedStatusField, TargetSettings};
 
@@ -99,7 +99,7 @@ impl BuiltInTarget {
 }
 
 impl Layout for BuiltInTarget {
-    fn groups(&self, nodes: u16) -> Vec<Group> {
+    fn groups(&self, nodes: u16) -> Vec<NodeGroup> {
         (self.topology.groups)(nodes, &self.settings.options)
     }
 

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Weak;
 
-use ordalia_node::{ExternalService, Group, NodeId};
+use ordalia_node::{ExternalService, NodeGroup, NodeId};
 use ordalia_store::record::{Finding, StateHash, Traffic};
 
 use crate::placement::{LaunchSpec, Pipes, Placement};
@@ -14,8 +14,8 @@ use crate::target::{BoxedFuture, ClientKind, CompanionHandle, NodeEnvironment, T
 /// The layout of a cluster whose nodes are not all equivalent.
 pub trait Layout: Sync {
     /// Returns the node groups for a cluster of this size. See [`Node::groups`](ordalia_node::Node::groups).
-    fn groups(&self, nodes: u16) -> Vec<Group> {
-        Group::all_electing(nodes)
+    fn groups(&self, nodes: u16) -> Vec<NodeGroup> {
+        NodeGroup::all_electing(nodes)
     }
 
     /// Returns the subset of `nodes` that a node exchanges messages with.

@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 
-use ordalia_node::{Body, ErrorCode, SizeError, TargetDeclaration};
+use ordalia_node::{Body, ClusterSizeError, ErrorCode, TargetDeclaration};
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::Fingerprint;
 
@@ -28,7 +28,7 @@ pub trait System: Debug + Send + Sync {
     ///
     /// # Errors
     /// Fails if the system does not support this size. The error explains what was expected.
-    fn check_size(&self, nodes: u16) -> Result<(), SizeError>;
+    fn check_size(&self, nodes: u16) -> Result<(), ClusterSizeError>;
 
     /// Creates the target for one run, using the plan's options and hosts.
     ///

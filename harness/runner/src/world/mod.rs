@@ -27,7 +27,7 @@ use std::time::{Duration, Instant};
 use ordalia_deterministic::Host;
 use ordalia_driver::FollowerCapabilities;
 use ordalia_nemesis::{ClusterView, Version};
-use ordalia_node::{Group, NodeId};
+use ordalia_node::{NodeGroup, NodeId};
 use ordalia_store::record::{DiskTotals, RunDirectory};
 use tokio::time::sleep;
 
@@ -64,7 +64,7 @@ pub(crate) struct World<'t> {
     pub(crate) info: TargetInfo,
     pub(crate) nodes: Vec<NodeId>,
     pub(crate) addresses: BTreeMap<NodeId, SocketAddr>,
-    pub(crate) groups: Vec<Group>,
+    pub(crate) groups: Vec<NodeGroup>,
     /// The addresses of the nodes that elect the main leader.
     pub(crate) electing: BTreeMap<NodeId, SocketAddr>,
     /// The nodes that serve clients.
@@ -136,9 +136,9 @@ impl<'t> World<'t> {
         info.faults.retain(|kind| !(settings.plan.direct && kind.is_of_links()));
 
         let groups = target.layout().groups(settings.schedule.nodes);
-        let electing = Group::electing(&groups).into_iter();
+        let electing = NodeGroup::electing(&groups).into_iter();
         let electing = electing.filter_map(|node| Some((node, *addresses.get(&node)?))).collect();
-        let for_clients = Group::for_clients(&groups);
+        let for_clients = NodeGroup::for_clients(&groups);
         Ok(Self {
             target,
             info,
@@ -378,7 +378,7 @@ impl<'t> World<'t> {
     /// Returns the status of the nodes that elect a group's leader (or the main leader), if they respond
     /// within `timeout`.
     pub(crate) async fn group_view(&self, group: Option<&str>, timeout: Duration) -> ClusterView {
-        let electing = Group::electing_for(&self.groups, group);
+        let electing = NodeGroup::electing_for(&self.groups, group);
         let mut addresses = self.addresses.clone();
         // Waiting for a paused node would delay the view of the others, and so inflate a measured failover.
         addresses.retain(|node, _| electing.contains(node) && !self.holds.is_paused(*node));

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use ordalia_nemesis::ClusterView;
 use ordalia_node::{NodeId, Status};
-use ordalia_store::plan::{Failover, TestPlan};
+use ordalia_store::plan::{FailoverExpectation, TestPlan};
 use ordalia_store::record::{LogSizeSample, RunDirectory, StatusSample};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
@@ -102,7 +102,7 @@ impl<'a> Monitor<'a> {
 ///
 /// In the deterministic engine, the polls would be most of the system calls of a slow system. Twenty for each failover are enough.
 fn period(plan: &TestPlan) -> Duration {
-    match plan.failover_time.and_then(Failover::time) {
+    match plan.failover_time.and_then(FailoverExpectation::time) {
         Some(failover) if plan.deterministic => (failover / 20).clamp(PERIOD, MAX_PAUSE),
         _ => PERIOD,
     }

@@ -15,7 +15,7 @@ use ordalia_nemesis::{
     AllowedFaults, ClusterUnderTest, FaultKind, GuaranteedFaults, Preset, Profile, Schedule, TimedFault,
     generate_for,
 };
-use ordalia_node::{Assumptions, FaultModel, Group, OptionInfo};
+use ordalia_node::{FaultModel, NodeGroup, OptionInfo, SystemAssumptions};
 use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan, span};
 
 use crate::rng::{Purpose, Rng};
@@ -47,7 +47,7 @@ pub struct Swarm {
     /// The target's options. Any that the plan does not set may be randomized.
     pub options: &'static [OptionInfo],
     /// Divides a cluster of some size into groups: [`Node::groups`](ordalia_node::Node::groups).
-    pub groups: fn(u16, &BTreeMap<String, String>) -> Vec<Group>,
+    pub groups: fn(u16, &BTreeMap<String, String>) -> Vec<NodeGroup>,
     /// The assumptions of the target, and its triggers for faults.
     pub fault_model: fn(&BTreeMap<String, String>) -> FaultModel,
 }
@@ -169,7 +169,7 @@ impl Swarm {
         };
         if self.profile.is_some() {
             profile.agenda = GuaranteedFaults::Required;
-            profile.needs_failover = Group::has_spare_elector(&subject.groups);
+            profile.needs_failover = NodeGroup::has_spare_elector(&subject.groups);
         }
         // Rounds constantly take nodes down. With one more down permanently, a small cluster would hardly
         // ever respond.
@@ -239,7 +239,7 @@ impl Swarm {
 
     /// Returns the faults that the target claims to tolerate under these assumptions. A randomized option may
     /// require more than the specified ones.
-    fn scope_under(&self, assumes: &Assumptions) -> AllowedFaults {
+    fn scope_under(&self, assumes: &SystemAssumptions) -> AllowedFaults {
         let mut scope = self.scope.clone();
         scope.claimed.retain(|kind| self.plan.beyond_assumptions || kind.is_within(assumes));
         scope
@@ -292,7 +292,7 @@ mod tests {
             sizes: vec![3, 3, 5, 5, 5, 7],
             scope: AllowedFaults::everything(),
             options: &[],
-            groups: |nodes, _| Group::all_electing(nodes),
+            groups: |nodes, _| NodeGroup::all_electing(nodes),
             fault_model: |_| FaultModel::default(),
         }
     }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use ordalia_nemesis::{FaultKind, Preset};
-use ordalia_node::Group;
+use ordalia_node::NodeGroup;
 use ordalia_store::plan::{LoadProfile, SIMULATED_SHARES, TestProfile};
 
 use super::{Draws, Swarm};
@@ -52,7 +52,7 @@ impl Swarm {
         };
 
         // The loads and the exact sequences are made for a plain replica set. Other clusters only get the random moves.
-        if Group::electing(&(self.groups)(nodes, &self.plan.options)).len() < usize::from(nodes) {
+        if NodeGroup::electing(&(self.groups)(nodes, &self.plan.options)).len() < usize::from(nodes) {
             return (preset == Preset::Rounds).then_some(Draws { rate: LIGHT_RATE, ..faults });
         }
         Some(self.with_load(faults, load, &mut rng))

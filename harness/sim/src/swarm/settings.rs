@@ -127,7 +127,7 @@ fn value(draw: OptionDistribution, rng: &mut Rng) -> String {
 #[cfg(test)]
 mod tests {
     use ordalia_nemesis::{FaultKind, Profile};
-    use ordalia_node::{Assumptions, FaultModel, TimingModel};
+    use ordalia_node::{FaultModel, SystemAssumptions, TimingModel};
     use ordalia_store::plan::{Rate, TestPlan};
 
     use super::super::tests::free;
@@ -150,7 +150,7 @@ mod tests {
             let clocks =
                 if CLOCKS.text(options) == "trusted" { TimingModel::Bounded } else { TimingModel::Any };
             FaultModel {
-                assumes: Assumptions { clocks, ..Assumptions::ASYNCHRONOUS },
+                assumes: SystemAssumptions { clocks, ..SystemAssumptions::ASYNCHRONOUS },
                 ..FaultModel::default()
             }
         };

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use ordalia_node::byzantine::{Behaviour, Strategy};
 use ordalia_node::{
-    Effect, Effects, Env, ErrorReply, Input, Node, NodeConfig, NodeEvent, NodeId, Ticket, Time,
+    Effect, Effects, Env, ErrorReply, Input, Node, NodeConfig, NodeEvent, NodeId, RequestHandle, Time,
 };
 
 use crate::disk::Disk;
@@ -34,7 +34,7 @@ pub enum ObservedEvent<N: Node> {
         /// The node that replied.
         node: NodeId,
         /// The ticket of the request.
-        ticket: Ticket,
+        ticket: RequestHandle,
         /// The response or error.
         result: Result<N::Reply, ErrorReply>,
     },
@@ -232,7 +232,7 @@ impl<N: Node> TestCluster<N> {
     }
 
     /// Delivers a client's request to a node.
-    pub fn ask(&mut self, id: NodeId, ticket: Ticket, request: N::Request) {
+    pub fn ask(&mut self, id: NodeId, ticket: RequestHandle, request: N::Request) {
         self.input(id, Input::Request { ticket, request });
     }
 

@@ -25,7 +25,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use ordalia_node::{Body, ErrorReply, MessagePurpose, Node, NodeId, Status, Ticket};
+use ordalia_node::{Body, ErrorReply, MessagePurpose, Node, NodeId, RequestHandle, Status};
 
 use super::golden::transcript;
 use super::{ObservedEvent, TestCluster};
@@ -87,7 +87,7 @@ impl<D: ScriptDialect> ScriptedCluster<D> {
     /// Sends a client's request to a node. Requests are numbered from 1.
     pub fn ask(&mut self, id: NodeId, request: <D::Node as Node>::Request) {
         self.tickets += 1;
-        self.cluster.ask(id, Ticket(self.tickets), request);
+        self.cluster.ask(id, RequestHandle(self.tickets), request);
     }
 
     /// Executes a command that exists for every kind of node. False if it is none.

@@ -3,7 +3,7 @@
 use ordalia_history::nanos;
 use ordalia_history::verdict::{Finding, message, wording};
 use ordalia_node::process::{Effects, Process, Program};
-use ordalia_node::{Env, Invariant, NodeId, Violation};
+use ordalia_node::{Env, Invariant, InvariantViolation, NodeId};
 use ordalia_store::record::ASSERTIONS;
 
 use super::World;
@@ -33,7 +33,7 @@ impl World<'_> {
             return;
         }
         if let Err(violation) = self.check_each(true, |invariant, nodes| invariant.check(nodes, changed)) {
-            let Violation { invariant, facts } = violation;
+            let InvariantViolation { invariant, facts } = violation;
             self.end_violated(invariant.name, &facts, Some(&invariant.rule()), Some(changed));
         }
     }
@@ -44,7 +44,7 @@ impl World<'_> {
         let check = |world: &mut Self| world.check_each(false, |invariant, nodes| invariant.check_end(nodes));
         self.wait_until(nanos(self.settings.plan.liveness()), |world| check(world).is_ok());
         if self.stop_reason.is_none()
-            && let Err(Violation { invariant, facts }) = check(self)
+            && let Err(InvariantViolation { invariant, facts }) = check(self)
         {
             self.end_violated(invariant.name, &facts, Some(&invariant.rule()), None);
         }
@@ -54,8 +54,8 @@ impl World<'_> {
     fn check_each(
         &mut self,
         only_durable: bool,
-        check: impl Fn(&mut Invariant<dyn Process>, &Nodes<'_>) -> Result<(), Violation>,
-    ) -> Result<(), Violation> {
+        check: impl Fn(&mut Invariant<dyn Process>, &Nodes<'_>) -> Result<(), InvariantViolation>,
+    ) -> Result<(), InvariantViolation> {
         let list = &mut self.invariants.list;
         let nodes = Nodes { all: &self.nodes, only_durable, now_ns: self.now_ns };
         let mut checked = 0;

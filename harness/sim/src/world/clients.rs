@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use ordalia_generator::{Interpreter, InterpreterAction, Invocation, Op, Reply, Routing, Thread};
+use ordalia_generator::{ClientRouting, Interpreter, InterpreterAction, Invocation, Op, Reply, Thread};
 use ordalia_history::nanos;
 use ordalia_history::{Event, EventType, OpError};
-use ordalia_node::{Body, ErrorReply, NodeId, Ticket, process};
+use ordalia_node::{Body, ErrorReply, NodeId, RequestHandle, process};
 
 use super::{World, WorldEvent};
 use crate::SimSettings;
@@ -26,7 +26,7 @@ struct Call {
 /// The client threads.
 pub(super) struct Clients<'a> {
     pub(super) interpreter: Interpreter<'a>,
-    pub(super) routing: Routing,
+    pub(super) routing: ClientRouting,
     calls: Vec<Option<Call>>,
     pub(super) rng: Rng,
     /// The last number that was given to a request or a message.
@@ -45,7 +45,7 @@ impl Clients<'_> {
         let threads = settings.concurrency();
         Self {
             interpreter: Interpreter::new(threads),
-            routing: Routing::new(nodes, threads),
+            routing: ClientRouting::new(nodes, threads),
             calls: (0..threads).map(|_| None).collect(),
             rng,
             last_number: 0,
@@ -187,7 +187,12 @@ impl World<'_> {
 
     /// A node replies. A second reply to the same ticket, or a reply to a ticket of an earlier incarnation, is
     /// ignored.
-    pub(super) fn reply(&mut self, id: NodeId, ticket: Ticket, result: Result<process::Reply, ErrorReply>) {
+    pub(super) fn reply(
+        &mut self,
+        id: NodeId,
+        ticket: RequestHandle,
+        result: Result<process::Reply, ErrorReply>,
+    ) {
         if !self.node(id).running().is_some_and(|running| running.unanswered.remove(&ticket)) {
             return;
         }
@@ -279,10 +284,10 @@ const THREAD_BITS: u32 = 20;
 /// The thread in the tickets of the administrator, who changes the members. No client has such a high number.
 pub(super) const ADMINISTRATOR: Thread = (1 << THREAD_BITS) - 1;
 
-pub(super) fn ticket(thread: Thread, call: u64) -> Ticket {
-    Ticket(call << THREAD_BITS | thread as u64)
+pub(super) fn ticket(thread: Thread, call: u64) -> RequestHandle {
+    RequestHandle(call << THREAD_BITS | thread as u64)
 }
 
-fn split_ticket(ticket: Ticket) -> (Thread, u64) {
+fn split_ticket(ticket: RequestHandle) -> (Thread, u64) {
     ((ticket.0 & ((1 << THREAD_BITS) - 1)) as Thread, ticket.0 >> THREAD_BITS)
 }

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use ordalia_driver::Engine;
-use ordalia_generator::{Interpreter, Routing};
+use ordalia_generator::{ClientRouting, Interpreter};
 use ordalia_history::{Event, nanos};
 use ordalia_nemesis::{CutMode, Link, LinkChange};
 use ordalia_node::NodeId;
@@ -32,7 +32,7 @@ impl<'a> Engine<'a> for SimEngine<'a> {
         &mut self.world.clients.interpreter
     }
 
-    fn routing(&mut self) -> &mut Routing {
+    fn routing(&mut self) -> &mut ClientRouting {
         &mut self.world.clients.routing
     }
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use ordalia_history::verdict::Finding;
 use ordalia_node::process::{Process, Program};
-use ordalia_node::{Cluster, Invariant, NodeId};
+use ordalia_node::{GlobalClusterState, Invariant, NodeId};
 
 use super::node::{SimNode, State};
 use crate::SimSettings;
@@ -49,7 +49,7 @@ pub(super) struct Nodes<'a> {
     pub(super) now_ns: u64,
 }
 
-impl Cluster<dyn Process> for Nodes<'_> {
+impl GlobalClusterState<dyn Process> for Nodes<'_> {
     fn size(&self) -> u16 {
         self.all.len() as u16
     }

@@ -20,11 +20,12 @@ use nemesis::Injectors;
 use node::{Arrival, SimNode};
 use ordalia_generator::{Reply, Thread, Workload};
 use ordalia_history::Event;
-use ordalia_history::verdict::MessageCounts;
+use ordalia_history::verdict::NetworkMessageCounts;
 use ordalia_nemesis::ClusterView;
 use ordalia_node::process::{Effect, Input, Payload, Process, Program, Request};
 use ordalia_node::{
-    Assertions, ErrorReply, Group, HttpCallError, NodeConfig, NodeId, Ticket, Topology, Trigger,
+    Assertions, ErrorReply, FaultTrigger, HttpCallError, NodeConfig, NodeGroup, NodeId, RequestHandle,
+    Topology,
 };
 use ordalia_store::record::{FaultRecord, NodeDeath, StatusSample};
 
@@ -98,7 +99,7 @@ pub(crate) struct World<'a> {
     clients: Clients<'a>,
     injectors: Injectors,
     /// The triggers of the target.
-    triggers: &'static [Trigger],
+    triggers: &'static [FaultTrigger],
     external: External,
     invariants: Invariants,
     /// What the nodes have asserted.
@@ -115,7 +116,7 @@ pub(crate) struct World<'a> {
     digest: Digest,
     messages: u64,
     /// The messages that were sent since the load began.
-    sent: MessageCounts,
+    sent: NetworkMessageCounts,
     /// The number of messages when all faults were healed.
     healed_at_messages: u64,
     events: u64,
@@ -167,13 +168,13 @@ impl<'a> World<'a> {
             network: Network::new(settings.nodes(), environment.link, rng(Purpose::Network)),
             disks: rng(Purpose::Disk),
             processes,
-            clients: Clients::new(settings, Group::for_clients(&groups), rng(Purpose::Clients)),
+            clients: Clients::new(settings, NodeGroup::for_clients(&groups), rng(Purpose::Clients)),
             injectors: Injectors::new(&settings.schedule),
             triggers: (topology.fault_model)(&settings.plan.options).triggers,
             external,
             invariants: Invariants::new(program, settings),
             assertions: Assertions::declared(program.points()),
-            electing: Group::electing(&groups),
+            electing: NodeGroup::electing(&groups),
             history: Vec::with_capacity(HISTORY_CAPACITY),
             faults: Vec::new(),
             status: Vec::new(),
@@ -182,7 +183,7 @@ impl<'a> World<'a> {
             tracer: Tracer::new(if settings.is_large() { RecordingOptions::default() } else { watch }),
             digest: Digest::default(),
             messages: 0,
-            sent: MessageCounts::default(),
+            sent: NetworkMessageCounts::default(),
             healed_at_messages: 0,
             events: 0,
             current_ms: 0,
@@ -276,7 +277,7 @@ impl<'a> World<'a> {
             return self.cluster_view();
         }
         let groups = (self.topology.groups)(self.settings.nodes(), &self.settings.plan.options);
-        self.view_of(&Group::electing_for(&groups, group))
+        self.view_of(&NodeGroup::electing_for(&groups, group))
     }
 
     /// The status of these nodes. A paused node has none. A node with a damaged disk is left out.
@@ -324,7 +325,7 @@ impl<'a> World<'a> {
     }
 
     /// Delivers a client's request to a node, if it runs. A request that the node cannot read is refused.
-    fn deliver_request(&mut self, node: NodeId, ticket: Ticket, request: Result<Request, ErrorReply>) {
+    fn deliver_request(&mut self, node: NodeId, ticket: RequestHandle, request: Result<Request, ErrorReply>) {
         if let Some(running) = self.node(node).running() {
             running.unanswered.insert(ticket);
             let arrival = match request {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use ordalia_history::Name;
 use ordalia_node::byzantine::MessageCorruptor;
 use ordalia_node::process::{Effect, Effects, Input, Payload, Process};
-use ordalia_node::{Env, ErrorReply, NodeConfig, NodeId, Status, Ticket, Topology};
+use ordalia_node::{Env, ErrorReply, NodeConfig, NodeId, RequestHandle, Status, Topology};
 
 use crate::SimSettings;
 use crate::clock::Clock;
@@ -58,7 +58,7 @@ pub(super) struct Running {
     pub(super) effects: Effects,
 
     /// Requests that this incarnation has received but not yet responded to.
-    pub(super) unanswered: BTreeSet<Ticket>,
+    pub(super) unanswered: BTreeSet<RequestHandle>,
     pub(super) inbox: VecDeque<Arrival>,
     /// Effects that wait until the current write is durable.
     pub(super) held: Vec<Effect>,
@@ -73,7 +73,7 @@ pub(super) struct Running {
 pub(super) enum Arrival {
     Input(Input),
     /// A request that the node does not support or cannot parse. It is refused in its turn.
-    Unreadable(Ticket, ErrorReply),
+    Unreadable(RequestHandle, ErrorReply),
 }
 
 impl SimNode {

@@ -1,7 +1,7 @@
 //! The start of a simulated test, its recovery, and its records. The driver decides on their order.
 
 use ordalia_driver::Driver;
-use ordalia_history::verdict::{Message, MessageCounts, wording};
+use ordalia_history::verdict::{Message, NetworkMessageCounts, wording};
 use ordalia_judge::LIVENESS;
 use ordalia_node::NodeId;
 use ordalia_store::record::{DiskTotals, Finding, HealInfo, LinkTotals};
@@ -50,7 +50,7 @@ impl World<'_> {
     /// Starts the clock of the load. Events before it have the time 0.
     fn begin_load(&mut self) {
         self.load_start_ns = self.now_ns;
-        self.sent = MessageCounts::default();
+        self.sent = NetworkMessageCounts::default();
         for event in &mut self.history {
             event.time = 0;
         }

@@ -7,7 +7,7 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::nanos;
 use ordalia_history::verdict::Checker;
 use ordalia_node::process::{Input, Payload, program};
-use ordalia_node::{Body, HttpCallError, Node, NodeId, RecoveredState, Status, Ticket};
+use ordalia_node::{Body, HttpCallError, Node, NodeId, RecoveredState, RequestHandle, Status};
 
 use super::World;
 use super::clients::ticket;
@@ -98,7 +98,7 @@ impl<'a, N: Node> SimulatedCluster<'a, N> {
     }
 
     /// Delivers a request. `number` identifies it in [`Event::Replied`].
-    pub fn request(&mut self, node: NodeId, number: u64, request: &Body) -> Option<Ticket> {
+    pub fn request(&mut self, node: NodeId, number: u64, request: &Body) -> Option<RequestHandle> {
         let ticket = ticket(0, number);
         let is_up = self.is_up(node);
         self.world.deliver_request(node, ticket, self.world.program.read_request(request));

@@ -7,8 +7,8 @@ use std::time::Duration;
 use ordalia_history::verdict::{Budget, Verdict};
 use ordalia_nemesis::{Kill, Schedule, Targets, TimedFault};
 use ordalia_node::{
-    Body, Cluster, Effects, Env, Group, Input, Invariant, InvariantInfo, Node, NodeConfig, NodeId, NodeInfo,
-    RecoveredState, StartError, Status,
+    Body, Effects, Env, GlobalClusterState, Input, Invariant, InvariantInfo, Node, NodeConfig, NodeGroup,
+    NodeId, NodeInfo, RecoveredState, StartError, Status,
 };
 use ordalia_sim::{RecordingOptions, SimRun, SimSettings, simulate};
 use ordalia_store::plan::Concurrency;
@@ -74,8 +74,8 @@ impl Node for Ticks {
         Status { role: "leader".to_owned(), ..Status::default() }
     }
 
-    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        Group::all_leaderless(nodes)
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<NodeGroup> {
+        NodeGroup::all_leaderless(nodes)
     }
 
     fn invariants() -> Vec<Invariant<Self>> {
@@ -87,7 +87,7 @@ impl Node for Ticks {
         };
         let mut counts: BTreeMap<NodeId, u64> = BTreeMap::new();
         let reaches = InvariantInfo { name: "counts-far", about: "every count reaches 1,000", ..info };
-        let counts_far = Invariant::eventually(reaches, |cluster: &dyn Cluster<Self>| {
+        let counts_far = Invariant::eventually(reaches, |cluster: &dyn GlobalClusterState<Self>| {
             cluster
                 .nodes()
                 .find(|(_, node)| node.count < 1_000)
@@ -95,7 +95,7 @@ impl Node for Ticks {
         });
         vec![
             counts_far,
-            Invariant::new(info, move |cluster: &dyn Cluster<Self>, changed| {
+            Invariant::new(info, move |cluster: &dyn GlobalClusterState<Self>, changed| {
                 assert_eq!(cluster.size(), 3);
                 let Some(node) = cluster.node(changed) else { return Ok(()) };
                 assert!(!node.is_fatal, "the count is {}", node.count);

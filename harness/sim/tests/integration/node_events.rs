@@ -8,8 +8,8 @@ use ordalia_history::verdict::{Checker, History};
 use ordalia_history::{Operation, Outcome, Process};
 use ordalia_nemesis::{Profile, Schedule, generate};
 use ordalia_node::{
-    Body, Effects, Env, ExternalService, Group, Input, Node, NodeConfig, NodeEvent, NodeEventKind, NodeId,
-    NodeInfo, RecoveredState, ServiceReply, StartError, Status, Value,
+    Body, Effects, Env, ExternalService, ExternalServiceReply, Input, Node, NodeConfig, NodeEvent,
+    NodeEventKind, NodeGroup, NodeId, NodeInfo, RecoveredState, StartError, Status, Value,
 };
 use ordalia_sim::{RecordingOptions, SimRun, SimSettings, first_difference, simulate};
 use ordalia_store::plan::Concurrency;
@@ -79,11 +79,11 @@ impl Node for Sensor {
         Status { role: "follower".to_owned(), leader: Some(leader), term: Some(1), ..Status::default() }
     }
 
-    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<NodeGroup> {
         let (core, sensors) = NodeId::all(nodes).into_iter().partition(|node| node.number() <= CORE);
         vec![
-            Group { takes_clients: true, elects: true, ..Group::new("core", core) },
-            Group::new("sensors", sensors),
+            NodeGroup { takes_clients: true, elects: true, ..NodeGroup::new("core", core) },
+            NodeGroup::new("sensors", sensors),
         ]
     }
 
@@ -105,12 +105,18 @@ impl Node for Sensor {
 struct Sink;
 
 impl ExternalService for Sink {
-    fn post(&mut self, _: u64, path: &str, body: &Value, rng: &mut dyn FnMut() -> u64) -> ServiceReply {
+    fn post(
+        &mut self,
+        _: u64,
+        path: &str,
+        body: &Value,
+        rng: &mut dyn FnMut() -> u64,
+    ) -> ExternalServiceReply {
         assert_eq!(path, "/");
         let drawn = rng();
         let after = Duration::from_millis(if drawn.is_multiple_of(4) { 100 } else { 0 });
         let status = if drawn % 16 == 1 { None } else { Some(201) };
-        ServiceReply {
+        ExternalServiceReply {
             after,
             status,
             events: vec![NodeEvent::new(0, NodeEventKind::Ok, "posted", body.clone())],

@@ -1,6 +1,6 @@
 //! Curves: how the metrics of several sides change with one setting, such as the number of nodes.
 
-use ordalia_history::verdict::{Metric, MetricDirection, Unit, Verdict};
+use ordalia_history::verdict::{Metric, MetricDirection, MetricUnit, Verdict};
 use serde::Serialize;
 
 use crate::metrics::comparison::{ComparisonInput, METRICS, MetricSummary, why};
@@ -47,7 +47,7 @@ pub struct Curve {
     /// The title of the metric in tables and plots.
     pub title: String,
     /// The unit of the metric's values.
-    pub unit: Unit,
+    pub unit: MetricUnit,
     /// Whether higher or lower values of the metric are better.
     pub better: MetricDirection,
     /// One line for each side, in their order.

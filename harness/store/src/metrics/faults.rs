@@ -1,7 +1,7 @@
 //! Unavailability and recovery after each fault and each heal.
 
 use ordalia_history::FaultWindow;
-use ordalia_history::verdict::{AvailabilityGap, FirstResponses, recoveries};
+use ordalia_history::verdict::{AvailabilityGap, ResponsesAfterFaults, recoveries};
 use serde::{Deserialize, Serialize};
 
 /// The start or the heal of a fault.
@@ -37,7 +37,7 @@ pub struct FaultImpact {
 /// The metrics after all starts and heals, in order of time. `gaps` are the unavailable time spans.
 pub(crate) fn after(
     windows: &[FaultWindow],
-    answers: &FirstResponses,
+    answers: &ResponsesAfterFaults,
     gaps: &[AvailabilityGap],
     end_ns: u64,
 ) -> Vec<FaultImpact> {
@@ -66,7 +66,7 @@ pub(crate) fn after(
 
 /// The time from a fault's start to the first reply to an operation that was invoked after it. `None` if another
 /// fault began before.
-fn after_start(window: &FaultWindow, windows: &[FaultWindow], answers: &FirstResponses) -> Option<u64> {
+fn after_start(window: &FaultWindow, windows: &[FaultWindow], answers: &ResponsesAfterFaults) -> Option<u64> {
     let answered = answers.first_from(window.start_ns)?;
     let later = |other: &&FaultWindow| other.start_ns > window.start_ns && other.fault != window.fault;
     let next = windows.iter().filter(later).map(|other| other.start_ns).min();

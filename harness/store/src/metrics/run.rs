@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ordalia_history::Outcome;
-use ordalia_history::verdict::{AvailabilityGap, FirstResponses, OperationSource};
+use ordalia_history::verdict::{AvailabilityGap, OperationSource, ResponsesAfterFaults};
 use serde::{Deserialize, Serialize};
 
 use crate::metrics::elections::Elections;
@@ -100,7 +100,7 @@ pub fn metrics(run: &RunRecord<'_>) -> Metrics {
     let faults = run.history.faults();
     let mut load = Load::new(run.info, run.history.operation_count());
     // These are of the whole run: the last faults are healed after the load, and the final phase shows the recovery.
-    let mut answers = FirstResponses::after(&faults);
+    let mut answers = ResponsesAfterFaults::after(&faults);
     let mut all_ok = 0_u64;
     run.history.each_of_clients(&mut |operation| {
         load.add(operation);

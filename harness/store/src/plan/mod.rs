@@ -52,6 +52,6 @@ pub use seeds::Seeds;
 pub use setting::{HelpSection, Setting, SettingSpec};
 pub use settings::{SETTINGS, TestPlan};
 pub use stored::SettingsTable;
-pub use timing::Failover;
+pub use timing::FailoverExpectation;
 pub use unknown::{current_name, unknown};
-pub use value_size::{Preload, ValueSize};
+pub use value_size::{PreloadSize, ValueSize};

@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use ordalia_nemesis::SystemTiming;
 
-use super::{Failover, TestPlan, span};
+use super::{FailoverExpectation, TestPlan, span};
 
 #[doc(hidden)]
 impl TestPlan {
     /// Returns the system's shortest election timeout: the declared value, or else half the failover time.
     pub fn election_timeout(&self, declared: Option<Duration>) -> Option<Duration> {
-        declared.or(self.failover_time.and_then(Failover::time).map(|time| time / 2))
+        declared.or(self.failover_time.and_then(FailoverExpectation::time).map(|time| time / 2))
     }
 
     /// Returns the system's timing, or `None` if its failover time was neither measured nor declared.

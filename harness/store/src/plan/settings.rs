@@ -8,8 +8,8 @@
 //! An entry consists of the help text, the field, a parsing function and a [`SettingSpec`]. Generated commands list
 //! their flags in the same order as the entries.
 
-use super::Preload;
-use super::{Failover, ValueSize, timing};
+use super::PreloadSize;
+use super::{FailoverExpectation, ValueSize, timing};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::str::FromStr;
@@ -98,7 +98,7 @@ settings! {
         SettingSpec::value("value-size", "BYTES", HelpSection::Load).defaults("a few bytes, or 8..1000 with --preload", RANDOM);
 
     /// Amount of data to write before the load phase in order to force large snapshots, or `none`.
-    preload: Option<Preload> = Preload::from_str,
+    preload: Option<PreloadSize> = PreloadSize::from_str,
         SettingSpec::value("preload", "BYTES", HelpSection::Load).default("500KB if calibration shows that large values are supported").only(Mode::Real);
 
     /// Maximum number of reads and writes per transaction in the list-append and rw-register workloads.
@@ -165,7 +165,7 @@ settings! {
 
     /// How long another node takes to start serving requests after the leader fails, or `none` if the system
     /// has no failover. Setting this option skips calibration.
-    failover_time: Option<Failover> = Failover::from_str,
+    failover_time: Option<FailoverExpectation> = FailoverExpectation::from_str,
         SettingSpec::value("failover-time", "TIME", HelpSection::Timing).default(MEASURED).only(Mode::Real);
 
     /// How long all nodes take to recover after a fault is healed.

@@ -9,14 +9,14 @@ use super::{ValueError, span};
 /// Whether a system keeps serving after losing its leader, or any single node. Serialized as a duration or
 /// `none`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Failover {
+pub enum FailoverExpectation {
     /// The system waits until the node is back.
     Never,
     /// The remaining nodes resume serving after this delay.
     After(Duration),
 }
 
-impl Failover {
+impl FailoverExpectation {
     /// Returns the failover time, if the system fails over.
     pub fn time(self) -> Option<Duration> {
         match self {
@@ -26,7 +26,7 @@ impl Failover {
     }
 }
 
-impl FromStr for Failover {
+impl FromStr for FailoverExpectation {
     type Err = ValueError;
 
     fn from_str(text: &str) -> Result<Self, ValueError> {
@@ -39,7 +39,7 @@ impl FromStr for Failover {
     }
 }
 
-impl fmt::Display for Failover {
+impl fmt::Display for FailoverExpectation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Never => f.write_str("none"),
@@ -61,7 +61,7 @@ mod tests {
     fn a_wrong_failover_time_is_refused_with_the_word_for_no_failover() {
         assert!(
             "never"
-                .parse::<Failover>()
+                .parse::<FailoverExpectation>()
                 .unwrap_err()
                 .to_string()
                 .ends_with("use `none` for a system without failover")

@@ -43,9 +43,9 @@ impl fmt::Display for ValueSize {
 
 /// The number of bytes written before the load phase. Zero is formatted as `none`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Preload(pub u64);
+pub struct PreloadSize(pub u64);
 
-impl FromStr for Preload {
+impl FromStr for PreloadSize {
     type Err = ValueError;
 
     fn from_str(text: &str) -> Result<Self, ValueError> {
@@ -53,7 +53,7 @@ impl FromStr for Preload {
     }
 }
 
-impl fmt::Display for Preload {
+impl fmt::Display for PreloadSize {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.0 == 0 { f.write_str("none") } else { write!(f, "{}", self.0) }
     }

@@ -2,7 +2,7 @@
 
 use std::io::{self, BufRead, Write};
 
-use ordalia_history::{HistorySink, decompress};
+use ordalia_history::{HistoryFileWriter, decompress};
 
 use crate::record::{ConfinedPath, RecordError, RunDirectory};
 
@@ -55,7 +55,7 @@ fn compress(path: &ConfinedPath) -> io::Result<(u64, u64)> {
     let packed = compressed(path);
     // Readers prefer the plain file as long as it exists.
     let sizes = packed.replace(|file| {
-        let mut sink = HistorySink::zstd(file.try_clone()?)?;
+        let mut sink = HistoryFileWriter::zstd(file.try_clone()?)?;
         let before = io::copy(&mut path.open()?, &mut sink)?;
         sink.finish()?;
         file.sync_all()?;

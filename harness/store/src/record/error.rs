@@ -4,7 +4,7 @@ use std::io;
 use std::path::PathBuf;
 
 use ordalia_history::jsonl;
-use ordalia_history::{PairError, ReadError};
+use ordalia_history::{EventPairingError, ReadError};
 use thiserror::Error;
 
 use crate::record::ConfinedPath;
@@ -101,7 +101,7 @@ pub enum JudgeError {
         /// The path of the history, and the line of the event if it is known.
         location: String,
         /// The event that cannot be paired, and why.
-        source: PairError,
+        source: EventPairingError,
     },
     /// A checker failed to run. The run has no verdict, but all its other files are present.
     #[error("{0}")]

@@ -132,7 +132,7 @@ pub struct RunInfo {
     pub nodes: u16,
     /// The groups of the nodes. Empty if all nodes are in one group.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub groups: Vec<ordalia_node::Group>,
+    pub groups: Vec<ordalia_node::NodeGroup>,
     /// Whether some of the nodes elect a leader.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_leader: bool,
@@ -195,7 +195,7 @@ pub struct RunInfo {
     /// What each node served after the final phase. Absent if the cluster did not recover, or if the load invoked no
     /// operation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub probe: Option<ordalia_history::verdict::ProbeResults>,
+    pub probe: Option<ordalia_history::verdict::LivenessProbeResults>,
     /// The processes that exited unexpectedly.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deaths: Vec<NodeDeath>,
@@ -262,7 +262,7 @@ pub struct RunInfo {
     pub assertions: Assertions,
     /// The messages of the load by their purpose. Only the simulator counts them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub messages: Option<ordalia_history::verdict::MessageCounts>,
+    pub messages: Option<ordalia_history::verdict::NetworkMessageCounts>,
     /// The messages of the whole run; absent unless all of them passed through the harness.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traffic: Option<crate::record::Traffic>,
@@ -271,19 +271,19 @@ pub struct RunInfo {
 impl RunInfo {
     /// Records the groups of the nodes, if there are several.
     #[must_use]
-    pub fn with_groups(self, groups: &[ordalia_node::Group]) -> Self {
+    pub fn with_groups(self, groups: &[ordalia_node::NodeGroup]) -> Self {
         let has_leader = groups.iter().any(|group| group.elects);
         Self { has_leader, groups: if groups.len() > 1 { groups.to_vec() } else { Vec::new() }, ..self }
     }
 
     /// Returns the node groups, even if there is only one.
-    pub fn all_groups(&self) -> Vec<ordalia_node::Group> {
+    pub fn all_groups(&self) -> Vec<ordalia_node::NodeGroup> {
         if !self.groups.is_empty() {
             self.groups.clone()
         } else if self.has_leader {
-            ordalia_node::Group::all_electing(self.nodes)
+            ordalia_node::NodeGroup::all_electing(self.nodes)
         } else {
-            ordalia_node::Group::all_leaderless(self.nodes)
+            ordalia_node::NodeGroup::all_leaderless(self.nodes)
         }
     }
 

@@ -1,6 +1,6 @@
 //! The messages of a run whose network is in the harness, counted as in the `:net` results of Maelstrom.
 
-use ordalia_history::verdict::{Metric, Unit};
+use ordalia_history::verdict::{Metric, MetricUnit};
 use serde::{Deserialize, Serialize};
 
 /// Counts of the messages sent over the nodes' lifetime, including lost messages. A request and its response
@@ -34,7 +34,7 @@ impl Traffic {
         else {
             return Vec::new();
         };
-        let metric = |name, title, value| Metric::cost(name, title, Unit::PerOperation, value);
+        let metric = |name, title, value| Metric::cost(name, title, MetricUnit::PerOperation, value);
         vec![
             metric("server_messages_per_op", "messages per operation, between servers", servers),
             metric(

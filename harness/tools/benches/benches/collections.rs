@@ -11,10 +11,11 @@ use std::time::Duration;
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use ordalia_checker::Budget;
 use ordalia_checker::linearizable::{
-    BudgetTracker, Call, Decision, Model, ObjectHistory, ValueId, ValueInterner,
+    BudgetTracker, Call, DecisionProcedureResult, Model, ObjectHistory, ValueId, ValueInterner,
 };
 use ordalia_checker::models::{
-    Buffer, BufferOp, Counter, CounterOp, FifoQueue, QueueDiscipline, Set, SetOp, Stack, UnorderedQueue,
+    Counter, CounterOp, FifoQueue, QueueDiscipline, QueueOrStack, QueueOrStackOp, Set, SetOp, Stack,
+    UnorderedQueue,
 };
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -31,18 +32,18 @@ trait Load: Model {
     fn broken(op: &Self::Op, past: ValueId) -> Option<Self::Op>;
 }
 
-impl<D: QueueDiscipline> Load for Buffer<D> {
-    fn next(rng: &mut ChaCha8Rng, state: &D::State, values: &mut ValueInterner) -> BufferOp {
+impl<D: QueueDiscipline> Load for QueueOrStack<D> {
+    fn next(rng: &mut ChaCha8Rng, state: &D::State, values: &mut ValueInterner) -> QueueOrStackOp {
         let takeable = if rng.random_bool(0.5) { D::takeable(state) } else { Vec::new() };
         match takeable.as_slice() {
-            [] if rng.random_bool(0.01) && D::is_empty(state) => BufferOp::Empty,
-            [] => BufferOp::Put(values.intern(&json!(rng.random::<u64>()))),
-            some => BufferOp::Take(some[rng.random_range(0..some.len())]),
+            [] if rng.random_bool(0.01) && D::is_empty(state) => QueueOrStackOp::Empty,
+            [] => QueueOrStackOp::Put(values.intern(&json!(rng.random::<u64>()))),
+            some => QueueOrStackOp::Take(some[rng.random_range(0..some.len())]),
         }
     }
 
-    fn broken(op: &BufferOp, past: ValueId) -> Option<BufferOp> {
-        matches!(op, BufferOp::Take(_)).then_some(BufferOp::Take(past))
+    fn broken(op: &QueueOrStackOp, past: ValueId) -> Option<QueueOrStackOp> {
+        matches!(op, QueueOrStackOp::Take(_)).then_some(QueueOrStackOp::Take(past))
     }
 }
 
@@ -125,7 +126,7 @@ fn row<L: Load>(c: &mut Criterion, model: &L) {
         for procedure in model.decision_procedures() {
             let decide = || procedure.decide(model, black_box(&task), &BudgetTracker::new(&budget));
             let decided = decide().expect("the budget suffices");
-            assert!(!matches!(decided, Decision::Abstain(_)), "{} {name}", model.name());
+            assert!(!matches!(decided, DecisionProcedureResult::Abstain(_)), "{} {name}", model.name());
             group.bench_function(format!("1M operations, {name}"), |bencher| bencher.iter(decide));
         }
     }

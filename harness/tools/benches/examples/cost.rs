@@ -15,9 +15,11 @@ use std::io::Write;
 use std::path::Path;
 use std::time::Instant;
 
-use ordalia_checker::transactions::{Analysis, Builder, Level};
+use ordalia_checker::transactions::{Analysis, Level, TransactionHistoryBuilder};
 use ordalia_history::verdict::Budget;
-use ordalia_history::{Event, EventType, HistorySink, ImportOptions, Process, StreamItem, Value, jsonl};
+use ordalia_history::{
+    Event, EventType, HistoryFileWriter, ImportOptions, Process, StreamItem, Value, jsonl,
+};
 use rand::{RngExt, SeedableRng};
 use serde_json::json;
 
@@ -57,7 +59,7 @@ fn events(verb: &str, count: usize) -> impl Iterator<Item = Event> {
 /// Transactions of 8 operations, half of them writes, in 100 sessions and on 10,000 keys.
 fn write_plume(operations: usize, file: &Path) -> Result<(), Box<dyn Error>> {
     let mut rng = rand_chacha::ChaCha8Rng::seed_from_u64(1);
-    let mut sink = HistorySink::create(file)?;
+    let mut sink = HistoryFileWriter::create(file)?;
     let mut values = vec![0; 10_000];
     for txn in 0..operations / 8 {
         let session = rng.random_range(0..100);
@@ -72,7 +74,7 @@ fn write_plume(operations: usize, file: &Path) -> Result<(), Box<dyn Error>> {
 }
 
 fn check(level: Level, file: &Path) -> Result<(), Box<dyn Error>> {
-    let mut builder = Builder::default();
+    let mut builder = TransactionHistoryBuilder::default();
     let begun = Instant::now();
     let recorded = ImportOptions::default().stream(file, &mut |streamed| {
         match streamed {
@@ -99,9 +101,9 @@ fn main() -> Result<(), Box<dyn Error>> {
         _ => {}
     }
     let events = events(verb, count.parse()?);
-    let mut builder = Builder::default();
+    let mut builder = TransactionHistoryBuilder::default();
     if let [file] = file {
-        let mut sink = HistorySink::create(file.as_ref())?;
+        let mut sink = HistoryFileWriter::create(file.as_ref())?;
         for event in events {
             jsonl::write_event(&mut sink, &event)?;
         }

@@ -11,7 +11,7 @@ use std::io::Write;
 use std::path::Path;
 use std::time::Instant;
 
-use ordalia_history::{Event, EventType, HistorySink, Process, Value, jsonl, pair, read_auto};
+use ordalia_history::{Event, EventType, HistoryFileWriter, Process, Value, jsonl, pair, read_auto};
 
 fn main() -> Result<(), Box<dyn Error>> {
     let words: Vec<String> = std::env::args().skip(1).collect();
@@ -25,7 +25,7 @@ fn main() -> Result<(), Box<dyn Error>> {
 
 /// Writes a history. Its values are arbitrary; only their form matters.
 fn make(events: u64, path: &Path) -> Result<(), Box<dyn Error>> {
-    let mut sink = HistorySink::create(path)?;
+    let mut sink = HistoryFileWriter::create(path)?;
     for index in 0..events {
         // Ten clients invoke an operation, then all ten complete.
         let round = index / 20;

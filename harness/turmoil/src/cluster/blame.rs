@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use ordalia::generator::Completion;
 use ordalia::history::{EventType, OpError, Value};
 use ordalia::node::{Body, NodeId};
-use ordalia_store::record::{SuspectedConfigError, MALFORMED_ANSWER, ParsedResponses};
+use ordalia_store::record::{MALFORMED_ANSWER, ParsedResponses, SuspectedConfigError};
 
 use super::calls::{FAILED, TIMEOUT};
 use super::open::Open;
@@ -54,7 +54,8 @@ impl Blame {
     /// client's failures.
     pub(super) fn check_client(&self, is_broken: bool) -> Result<(), String> {
         let never_fitted = |(open, _): &&(Open, String)| {
-            self.fits.doubt(open.op.f, open.op.key.as_ref(), open.invoked_ns) == Some(SuspectedConfigError::NeverFitted)
+            self.fits.doubt(open.op.f, open.op.key.as_ref(), open.invoked_ns)
+                == Some(SuspectedConfigError::NeverFitted)
         };
         let mut suspect = self.malformed.iter().find(never_fitted);
         if suspect.is_none() && !is_broken {

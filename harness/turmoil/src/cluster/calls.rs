@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use ordalia::generator::{Reply, Thread};
 use ordalia::history::OpError;
-use ordalia::node::{Body, NodeId, ErrorReply};
+use ordalia::node::{Body, ErrorReply, NodeId};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::time::{Instant, timeout_at};
 

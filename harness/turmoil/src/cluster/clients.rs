@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia::generator::{Interpreter, Invocation, InterpreterAction, Reply, Routing, Thread};
+use ordalia::generator::{ClientRouting, Interpreter, InterpreterAction, Invocation, Reply, Thread};
 use ordalia::history::{Event, EventType, nanos};
 use ordalia::node::NodeId;
-use ordalia_sim::{TraceEventKind, SimSettings};
+use ordalia_sim::{SimSettings, TraceEventKind};
 
 use super::calls::{Call, Caller, RETRIES};
 use super::open::Open;
@@ -16,7 +16,7 @@ pub(super) struct Clients<'a> {
     pub(super) interpreter: Interpreter<'a>,
     /// How long a client waits for a response.
     pub(super) timeout: Duration,
-    pub(super) routing: Routing,
+    pub(super) routing: ClientRouting,
     pub(super) caller: Caller,
     open: BTreeMap<Thread, Open>,
 }
@@ -26,7 +26,7 @@ impl Clients<'_> {
         Self {
             interpreter: Interpreter::new(settings.concurrency()),
             timeout: settings.client_timeout(),
-            routing: Routing::new(NodeId::all(settings.nodes()), settings.concurrency()),
+            routing: ClientRouting::new(NodeId::all(settings.nodes()), settings.concurrency()),
             caller,
             open: BTreeMap::new(),
         }
@@ -110,7 +110,13 @@ impl Cluster<'_> {
             let result =
                 completion.error.as_ref().map_or_else(|| completion.value.to_string(), ToString::to_string);
             // The trace does not see inside of a node, so it has no event for the reply.
-            TraceEventKind::Ended { thread, call: number, outcome: completion.kind, text: result, replied: false }
+            TraceEventKind::Ended {
+                thread,
+                call: number,
+                outcome: completion.kind,
+                text: result,
+                replied: false,
+            }
         });
         if let Some(event) = self.clients.interpreter.complete(now_ns, thread, completion) {
             self.log.record(Event { node: Some(node.to_string().into()), ..event });

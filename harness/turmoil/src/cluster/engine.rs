@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia::generator::{Interpreter, Routing};
+use ordalia::generator::{ClientRouting, Interpreter};
 use ordalia::history::Event;
 use ordalia::node::NodeId;
 use ordalia_driver::{Driver, Engine};
@@ -67,7 +67,7 @@ impl<'a> Engine<'a> for Cluster<'a> {
         &mut self.clients.interpreter
     }
 
-    fn routing(&mut self) -> &mut Routing {
+    fn routing(&mut self) -> &mut ClientRouting {
         &mut self.clients.routing
     }
 

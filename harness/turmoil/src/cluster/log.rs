@@ -4,7 +4,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
 use ordalia::history::Event;
-use ordalia_sim::{TraceEventKind, SimRun, TraceEvent, RecordingOptions};
+use ordalia_sim::{RecordingOptions, SimRun, TraceEvent, TraceEventKind};
 
 /// The virtual time of one step. No packet is faster. Half of it would nearly double the cost of a quiet cluster.
 pub(super) const TICK: Duration = Duration::from_millis(2);

@@ -25,8 +25,8 @@ use nemesis::Faults;
 use network::Network;
 use ordalia::generator::Workload;
 use ordalia::history::nanos;
-use ordalia::node::{Group, NodeId};
-use ordalia_sim::{SimRun, SimSettings, RecordingOptions};
+use ordalia::node::{NodeGroup, NodeId};
+use ordalia_sim::{RecordingOptions, SimRun, SimSettings};
 use status::Statuses;
 
 use crate::{Service, sandbox, service};
@@ -63,7 +63,7 @@ struct Cluster<'a> {
     sim: turmoil::Sim<'static>,
     settings: &'a SimSettings,
     workload: &'a dyn Workload,
-    groups: Vec<Group>,
+    groups: Vec<NodeGroup>,
     election_timeout: Option<Duration>,
     hosts: Vec<Host>,
     network: Network,
@@ -75,7 +75,11 @@ struct Cluster<'a> {
 }
 
 impl<'a> Cluster<'a> {
-    fn new<S: Service>(settings: &'a SimSettings, workload: &'a dyn Workload, watch: RecordingOptions) -> Self {
+    fn new<S: Service>(
+        settings: &'a SimSettings,
+        workload: &'a dyn Workload,
+        watch: RecordingOptions,
+    ) -> Self {
         let mut sim = simulation(settings);
         let nodes = NodeId::all(settings.nodes());
         let hosts = nodes.iter().map(|id| Host::add::<S>(&mut sim, *id, settings)).collect();

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use ordalia::history::nanos;
 use ordalia::node::NodeId;
 use ordalia_nemesis::{
-    WakeReason, FaultHandle, Injection, Input, LinkChange, Nemesis, NemesisAction, Outcome, PollingConfig, Schedule, Step,
+    FaultHandle, Injection, Input, LinkChange, Nemesis, NemesisAction, Outcome, PollingConfig, Schedule,
+    Step, WakeReason,
 };
 use ordalia_sim::TraceEventKind;
 use serde_json::json;
@@ -24,7 +25,8 @@ pub(super) struct Faults {
 
 impl Faults {
     pub(super) fn new(schedule: &Schedule) -> Self {
-        let nemesis = Nemesis::new(schedule, PollingConfig { interval_ns: nanos(TICK) * 5, triggers: Vec::new() });
+        let nemesis =
+            Nemesis::new(schedule, PollingConfig { interval_ns: nanos(TICK) * 5, triggers: Vec::new() });
         Self { nemesis, alarms: BTreeMap::new(), hindered_before: BTreeMap::new() }
     }
 }
@@ -71,7 +73,9 @@ impl Cluster<'_> {
             }
             input = match next {
                 NemesisAction::Observe => Input::View(self.statuses.view()),
-                NemesisAction::CheckRecovery { .. } => self.faults.nemesis.prepare_stage(fault, &self.statuses.view()),
+                NemesisAction::CheckRecovery { .. } => {
+                    self.faults.nemesis.prepare_stage(fault, &self.statuses.view())
+                }
                 NemesisAction::Begin(number, injection) => Input::Done(self.inject(number, &injection)),
                 NemesisAction::End(number, injection) => Input::Done(self.undo(number, &injection)),
                 NemesisAction::Wait(until_ns, alarm) => {

@@ -10,7 +10,7 @@ use std::net::IpAddr;
 use ordalia::history::nanos;
 use ordalia::node::NodeId;
 use ordalia_nemesis::{Link, LinkChange, LinkState, compose};
-use ordalia_sim::{Environment, TraceEventKind, Rng, SimSettings};
+use ordalia_sim::{Environment, Rng, SimSettings, TraceEventKind};
 use ordalia_store::record::LinkTotals;
 use turmoil::{Protocol, Segment, SentRef, Sim};
 

@@ -68,7 +68,9 @@ impl Cluster<'_> {
             .iter()
             .find(has_run)
             .ok_or_else(|| ClusterError::Client(format!("the client {panic}")))?;
-        host.shared.ending.set(Some(Ok(ExitReason::Panic { location: panic.location, message: panic.message })));
+        host.shared
+            .ending
+            .set(Some(Ok(ExitReason::Panic { location: panic.location, message: panic.message })));
         Ok(())
     }
 }

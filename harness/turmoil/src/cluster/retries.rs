@@ -17,7 +17,8 @@ impl Cluster<'_> {
     /// an error: this fails only if a simulation step does.
     pub(super) fn retry_requests(&mut self) -> Result<Vec<Retry>> {
         let client_timeout = self.settings.client_timeout();
-        let timeout = client_timeout.saturating_mul(10).min(self.settings.plan.liveness()).max(client_timeout);
+        let timeout =
+            client_timeout.saturating_mul(10).min(self.settings.plan.liveness()).max(client_timeout);
         let timed_out = std::mem::take(&mut self.blame.timed_out);
         let retry = |((node, f), request): ((NodeId, &str), Body)| {
             let begun_ns = self.log.now_ns();

@@ -92,7 +92,8 @@ fn now() -> Option<Duration> {
 /// Checks that the linker chose our functions over the C library's.
 fn check_linked() -> Result<(), String> {
     let is_linked = SystemTime::now() == SystemTime::UNIX_EPOCH + EPOCH && interposed::is_exported();
-    let why = "cannot intercept this program's clock and `getrandom` calls; link it dynamically against glibc";
+    let why =
+        "cannot intercept this program's clock and `getrandom` calls; link it dynamically against glibc";
     if is_linked { Ok(()) } else { Err(why.to_owned()) }
 }
 

@@ -34,7 +34,12 @@ impl Panic {
 
 impl fmt::Display for Panic {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "panicked at {}: {}", self.location.as_deref().unwrap_or("an unknown location"), self.message)
+        write!(
+            f,
+            "panicked at {}: {}",
+            self.location.as_deref().unwrap_or("an unknown location"),
+            self.message
+        )
     }
 }
 

@@ -64,7 +64,10 @@ impl Quirk for Deadlock {
 
 #[test]
 fn a_blocked_thread() {
-    assert_fails(short::<Store<Deadlock>>("none").seeds(0..1), &[NO_VERDICT, "blocks the simulator thread", HERE]);
+    assert_fails(
+        short::<Store<Deadlock>>("none").seeds(0..1),
+        &[NO_VERDICT, "blocks the simulator thread", HERE],
+    );
 }
 
 struct BrokenClient;

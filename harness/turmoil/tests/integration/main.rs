@@ -12,11 +12,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use ordalia_store::plan::Rate;
-use ordalia_turmoil::ordalia::{Simulated, Test};
+use ordalia_turmoil::ordalia::{SimulatorEngine, Test};
 use ordalia_turmoil::{Service, sim};
 
 /// A test with few and short runs.
-fn short<S: Service>(faults: &str) -> Test<Simulated> {
+fn short<S: Service>(faults: &str) -> Test<SimulatorEngine> {
     let test = sim::<S>().faults(faults).seeds(0..4).time_limit(Duration::from_secs(8));
     let test = test.results(env!("CARGO_TARGET_TMPDIR"));
     let test = test.plan(|plan| plan.rate = Some(Rate(Some(60.0))));
@@ -25,7 +25,7 @@ fn short<S: Service>(faults: &str) -> Test<Simulated> {
 
 /// Checks that a test fails, with all these parts in its message.
 #[track_caller]
-fn assert_fails(test: Test<Simulated>, parts: &[&str]) {
+fn assert_fails(test: Test<SimulatorEngine>, parts: &[&str]) {
     let outcome = catch_unwind(AssertUnwindSafe(|| test.assert_valid()));
     let message = *outcome.expect_err("the test has passed").downcast::<String>().unwrap();
     for part in parts {

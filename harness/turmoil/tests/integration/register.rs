@@ -5,7 +5,7 @@ use std::io::Write;
 use std::marker::PhantomData;
 use std::time::Duration;
 
-use ordalia_turmoil::ordalia::node::{ErrorCode, NodeConfig, NodeId, ErrorReply, Value};
+use ordalia_turmoil::ordalia::node::{ErrorCode, ErrorReply, NodeConfig, NodeId, Value};
 use ordalia_turmoil::{DATA, Service};
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_node::{Env, ErrorCode, ErrorReply, Ticket, Value};
+use ordalia_node::{Env, ErrorCode, ErrorReply, RequestHandle, Value};
 use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use rand::RngExt;
 
@@ -18,7 +18,7 @@ const ATTEMPTS: u32 = 3;
 const MAX_BLOCKS: usize = 1_024;
 
 impl DataNode {
-    pub fn begin(&mut self, ticket: Ticket, request: KvRequest, env: &mut Env, out: &mut Out) {
+    pub fn begin(&mut self, ticket: RequestHandle, request: KvRequest, env: &mut Env, out: &mut Out) {
         let (name, text) = match request {
             KvRequest::Read { key } => (key, String::new()),
             KvRequest::Write { key, value } => (key, value.to_string()),

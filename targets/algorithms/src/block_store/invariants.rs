@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_node::{Cluster, Invariant, InvariantInfo, NodeId};
+use ordalia_node::{GlobalClusterState, Invariant, InvariantInfo, NodeId};
 
 use crate::block_store::name_node::NameNode;
 use crate::block_store::{Block, BlockStore, Data, File, Role};
@@ -27,11 +27,11 @@ pub(crate) const NO_BLOCK_LOST: InvariantInfo = InvariantInfo {
     otherwise: "a file is lost, either immediately or in the next crash",
 };
 
-fn name_node(cluster: &dyn Cluster<BlockStore>) -> Option<&NameNode> {
+fn name_node(cluster: &dyn GlobalClusterState<BlockStore>) -> Option<&NameNode> {
     if let Role::Name(node) = &cluster.node(NodeId::new(cluster.size()))?.0 { Some(node) } else { None }
 }
 
-fn copies(cluster: &dyn Cluster<BlockStore>, block: &Block) -> usize {
+fn copies(cluster: &dyn GlobalClusterState<BlockStore>, block: &Block) -> usize {
     let has = |node: &BlockStore| matches!(&node.0, Role::Data(node) if node.blocks.get(block).is_some_and(Data::is_intact));
     cluster.nodes().filter(|(_, node)| has(node)).count()
 }
@@ -40,7 +40,7 @@ pub(crate) fn enough_copies() -> Invariant<BlockStore> {
     // The start and the end of the last outage of each data node.
     let mut outages = BTreeMap::<NodeId, (Duration, Duration)>::new();
     let mut checked = None;
-    Invariant::new(ENOUGH_COPIES, move |cluster: &dyn Cluster<BlockStore>, changed| {
+    Invariant::new(ENOUGH_COPIES, move |cluster: &dyn GlobalClusterState<BlockStore>, changed| {
         let now = cluster.now();
         if cluster.is_up(changed) {
             outages.entry(changed).and_modify(|(_, end)| *end = now.min(*end));
@@ -75,7 +75,7 @@ pub(crate) fn enough_copies() -> Invariant<BlockStore> {
 }
 
 pub(crate) fn no_block_lost() -> Invariant<BlockStore> {
-    Invariant::eventually(NO_BLOCK_LOST, |cluster: &dyn Cluster<BlockStore>| {
+    Invariant::eventually(NO_BLOCK_LOST, |cluster: &dyn GlobalClusterState<BlockStore>| {
         let Some(names) = name_node(cluster) else { return Ok(()) };
         names.files.values().flat_map(File::blocks).try_for_each(|block| match copies(cluster, &block) {
             count if count < names.replicas => {

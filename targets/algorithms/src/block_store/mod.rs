@@ -37,9 +37,9 @@ pub use block::{Block, Data, File};
 use data_node::DataNode;
 use name_node::NameNode;
 use ordalia_node::{
-    Assumptions, Claim, CrashLimit, CrashModel, Effects, Env, FaultModel, Group, Input, Invariant, Key,
-    MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, OptionInfo, RecoveredState, SizeError, StartError,
-    Status,
+    Claim, ClusterSizeError, CrashLimit, CrashModel, Effects, Env, FaultModel, Input, Invariant, Key,
+    MessagePurpose, Node, NodeConfig, NodeGroup, NodeId, NodeInfo, OptionInfo, RecoveredState, StartError,
+    Status, SystemAssumptions,
 };
 use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use serde::{Deserialize, Serialize};
@@ -181,12 +181,12 @@ impl Node for BlockStore {
         }
     }
 
-    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        let (data, name) = Group::split(nodes, ("data-nodes", nodes.saturating_sub(1)), "name-node");
-        vec![Group { takes_clients: true, ..data }, name]
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<NodeGroup> {
+        let (data, name) = NodeGroup::split(nodes, ("data-nodes", nodes.saturating_sub(1)), "name-node");
+        vec![NodeGroup { takes_clients: true, ..data }, name]
     }
 
-    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), SizeError> {
+    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), ClusterSizeError> {
         ordalia_node::at_least(
             replicas(options)? + 1,
             nodes,
@@ -200,9 +200,9 @@ impl Node for BlockStore {
 
     fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
         let nodes = replicas(options).map_or(0, |replicas| replicas - 1 - u16::from(has_bad_disk(options)));
-        Assumptions {
+        SystemAssumptions {
             crashes: CrashModel::Limited(CrashLimit { nodes, repair_ms: 2_000 }),
-            ..Assumptions::SYNCHRONOUS
+            ..SystemAssumptions::SYNCHRONOUS
         }
         .into()
     }

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_node::{Key, NodeId, Ticket};
+use ordalia_node::{Key, NodeId, RequestHandle};
 
 use crate::block_store::{Data, File};
 
 #[derive(Debug)]
 pub(crate) struct Operation {
-    pub ticket: Ticket,
+    pub ticket: RequestHandle,
     pub name: Key,
     pub is_write: bool,
     /// The blocks to write, or those that were read.

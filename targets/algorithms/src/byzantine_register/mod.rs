@@ -30,10 +30,11 @@ use std::time::Duration;
 
 use ordalia_node::byzantine::{Behaviour, Strategy};
 use ordalia_node::{
-    Assumptions, ByzantineTolerance, Claim, Effects, Env, ErrorCode, FaultModel, Group, Input, Key, Node,
-    NodeConfig, NodeId, NodeInfo, OptionInfo, RecoveredState, SizeError, StartError, Status, Ticket, Value,
+    ByzantineTolerance, Claim, ClusterSizeError, Effects, Env, ErrorCode, FaultModel, Input, Key, Node,
+    NodeConfig, NodeGroup, NodeId, NodeInfo, OptionInfo, RecoveredState, RequestHandle, StartError, Status,
+    SystemAssumptions, Value,
 };
-use ordalia_vocabulary::kv::{Guarantee, KvRequest, KvResponse, ResponseWithGuarantee};
+use ordalia_vocabulary::kv::{ConsistencyGuarantee, KvRequest, KvResponse, ResponseWithGuarantee};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use serde::{Deserialize, Serialize};
@@ -82,7 +83,7 @@ pub enum Message {
 
 #[derive(Debug)]
 struct Operation {
-    ticket: Ticket,
+    ticket: RequestHandle,
     key: Key,
     /// The argument of a write.
     value: Option<Value>,
@@ -99,8 +100,8 @@ pub struct ByzantineRegister {
     nodes: Vec<NodeId>,
     f: usize,
     /// What its method guarantees, and what it says.
-    method: Guarantee,
-    promise: Guarantee,
+    method: ConsistencyGuarantee,
+    promise: ConsistencyGuarantee,
     /// The value of each key, and the one before it, which a Byzantine node replays.
     registers: BTreeMap<Key, (TimestampedValue, TimestampedValue)>,
     stores: u64,
@@ -158,11 +159,11 @@ impl Node for ByzantineRegister {
         _: &mut Out,
     ) -> Result<Self, StartError> {
         let guarantee = |option: OptionInfo| match option.text(&config.options) {
-            "masking" | "regular" => Some(Guarantee::Regular),
-            "write-back" | "atomic" => Some(Guarantee::Atomic),
+            "masking" | "regular" => Some(ConsistencyGuarantee::Regular),
+            "write-back" | "atomic" => Some(ConsistencyGuarantee::Atomic),
             _ => None,
         };
-        let method = guarantee(METHOD).unwrap_or(Guarantee::Authentic);
+        let method = guarantee(METHOD).unwrap_or(ConsistencyGuarantee::Authentic);
         Ok(Self {
             id: config.id,
             nodes: config.nodes.clone(),
@@ -224,11 +225,11 @@ impl Node for ByzantineRegister {
         Some(vec![Message::Value(number, key.clone(), stamped)])
     }
 
-    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        Group::all_leaderless(nodes)
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<NodeGroup> {
+        NodeGroup::all_leaderless(nodes)
     }
 
-    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), SizeError> {
+    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), ClusterSizeError> {
         ordalia_node::at_least(
             3 * tolerated(options)? + 1,
             nodes,
@@ -241,9 +242,9 @@ impl Node for ByzantineRegister {
     }
 
     fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
-        Assumptions {
+        SystemAssumptions {
             byzantine_nodes: ByzantineTolerance::AtMost(tolerated(options).unwrap_or(1)),
-            ..Assumptions::ASYNCHRONOUS
+            ..SystemAssumptions::ASYNCHRONOUS
         }
         .into()
     }
@@ -251,14 +252,14 @@ impl Node for ByzantineRegister {
 
 impl ByzantineRegister {
     fn quorum(&self) -> usize {
-        if self.method == Guarantee::Authentic {
+        if self.method == ConsistencyGuarantee::Authentic {
             2 * self.f + 1
         } else {
             (self.nodes.len() + 2 * self.f + 1).div_ceil(2)
         }
     }
 
-    fn begin(&mut self, ticket: Ticket, key: Key, value: Option<Value>, env: &mut Env, out: &mut Out) {
+    fn begin(&mut self, ticket: RequestHandle, key: Key, value: Option<Value>, env: &mut Env, out: &mut Out) {
         let number = env.rng().random();
         self.operations.insert(
             number,
@@ -345,7 +346,7 @@ impl ByzantineRegister {
         let operation = self.operations.entry(number).or_insert(operation);
         let Some(stamped) = decided else { return };
         operation.storing = Some((stamped, BTreeSet::new()));
-        if operation.value.is_some() || self.method == Guarantee::Atomic {
+        if operation.value.is_some() || self.method == ConsistencyGuarantee::Atomic {
             self.ask(number, self.quorum(), env, out);
         } else {
             self.finish(number, out);
@@ -366,7 +367,8 @@ impl ByzantineRegister {
                 let vouched = answers
                     .iter()
                     .find(|answer| answers.iter().filter(|other| other == answer).count() > self.f)?;
-                (self.method == Guarantee::Authentic || vouched.0 >= credible).then(|| (*vouched).clone())
+                (self.method == ConsistencyGuarantee::Authentic || vouched.0 >= credible)
+                    .then(|| (*vouched).clone())
             }
         }
     }

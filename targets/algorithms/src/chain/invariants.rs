@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_node::{Cluster, Invariant, InvariantInfo, NodeId};
+use ordalia_node::{GlobalClusterState, Invariant, InvariantInfo, NodeId};
 
 use crate::chain::{Chain, Id, Link};
 
@@ -15,7 +15,7 @@ pub(crate) const COMMON_PREFIX: InvariantInfo = InvariantInfo {
 
 pub(crate) fn common_prefix() -> Invariant<Chain> {
     let mut confirmed: Vec<(Id, NodeId)> = Vec::new();
-    Invariant::new(COMMON_PREFIX, move |cluster: &dyn Cluster<Chain>, changed| {
+    Invariant::new(COMMON_PREFIX, move |cluster: &dyn GlobalClusterState<Chain>, changed| {
         let Some(own) =
             cluster.node(changed).and_then(|node| node.ledger.chain.get(..=node.confirmed() as usize))
         else {
@@ -43,7 +43,7 @@ const MAX_WORK: InvariantInfo = InvariantInfo {
 };
 
 pub(crate) fn most_work() -> Invariant<Chain> {
-    Invariant::new(MAX_WORK, |cluster: &dyn Cluster<Chain>, changed| {
+    Invariant::new(MAX_WORK, |cluster: &dyn GlobalClusterState<Chain>, changed| {
         let Some(Chain { ledger, finality: None, .. }) = cluster.node(changed) else { return Ok(()) };
         let own = ledger.blocks[&ledger.tip()].work;
         // Older branches were compared when they were new.
@@ -66,7 +66,7 @@ const NOT_SLASHABLE: InvariantInfo = InvariantInfo {
 
 pub(crate) fn not_slashable() -> Invariant<Chain> {
     let mut votes_by_node: BTreeMap<NodeId, BTreeSet<Link>> = BTreeMap::new();
-    Invariant::new(NOT_SLASHABLE, move |cluster: &dyn Cluster<Chain>, changed| {
+    Invariant::new(NOT_SLASHABLE, move |cluster: &dyn GlobalClusterState<Chain>, changed| {
         let Some(new) = cluster.node(changed).and_then(|node| Some(node.finality.as_ref()?.last_vote)) else {
             return Ok(());
         };

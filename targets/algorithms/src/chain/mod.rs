@@ -37,9 +37,9 @@ use invariants::{COMMON_PREFIX, common_prefix, most_work, not_slashable};
 pub use ledger::{Block, Id, Payment};
 use ledger::{GENESIS, Ledger};
 use ordalia_node::{
-    Assumptions, Claim, CrashLimit, CrashModel, Effects, Env, FaultModel, Group, Input, Invariant,
-    MessagePurpose, Node, NodeConfig, NodeEvent, NodeEventKind, NodeId, NodeInfo, OptionInfo,
-    PredictedMetric, RecoveredState, SizeError, StartError, Status,
+    Claim, ClusterSizeError, CrashLimit, CrashModel, Effects, Env, FaultModel, Input, Invariant,
+    MessagePurpose, Node, NodeConfig, NodeEvent, NodeEventKind, NodeGroup, NodeId, NodeInfo, OptionInfo,
+    PredictedMetric, RecoveredState, StartError, Status, SystemAssumptions,
 };
 use ordalia_vocabulary::ledger::{LedgerRequest, LedgerResponse, REORGANISE};
 use rand::RngExt;
@@ -232,11 +232,11 @@ impl Node for Chain {
         Status::new("node").with("height", self.ledger.tip().0).with("confirmed", self.confirmed())
     }
 
-    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        Group::all_leaderless(nodes)
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<NodeGroup> {
+        NodeGroup::all_leaderless(nodes)
     }
 
-    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), ClusterSizeError> {
         ordalia_node::at_least(3, nodes, "no single node may control half of the hash power")
     }
 
@@ -245,7 +245,7 @@ impl Node for Chain {
         if CONSENSUS.text(options) == "stake" {
             FaultModel::default()
         } else {
-            Assumptions { crashes, ..Assumptions::SYNCHRONOUS }.into()
+            SystemAssumptions { crashes, ..SystemAssumptions::SYNCHRONOUS }.into()
         }
     }
 

@@ -33,9 +33,9 @@ use std::time::Duration;
 
 use circle::Circle;
 use ordalia_node::{
-    Assumptions, Claim, CrashLimit, CrashModel, Effects, Env, FaultModel, Group, Input, Invariant,
-    MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState,
-    SizeError, StartError, Status, Time,
+    Claim, ClusterSizeError, CrashLimit, CrashModel, Effects, Env, FaultModel, Input, Invariant,
+    MessagePurpose, Node, NodeConfig, NodeGroup, NodeId, NodeInfo, OptionInfo, PredictedMetric,
+    RecoveredState, StartError, Status, SystemAssumptions, Time,
 };
 use ordalia_vocabulary::lookup::{LookupRequest, LookupResponse, REPAIR_MS};
 pub use replication::ReplicationMessage;
@@ -174,11 +174,11 @@ impl Node for Dht {
             .with("successor", self.neighbours.successor().to_string())
     }
 
-    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        Group::all_leaderless(nodes)
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<NodeGroup> {
+        NodeGroup::all_leaderless(nodes)
     }
 
-    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), SizeError> {
+    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), ClusterSizeError> {
         let replicas = replicas(options)?;
         ordalia_node::at_least(replicas + 1, nodes, "the cluster must be larger than --replicas")
     }
@@ -190,7 +190,7 @@ impl Node for Dht {
     fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
         let limit =
             CrashLimit { nodes: replicas(options).map_or(0, |replicas| replicas - 1), repair_ms: REPAIR_MS };
-        Assumptions { crashes: CrashModel::Limited(limit), ..Assumptions::SYNCHRONOUS }.into()
+        SystemAssumptions { crashes: CrashModel::Limited(limit), ..SystemAssumptions::SYNCHRONOUS }.into()
     }
 
     fn purpose(message: &Message) -> MessagePurpose {

@@ -9,7 +9,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_node::{Cluster, Effects, Invariant, InvariantInfo, Key, NodeId, Value};
+use ordalia_node::{Effects, GlobalClusterState, Invariant, InvariantInfo, Key, NodeId, Value};
 use serde::{Deserialize, Serialize};
 
 use crate::dht::circle::{Position, hash, is_between};
@@ -124,7 +124,7 @@ const COPIES_PLACED: InvariantInfo = InvariantInfo {
 };
 
 pub(crate) fn copies_placed() -> Invariant<Dht> {
-    Invariant::eventually(COPIES_PLACED, |cluster: &dyn Cluster<Dht>| {
+    Invariant::eventually(COPIES_PLACED, |cluster: &dyn GlobalClusterState<Dht>| {
         for (id, node) in cluster.nodes() {
             for name @ (position, key) in node.store.keys() {
                 let keepers = || node.circle.from(*position).take(node.replicas);

@@ -11,7 +11,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use ordalia_node::{
-    Cluster, Effects, Env, ErrorCode, Invariant, InvariantInfo, Key, NodeConfig, NodeId, Ticket, Value,
+    Effects, Env, ErrorCode, GlobalClusterState, Invariant, InvariantInfo, Key, NodeConfig, NodeId,
+    RequestHandle, Value,
 };
 use ordalia_vocabulary::lookup::{LookupRequest, LookupResponse};
 use rand::RngExt;
@@ -80,7 +81,7 @@ pub(crate) struct Router {
     /// The number of the last lookup. It begins anywhere, because others remember those from before a restart.
     last: u64,
     /// The requests of clients, each with its attempt.
-    open: BTreeMap<u64, (Ticket, LookupRequest, u32)>,
+    open: BTreeMap<u64, (RequestHandle, LookupRequest, u32)>,
 }
 
 const TOP_FINGER: u8 = 31;
@@ -112,7 +113,7 @@ impl Router {
 impl Dht {
     pub(crate) fn begin(
         &mut self,
-        ticket: Ticket,
+        ticket: RequestHandle,
         request: LookupRequest,
         attempt: u32,
         out: &mut Effects<Self>,
@@ -264,7 +265,7 @@ pub(crate) fn fingers_converge() -> Invariant<Dht> {
         let (i, own, owner) = fingers.find(|(_, own, owner)| own != owner)?;
         Some(format!("finger {i} of {id} is {own}, but its position belongs to {owner}"))
     };
-    Invariant::eventually(FINGERS_CONVERGE, move |cluster: &dyn Cluster<Dht>| {
+    Invariant::eventually(FINGERS_CONVERGE, move |cluster: &dyn GlobalClusterState<Dht>| {
         cluster.nodes().find_map(wrong).map_or(Ok(()), Err)
     })
 }

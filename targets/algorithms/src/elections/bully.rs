@@ -61,8 +61,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_node::{
-    Assumptions, Claim, Cluster, Effects, Env, FaultModel, Input, Invariant, InvariantInfo, MessagePurpose,
-    Node, NodeConfig, NodeId, NodeInfo, PredictedMetric, RecoveredState, StartError, Status, Trigger,
+    Claim, Effects, Env, FaultModel, FaultTrigger, GlobalClusterState, Input, Invariant, InvariantInfo,
+    MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, PredictedMetric, RecoveredState, StartError, Status,
+    SystemAssumptions,
 };
 use ordalia_vocabulary::leader::{LeaderRequest, LeaderResponse};
 use serde::{Deserialize, Serialize};
@@ -210,7 +211,7 @@ impl Node for Bully {
     }
 
     fn fault_model(_: &BTreeMap<String, String>) -> FaultModel {
-        FaultModel { triggers: &[Trigger::ELECTION], ..Assumptions::SYNCHRONOUS.into() }
+        FaultModel { triggers: &[FaultTrigger::ELECTION], ..SystemAssumptions::SYNCHRONOUS.into() }
     }
 
     fn purpose(message: &Message) -> MessagePurpose {
@@ -375,7 +376,7 @@ const ONE_COORDINATOR: InvariantInfo = InvariantInfo {
     otherwise: "two nodes act as the coordinator",
 };
 
-fn one_coordinator(cluster: &dyn Cluster<Bully>, changed: NodeId) -> Result<(), String> {
+fn one_coordinator(cluster: &dyn GlobalClusterState<Bully>, changed: NodeId) -> Result<(), String> {
     let Some(known) = cluster.node(changed).and_then(Bully::coordinator) else { return Ok(()) };
     let mut others = cluster.nodes().filter_map(|(id, node)| Some((id, node.coordinator()?)));
     match others.find(|(_, coordinator)| *coordinator != known) {
@@ -393,7 +394,7 @@ const HIGHER_LEADS: InvariantInfo = InvariantInfo {
     otherwise: "a node that should be the coordinator follows a lower one",
 };
 
-fn higher_leads(cluster: &dyn Cluster<Bully>, changed: NodeId) -> Result<(), String> {
+fn higher_leads(cluster: &dyn GlobalClusterState<Bully>, changed: NodeId) -> Result<(), String> {
     match cluster.node(changed).and_then(Bully::coordinator) {
         Some(lower) if lower < changed => Err(format!("{changed} follows {lower} as coordinator")),
         _ => Ok(()),
@@ -416,7 +417,7 @@ const ELECTION_STARTS: InvariantInfo = InvariantInfo {
 
 fn election_starts() -> Invariant<Bully> {
     let mut waiting: Option<(NodeId, Duration)> = None;
-    Invariant::new(ELECTION_STARTS, move |cluster: &dyn Cluster<Bully>, _| {
+    Invariant::new(ELECTION_STARTS, move |cluster: &dyn GlobalClusterState<Bully>, _| {
         let highest = (1..=cluster.size()).map(NodeId::new).rfind(|id| cluster.is_up(*id));
         let waits = |node: &Bully| {
             node.state == State::Waiting

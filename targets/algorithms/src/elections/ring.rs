@@ -42,9 +42,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ordalia_node::{
-    Assumptions, Claim, Cluster, Effects, Env, FaultModel, Input, Invariant, InvariantInfo, MessagePurpose,
-    Node, NodeConfig, NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState, SizeError, StartError,
-    Status,
+    Claim, ClusterSizeError, Effects, Env, FaultModel, GlobalClusterState, Input, Invariant, InvariantInfo,
+    MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState,
+    StartError, Status, SystemAssumptions,
 };
 use ordalia_vocabulary::leader::{LeaderRequest, LeaderResponse};
 use serde::{Deserialize, Serialize};
@@ -200,9 +200,9 @@ impl Node for Ring {
         status.with("successor", self.others.get(self.skipped).unwrap_or(&self.id).to_string())
     }
 
-    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), SizeError> {
+    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), ClusterSizeError> {
         ordalia_node::at_least(2, nodes, "a single node cannot form a ring")?;
-        order(NodeId::all(nodes), options).map(drop).map_err(SizeError::Options)
+        order(NodeId::all(nodes), options).map(drop).map_err(ClusterSizeError::Options)
     }
 
     fn sizes() -> &'static [u16] {
@@ -210,7 +210,7 @@ impl Node for Ring {
     }
 
     fn fault_model(_: &BTreeMap<String, String>) -> FaultModel {
-        Assumptions::SYNCHRONOUS.into()
+        SystemAssumptions::SYNCHRONOUS.into()
     }
 
     fn purpose(message: &Message) -> MessagePurpose {
@@ -384,7 +384,7 @@ const ONE_TOKEN: InvariantInfo = InvariantInfo {
     otherwise: "two nodes use the resource that the token protects",
 };
 
-fn one_token(cluster: &dyn Cluster<Ring>, changed: NodeId) -> Result<(), String> {
+fn one_token(cluster: &dyn GlobalClusterState<Ring>, changed: NodeId) -> Result<(), String> {
     let Some(own) = cluster.node(changed).filter(|node| node.leads()) else { return Ok(()) };
     match cluster.nodes().find(|(id, node)| *id != changed && node.leads()) {
         Some((id, other)) => Err(format!(
@@ -402,7 +402,7 @@ const HIGHEST_WINS: InvariantInfo = InvariantInfo {
     otherwise: "several candidates can win the same election",
 };
 
-fn highest_wins(cluster: &dyn Cluster<Ring>, changed: NodeId) -> Result<(), String> {
+fn highest_wins(cluster: &dyn GlobalClusterState<Ring>, changed: NodeId) -> Result<(), String> {
     let Some(own) = cluster.node(changed).filter(|node| node.leads() && node.lap == 1) else { return Ok(()) };
     let has_passed = |node: &Ring| node.round == own.round && node.sent.contains(&changed);
     match cluster.nodes().find(|(id, node)| *id > changed && has_passed(node)) {
@@ -421,7 +421,7 @@ const TOKEN_RETURNS: InvariantInfo = InvariantInfo {
 fn token_returns() -> Invariant<Ring> {
     // What each node has sent last, and when.
     let mut last = BTreeMap::new();
-    Invariant::new(TOKEN_RETURNS, move |cluster: &dyn Cluster<Ring>, changed| {
+    Invariant::new(TOKEN_RETURNS, move |cluster: &dyn GlobalClusterState<Ring>, changed| {
         let before = last.remove(&changed);
         let now = cluster.now();
         let Some(node) = cluster.node(changed) else { return Ok(()) };

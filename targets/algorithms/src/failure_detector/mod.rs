@@ -26,11 +26,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_node::{
-    Assumptions, Claim, Effects, Env, ErrorCode, FaultModel, Group, Input, Invariant, MessagePurpose, Node,
-    NodeConfig, NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState, SizeError, StartError, Status,
-    Time, TimingModel,
+    Claim, ClusterSizeError, Effects, Env, ErrorCode, FaultModel, Input, Invariant, MessagePurpose, Node,
+    NodeConfig, NodeGroup, NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState, StartError, Status,
+    SystemAssumptions, Time, TimingModel,
 };
-use ordalia_vocabulary::detection::{DetectionRequest, DetectionResponse, NODES};
+use ordalia_vocabulary::detection::{FailureDetectorRequest, FailureDetectorResponse, NODES};
 use phi::Arrivals;
 use serde::{Deserialize, Serialize};
 pub use swim::Packet;
@@ -107,13 +107,13 @@ impl Node for FailureDetector {
     /// A record on disk is the number of an incarnation.
     type Record = u64;
     type Timer = Tick;
-    type Request = DetectionRequest;
-    type Reply = DetectionResponse;
+    type Request = FailureDetectorRequest;
+    type Reply = FailureDetectorResponse;
 
     const INFO: NodeInfo = NodeInfo {
         name: "failure-detector",
         about: "failure detectors: heartbeats with a timeout, phi-accrual, or SWIM",
-        supports: DetectionRequest::TYPES,
+        supports: FailureDetectorRequest::TYPES,
         options: &[DETECTOR, THRESHOLD, CLASS],
         bugs: INFO,
     };
@@ -184,14 +184,18 @@ impl Node for FailureDetector {
         let passed = env.now().since(std::mem::replace(&mut self.last_step, env.now()));
         self.now += if self.bugs.has(Bug::OwnPauseCounts) { passed } else { passed.min(TICK) };
         match input {
-            Input::Request { ticket, request: DetectionRequest::Members { key } } if key.0 != NODES => {
+            Input::Request { ticket, request: FailureDetectorRequest::Members { key } } if key.0 != NODES => {
                 out.refuse(ticket, ErrorCode::KeyDoesNotExist, format!("the only group is {NODES:?}"));
             }
             Input::Request { ticket, .. } => {
                 let within_ms = (self.detection_time() + GRACE + PERIOD).as_millis() as u64;
                 out.reply(
                     ticket,
-                    Ok(DetectionResponse { nodes: self.trusted(), within_ms, is_perfect: self.is_perfect }),
+                    Ok(FailureDetectorResponse {
+                        nodes: self.trusted(),
+                        within_ms,
+                        is_perfect: self.is_perfect,
+                    }),
                 );
             }
             Input::Message { from, message } => self.on_message(from, message, env, out),
@@ -204,18 +208,18 @@ impl Node for FailureDetector {
         Status::new("node").with("suspects", self.peers.len() + 1 - self.trusted().len())
     }
 
-    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        Group::all_leaderless(nodes)
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<NodeGroup> {
+        NodeGroup::all_leaderless(nodes)
     }
 
-    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), ClusterSizeError> {
         ordalia_node::at_least(2, nodes, "each node needs a peer to monitor")
     }
 
     fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
         match CLASS.text(options) {
-            "perfect" => Assumptions::SYNCHRONOUS.into(),
-            _ => Assumptions { clocks: TimingModel::Bounded, ..Assumptions::ASYNCHRONOUS }.into(),
+            "perfect" => SystemAssumptions::SYNCHRONOUS.into(),
+            _ => SystemAssumptions { clocks: TimingModel::Bounded, ..SystemAssumptions::ASYNCHRONOUS }.into(),
         }
     }
 

@@ -19,7 +19,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_node::{Cluster, Effects, Env, Invariant, InvariantInfo, NodeConfig, NodeId};
+use ordalia_node::{Effects, Env, GlobalClusterState, Invariant, InvariantInfo, NodeConfig, NodeId};
 use rand::seq::{IteratorRandom, SliceRandom};
 use serde::{Deserialize, Serialize};
 
@@ -205,7 +205,7 @@ const INCARNATIONS_RISE: InvariantInfo = InvariantInfo {
 
 pub(crate) fn incarnations_rise() -> Invariant<FailureDetector> {
     let mut last = BTreeMap::new();
-    Invariant::new(INCARNATIONS_RISE, move |cluster: &dyn Cluster<FailureDetector>, changed| {
+    Invariant::new(INCARNATIONS_RISE, move |cluster: &dyn GlobalClusterState<FailureDetector>, changed| {
         if !cluster.is_up(changed) {
             return Ok(());
         }

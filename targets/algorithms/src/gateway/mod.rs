@@ -31,8 +31,8 @@ use std::time::Duration;
 use balancer::BALANCE;
 pub use bugs::{Bug, Bugs, INFO};
 use ordalia_node::{
-    Claim, Effects, Env, FaultModel, Group, Input, Invariant, Key, MessagePurpose, Node, NodeConfig, NodeId,
-    NodeInfo, PredictedMetric, RecoveredState, SizeError, StartError, Status, Trigger,
+    Claim, ClusterSizeError, Effects, Env, FaultModel, FaultTrigger, Input, Invariant, Key, MessagePurpose,
+    Node, NodeConfig, NodeGroup, NodeId, NodeInfo, PredictedMetric, RecoveredState, StartError, Status,
 };
 use ordalia_vocabulary::kv::{KvRequest, ResponseWithGuarantee};
 use replica::Replica;
@@ -138,13 +138,13 @@ impl Node for Gateway {
         }
     }
 
-    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<NodeGroup> {
         let (replicas, gateways) =
-            Group::split(nodes, ("replicas", nodes.saturating_sub(GATEWAYS)), "gateways");
-        vec![Group { elects: true, ..replicas }, Group { takes_clients: true, ..gateways }]
+            NodeGroup::split(nodes, ("replicas", nodes.saturating_sub(GATEWAYS)), "gateways");
+        vec![NodeGroup { elects: true, ..replicas }, NodeGroup { takes_clients: true, ..gateways }]
     }
 
-    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), ClusterSizeError> {
         ordalia_node::at_least(3 + GATEWAYS, nodes, "three replicas and two gateways")
     }
 
@@ -153,7 +153,7 @@ impl Node for Gateway {
     }
 
     fn fault_model(_: &BTreeMap<String, String>) -> FaultModel {
-        FaultModel { triggers: &[Trigger::ELECTION], ..FaultModel::default() }
+        FaultModel { triggers: &[FaultTrigger::ELECTION], ..FaultModel::default() }
     }
 
     fn purpose(message: &Message) -> MessagePurpose {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::convert::identity;
 
 use ordalia_node::{
-    Effects, Env, ErrorCode, Input, Key, NodeConfig, NodeId, RecoveredState, StartError, Ticket,
+    Effects, Env, ErrorCode, Input, Key, NodeConfig, NodeId, RecoveredState, RequestHandle, StartError,
 };
 use ordalia_raft::message::{Op, Outcome as Ordered};
 use ordalia_raft::{Cx, Event, Raft, Record, StateMachine};
@@ -58,7 +58,7 @@ pub(crate) struct Replica {
     pub raft: Raft<Store>,
     gateways: Vec<NodeId>,
     /// The commands pending in Raft, keyed by ticket.
-    writes: BTreeMap<Ticket, CommandId>,
+    writes: BTreeMap<RequestHandle, CommandId>,
     tickets: u64,
     reads: VecDeque<(CommandId, Key, u64)>,
 }
@@ -99,8 +99,8 @@ impl Replica {
             Input::Timer(Timer::Raft(timer)) => self.run(Event::Timer(timer), env, out),
             Input::Message { message: Message::WriteRequest(command), .. } if self.raft.is_leader() => {
                 self.tickets += 1;
-                self.writes.insert(Ticket(self.tickets), command.id);
-                self.run(Event::Request(Ticket(self.tickets), Op::Command(command)), env, out);
+                self.writes.insert(RequestHandle(self.tickets), command.id);
+                self.run(Event::Request(RequestHandle(self.tickets), Op::Command(command)), env, out);
             }
             Input::Message { message: Message::ReadRequest(id, key, position), .. } => {
                 self.reads.push_front((id, key, position));

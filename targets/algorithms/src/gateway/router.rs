@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_node::{Cluster, Env, Input, Invariant, InvariantInfo, NodeConfig, NodeId, StartError, Time};
-use ordalia_vocabulary::kv::{Guarantee, KvRequest, ResponseWithGuarantee};
+use ordalia_node::{
+    Env, GlobalClusterState, Input, Invariant, InvariantInfo, NodeConfig, NodeId, StartError, Time,
+};
+use ordalia_vocabulary::kv::{ConsistencyGuarantee, KvRequest, ResponseWithGuarantee};
 
 use crate::gateway::balancer::Balancer;
 use crate::gateway::{Bug, Bugs, Gateway, Message, Out, TICK, Timer};
@@ -99,7 +101,10 @@ impl Router {
         let served_by = self.balancer.disconnect(id).then_some(from);
         out.reply(
             ticket,
-            outcome.map(|answer| ResponseWithGuarantee { served_by, ..answer.with(Guarantee::Monotonic) }),
+            outcome.map(|answer| ResponseWithGuarantee {
+                served_by,
+                ..answer.with(ConsistencyGuarantee::Monotonic)
+            }),
         );
     }
 }
@@ -113,7 +118,7 @@ const TERMS_RISE: InvariantInfo = InvariantInfo {
 
 pub(crate) fn terms_rise() -> Invariant<Gateway> {
     let mut last = BTreeMap::new();
-    Invariant::new(TERMS_RISE, move |cluster: &dyn Cluster<Gateway>, changed| {
+    Invariant::new(TERMS_RISE, move |cluster: &dyn GlobalClusterState<Gateway>, changed| {
         let Some(router) = cluster.node(changed).and_then(Gateway::router) else { return Ok(()) };
         match last
             .insert(changed, router.term)
@@ -136,7 +141,7 @@ const CONNECTIONS_COUNTED: InvariantInfo = InvariantInfo {
 };
 
 pub(crate) fn connections_counted() -> Invariant<Gateway> {
-    Invariant::new(CONNECTIONS_COUNTED, |cluster: &dyn Cluster<Gateway>, changed| {
+    Invariant::new(CONNECTIONS_COUNTED, |cluster: &dyn GlobalClusterState<Gateway>, changed| {
         let Some(router) = cluster.node(changed).and_then(Gateway::router) else { return Ok(()) };
         router.balancer.gauges.iter().try_for_each(|(replica, gauge)| {
             match router.balancer.open.values().filter(|to| *to == replica).count() {
@@ -159,7 +164,7 @@ pub(crate) const KEYS_STAY: InvariantInfo = InvariantInfo {
 
 pub(crate) fn keys_stay() -> Invariant<Gateway> {
     let mut pools: BTreeMap<NodeId, Vec<NodeId>> = BTreeMap::new();
-    Invariant::new(KEYS_STAY, move |cluster: &dyn Cluster<Gateway>, changed| {
+    Invariant::new(KEYS_STAY, move |cluster: &dyn GlobalClusterState<Gateway>, changed| {
         let balancer = cluster.node(changed).and_then(Gateway::router).map(|router| &router.balancer);
         let Some(balancer) = balancer.filter(|balancer| pools.get(&changed) != Some(&balancer.pool)) else {
             return Ok(());

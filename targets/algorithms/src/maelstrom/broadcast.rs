@@ -16,8 +16,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ordalia_node::{
-    Claim, Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, RecoveredState, StartError,
-    Status, Ticket, Value,
+    Claim, Effects, Env, Input, Node, NodeConfig, NodeGroup, NodeId, NodeInfo, RecoveredState, RequestHandle,
+    StartError, Status, Value,
 };
 use serde::{Deserialize, Serialize};
 
@@ -171,8 +171,8 @@ impl Node for Broadcast {
         }
     }
 
-    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        Group::all_leaderless(nodes)
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<NodeGroup> {
+        NodeGroup::all_leaderless(nodes)
     }
 
     fn status(&self) -> Status {
@@ -182,7 +182,7 @@ impl Node for Broadcast {
 }
 
 impl Broadcast {
-    fn on_request(&mut self, ticket: Ticket, request: Request, out: &mut Effects<Self>) {
+    fn on_request(&mut self, ticket: RequestHandle, request: Request, out: &mut Effects<Self>) {
         let reply = match request {
             Request::Topology { mut topology } => {
                 let neighbours = topology.remove(&self.id).unwrap_or_default();

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_node::{
-    Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, RecoveredState, StartError, Value,
+    Effects, Env, Input, Node, NodeConfig, NodeGroup, NodeId, NodeInfo, RecoveredState, StartError, Value,
 };
 use serde::{Deserialize, Serialize};
 
@@ -64,8 +64,8 @@ impl Node for Echo {
         }
     }
 
-    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        Group::all_leaderless(nodes)
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<NodeGroup> {
+        NodeGroup::all_leaderless(nodes)
     }
 
     fn neighbours(_: &NodeConfig) -> Vec<NodeId> {

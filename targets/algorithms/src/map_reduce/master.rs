@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_node::{Env, ErrorCode, Input, NodeConfig, NodeId, StartError, Ticket, Time};
+use ordalia_node::{Env, ErrorCode, Input, NodeConfig, NodeId, RequestHandle, StartError, Time};
 use ordalia_vocabulary::word_count::{CountWords, Counts};
 use rand::RngExt;
 
@@ -27,7 +27,7 @@ struct Task {
 
 #[derive(Debug)]
 struct Job {
-    ticket: Ticket,
+    ticket: RequestHandle,
     since: Time,
     texts: Vec<String>,
     maps: Vec<Task>,

@@ -30,8 +30,8 @@ use std::time::Duration;
 
 use master::Master;
 use ordalia_node::{
-    Claim, Effects, Env, Group, Input, MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, OptionInfo,
-    RecoveredState, SizeError, StartError, Status,
+    Claim, ClusterSizeError, Effects, Env, Input, MessagePurpose, Node, NodeConfig, NodeGroup, NodeId,
+    NodeInfo, OptionInfo, RecoveredState, StartError, Status,
 };
 use ordalia_vocabulary::word_count::{CountWords, Counts};
 use serde::{Deserialize, Serialize};
@@ -146,12 +146,12 @@ impl Node for MapReduce {
         Status::new(if matches!(self.0, Role::Master(_)) { "master" } else { "worker" })
     }
 
-    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        let (master, workers) = Group::split(nodes, ("master", 1), "workers");
-        vec![workers, Group { takes_clients: true, ..master }]
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<NodeGroup> {
+        let (master, workers) = NodeGroup::split(nodes, ("master", 1), "workers");
+        vec![workers, NodeGroup { takes_clients: true, ..master }]
     }
 
-    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), ClusterSizeError> {
         ordalia_node::at_least(2, nodes, "a master and a worker")
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_node::{Cluster, Invariant, InvariantInfo, Key};
+use ordalia_node::{GlobalClusterState, Invariant, InvariantInfo, Key};
 
 /// The locks that the clients of a node hold, each with its fencing token.
 pub(crate) type Held<N> = fn(&N) -> Vec<(&Key, u64)>;
@@ -15,7 +15,7 @@ pub(crate) const MUTUAL_EXCLUSION: InvariantInfo = InvariantInfo {
 };
 
 pub(crate) fn mutual_exclusion<N: 'static>(held: Held<N>) -> Invariant<N> {
-    Invariant::new(MUTUAL_EXCLUSION, move |cluster: &dyn Cluster<N>, changed| {
+    Invariant::new(MUTUAL_EXCLUSION, move |cluster: &dyn GlobalClusterState<N>, changed| {
         for (key, token) in cluster.node(changed).map(held).unwrap_or_default() {
             let mut holds =
                 cluster.nodes().flat_map(|(id, node)| held(node).into_iter().map(move |hold| (id, hold)));
@@ -37,7 +37,7 @@ pub(crate) const TOKENS_RISE: InvariantInfo = InvariantInfo {
 
 pub(crate) fn tokens_rise<N: 'static>(held: Held<N>) -> Invariant<N> {
     let mut last = BTreeMap::new();
-    Invariant::new(TOKENS_RISE, move |cluster: &dyn Cluster<N>, changed| {
+    Invariant::new(TOKENS_RISE, move |cluster: &dyn GlobalClusterState<N>, changed| {
         for (key, token) in cluster.node(changed).map(held).unwrap_or_default() {
             if let Some((id, higher)) =
                 last.insert(key.clone(), (changed, token)).filter(|(_, last)| *last > token)

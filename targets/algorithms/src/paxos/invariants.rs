@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_node::{Cluster, Invariant, InvariantInfo, NodeId};
+use ordalia_node::{GlobalClusterState, Invariant, InvariantInfo, NodeId};
 
 use crate::paxos::{Ballot, Paxos, Slot};
 use crate::state_machine::CommandId;
@@ -46,7 +46,7 @@ impl Seen {
 pub(crate) fn promises() -> Invariant<Paxos> {
     let mut promised = BTreeMap::new();
     let mut seen = Seen::default();
-    Invariant::together(&[PROMISE_KEPT, PREPARED], move |cluster: &dyn Cluster<Paxos>, changed| {
+    Invariant::together(&[PROMISE_KEPT, PREPARED], move |cluster: &dyn GlobalClusterState<Paxos>, changed| {
         let Some(node) = cluster.node(changed) else { return Ok(()) };
         let now = node.acceptor.promised;
         let before = promised.insert(changed, now).unwrap_or(now);
@@ -92,7 +92,7 @@ impl std::fmt::Display for Tally {
 pub(crate) fn values() -> Invariant<Paxos> {
     let mut slots = BTreeMap::<Slot, Vec<Tally>>::new();
     let mut seen = Seen::default();
-    Invariant::new(ONE_VALUE, move |cluster: &dyn Cluster<Paxos>, changed| {
+    Invariant::new(ONE_VALUE, move |cluster: &dyn GlobalClusterState<Paxos>, changed| {
         let Some(node) = cluster.node(changed) else { return Ok(()) };
         for (slot, ballot, value) in seen.new_votes(node) {
             let tallies = slots.entry(slot).or_default();

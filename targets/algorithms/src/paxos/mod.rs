@@ -31,8 +31,8 @@ use std::time::Duration;
 
 use acceptor::Acceptor;
 use ordalia_node::{
-    Claim, Effects, Env, FaultModel, Input, Invariant, MessagePurpose, Node, NodeConfig, NodeId, NodeInfo,
-    OptionInfo, PredictedMetric, RecoveredState, StartError, Status, Trigger,
+    Claim, Effects, Env, FaultModel, FaultTrigger, Input, Invariant, MessagePurpose, Node, NodeConfig,
+    NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState, StartError, Status,
 };
 use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use proposer::Proposer;
@@ -252,7 +252,7 @@ impl Node for Paxos {
 
     fn fault_model(_: &BTreeMap<String, String>) -> FaultModel {
         FaultModel {
-            triggers: &[Trigger::ELECTION],
+            triggers: &[FaultTrigger::ELECTION],
             election_timeout: Some(ELECTION_TIMEOUT),
             ..FaultModel::default()
         }

@@ -1,14 +1,14 @@
 //! The PBFT client (§4.1). It runs on the node that a test client connects to, and trusts that replica no
 //! more than any other.
 
-use ordalia_node::{NodeId, Ticket, Time};
+use ordalia_node::{NodeId, RequestHandle, Time};
 use ordalia_vocabulary::kv::KvRequest;
 
 use crate::pbft::{Message, Out, Pbft};
 use crate::state_machine::{CommandId, Outcome};
 
 impl Pbft {
-    pub(crate) fn invoke(&mut self, ticket: Ticket, request: KvRequest, now: Time, out: &mut Out) {
+    pub(crate) fn invoke(&mut self, ticket: RequestHandle, request: KvRequest, now: Time, out: &mut Out) {
         let request = self.keys.request(self.clients.open(ticket, request, now));
         match self.primary(self.views.begun()) {
             primary if primary == self.id => self.on_request(self.id, request, out),

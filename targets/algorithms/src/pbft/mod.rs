@@ -43,9 +43,9 @@ use std::time::Duration;
 use log::{Checkpoints, Slot};
 use ordalia_node::byzantine::Behaviour;
 use ordalia_node::{
-    Assumptions, ByzantineTolerance, Claim, Effects, Env, FaultModel, Input, Invariant, MessagePurpose, Node,
-    NodeConfig, NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState, SizeError, StartError, Status,
-    Trigger,
+    ByzantineTolerance, Claim, ClusterSizeError, Effects, Env, FaultModel, FaultTrigger, Input, Invariant,
+    MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState,
+    StartError, Status, SystemAssumptions,
 };
 use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 pub use retransmission::Progress;
@@ -232,7 +232,7 @@ impl Node for Pbft {
         self.false_messages(behaviour, message)
     }
 
-    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), ClusterSizeError> {
         ordalia_node::at_least(4, nodes, "tolerating f Byzantine replicas requires 3f+1 replicas")
     }
 
@@ -241,13 +241,13 @@ impl Node for Pbft {
     }
 
     fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
-        let assumes = Assumptions {
+        let assumes = SystemAssumptions {
             byzantine_nodes: ByzantineTolerance::FewerThanOneIn(3),
-            ..Assumptions::ASYNCHRONOUS
+            ..SystemAssumptions::ASYNCHRONOUS
         };
         let election_timeout = VIEW_TIMEOUT.text(options).parse().ok().map(Duration::from_millis);
         FaultModel {
-            triggers: &[Trigger::ELECTION],
+            triggers: &[FaultTrigger::ELECTION],
             needs_all_disks: true,
             election_timeout,
             ..assumes.into()

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ordalia_node::{Cluster, Invariant, InvariantInfo, NodeId};
+use ordalia_node::{GlobalClusterState, Invariant, InvariantInfo, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::pbft::votes::{Certificate, NULL, Phase, Request, SignedVote, Vote, digest};
@@ -250,7 +250,7 @@ const COMMITS_SURVIVE: InvariantInfo = InvariantInfo {
 
 pub(crate) fn commits_survive() -> Invariant<Pbft> {
     let mut checked = 0;
-    Invariant::new(COMMITS_SURVIVE, move |cluster: &dyn Cluster<Pbft>, changed| {
+    Invariant::new(COMMITS_SURVIVE, move |cluster: &dyn GlobalClusterState<Pbft>, changed| {
         let newest = cluster.node(changed).and_then(|node| node.views.newest.as_ref());
         let Some(new) = newest.filter(|new| new.signed.vote.view > checked) else { return Ok(()) };
         checked = new.signed.vote.view;

@@ -34,8 +34,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ordalia_node::{
-    Claim, Effects, Env, ErrorCode, FaultModel, Group, Input, Invariant, MessagePurpose, Node, NodeConfig,
-    NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState, SizeError, StartError, Status,
+    Claim, ClusterSizeError, Effects, Env, ErrorCode, FaultModel, Input, Invariant, MessagePurpose, Node,
+    NodeConfig, NodeGroup, NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState, StartError, Status,
 };
 use ordalia_vocabulary::kv::{KvRequest, ResponseWithGuarantee};
 use replica::Replica;
@@ -196,12 +196,13 @@ impl Node for PrimaryBackup {
         }
     }
 
-    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        let (replicas, service) = Group::split(nodes, ("replicas", nodes.saturating_sub(1)), "view-service");
-        vec![Group { takes_clients: true, elects: true, ..replicas }, service]
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<NodeGroup> {
+        let (replicas, service) =
+            NodeGroup::split(nodes, ("replicas", nodes.saturating_sub(1)), "view-service");
+        vec![NodeGroup { takes_clients: true, elects: true, ..replicas }, service]
     }
 
-    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), ClusterSizeError> {
         ordalia_node::at_least(3, nodes, "a primary, a backup and the view service")
     }
 

@@ -1,7 +1,7 @@
 //! A replica's storage, client handling and backup role.
 
 use ordalia_node::{Input, NodeConfig, NodeId, RecoveredState, StartError, Status, Time};
-use ordalia_vocabulary::kv::{CRITICAL, Guarantee};
+use ordalia_vocabulary::kv::{CRITICAL, ConsistencyGuarantee};
 
 use crate::primary_backup::progress::Primary;
 use crate::primary_backup::{
@@ -195,7 +195,8 @@ impl Replica {
         if id.0 != self.id {
             out.send(id.0, Message::Result(id, outcome, is_synchronous));
         } else if let Some(ticket) = self.clients.close(id) {
-            let guarantee = if is_synchronous { Guarantee::Atomic } else { Guarantee::Authentic };
+            let guarantee =
+                if is_synchronous { ConsistencyGuarantee::Atomic } else { ConsistencyGuarantee::Authentic };
             out.reply(ticket, outcome.map(|answer| answer.with(guarantee)));
         }
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_node::{EffectTypes, Effects, ErrorCode, NodeId, Ticket, Time};
+use ordalia_node::{EffectTypes, Effects, ErrorCode, NodeId, RequestHandle, Time};
 use ordalia_vocabulary::kv::KvRequest;
 
 use crate::state_machine::{Command, CommandId};
@@ -17,7 +17,7 @@ const NUMBERS: u64 = 1_000_000_000_000;
 
 #[derive(Debug)]
 struct Open {
-    ticket: Ticket,
+    ticket: RequestHandle,
     command: Command,
     since: Time,
     sent: Time,
@@ -43,7 +43,7 @@ impl Clients {
     }
 
     /// Turns a client's request into a command, and remembers its ticket.
-    pub fn open(&mut self, ticket: Ticket, request: KvRequest, now: Time) -> Command {
+    pub fn open(&mut self, ticket: RequestHandle, request: KvRequest, now: Time) -> Command {
         self.last.1 += 1;
         let oldest = self.open.keys().next().unwrap_or(&self.last).1;
         let command = Command { id: self.last, oldest, request };
@@ -58,7 +58,7 @@ impl Clients {
 
     /// Completes a command. Returns its ticket only on the first call, and only if the command originated on
     /// this node.
-    pub fn close(&mut self, id: CommandId) -> Option<Ticket> {
+    pub fn close(&mut self, id: CommandId) -> Option<RequestHandle> {
         self.open.remove(&id).map(|open| open.ticket)
     }
 

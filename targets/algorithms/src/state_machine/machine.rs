@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use ordalia_node::{
-    Cluster, ErrorCode, ErrorReply, Invariant, InvariantInfo, Key, NodeId, StartError, Value,
+    ErrorCode, ErrorReply, GlobalClusterState, Invariant, InvariantInfo, Key, NodeId, StartError, Value,
 };
 use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use serde::{Deserialize, Serialize};
@@ -161,7 +161,7 @@ pub const AGREEMENT: InvariantInfo = InvariantInfo {
 /// group must agree.
 pub fn agreement<N: 'static>(of: fn(&N) -> Option<(&Machine, u64)>) -> Invariant<N> {
     let mut first = BTreeMap::new();
-    Invariant::new(AGREEMENT, move |cluster: &dyn Cluster<N>, changed| {
+    Invariant::new(AGREEMENT, move |cluster: &dyn GlobalClusterState<N>, changed| {
         let Some((Machine { applied, lineage, .. }, group)) = cluster.node(changed).and_then(of) else {
             return Ok(());
         };

@@ -22,7 +22,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_node::{
-    Effects, Env, ErrorCode, ErrorReply, Key, NodeConfig, NodeId, Status, Ticket, Time, Value,
+    Effects, Env, ErrorCode, ErrorReply, Key, NodeConfig, NodeId, RequestHandle, Status, Time, Value,
 };
 use ordalia_vocabulary::coordination::{CoordinationRequest, SessionNumber};
 use ordalia_vocabulary::detection::NODES;
@@ -44,7 +44,7 @@ const MAX_PENDING: usize = 10_000;
 /// The interval at which an agent confirms that it is in the group of the nodes.
 const REJOIN: Duration = Duration::from_millis(500);
 /// The ticket for the agent's own requests. No client holds it, so the responses are dropped.
-const OWN: Ticket = Ticket(u64::MAX);
+const OWN: RequestHandle = RequestHandle(u64::MAX);
 
 /// The timers of an agent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -60,7 +60,7 @@ pub enum Timer {
 /// A relayed client request that is awaiting a response.
 #[derive(Debug)]
 struct Pending {
-    ticket: Ticket,
+    ticket: RequestHandle,
     request: Request,
     since: Time,
     sent: Time,
@@ -160,7 +160,7 @@ impl Agent {
     /// Handles a client's request.
     pub fn on_request(
         &mut self,
-        ticket: Ticket,
+        ticket: RequestHandle,
         request: Request,
         env: &mut Env,
         out: &mut Effects<Coordination>,

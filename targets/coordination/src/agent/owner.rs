@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_node::{ErrorCode, ErrorReply, Key, Ticket, Time};
+use ordalia_node::{ErrorCode, ErrorReply, Key, RequestHandle, Time};
 use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, SessionNumber, WatchMode};
 use ordalia_vocabulary::recipes::{RecipeRequest, RecipeResponse};
 
@@ -17,7 +17,7 @@ use crate::tree::refuse;
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A reply to a client.
-pub(super) type ClientReply = (Ticket, Result<RecipeResponse, ErrorReply>);
+pub(super) type ClientReply = (RequestHandle, Result<RecipeResponse, ErrorReply>);
 
 /// A client's request, by what it waits for.
 #[derive(Debug)]
@@ -55,12 +55,12 @@ impl Task {
 struct Addition {
     counter: Counter,
     sum: i64,
-    parts: Vec<(Ticket, i64)>,
+    parts: Vec<(RequestHandle, i64)>,
 }
 
 #[derive(Debug)]
 struct PendingTask {
-    ticket: Ticket,
+    ticket: RequestHandle,
     until: Time,
     task: Task,
 }
@@ -122,7 +122,13 @@ impl Owner {
     }
 
     /// Submits a request from this owner, or one that has no owner.
-    pub fn ask(&mut self, ticket: Ticket, request: RecipeRequest, now: Time, replies: &mut Vec<ClientReply>) {
+    pub fn ask(
+        &mut self,
+        ticket: RequestHandle,
+        request: RecipeRequest,
+        now: Time,
+        replies: &mut Vec<ClientReply>,
+    ) {
         self.last_request = now;
         let session = &mut self.session;
         let task = match request {
@@ -161,13 +167,20 @@ impl Owner {
         self.wait(ticket, task, now);
     }
 
-    fn wait(&mut self, ticket: Ticket, task: Task, now: Time) {
+    fn wait(&mut self, ticket: RequestHandle, task: Task, now: Time) {
         self.tasks.push(PendingTask { ticket, until: now + REQUEST_TIMEOUT, task });
     }
 
     /// An owner that requests a lock or leadership again may have missed the first response. It releases the
     /// resource and waits again, so that tokens increase with each response.
-    fn acquire(&mut self, kind: Kind, key: Key, ticket: Ticket, now: Time, replies: &mut Vec<ClientReply>) {
+    fn acquire(
+        &mut self,
+        kind: Kind,
+        key: Key,
+        ticket: RequestHandle,
+        now: Time,
+        replies: &mut Vec<ClientReply>,
+    ) {
         let id = (kind, key);
         let known = self.resources.get_mut(&id).filter(|resource| !resource.is_releasing);
         match known {
@@ -182,7 +195,14 @@ impl Owner {
         self.reply_acquired(replies);
     }
 
-    fn release(&mut self, kind: Kind, key: Key, ticket: Ticket, now: Time, replies: &mut Vec<ClientReply>) {
+    fn release(
+        &mut self,
+        kind: Kind,
+        key: Key,
+        ticket: RequestHandle,
+        now: Time,
+        replies: &mut Vec<ClientReply>,
+    ) {
         let id = (kind, key);
         let Some(resource) = self.resources.get_mut(&id) else {
             return replies.push((ticket, Ok(Resource::released(kind))));
@@ -200,7 +220,7 @@ impl Owner {
     }
 
     /// An owner that did not join through this agent may have joined through another one; only the ensemble knows.
-    fn leave(&mut self, key: Key, ticket: Ticket, now: Time, replies: &mut Vec<ClientReply>) {
+    fn leave(&mut self, key: Key, ticket: RequestHandle, now: Time, replies: &mut Vec<ClientReply>) {
         let id = (Kind::Member, key);
         if !self.resources.contains_key(&id) {
             let leaving = Resource::leave_by_name(&id.1, &self.name, &mut self.session);
@@ -210,7 +230,7 @@ impl Owner {
     }
 
     /// Only the leader can resign. A candidate withdraws, and gets an error.
-    fn resign(&mut self, key: Key, ticket: Ticket, now: Time, replies: &mut Vec<ClientReply>) {
+    fn resign(&mut self, key: Key, ticket: RequestHandle, now: Time, replies: &mut Vec<ClientReply>) {
         let id = (Kind::Leadership, key);
         let leadership = self.resources.get(&id);
         if leadership.is_some_and(|leadership| leadership.acquired(0).is_some()) {
@@ -228,7 +248,7 @@ impl Owner {
         if self.additions.contains_key(key) {
             return;
         }
-        let mut parts: Vec<(Ticket, i64)> = Vec::new();
+        let mut parts: Vec<(RequestHandle, i64)> = Vec::new();
         let mut sum = 0i64;
         for pending in &self.tasks {
             let Task::Add(task_key, delta) = &pending.task else { continue };
@@ -263,7 +283,7 @@ impl Owner {
         });
     }
 
-    fn watch(&mut self, key: Key, ticket: Ticket, now: Time, replies: &mut Vec<ClientReply>) {
+    fn watch(&mut self, key: Key, ticket: RequestHandle, now: Time, replies: &mut Vec<ClientReply>) {
         match self.logs.get(&key) {
             Some(log) if log.call.is_none() => {
                 let versions = log.versions.clone();
@@ -306,7 +326,7 @@ impl Owner {
         for log in self.logs.values_mut() {
             if let SessionEvent::Watch(event) = event
                 && event.path == log.path
-                && event.what != ordalia_vocabulary::coordination::Change::Children
+                && event.what != ordalia_vocabulary::coordination::WatchEventType::Children
             {
                 log.versions.extend(event.version);
             }
@@ -385,7 +405,7 @@ impl Owner {
     /// Replies to the client of an addition, unless its request has failed already.
     fn reply_added(
         &mut self,
-        ticket: Ticket,
+        ticket: RequestHandle,
         result: Result<RecipeResponse, ErrorReply>,
         replies: &mut Vec<ClientReply>,
     ) {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ordalia_node::{
-    Effects, Env, ErrorCode, ErrorReply, NodeEvent, NodeEventKind, NodeId, Ticket, Time, Value,
+    Effects, Env, ErrorCode, ErrorReply, NodeEvent, NodeEventKind, NodeId, RequestHandle, Time, Value,
 };
 use ordalia_vocabulary::coordination::{CoordinationResponse, Event, SessionNumber};
 use ordalia_vocabulary::recipes::RecipeRequest;
@@ -75,7 +75,7 @@ impl Owners {
 
     pub fn on_request(
         &mut self,
-        ticket: Ticket,
+        ticket: RequestHandle,
         request: RecipeRequest,
         env: &mut Env,
         out: &mut Effects<Coordination>,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use ordalia_node::{ErrorCode, ErrorReply, NodeId, Time};
 use ordalia_vocabulary::coordination::{
-    Change, CoordinationRequest, CoordinationResponse, Event, SessionNumber,
+    CoordinationRequest, CoordinationResponse, Event, SessionNumber, WatchEventType,
 };
 
 use super::clock::Clock;
@@ -334,7 +334,7 @@ impl Session {
     /// Accepts the events that are next in number. Events after a gap arrive again with the next heartbeat.
     fn take_events(&mut self, events: Vec<Event>) {
         for event in events {
-            if event.what == Change::Expired {
+            if event.what == WatchEventType::Expired {
                 // Events that did not arrive before the end are lost.
                 return self.end(SessionEvent::Expired);
             }

@@ -16,13 +16,13 @@ use std::time::Duration;
 use ask::{Form, Plan};
 use duplicates::Duplicates;
 use ordalia_node::{
-    EffectTypes, Effects, Env, ErrorCode, ErrorReply, NodeId, RecoveredState, StartError, Status, Ticket,
-    Time, Value,
+    EffectTypes, Effects, Env, ErrorCode, ErrorReply, NodeId, RecoveredState, RequestHandle, StartError,
+    Status, Time, Value,
 };
 use ordalia_raft::message::{Op, Outcome};
 use ordalia_raft::{Cx, Event as RaftEvent, Raft, Settings as RaftSettings};
 use ordalia_vocabulary::coordination::{
-    Change, CoordinationRequest, CoordinationResponse, Event, SessionNumber,
+    CoordinationRequest, CoordinationResponse, Event, SessionNumber, WatchEventType,
 };
 use ordalia_vocabulary::kv::KvResponse;
 use ordalia_vocabulary::leader::LeaderResponse;
@@ -71,7 +71,7 @@ impl EffectTypes for Ensemble {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Requester {
     /// A client of this node.
-    Client(Ticket),
+    Client(RequestHandle),
     /// Another node, with its request number.
     Node(NodeId, u64),
     /// Another node that relays a request of its client.
@@ -95,7 +95,7 @@ pub struct Ensemble {
     core: Effects<Raft<Tree>>,
     bugs: Bugs,
     /// The requests awaiting a response from the core.
-    pending: BTreeMap<Ticket, (Requester, Form)>,
+    pending: BTreeMap<RequestHandle, (Requester, Form)>,
     last_ticket: u64,
     tracker: SessionTracker,
     push_targets: BTreeMap<SessionNumber, PushTarget>,
@@ -203,7 +203,13 @@ impl Ensemble {
     }
 
     /// Handles a client's request.
-    pub fn on_request(&mut self, ticket: Ticket, request: Request, env: &mut Env, out: &mut Effects<Self>) {
+    pub fn on_request(
+        &mut self,
+        ticket: RequestHandle,
+        request: Request,
+        env: &mut Env,
+        out: &mut Effects<Self>,
+    ) {
         self.take(Requester::Client(ticket), request, env, out);
     }
 
@@ -236,7 +242,7 @@ impl Ensemble {
         };
         let (op, form) = self.number(op, form);
         self.last_ticket += 1;
-        let ticket = Ticket(self.last_ticket);
+        let ticket = RequestHandle(self.last_ticket);
         self.pending.insert(ticket, (requester, form));
         self.step(RaftEvent::Request(ticket, op), env, out);
     }
@@ -326,7 +332,7 @@ impl Ensemble {
 
     fn on_outcome(
         &mut self,
-        ticket: Ticket,
+        ticket: RequestHandle,
         result: Result<Outcome<Reply>, ErrorReply>,
         env: &mut Env,
         out: &mut Effects<Self>,
@@ -419,7 +425,7 @@ impl Ensemble {
             let number = ended.last_event.saturating_add(1);
             let zxid = ended.zxid;
             let path = "/".to_owned();
-            let events = vec![Event { number, zxid, path, what: Change::Expired, version: None }];
+            let events = vec![Event { number, zxid, path, what: WatchEventType::Expired, version: None }];
             out.send(target.node, Message::Events { session: ended.session, events });
         }
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_node::{ErrorCode, ErrorReply, Time};
-use ordalia_vocabulary::coordination::{Change, CoordinationResponse, Event, SessionNumber, Zxid};
+use ordalia_vocabulary::coordination::{CoordinationResponse, Event, SessionNumber, WatchEventType, Zxid};
 
 use super::Requester;
 use crate::tree::{Changes, expired, path};
@@ -124,10 +124,10 @@ fn changed(watched: &str, changes: &Changes, tree: &Tree) -> Option<ServiceRespo
             return Some(event(*zxid, touched.what, touched.version));
         }
         let is_above = path::split(&touched.path).is_some_and(|(parent, _)| parent == watched);
-        if is_above && touched.what != Change::Changed {
-            return Some(event(*zxid, Change::Children, Some(touched.siblings)));
+        if is_above && touched.what != WatchEventType::Changed {
+            return Some(event(*zxid, WatchEventType::Children, Some(touched.siblings)));
         }
     }
     // After an installed snapshot the individual changes are unknown, so it is reported as a change of the value.
-    changes.replaced.then(|| event(tree.zxid(), Change::Changed, None))
+    changes.replaced.then(|| event(tree.zxid(), WatchEventType::Changed, None))
 }

@@ -9,7 +9,7 @@ pub(crate) mod specification;
 
 use std::collections::BTreeSet;
 
-use ordalia_node::{Cluster, Invariant, InvariantInfo, NodeId, Violation};
+use ordalia_node::{GlobalClusterState, Invariant, InvariantInfo, InvariantViolation, NodeId};
 use ordalia_vocabulary::coordination::{SessionNumber, Stat, WriteOp, Zxid};
 
 use crate::tree::command::{Action, Reply};
@@ -102,7 +102,7 @@ fn service_invariant<N: 'static>(
 ) -> Invariant<N> {
     let mut history = History::default();
     let infos = [SESSION, EXPIRY, EPHEMERAL, WATCHES, EVENTS, WRITES, ZXID, VERSIONS, TREE];
-    Invariant::together(&infos, move |cluster: &dyn Cluster<N>, changed: NodeId| {
+    Invariant::together(&infos, move |cluster: &dyn GlobalClusterState<N>, changed: NodeId| {
         let Some(member) = cluster.node(changed).and_then(member) else { return Ok(()) };
         member.audit_sessions().or_else(|facts| EXPIRY.violated(format!("{changed} {facts}")))?;
         let client_of = |session| {
@@ -139,7 +139,12 @@ impl Default for History {
 }
 
 impl History {
-    fn check(&mut self, id: NodeId, member: &Ensemble, client_of: &ClientOf<'_>) -> Result<(), Violation> {
+    fn check(
+        &mut self,
+        id: NodeId,
+        member: &Ensemble,
+        client_of: &ClientOf<'_>,
+    ) -> Result<(), InvariantViolation> {
         let raft = member.raft();
         let tree = member.tree();
         let position = id.index();
@@ -187,7 +192,7 @@ impl History {
         reply: &Reply,
         tree: &Tree,
         client_of: &ClientOf<'_>,
-    ) -> Result<(), Violation> {
+    ) -> Result<(), InvariantViolation> {
         match action {
             Action::Close(session) | Action::Expire { session, .. } if reply.is_ok() => {
                 self.ended.insert(*session);
@@ -221,7 +226,7 @@ impl History {
     }
 
     /// Compares the versions of one node with those when it was chosen, and chooses the next one.
-    fn check_versions(&mut self, tree: &Tree, next: Option<&str>) -> Result<(), Violation> {
+    fn check_versions(&mut self, tree: &Tree, next: Option<&str>) -> Result<(), InvariantViolation> {
         let versions = |stat: &Stat| [stat.version, stat.children_version, stat.modified];
         if let Some((path, before)) = self.probe.take()
             && let Some(now) = tree.stat(&path).filter(|now| now.created == before.created)
@@ -255,7 +260,7 @@ fn path_of(action: &Action) -> Option<&str> {
     }
 }
 
-fn check_end(session: SessionNumber, tree: &Tree) -> Result<(), Violation> {
+fn check_end(session: SessionNumber, tree: &Tree) -> Result<(), InvariantViolation> {
     if tree.timeout_ms(session).is_some() {
         return SESSION.violated(format!("session {session} is alive, but had already ended"));
     }

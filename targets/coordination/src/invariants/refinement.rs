@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use ordalia_node::{Cluster, Invariant, InvariantInfo, NodeId};
+use ordalia_node::{GlobalClusterState, Invariant, InvariantInfo, NodeId};
 use ordalia_raft::message::{Entry, Proposal, SessionId};
 use ordalia_raft::{Raft, StateMachine};
 
@@ -22,7 +22,7 @@ const INFO: InvariantInfo = InvariantInfo {
 
 pub(super) fn invariant<N: 'static>(member: fn(&N) -> Option<&Ensemble>) -> Invariant<N> {
     let mut replica = Replica::default();
-    Invariant::new(INFO, move |cluster: &dyn Cluster<N>, changed: NodeId| {
+    Invariant::new(INFO, move |cluster: &dyn GlobalClusterState<N>, changed: NodeId| {
         let Some(member) = cluster.node(changed).and_then(member) else { return Ok(()) };
         replica.read_log(member.raft());
         replica.catch_up(member.raft()).map_err(|difference| format!("on {changed} {difference}"))

@@ -10,7 +10,8 @@ use ordalia_node::ErrorCode::{
 use ordalia_node::Value;
 use ordalia_raft::StateMachine;
 use ordalia_vocabulary::coordination::{
-    Change, CoordinationResponse as Answer, CreateMode, Event, SessionNumber, Stat, WatchMode, WriteOp, Zxid,
+    CoordinationResponse as Answer, CreateMode, Event, SessionNumber, Stat, WatchEventType, WatchMode,
+    WriteOp, Zxid,
 };
 use serde::Serialize;
 
@@ -168,7 +169,9 @@ impl Specification {
                 .iter_mut()
                 .filter_map(|(number, session)| session.notify(&change).then_some(*number));
             self.notices.with_events.extend(notified);
-            self.notices.changed_paths.extend((change.what != Change::Children).then_some(change.path));
+            self.notices
+                .changed_paths
+                .extend((change.what != WatchEventType::Children).then_some(change.path));
         }
         Ok(answer)
     }
@@ -221,9 +224,9 @@ impl Session {
     /// One event for a change, however many watches it fires. False if it fires none.
     fn notify(&mut self, change: &Event) -> bool {
         let fires = |(path, view, mode): &(String, View, WatchMode)| {
-            let is_its_kind = (*view == View::Children) == (change.what == Change::Children);
+            let is_its_kind = (*view == View::Children) == (change.what == WatchEventType::Children);
             *path == change.path
-                && (is_its_kind || change.what == Change::Removed || *mode == WatchMode::Persistent)
+                && (is_its_kind || change.what == WatchEventType::Removed || *mode == WatchMode::Persistent)
         };
         let is_fired = self.watches.iter().any(fires);
         if is_fired {
@@ -302,9 +305,9 @@ impl Draft<'_> {
             .ok_or(PreconditionFailed)
     }
 
-    fn change(&mut self, path: &str, what: Change, node: Option<Node>) {
+    fn change(&mut self, path: &str, what: WatchEventType, node: Option<Node>) {
         let version_of =
-            |stat: Stat| if what == Change::Children { stat.children_version } else { stat.version };
+            |stat: Stat| if what == WatchEventType::Children { stat.children_version } else { stat.version };
         let version = node.as_ref().map(|node| version_of(node.stat));
         self.changes.push(Event { number: 0, zxid: self.zxid, path: path.to_owned(), what, version });
         self.written.insert(path.to_owned(), node);
@@ -312,7 +315,7 @@ impl Draft<'_> {
 
     fn change_children(&mut self, path: &str, mut parent: Node) {
         parent.stat.children_version += 1;
-        self.change(path, Change::Children, Some(parent));
+        self.change(path, WatchEventType::Children, Some(parent));
     }
 
     fn write(&mut self, op: &WriteOp, session: Option<SessionNumber>) -> Outcome {
@@ -351,7 +354,7 @@ impl Draft<'_> {
         }
         let node = Node::new(value, self.zxid, owner);
         let stat = node.stat;
-        self.change(&name, Change::Created, Some(node));
+        self.change(&name, WatchEventType::Created, Some(node));
         self.change_children(above, parent);
         Ok(Answer::Created { path: name, stat })
     }
@@ -359,7 +362,7 @@ impl Draft<'_> {
     fn set(&mut self, path: &str, value: &Value, version: Option<u64>) -> Outcome {
         let node = self.expect(path, version)?;
         let stat = Stat { version: node.stat.version + 1, modified: self.zxid, ..node.stat };
-        self.change(path, Change::Changed, Some(Node { value: value.clone(), stat, ..node }));
+        self.change(path, WatchEventType::Changed, Some(Node { value: value.clone(), stat, ..node }));
         Ok(Answer::SetDone { stat })
     }
 
@@ -370,7 +373,7 @@ impl Draft<'_> {
         if children(self.before, path).chain(children(&self.written, path)).any(exists) {
             return Err(PreconditionFailed);
         }
-        self.change(path, Change::Removed, None);
+        self.change(path, WatchEventType::Removed, None);
         self.change_children(above, self.expect(above, None)?);
         Ok(())
     }

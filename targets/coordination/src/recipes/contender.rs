@@ -4,7 +4,7 @@
 
 use ordalia_node::{ErrorCode, ErrorReply, Value};
 use ordalia_vocabulary::coordination::{
-    Change, CoordinationRequest, CoordinationResponse, CreateMode, Stat, WatchMode, Zxid,
+    CoordinationRequest, CoordinationResponse, CreateMode, Stat, WatchEventType, WatchMode, Zxid,
 };
 
 use super::{CreateWithParents, View, WatchedNode, unexpected};
@@ -241,7 +241,7 @@ impl Contender {
 }
 
 fn is_removal(event: &SessionEvent, path: &str) -> bool {
-    matches!(event, SessionEvent::Watch(event) if event.what == Change::Removed && event.path == path)
+    matches!(event, SessionEvent::Watch(event) if event.what == WatchEventType::Removed && event.path == path)
 }
 
 /// The number of a contender's node; `None` for other nodes.

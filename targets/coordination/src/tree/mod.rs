@@ -26,7 +26,7 @@ use nodes::{Edits, Nodes};
 use ordalia_node::{ErrorCode, ErrorReply, Value};
 use ordalia_raft::StateMachine;
 use ordalia_vocabulary::coordination::{
-    Change, CoordinationResponse, CreateMode, Event, SessionNumber, WatchMode, WriteOp, Zxid,
+    CoordinationResponse, CreateMode, Event, SessionNumber, WatchEventType, WatchMode, WriteOp, Zxid,
 };
 pub(crate) use sessions::MAX_OUTBOX;
 pub use sessions::{Changes, EndedSession, TIMEOUTS_MS};
@@ -370,27 +370,27 @@ impl Tree {
         for touched in edits.touched {
             if let Some(session) = touched.owner.and_then(|owner| self.sessions.get_mut(&owner)) {
                 match touched.what {
-                    Change::Created => {
+                    WatchEventType::Created => {
                         session.owned.insert(touched.path.clone());
                     }
-                    Change::Removed if !self.bugs.has(Bug::OldOwner) => {
+                    WatchEventType::Removed if !self.bugs.has(Bug::OldOwner) => {
                         session.owned.remove(&touched.path);
                     }
                     _ => {}
                 }
             }
             self.notify(&touched.path, touched.what, touched.version);
-            if touched.what != Change::Changed
+            if touched.what != WatchEventType::Changed
                 && let Some((parent, _)) = path::split(&touched.path)
             {
-                self.notify(parent, Change::Children, Some(touched.siblings));
+                self.notify(parent, WatchEventType::Children, Some(touched.siblings));
             }
             self.changes.touched.push((self.zxid, touched));
         }
     }
 
-    fn notify(&mut self, path: &str, what: Change, version: Option<u64>) {
-        let is_forgotten = what == Change::Removed && self.bugs.has(Bug::WatchRemoved);
+    fn notify(&mut self, path: &str, what: WatchEventType, version: Option<u64>) {
+        let is_forgotten = what == WatchEventType::Removed && self.bugs.has(Bug::WatchRemoved);
         for (session, is_spent) in self.watches.fire(path, what) {
             if is_forgotten {
                 self.watches.remove(session, path);

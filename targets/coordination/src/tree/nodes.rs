@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_node::{ErrorCode, ErrorReply, Value};
-use ordalia_vocabulary::coordination::{Change, CreateMode, SessionNumber, Stat, Zxid};
+use ordalia_vocabulary::coordination::{CreateMode, SessionNumber, Stat, WatchEventType, Zxid};
 
 use super::path;
 use super::refuse;
@@ -32,7 +32,7 @@ pub struct NodeChange {
     /// The path of the node.
     pub path: String,
     /// The change: created, changed or removed.
-    pub what: Change,
+    pub what: WatchEventType,
     /// The new version of the node's data; `None` for a removed node.
     pub version: Option<u64>,
     /// The new version of the parent's children, if they changed.
@@ -153,8 +153,13 @@ impl Nodes {
         let siblings = parent.stat.children_version;
         let owner = if mode.is_ephemeral() { owner } else { None };
         self.map.insert(path.clone(), Node::new(value.clone(), zxid, owner));
-        let created =
-            NodeChange { path: path.clone(), what: Change::Created, version: Some(0), siblings, owner };
+        let created = NodeChange {
+            path: path.clone(),
+            what: WatchEventType::Created,
+            version: Some(0),
+            siblings,
+            owner,
+        };
         edits.touched.push(created);
         Ok(path)
     }
@@ -196,7 +201,7 @@ impl Nodes {
         node.stat.modified = zxid;
         edits.touched.push(NodeChange {
             path: path.to_owned(),
-            what: Change::Changed,
+            what: WatchEventType::Changed,
             version: Some(node.stat.version),
             siblings: 0,
             owner: stat.owner,
@@ -223,7 +228,13 @@ impl Nodes {
         let owner = node.stat.owner;
         edits.undo.push(Undo::Remove { path: path.to_owned(), node: Box::new(node), siblings: before });
         let path = path.to_owned();
-        edits.touched.push(NodeChange { path, what: Change::Removed, version: None, siblings, owner });
+        edits.touched.push(NodeChange {
+            path,
+            what: WatchEventType::Removed,
+            version: None,
+            siblings,
+            owner,
+        });
         Ok(())
     }
 

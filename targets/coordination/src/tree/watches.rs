@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_vocabulary::coordination::{Change, SessionNumber, WatchMode};
+use ordalia_vocabulary::coordination::{SessionNumber, WatchEventType, WatchMode};
 
 use super::command::View;
 
@@ -19,12 +19,12 @@ struct Watch {
 
 impl Watch {
     /// Whether the change fires a watch. This removes a one-shot watch.
-    fn fire(&mut self, what: Change) -> bool {
+    fn fire(&mut self, what: WatchEventType) -> bool {
         let is_meant = match what {
-            Change::Created | Change::Changed => std::mem::take(&mut self.data),
-            Change::Children => std::mem::take(&mut self.children),
+            WatchEventType::Created | WatchEventType::Changed => std::mem::take(&mut self.data),
+            WatchEventType::Children => std::mem::take(&mut self.children),
             // A removal fires both watches, as one event.
-            Change::Removed | Change::Expired => {
+            WatchEventType::Removed | WatchEventType::Expired => {
                 std::mem::take(&mut self.data) | std::mem::take(&mut self.children)
             }
         };
@@ -74,7 +74,7 @@ impl Watches {
 
     /// Returns the sessions to notify of a change, in order, and whether each has used up its watches on the
     /// path.
-    pub fn fire(&mut self, path: &str, what: Change) -> Vec<(SessionNumber, bool)> {
+    pub fn fire(&mut self, path: &str, what: WatchEventType) -> Vec<(SessionNumber, bool)> {
         let Some(of_path) = self.map.get_mut(path) else { return Vec::new() };
         let mut notified = Vec::new();
         of_path.retain(|session, watch| {

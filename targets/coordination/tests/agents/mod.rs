@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ordalia_coordination::{Request, ServiceResponse};
-use ordalia_node::{Body, ErrorCode, ErrorReply, Key, NodeId, Ticket, Time, Value};
+use ordalia_node::{Body, ErrorCode, ErrorReply, Key, NodeId, RequestHandle, Time, Value};
 use ordalia_tiers::second_tier;
 use ordalia_vocabulary::recipes::{RecipeRequest as Ask, RecipeResponse};
 use rand::{RngExt, SeedableRng};
@@ -23,7 +23,7 @@ const MAX_WAIT: Duration = Duration::from_millis(2100);
 
 #[derive(Default)]
 struct Client {
-    open: Option<(Ticket, Ask, Time)>,
+    open: Option<(RequestHandle, Ask, Time)>,
     token: Option<u64>,
     is_leading: bool,
 }
@@ -65,7 +65,7 @@ impl Trial {
 
     fn ask(&mut self, index: usize, request: Ask) {
         self.last += 1;
-        let ticket = Ticket(self.last);
+        let ticket = RequestHandle(self.last);
         let agent = NodeId::new(MEMBERS + 1 + u16::try_from(index % 2).unwrap());
         self.clients[index].open = Some((ticket, request.clone(), self.network.now()));
         self.network.ask(agent, ticket, Request::Recipe(request));
@@ -142,7 +142,7 @@ impl Trial {
         }
     }
 
-    fn on_reply(&mut self, at: Time, ticket: Ticket, result: Result<ServiceResponse, ErrorReply>) {
+    fn on_reply(&mut self, at: Time, ticket: RequestHandle, result: Result<ServiceResponse, ErrorReply>) {
         let index =
             self.clients.iter().position(|client| client.open.as_ref().is_some_and(|(of, ..)| *of == ticket));
         let client = &mut self.clients[index.unwrap()];
@@ -191,7 +191,7 @@ impl Trial {
     /// Sends a request and waits for the answer.
     fn call(&mut self, index: usize, request: &Ask) -> Result<RecipeResponse, ErrorReply> {
         self.ask(index, request.clone());
-        let ticket = Ticket(self.last);
+        let ticket = RequestHandle(self.last);
         loop {
             self.network.run(Duration::from_millis(5));
             for (_, observation) in self.network.take_observed() {
@@ -341,7 +341,7 @@ fn owners_see_the_leader_the_members_and_the_changes() {
         let path = "/w/k".to_owned();
         let value = Value::from(value);
         let set = ordalia_vocabulary::coordination::CoordinationRequest::SimpleSet { path, value };
-        trial.network.ask(NodeId::new(5), Ticket(0), Request::Coordination(set));
+        trial.network.ask(NodeId::new(5), RequestHandle(0), Request::Coordination(set));
         trial.network.run(Duration::from_millis(50));
     }
     trial.network.run(Duration::from_secs(1));
@@ -387,7 +387,7 @@ fn isolated_after(
     let _ = trial.call(0, earlier);
     trial.network.run(Duration::from_millis(500));
     trial.ask(0, request.clone());
-    let ticket = Ticket(trial.last);
+    let ticket = RequestHandle(trial.last);
     trial.network.run(Duration::from_millis(ms));
     trial.network.isolate(NodeId::new(MEMBERS + 1));
     let reply = |trial: &Trial| {

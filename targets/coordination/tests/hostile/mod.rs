@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use ordalia_coordination::{Coordination, Message, Request, ServiceResponse, Timer, ensemble};
 use ordalia_node::{
-    Effect, Effects, Env, ErrorCode, ErrorReply, Input, Node, NodeConfig, NodeId, RecoveredState, Ticket,
-    Time,
+    Effect, Effects, Env, ErrorCode, ErrorReply, Input, Node, NodeConfig, NodeId, RecoveredState,
+    RequestHandle, Time,
 };
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -60,7 +60,7 @@ impl Victim {
     fn ask(&mut self, body: &Value) -> Option<Result<ServiceResponse, ErrorReply>> {
         let request = serde_json::from_str::<Request>(&body.to_string()).ok()?;
         self.tickets += 1;
-        let ticket = Ticket(self.tickets);
+        let ticket = RequestHandle(self.tickets);
         let effects = self.step(Input::Request { ticket, request });
         effects.into_iter().find_map(|effect| match effect {
             Effect::Reply { ticket: to, result } if to == ticket => Some(result),

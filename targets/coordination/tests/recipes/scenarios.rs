@@ -88,7 +88,7 @@ fn show_request(request: &Ask) -> Option<String> {
 
 fn show_event(event: &Event) -> String {
     let what = match event.what {
-        ordalia_vocabulary::coordination::Change::Children => "children changed".to_owned(),
+        ordalia_vocabulary::coordination::WatchEventType::Children => "children changed".to_owned(),
         what => format!("{what:?}").to_lowercase(),
     };
     format!("{}: {what}", event.path)

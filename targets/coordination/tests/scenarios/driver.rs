@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use ordalia_coordination::{Message, Request, ServiceResponse};
-use ordalia_node::{ErrorReply, NodeId, Ticket, Time, Value};
+use ordalia_node::{ErrorReply, NodeId, RequestHandle, Time, Value};
 use ordalia_vocabulary::coordination::{
     CoordinationRequest as Ask, CoordinationResponse, CreateMode, SessionNumber, WatchMode, WriteOp,
 };
@@ -113,7 +113,7 @@ impl TestDriver {
     fn lead(&mut self, to: NodeId) {
         let leading = leader(&self.network).unwrap();
         if leading != to {
-            self.network.ask(leading, Ticket(0), Request::Kv(KvRequest::Transfer { to: Some(to) }));
+            self.network.ask(leading, RequestHandle(0), Request::Kv(KvRequest::Transfer { to: Some(to) }));
             self.run(ms(100));
         }
         assert_eq!(leader(&self.network), Some(to), "{}", self.output);
@@ -121,7 +121,7 @@ impl TestDriver {
 
     fn ask(&mut self, id: NodeId, what: &[&str]) {
         self.last += 1;
-        let ticket = Ticket(self.last);
+        let ticket = RequestHandle(self.last);
         let path = what.get(1).map(|path| (*path).to_owned());
         let request = match (what, path) {
             (["GET", _], Some(path)) => Ask::SimpleGet { path },

@@ -2,16 +2,16 @@
 
 use ordalia_coordination::ServiceResponse;
 use ordalia_node::ErrorReply;
-use ordalia_vocabulary::coordination::{Change, CoordinationResponse, Event};
+use ordalia_vocabulary::coordination::{CoordinationResponse, Event, WatchEventType};
 
 pub fn events(events: &[Event]) -> String {
     let one = |event: &Event| {
         let what = match event.what {
-            Change::Created => "created",
-            Change::Changed => "changed",
-            Change::Removed => "removed",
-            Change::Children => "children of",
-            Change::Expired => "session expired at",
+            WatchEventType::Created => "created",
+            WatchEventType::Changed => "changed",
+            WatchEventType::Removed => "removed",
+            WatchEventType::Children => "children of",
+            WatchEventType::Expired => "session expired at",
         };
         let version = event.version.map_or(String::new(), |version| format!(" (version {version})"));
         format!("event {}: {what} {}{version}", event.number, event.path)

@@ -10,11 +10,11 @@ use std::time::Duration;
 
 use ordalia_coordination::tree::command::{Query, View};
 use ordalia_coordination::{Message, Request};
-use ordalia_node::{ErrorReply, NodeId, Ticket, Time, Value};
+use ordalia_node::{ErrorReply, NodeId, RequestHandle, Time, Value};
 use ordalia_raft::StateMachine;
 use ordalia_tiers::second_tier;
 use ordalia_vocabulary::coordination::{
-    Change, CoordinationRequest as Ask, CoordinationResponse, Event, SessionNumber, WatchMode,
+    CoordinationRequest as Ask, CoordinationResponse, Event, SessionNumber, WatchEventType, WatchMode,
 };
 use ordalia_vocabulary::kv::KvRequest;
 use rand::{RngExt, SeedableRng};
@@ -99,7 +99,7 @@ impl Trial {
         let value = Value::from(self.last);
         self.last += 1;
         let write = Request::Coordination(Ask::SimpleSet { path, value });
-        self.network.ask(at, Ticket(self.last), write);
+        self.network.ask(at, RequestHandle(self.last), write);
     }
 
     fn fault(&mut self) {
@@ -108,7 +108,7 @@ impl Trial {
             0 => self.network.crash(node),
             1 => self.network.isolate(node),
             2 => self.network.pause(node),
-            3 => self.network.ask(node, Ticket(0), Request::Kv(KvRequest::Transfer { to: None })),
+            3 => self.network.ask(node, RequestHandle(0), Request::Kv(KvRequest::Transfer { to: None })),
             4 => {
                 let from = self.any();
                 self.network.cut(node, from);
@@ -184,7 +184,7 @@ impl Trial {
     fn accept_events(&mut self, session: SessionNumber, events: &[Event]) {
         let state = self.sessions.entry(session).or_default();
         for event in events {
-            if event.number == state.events.len() as u64 + 1 && event.what != Change::Expired {
+            if event.number == state.events.len() as u64 + 1 && event.what != WatchEventType::Expired {
                 state.events.push(event.clone());
             }
         }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia_node::{Effects, Env, Input, Key, Node, NodeConfig, NodeId, RecoveredState, Ticket, Time};
+use ordalia_node::{Effects, Env, Input, Key, Node, NodeConfig, NodeId, RecoveredState, RequestHandle, Time};
 use ordalia_raft::Timer;
 use ordalia_raft_kv::{RaftKv, Request};
 use ordalia_vocabulary::kv::KvRequest;
@@ -149,7 +149,7 @@ impl Victim {
             Some(_) => {
                 let request = KvRequest::Write { key: Key::new("x"), value: json!(1) };
                 self.step(Input::Request {
-                    ticket: Ticket(self.now.as_nanos()),
+                    ticket: RequestHandle(self.now.as_nanos()),
                     request: Request::Kv(request),
                 });
             }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_node::{Cluster, Invariant, InvariantInfo};
+use ordalia_node::{GlobalClusterState, Invariant, InvariantInfo};
 
 use crate::{Raft, StateMachine};
 
@@ -24,7 +24,7 @@ pub(super) fn invariant<N: 'static, S: StateMachine>(
     let mut goal = (0, 0);
     // For each member, the furthest that it has come, and how often that has changed.
     let mut progress = BTreeMap::new();
-    Invariant::eventually(INFO, move |cluster: &dyn Cluster<N>| {
+    Invariant::eventually(INFO, move |cluster: &dyn GlobalClusterState<N>| {
         let members = || cluster.nodes().filter_map(|(_, node)| raft(node));
         let leader = members().filter(|member| member.is_leader()).max_by_key(|leader| leader.term);
         let leader = leader.ok_or("there is no leader")?;

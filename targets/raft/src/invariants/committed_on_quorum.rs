@@ -1,7 +1,7 @@
 //! An entry is committed when a majority has it on disk (§5.3). The check uses a majority of the actual
 //! cluster or of a current configuration, and the actual disk contents, whatever the leader believes.
 
-use ordalia_node::{InvariantInfo, NodeId, Violation};
+use ordalia_node::{InvariantInfo, InvariantViolation, NodeId};
 
 use super::committed::Committed;
 use super::log_matching::{Entries, Identity};
@@ -28,7 +28,7 @@ pub(super) fn check<S: StateMachine>(
     step: &Step<'_, S>,
     committed: &Committed,
     entries: &Entries,
-) -> Result<(), Violation> {
+) -> Result<(), InvariantViolation> {
     let node = step.id;
     let now = &step.now;
     let before = &step.before;

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_node::{InvariantInfo, Violation};
+use ordalia_node::{InvariantInfo, InvariantViolation};
 
 use super::committed::Committed;
 use super::step::{Seen, Step};
@@ -67,7 +67,10 @@ impl Configurations {
     }
 }
 
-pub(super) fn check<S: StateMachine>(step: &Step<'_, S>, committed: &Committed) -> Result<(), Violation> {
+pub(super) fn check<S: StateMachine>(
+    step: &Step<'_, S>,
+    committed: &Committed,
+) -> Result<(), InvariantViolation> {
     if !step.log_changed() {
         return Ok(());
     }
@@ -90,7 +93,7 @@ fn check_earlier<S: StateMachine>(
     latest: &Configuration,
     earlier: &Configuration,
     term: u64,
-) -> Result<(), Violation> {
+) -> Result<(), InvariantViolation> {
     if step.is_on_majority_of(earlier, earlier.index, term) {
         return Ok(());
     }
@@ -107,7 +110,7 @@ fn check_earlier<S: StateMachine>(
 fn check_latest<S: StateMachine>(
     step: &Step<'_, S>,
     latest: Option<&Configuration>,
-) -> Result<(), Violation> {
+) -> Result<(), InvariantViolation> {
     let used = step.raft.log.configuration();
     // A node may append, commit and compact an entry before any check has seen it committed.
     let is_unseen = |used: &Configuration| {

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_node::{InvariantInfo, NodeId, Violation};
+use ordalia_node::{InvariantInfo, InvariantViolation, NodeId};
 
 use super::step::Step;
 use crate::StateMachine;
@@ -18,7 +18,10 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
 /// The leader of each term.
 pub(super) type Leaders = BTreeMap<u64, NodeId>;
 
-pub(super) fn check<S: StateMachine>(step: &Step<'_, S>, leaders: &mut Leaders) -> Result<(), Violation> {
+pub(super) fn check<S: StateMachine>(
+    step: &Step<'_, S>,
+    leaders: &mut Leaders,
+) -> Result<(), InvariantViolation> {
     if !step.is_elected() {
         return Ok(());
     }

@@ -1,7 +1,7 @@
 //! The response to a command is part of the replicated state as long as its client may send the command again (thesis
 //! §6.3). Otherwise the command would be applied twice.
 
-use ordalia_node::{InvariantInfo, Violation};
+use ordalia_node::{InvariantInfo, InvariantViolation};
 
 use super::step::Step;
 use crate::StateMachine;
@@ -17,7 +17,7 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
 const RECENT: u64 = 3;
 
 /// Checks the last commands that the node applied.
-pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation> {
+pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), InvariantViolation> {
     if step.now.applied == step.before.applied {
         return Ok(());
     }

@@ -1,6 +1,6 @@
 //! Committed entries never change, and neither do a node's entries while it is the leader (Figure 3).
 
-use ordalia_node::{InvariantInfo, Violation};
+use ordalia_node::{InvariantInfo, InvariantViolation};
 
 use super::committed::Committed;
 use super::step::Step;
@@ -22,7 +22,10 @@ pub(super) const COMMITTED: InvariantInfo = InvariantInfo {
 
 /// Checks the ends of the log and of its committed part as they were before. Everything before an entry follows from it
 /// (Log Matching).
-pub(super) fn check<S: StateMachine>(step: &Step<'_, S>, committed: &Committed) -> Result<(), Violation> {
+pub(super) fn check<S: StateMachine>(
+    step: &Step<'_, S>,
+    committed: &Committed,
+) -> Result<(), InvariantViolation> {
     if !step.log_changed() {
         return Ok(());
     }

@@ -1,7 +1,7 @@
 //! Leader Completeness (§5.4): an entry that was committed in a term is in the logs of the leaders of all later terms.
 //! Otherwise an acknowledged command could be lost.
 
-use ordalia_node::{InvariantInfo, NodeId, Violation};
+use ordalia_node::{InvariantInfo, InvariantViolation, NodeId};
 
 use super::committed::Committed;
 use super::election_safety::Leaders;
@@ -21,7 +21,7 @@ pub(super) fn check<'a, S: StateMachine>(
     committed: &Committed,
     leaders: &Leaders,
     see: &dyn Fn(NodeId) -> Option<&'a Raft<S>>,
-) -> Result<(), Violation> {
+) -> Result<(), InvariantViolation> {
     if step.is_elected() {
         // Up to its own commit index its entries were compared already.
         let from = step.now.commit.max(step.now.base);
@@ -43,7 +43,7 @@ fn compare<S: StateMachine>(
     raft: &Raft<S>,
     index: u64,
     committed: &Committed,
-) -> Result<(), Violation> {
+) -> Result<(), InvariantViolation> {
     let Some((term, shown)) = committed.term(index).zip(committed.shown(index)) else { return Ok(()) };
     let found = raft.log.term(index);
     if index < raft.log.base_index() || shown.in_term >= raft.term || found == Some(term) {

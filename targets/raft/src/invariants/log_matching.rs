@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use ordalia_node::{InvariantInfo, NodeId, Violation};
+use ordalia_node::{InvariantInfo, InvariantViolation, NodeId};
 
 use super::step::Step;
 use crate::StateMachine;
@@ -81,7 +81,10 @@ impl Entries {
 }
 
 /// Checks the entries that are new in the log of this node.
-pub(super) fn check<S: StateMachine>(step: &Step<'_, S>, entries: &mut Entries) -> Result<(), Violation> {
+pub(super) fn check<S: StateMachine>(
+    step: &Step<'_, S>,
+    entries: &mut Entries,
+) -> Result<(), InvariantViolation> {
     if !step.log_changed() {
         return Ok(());
     }
@@ -96,7 +99,7 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>, entries: &mut Entries) 
     Ok(())
 }
 
-fn compare(index: u64, new: &Known, first: &Known) -> Result<(), Violation> {
+fn compare(index: u64, new: &Known, first: &Known) -> Result<(), InvariantViolation> {
     let Known { term, after_term, command, node } = new;
     if *command != first.command {
         let other = first.node;

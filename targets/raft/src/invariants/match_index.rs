@@ -1,6 +1,6 @@
 //! A leader's match index for each follower is accurate (Figure 2, matchIndex). Leaders rely on it to commit.
 
-use ordalia_node::{InvariantInfo, Violation};
+use ordalia_node::{InvariantInfo, InvariantViolation};
 
 use super::step::Step;
 use crate::StateMachine;
@@ -13,7 +13,7 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
     otherwise: "the leader counts replicas that do not exist",
 };
 
-pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation> {
+pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), InvariantViolation> {
     let Role::Leader(leader) = &step.raft.role else { return Ok(()) };
     if step.now.matched == step.before.matched && !step.is_elected() {
         return Ok(());

@@ -26,7 +26,7 @@ use committed::Committed;
 use configurations::Configurations;
 use election_safety::Leaders;
 use log_matching::Entries;
-use ordalia_node::{Cluster, Invariant, InvariantInfo, NodeId, Violation};
+use ordalia_node::{GlobalClusterState, Invariant, InvariantInfo, InvariantViolation, NodeId};
 use read_index::Reads;
 use replica_consistency::Replicas;
 use step::{Seen, Step};
@@ -60,7 +60,7 @@ pub fn invariants<N: 'static, S: StateMachine>(
     raft: impl Fn(&N) -> Option<&Raft<S>> + Copy + 'static,
 ) -> Vec<Invariant<N>> {
     let mut history = History::default();
-    let check = move |cluster: &dyn Cluster<N>, changed: NodeId| {
+    let check = move |cluster: &dyn GlobalClusterState<N>, changed: NodeId| {
         let see = move |id| cluster.node(id).and_then(raft);
         see(changed).map_or(Ok(()), |node| history.check(changed, node, &see))
     };
@@ -91,7 +91,7 @@ impl History {
         id: NodeId,
         raft: &Raft<S>,
         see: &dyn Fn(NodeId) -> Option<&'a Raft<S>>,
-    ) -> Result<(), Violation> {
+    ) -> Result<(), InvariantViolation> {
         let position = id.index();
         if position >= self.nodes.len() {
             self.nodes.resize(position + 1, Seen::default());

@@ -1,7 +1,7 @@
 //! Per-node monotonicity: the term and vote never regress, even across a crash, and the commit and applied
 //! indices never decrease while the node is running. The indices must also be correctly ordered.
 
-use ordalia_node::{InvariantInfo, Violation};
+use ordalia_node::{InvariantInfo, InvariantViolation};
 
 use super::step::{Seen, Step};
 use crate::StateMachine;
@@ -41,7 +41,7 @@ pub(super) const ORDER: InvariantInfo = InvariantInfo {
     otherwise: "a node applies uncommitted entries or compacts entries that no snapshot covers",
 };
 
-pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation> {
+pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), InvariantViolation> {
     let node = step.id;
     let before = &step.before;
     let now = &step.now;

@@ -1,7 +1,7 @@
 //! A leader serves a read once a majority has acknowledged a message sent after the read arrived (thesis
 //! §6.4). The result therefore reflects everything that any leader committed before the read arrived.
 
-use ordalia_node::{InvariantInfo, Violation};
+use ordalia_node::{InvariantInfo, InvariantViolation};
 
 use super::step::Step;
 use crate::StateMachine;
@@ -35,7 +35,7 @@ pub(super) fn check<S: StateMachine>(
     step: &Step<'_, S>,
     reads: &mut Reads,
     committed: u64,
-) -> Result<(), Violation> {
+) -> Result<(), InvariantViolation> {
     let now = &step.now;
     let before = &step.before;
     let arrived_before = if step.restarted() { 0 } else { before.reads_arrived };

@@ -1,7 +1,7 @@
 //! State machines that applied the same entries are equal (§2). Their fingerprints are compared after every step, and the
 //! whole states, with the client sessions, after each restart and installed snapshot, and rarely otherwise.
 
-use ordalia_node::{InvariantInfo, NodeId, Violation};
+use ordalia_node::{InvariantInfo, InvariantViolation, NodeId};
 
 use super::step::Step;
 use crate::{Raft, StateMachine};
@@ -37,7 +37,7 @@ pub(super) fn check<'a, S: StateMachine>(
     step: &Step<'_, S>,
     replicas: &mut Replicas,
     see: &dyn Fn(NodeId) -> Option<&'a Raft<S>>,
-) -> Result<(), Violation> {
+) -> Result<(), InvariantViolation> {
     let position = step.id.index();
     let applied = step.now.applied;
     if position >= replicas.restored.len() {
@@ -74,7 +74,7 @@ pub(super) fn check<'a, S: StateMachine>(
 fn compare_fingerprints<S: StateMachine>(
     step: &Step<'_, S>,
     fingerprints: &mut Vec<(u64, u16)>,
-) -> Result<(), Violation> {
+) -> Result<(), InvariantViolation> {
     let applied = step.now.applied;
     let new = step.raft.machine.fingerprint();
     let position = applied as usize;

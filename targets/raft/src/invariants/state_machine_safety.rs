@@ -1,7 +1,7 @@
 //! State Machine Safety (§5.4.3): no two nodes apply different entries at the same index. Otherwise the replicas
 //! differ, and the result of a read depends on which node is the leader. What is committed is applied in the same step.
 
-use ordalia_node::{InvariantInfo, Violation};
+use ordalia_node::{InvariantInfo, InvariantViolation};
 
 use super::committed::Committed;
 use super::step::Step;
@@ -15,7 +15,10 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
 };
 
 /// Checks the entries that this node committed since its last check, and remembers them.
-pub(super) fn check<S: StateMachine>(step: &Step<'_, S>, committed: &mut Committed) -> Result<(), Violation> {
+pub(super) fn check<S: StateMachine>(
+    step: &Step<'_, S>,
+    committed: &mut Committed,
+) -> Result<(), InvariantViolation> {
     committed.has_unseen |= step.now.is_leader && step.now.base > step.before.last.max(committed.last());
     let known = if step.restarted() { 0 } else { step.before.commit };
     // The last entry that is compacted away still has its term.

@@ -1,7 +1,7 @@
 //! Rules for routing a client's request to the leader and back. Retries mask a dropped request, so clients
 //! would only see a slow cluster.
 
-use ordalia_node::{InvariantInfo, Violation};
+use ordalia_node::{InvariantInfo, InvariantViolation};
 
 use super::cause::Cause;
 use super::step::{RoleKind, Step};
@@ -16,7 +16,7 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
     otherwise: "clients wait until they time out",
 };
 
-pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation> {
+pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), InvariantViolation> {
     let raft = step.raft;
     let before = &step.before;
     let after = &step.after;
@@ -47,7 +47,7 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation
     Ok(())
 }
 
-fn check_leader<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation> {
+fn check_leader<S: StateMachine>(step: &Step<'_, S>) -> Result<(), InvariantViolation> {
     let before = &step.before;
     let after = &step.after;
     if let Cause::ForwardedCommand { seq } = step.cause

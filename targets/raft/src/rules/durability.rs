@@ -1,6 +1,6 @@
 //! The persistent state of Figure 2 is stored before any message that relies on it.
 
-use ordalia_node::{Effect, InvariantInfo, NodeId, Violation};
+use ordalia_node::{Effect, InvariantInfo, InvariantViolation, NodeId};
 
 use super::step::{State, Step};
 use crate::message::{AppendResponse, AppendResult, Message};
@@ -28,7 +28,7 @@ impl Disk {
         Self { hard: (state.term, state.vote), end: (state.last, state.last_term), snapshot: state.snapshot }
     }
 
-    pub fn check<S: StateMachine>(&mut self, step: &Step<'_, S>) -> Result<(), Violation> {
+    pub fn check<S: StateMachine>(&mut self, step: &Step<'_, S>) -> Result<(), InvariantViolation> {
         for effect in step.effects {
             match effect {
                 Effect::Persist(record) => self.store(record),
@@ -65,7 +65,7 @@ impl Disk {
         id: NodeId,
         to: NodeId,
         message: &Message<S>,
-    ) -> Result<(), Violation> {
+    ) -> Result<(), InvariantViolation> {
         match message {
             Message::RequestVote(request) if !request.pre => {
                 ensure!(

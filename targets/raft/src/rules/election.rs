@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_node::{InvariantInfo, NodeId, Time, Violation};
+use ordalia_node::{InvariantInfo, InvariantViolation, NodeId, Time};
 
 use super::cause::Cause;
 use super::leader::Leadership;
@@ -63,7 +63,7 @@ impl Election {
         &mut self,
         step: &Step<'_, S>,
         leadership: Option<&Leadership>,
-    ) -> Result<(), Violation> {
+    ) -> Result<(), InvariantViolation> {
         check_stale(step)?;
         let has_voted = match &step.cause {
             Cause::RequestVote(request) => self.check_vote(step, request)? && !request.pre,
@@ -88,7 +88,7 @@ impl Election {
         &self,
         step: &Step<'_, S>,
         request: &RequestVote,
-    ) -> Result<bool, Violation> {
+    ) -> Result<bool, InvariantViolation> {
         let before = &step.before;
         let is_free = !request.pre && before.vote.is_none_or(|vote| vote == step.from);
         let objections = [
@@ -179,7 +179,7 @@ impl Election {
         &mut self,
         step: &Step<'_, S>,
         restarts: bool,
-    ) -> Result<(), Violation> {
+    ) -> Result<(), InvariantViolation> {
         if matches!(step.cause, Cause::Timer(Timer::Election)) || !self.is_timer_set {
             self.is_timer_set = step.sets(Timer::Election);
         }
@@ -203,7 +203,7 @@ impl Election {
     }
 }
 
-fn check_stale<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation> {
+fn check_stale<S: StateMachine>(step: &Step<'_, S>) -> Result<(), InvariantViolation> {
     let is_stale = |term: Option<u64>| term.is_some_and(|term| term < step.before.term);
     if is_stale(step.cause.leader_term()) {
         let is_rejected = step.append_result() == Some(AppendResult::Stale);
@@ -217,7 +217,7 @@ fn check_stale<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation> {
 fn check_standing<S: StateMachine>(
     step: &Step<'_, S>,
     transition: Option<Standing>,
-) -> Result<(), Violation> {
+) -> Result<(), InvariantViolation> {
     let before = &step.before;
     let after = &step.after;
     let expected = transition.unwrap_or((before.role, before.term, before.leader));

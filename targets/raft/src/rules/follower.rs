@@ -1,6 +1,6 @@
 //! Rules for receiving AppendEntries and heartbeats.
 
-use ordalia_node::{InvariantInfo, Violation};
+use ordalia_node::{InvariantInfo, InvariantViolation};
 
 use super::cause::{Append, Cause};
 use super::step::Step;
@@ -15,7 +15,7 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
     otherwise: "its log differs from what the leader assumes",
 };
 
-pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation> {
+pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), InvariantViolation> {
     match &step.cause {
         Cause::Append(append) if step.is_from_leader() && append.fits => check_accepted(step, append),
         Cause::Append(append) if step.is_from_leader() => check_conflict(step, append.prev_index),
@@ -24,7 +24,7 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation
     }
 }
 
-fn check_accepted<S: StateMachine>(step: &Step<'_, S>, append: &Append) -> Result<(), Violation> {
+fn check_accepted<S: StateMachine>(step: &Step<'_, S>, append: &Append) -> Result<(), InvariantViolation> {
     let (end, term) = append.end;
     let is_acknowledged = step.append_result() == Some(AppendResult::Match(end));
     ensure!(INFO, is_acknowledged, "did not acknowledge exactly its entries, up to {end}");
@@ -35,7 +35,7 @@ fn check_accepted<S: StateMachine>(step: &Step<'_, S>, append: &Append) -> Resul
 }
 
 /// The response must let the leader skip the whole term that conflicts, or all that is missing.
-fn check_conflict<S: StateMachine>(step: &Step<'_, S>, prev_index: u64) -> Result<(), Violation> {
+fn check_conflict<S: StateMachine>(step: &Step<'_, S>, prev_index: u64) -> Result<(), InvariantViolation> {
     let log = &step.raft.log;
     let conflict_term = log.term(prev_index);
     let conflict_index = match conflict_term {
@@ -52,7 +52,10 @@ fn check_conflict<S: StateMachine>(step: &Step<'_, S>, prev_index: u64) -> Resul
     check_indices(step, step.before.last, 0)
 }
 
-fn check_heartbeat<S: StateMachine>(step: &Step<'_, S>, heartbeat: &Heartbeat) -> Result<(), Violation> {
+fn check_heartbeat<S: StateMachine>(
+    step: &Step<'_, S>,
+    heartbeat: &Heartbeat,
+) -> Result<(), InvariantViolation> {
     let Heartbeat { term, round, commit, match_index } = *heartbeat;
     let is_response = |sent: &Message<S>| matches!(sent, Message::HeartbeatResponse(it) if (it.term, it.round) == (term, round));
     ensure!(INFO, step.responses().any(is_response), "did not respond");
@@ -60,7 +63,11 @@ fn check_heartbeat<S: StateMachine>(step: &Step<'_, S>, heartbeat: &Heartbeat) -
 }
 
 /// `known` is the last index that the leader's message shows to be committed in this log.
-fn check_indices<S: StateMachine>(step: &Step<'_, S>, last: u64, known: u64) -> Result<(), Violation> {
+fn check_indices<S: StateMachine>(
+    step: &Step<'_, S>,
+    last: u64,
+    known: u64,
+) -> Result<(), InvariantViolation> {
     let after = &step.after;
     let commit = step.before.commit.max(known);
     ensure!(INFO, after.last == last, "has entries up to {}, not {last}", after.last);

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use ordalia_node::{InvariantInfo, NodeId, Time, Violation};
+use ordalia_node::{InvariantInfo, InvariantViolation, NodeId, Time};
 
 use super::cause::Cause;
 use super::peer::Peer;
@@ -66,7 +66,7 @@ impl Leadership {
         &mut self,
         step: &Step<'_, S>,
         leader: &Leader<S>,
-    ) -> Result<(), Violation> {
+    ) -> Result<(), InvariantViolation> {
         if step.cause.follower_term() == Some(step.after.term)
             && let Some(peer) = self.peers.iter_mut().find(|peer| peer.id == step.from)
         {
@@ -84,7 +84,7 @@ impl Leadership {
         self.transfer.check(step, leader, &self.peers)
     }
 
-    fn check_commit<S: StateMachine>(&self, step: &Step<'_, S>) -> Result<(), Violation> {
+    fn check_commit<S: StateMachine>(&self, step: &Step<'_, S>) -> Result<(), InvariantViolation> {
         let commit = step.after.commit;
         let last = step.after.last;
         let is_acknowledged = |index| index <= last && self.majority(step, |peer| peer.matched >= index);
@@ -102,7 +102,7 @@ impl Leadership {
         &mut self,
         step: &Step<'_, S>,
         leader: &Leader<S>,
-    ) -> Result<(), Violation> {
+    ) -> Result<(), InvariantViolation> {
         let round = leader.round;
         let is_due = matches!(step.cause, Cause::Timer(Timer::Heartbeat));
         if is_due || step.before.role != RoleKind::Leader {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_node::{Effect, InvariantInfo, NodeId, Violation};
+use ordalia_node::{Effect, InvariantInfo, InvariantViolation, NodeId};
 
 use super::cause::Cause;
 use super::peer::Peer;
@@ -53,7 +53,7 @@ impl Members {
         leader: &Leader<S>,
         peers: &[Peer],
         first: u64,
-    ) -> Result<(), Violation> {
+    ) -> Result<(), InvariantViolation> {
         let is_new = step.before.configuration != step.after.configuration;
         if is_new && let Some(configuration) = step.raft.log.configuration() {
             self.check_change(step, configuration, first)?;
@@ -74,7 +74,7 @@ impl Members {
         step: &Step<'_, S>,
         new: &Configuration,
         first: u64,
-    ) -> Result<(), Violation> {
+    ) -> Result<(), InvariantViolation> {
         let before = &step.before;
         let members = names(&new.voters);
         for (holds, objection) in [
@@ -90,7 +90,7 @@ impl Members {
         Ok(())
     }
 
-    fn check_catch_up(&self, new: &Configuration, peers: &[Peer]) -> Result<(), Violation> {
+    fn check_catch_up(&self, new: &Configuration, peers: &[Peer]) -> Result<(), InvariantViolation> {
         for node in new.voters.difference(&self.voters) {
             let has_entry = |goal: &u64| peers.iter().any(|peer| peer.id == *node && peer.matched >= *goal);
             ensure!(
@@ -106,7 +106,7 @@ impl Members {
         &mut self,
         step: &Step<'_, S>,
         leader: &Leader<S>,
-    ) -> Result<(), Violation> {
+    ) -> Result<(), InvariantViolation> {
         for (peer, progress) in &leader.peers {
             let is_counted = progress.standing == Standing::Voter;
             ensure!(
@@ -126,7 +126,7 @@ impl Members {
 
 /// A change is acknowledged only once its final configuration is committed, even by a leader that is stepping
 /// down.
-pub(super) fn check_answers<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation> {
+pub(super) fn check_answers<S: StateMachine>(step: &Step<'_, S>) -> Result<(), InvariantViolation> {
     if !matches!(step.cause, Cause::Change) {
         return Ok(());
     }
@@ -146,7 +146,7 @@ pub(super) fn check_answers<S: StateMachine>(step: &Step<'_, S>) -> Result<(), V
 mod tests {
     use std::time::Duration;
 
-    use ordalia_node::{Effects, Env, ReconfigureRequest, RecoveredState, Ticket};
+    use ordalia_node::{Effects, Env, ReconfigureRequest, RecoveredState, RequestHandle};
 
     use super::super::Monitor;
     use super::*;
@@ -190,7 +190,7 @@ mod tests {
             tested
         }
 
-        fn step(&mut self, work: Work<Register>) -> Result<(), Violation> {
+        fn step(&mut self, work: Work<Register>) -> Result<(), InvariantViolation> {
             self.monitor.step(&mut self.raft, work, &mut Cx::new(&mut self.env, &mut Effects::new()))
         }
 
@@ -206,10 +206,10 @@ mod tests {
         fn request(&mut self, number: u64, members: &[u16]) {
             let request =
                 ReconfigureRequest { number, members: members.iter().copied().map(NodeId::new).collect() };
-            self.step(Work::Event(Event::Request(Ticket(number), Op::Reconfigure(request)))).unwrap();
+            self.step(Work::Event(Event::Request(RequestHandle(number), Op::Reconfigure(request)))).unwrap();
         }
 
-        fn append(&mut self, number: u64, voters: &[u16]) -> Result<(), Violation> {
+        fn append(&mut self, number: u64, voters: &[u16]) -> Result<(), InvariantViolation> {
             let index = self.raft.log.last_index() + 1;
             let voters = voters.iter().copied().map(NodeId::new).collect();
             self.step(Work::Action(Action::Append(Configuration { index, number, voters })))
@@ -217,8 +217,8 @@ mod tests {
     }
 
     #[track_caller]
-    fn assert_breaks(result: Result<(), Violation>, rule: InvariantInfo, ending: &str) {
-        let Violation { invariant, facts } = result.unwrap_err();
+    fn assert_breaks(result: Result<(), InvariantViolation>, rule: InvariantInfo, ending: &str) {
+        let InvariantViolation { invariant, facts } = result.unwrap_err();
         assert!(invariant.name == rule.name && facts.ends_with(ending), "{}: {facts}", invariant.name);
     }
 

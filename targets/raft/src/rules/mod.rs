@@ -31,7 +31,7 @@ mod snapshots;
 mod step;
 mod transfer;
 
-use ordalia_node::{InvariantInfo, Time, Violation};
+use ordalia_node::{InvariantInfo, InvariantViolation, Time};
 use step::{State, Step};
 
 use crate::role::Role;
@@ -76,7 +76,7 @@ impl Monitor {
         Self { state, election, disk, incoming: snapshots::Incoming::default(), leadership: None }
     }
 
-    fn check<S: StateMachine>(&mut self, step: &Step<'_, S>) -> Result<(), Violation> {
+    fn check<S: StateMachine>(&mut self, step: &Step<'_, S>) -> Result<(), InvariantViolation> {
         if !step.is_routine() {
             self.election.check(step, self.leadership.as_ref())?;
             follower::check(step)?;

@@ -1,6 +1,6 @@
 //! Runs one node step under the monitor.
 
-use ordalia_node::{Effect, Violation};
+use ordalia_node::{Effect, InvariantViolation};
 
 use super::Monitor;
 use super::cause::Cause;
@@ -18,7 +18,7 @@ impl Monitor {
         raft: &mut Raft<S>,
         work: Work<S>,
         cx: &mut Cx<'_, S>,
-    ) -> Result<(), Violation> {
+    ) -> Result<(), InvariantViolation> {
         let (from, cause) = Cause::new(&work, raft.id, &raft.log, &raft.role);
         let earlier = cx.out.as_slice().len();
         raft.handle(work, cx);
@@ -29,7 +29,7 @@ impl Monitor {
             return Ok(());
         }
         let step = Step { raft, now: cx.now(), from, cause, before, after, effects };
-        self.check(&step).or_else(|Violation { invariant, facts }| {
+        self.check(&step).or_else(|InvariantViolation { invariant, facts }| {
             let node = raft.id;
             let role = before.role;
             let term = before.term;

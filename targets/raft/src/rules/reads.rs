@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use ordalia_node::{InvariantInfo, Time, Violation};
+use ordalia_node::{InvariantInfo, InvariantViolation, Time};
 
 use super::cause::Cause;
 use super::step::Step;
@@ -58,7 +58,7 @@ impl Reads {
         step: &Step<'_, S>,
         leader: &Leader<S>,
         basis: &Basis,
-    ) -> Result<(), Violation> {
+    ) -> Result<(), InvariantViolation> {
         if matches!(step.cause, Cause::ForwardedRead) {
             self.check_arrival(step, leader, basis)?;
         }
@@ -90,7 +90,7 @@ impl Reads {
         step: &Step<'_, S>,
         leader: &Leader<S>,
         basis: &Basis,
-    ) -> Result<(), Violation> {
+    ) -> Result<(), InvariantViolation> {
         let waiting = self.0.len();
         let is_taken = step.after.reads > step.before.reads;
         let has_room = waiting < step.raft.settings.max_reads;
@@ -112,7 +112,7 @@ impl Reads {
         &mut self,
         leader: &Leader<S>,
         basis: &Basis,
-    ) -> Result<(), Violation> {
+    ) -> Result<(), InvariantViolation> {
         let mut waiting = leader.reads.iter().map(|read| read.number).peekable();
         let mut needed = 0;
         self.0.retain(|(number, round)| {
@@ -131,7 +131,7 @@ fn check_sharing<S: StateMachine>(
     step: &Step<'_, S>,
     leader: &Leader<S>,
     basis: &Basis,
-) -> Result<(), Violation> {
+) -> Result<(), InvariantViolation> {
     let is_for_reads = matches!(step.cause, Cause::ForwardedRead | Cause::HeartbeatResponse(_));
     if is_for_reads && basis.after.sent > basis.before.sent {
         let running = basis.after.confirmed + 1..=basis.before.sent;

@@ -1,6 +1,6 @@
 //! Rules for how a leader tracks each follower's progress and what it sends.
 
-use ordalia_node::{InvariantInfo, Violation};
+use ordalia_node::{InvariantInfo, InvariantViolation};
 
 use super::cause::Cause;
 use super::peer::Peer;
@@ -23,7 +23,7 @@ pub(super) fn check<S: StateMachine>(
     step: &Step<'_, S>,
     leader: &Leader<S>,
     peers: &mut [Peer],
-) -> Result<(), Violation> {
+) -> Result<(), InvariantViolation> {
     let concerns_all = step.before.last != step.after.last
         || step.before.role != step.after.role
         || matches!(step.cause, Cause::Change);
@@ -50,7 +50,7 @@ fn check_progress<S: StateMachine>(
     step: &Step<'_, S>,
     peer: &Peer,
     progress: &Progress,
-) -> Result<(), Violation> {
+) -> Result<(), InvariantViolation> {
     let Peer { id, matched, round, contact, .. } = *peer;
     let Progress { match_index, acked_round, last_contact, next_index, .. } = *progress;
     ensure!(
@@ -74,7 +74,7 @@ fn check_reaction<S: StateMachine>(
     step: &Step<'_, S>,
     peer: &Peer,
     progress: &Progress,
-) -> Result<(), Violation> {
+) -> Result<(), InvariantViolation> {
     if step.cause.follower_term() != Some(step.after.term) || progress.is_outside() {
         return Ok(());
     }
@@ -128,7 +128,7 @@ fn check_batch<S: StateMachine>(
     step: &Step<'_, S>,
     peer: &mut Peer,
     append: &AppendEntries<S::Command>,
-) -> Result<(), Violation> {
+) -> Result<(), InvariantViolation> {
     peer.chunk = None;
     let id = peer.id;
     let entries = append.entries.len();
@@ -152,7 +152,7 @@ fn check_chunk<S: StateMachine>(
     peer: &mut Peer,
     progress: &Progress,
     chunk: &InstallSnapshot,
-) -> Result<(), Violation> {
+) -> Result<(), InvariantViolation> {
     let id = peer.id;
     let bytes = chunk.data.len();
     let is_first = peer.chunk.replace((chunk.index, chunk.offset)).is_none();

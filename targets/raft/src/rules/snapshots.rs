@@ -1,6 +1,6 @@
 //! Rules for receiving InstallSnapshot and for limiting the state that a node retains.
 
-use ordalia_node::{InvariantInfo, Violation};
+use ordalia_node::{InvariantInfo, InvariantViolation};
 
 use super::cause::{Cause, Chunk};
 use super::step::Step;
@@ -30,7 +30,10 @@ pub(super) struct Incoming {
     bytes: usize,
 }
 
-pub(super) fn check<S: StateMachine>(step: &Step<'_, S>, incoming: &mut Incoming) -> Result<(), Violation> {
+pub(super) fn check<S: StateMachine>(
+    step: &Step<'_, S>,
+    incoming: &mut Incoming,
+) -> Result<(), InvariantViolation> {
     match &step.cause {
         Cause::Chunk(chunk) if step.is_from_leader() => check_chunk(step, chunk, incoming),
         _ if step.after.commit > step.before.commit => check_compaction(step),
@@ -42,7 +45,7 @@ fn check_chunk<S: StateMachine>(
     step: &Step<'_, S>,
     chunk: &Chunk,
     incoming: &mut Incoming,
-) -> Result<(), Violation> {
+) -> Result<(), InvariantViolation> {
     let before = &step.before;
     let after = &step.after;
     let index = chunk.index;
@@ -74,7 +77,7 @@ fn check_chunk<S: StateMachine>(
     Ok(())
 }
 
-fn check_compaction<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation> {
+fn check_compaction<S: StateMachine>(step: &Step<'_, S>) -> Result<(), InvariantViolation> {
     let before = &step.before;
     let after = &step.after;
     let settings = &step.raft.settings;

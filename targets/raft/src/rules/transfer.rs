@@ -1,6 +1,6 @@
 //! Leadership transfer.
 
-use ordalia_node::{InvariantInfo, NodeId, Time, Violation};
+use ordalia_node::{InvariantInfo, InvariantViolation, NodeId, Time};
 
 use super::cause::Cause;
 use super::peer::Peer;
@@ -42,7 +42,7 @@ impl Transfer {
         step: &Step<'_, S>,
         leader: &Leader<S>,
         peers: &[Peer],
-    ) -> Result<(), Violation> {
+    ) -> Result<(), InvariantViolation> {
         let target = leader.transfer.as_ref().map(|transfer| transfer.to);
         if let Cause::ForwardedTransfer(wanted) = step.cause {
             self.check_request(step, wanted, target, peers)?;
@@ -67,7 +67,7 @@ impl Transfer {
         wanted: Option<NodeId>,
         target: Option<NodeId>,
         peers: &[Peer],
-    ) -> Result<(), Violation> {
+    ) -> Result<(), InvariantViolation> {
         let voters = || peers.iter().filter(|peer| step.raft.is_voter(peer.id));
         let reachable = voters().filter(|peer| peer.is_reachable(step));
         let wanted = wanted.or(reachable.max_by_key(|peer| peer.matched).map(|peer| peer.id));
@@ -90,7 +90,7 @@ impl Transfer {
         &mut self,
         step: &Step<'_, S>,
         target: Option<NodeId>,
-    ) -> Result<(), Violation> {
+    ) -> Result<(), InvariantViolation> {
         let Some(Current { to, since, .. }) = self.current else { return Ok(()) };
         let is_late = step.now.since(since) >= 2 * step.raft.settings.election_timeout;
         if is_late && matches!(step.cause, Cause::Timer(Timer::Heartbeat)) {

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::convert::identity;
 
 use ordalia_node::{
-    Effects, Env, ErrorReply, Input, Key, Node, NodeConfig, NodeInfo, RecoveredState, StartError, Status,
-    Ticket,
+    Effects, Env, ErrorReply, Input, Key, Node, NodeConfig, NodeInfo, RecoveredState, RequestHandle,
+    StartError, Status,
 };
 use ordalia_raft::message::{self, Op, Outcome};
 use ordalia_raft::{Cx, Event, Raft, Record, StateMachine, bugs, options};
@@ -147,7 +147,7 @@ impl Node for Wrapping {
     }
 }
 
-fn reply(out: &mut Effects<Wrapping>, ticket: Ticket, result: Result<Outcome<u64>, ErrorReply>) {
+fn reply(out: &mut Effects<Wrapping>, ticket: RequestHandle, result: Result<Outcome<u64>, ErrorReply>) {
     let result = result.and_then(|outcome| match outcome {
         Outcome::Response(count) => Ok(KvResponse::ReadOk { value: count.into() }),
         Outcome::Reconfigured => unreachable!("this node requests no membership change"),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia_node::{Key, NodeId, Ticket, Value};
+use ordalia_node::{Key, NodeId, RequestHandle, Value};
 use ordalia_sim::testing::{ObservedEvent, TestCluster};
 use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 
@@ -78,7 +78,7 @@ impl Trio {
 
     fn request(&mut self, node: usize, request: KvRequest) {
         self.tickets += 1;
-        self.cluster.ask(id(node), Ticket(self.tickets), request);
+        self.cluster.ask(id(node), RequestHandle(self.tickets), request);
         self.settle();
     }
 

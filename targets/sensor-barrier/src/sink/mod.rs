@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use ordalia_node::{ExternalService, NodeEvent, NodeEventKind, ServiceReply, Value};
+use ordalia_node::{ExternalService, ExternalServiceReply, NodeEvent, NodeEventKind, Value};
 use serde_json::json;
 
 /// The longest valid id, in bytes.
@@ -81,9 +81,9 @@ impl ExternalService for Sink {
         path: &str,
         body: &Value,
         rng: &mut dyn FnMut() -> u64,
-    ) -> ServiceReply {
+    ) -> ExternalServiceReply {
         let after = Duration::from_millis(1 + rng() % 4);
-        let reply = |status, events| ServiceReply { after, status, events };
+        let reply = |status, events| ExternalServiceReply { after, status, events };
         if !is_means(path) {
             return reply(Some(404), Vec::new());
         }
@@ -103,7 +103,7 @@ impl ExternalService for Sink {
         let events = vec![NodeEvent::new(0, NodeEventKind::Ok, "posted", record)];
         match outcome {
             PostOutcome::Late(ms) => {
-                ServiceReply { after: Duration::from_millis(ms), status: Some(200), events }
+                ExternalServiceReply { after: Duration::from_millis(ms), status: Some(200), events }
             }
             PostOutcome::BrokenAfter => reply(None, events),
             _ => reply(Some(200), events),

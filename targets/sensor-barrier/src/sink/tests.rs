@@ -4,7 +4,7 @@ fn body() -> Value {
     json!({"round": 3, "mean": 20.5, "epoch": 17, "sensor": "n4", "id": "3"})
 }
 
-fn post(sink: &mut Sink, path: &str, body: &Value, mut rng: u64) -> ServiceReply {
+fn post(sink: &mut Sink, path: &str, body: &Value, mut rng: u64) -> ExternalServiceReply {
     // SplitMix64, so that successive numbers are independent.
     sink.post(0, path, body, &mut || {
         rng = rng.wrapping_add(0x9e37_79b9_7f4a_7c15);

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use ordalia_vocabulary::coordination::{Change, Event};
+use ordalia_vocabulary::coordination::{Event, WatchEventType};
 
 /// The maximum number of unacknowledged events.
 const MAX_UNACKNOWLEDGED: usize = 10_000;
@@ -17,7 +17,7 @@ pub(super) struct Outbox {
 impl Outbox {
     /// Adds an event. The protocol does not include the event's zxid, so `zxid` is the last one known before
     /// it arrived.
-    pub fn add(&mut self, path: String, what: Change, zxid: u64) -> Event {
+    pub fn add(&mut self, path: String, what: WatchEventType, zxid: u64) -> Event {
         self.last = self.last.saturating_add(1);
         let event = Event { number: self.last, zxid, path, what, version: None };
         self.unacknowledged.push_back(event.clone());
@@ -50,7 +50,7 @@ mod tests {
     fn events_are_kept_until_they_are_acknowledged() {
         let mut outbox = Outbox::default();
         for path in ["/a", "/b", "/c"] {
-            outbox.add(path.to_owned(), Change::Changed, 7);
+            outbox.add(path.to_owned(), WatchEventType::Changed, 7);
         }
         outbox.acknowledge(1);
         let numbers =
@@ -60,6 +60,6 @@ mod tests {
         outbox.acknowledge(0);
         assert_eq!(numbers(&outbox), [2, 3]);
         outbox.acknowledge(9);
-        assert_eq!(outbox.add("/d".to_owned(), Change::Removed, 8).number, 4);
+        assert_eq!(outbox.add("/d".to_owned(), WatchEventType::Removed, 8).number, 4);
     }
 }

@@ -12,7 +12,7 @@ use std::time::Duration;
 use ordalia_coordination::Message;
 use ordalia_node::{ErrorCode, NodeId};
 use ordalia_vocabulary::coordination::{
-    Change, CoordinationRequest, CoordinationResponse, Event, SessionNumber, WatchMode,
+    CoordinationRequest, CoordinationResponse, Event, SessionNumber, WatchEventType, WatchMode,
 };
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
@@ -302,7 +302,7 @@ impl Session {
     fn end(&mut self) {
         self.is_over = true;
         let zxid = terms::zxid(self.zk.last_zxid());
-        let event = self.outbox.add("/".to_owned(), Change::Expired, zxid);
+        let event = self.outbox.add("/".to_owned(), WatchEventType::Expired, zxid);
         self.push(event);
     }
 }

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_vocabulary::coordination::{Change, WatchMode};
+use ordalia_vocabulary::coordination::{WatchEventType, WatchMode};
 
 use super::protocol::{WatchEventKind, WatchLists};
 
@@ -74,16 +74,18 @@ impl Watches {
 
     /// Returns the change to report if the client has a matching watch, and consumes the watch if it is
     /// one-time.
-    pub fn fire(&mut self, path: &str, what: WatchEventKind) -> Option<Change> {
+    pub fn fire(&mut self, path: &str, what: WatchEventKind) -> Option<WatchEventType> {
         let watch = self.0.get_mut(path)?;
         watch.exists = what != WatchEventKind::Deleted;
         let (is_one_time, change) = match what {
-            WatchEventKind::Created => (std::mem::take(&mut watch.data), Change::Created),
-            WatchEventKind::DataChanged => (std::mem::take(&mut watch.data), Change::Changed),
-            WatchEventKind::ChildrenChanged => (std::mem::take(&mut watch.children), Change::Children),
+            WatchEventKind::Created => (std::mem::take(&mut watch.data), WatchEventType::Created),
+            WatchEventKind::DataChanged => (std::mem::take(&mut watch.data), WatchEventType::Changed),
+            WatchEventKind::ChildrenChanged => {
+                (std::mem::take(&mut watch.children), WatchEventType::Children)
+            }
             WatchEventKind::Deleted => {
                 let both = std::mem::take(&mut watch.data) | std::mem::take(&mut watch.children);
-                (both, Change::Removed)
+                (both, WatchEventType::Removed)
             }
         };
         let is_reported = is_one_time || watch.persistent;
@@ -134,9 +136,9 @@ mod tests {
         let mut watches = Watches::default();
         watches.set("/a", View::Data, WatchMode::Once, true);
         watches.set("/a", View::Children, WatchMode::Once, true);
-        assert_eq!(watches.fire("/a", WatchEventKind::DataChanged), Some(Change::Changed));
+        assert_eq!(watches.fire("/a", WatchEventKind::DataChanged), Some(WatchEventType::Changed));
         assert_eq!(watches.fire("/a", WatchEventKind::DataChanged), None);
-        assert_eq!(watches.fire("/a", WatchEventKind::Deleted), Some(Change::Removed));
+        assert_eq!(watches.fire("/a", WatchEventKind::Deleted), Some(WatchEventType::Removed));
         assert_eq!(watches.fire("/a", WatchEventKind::Created), None);
         assert_eq!(watches.lists(1), []);
     }
@@ -145,11 +147,11 @@ mod tests {
     fn a_persistent_watch_is_kept_and_reports_missed_changes() {
         let mut watches = Watches::default();
         watches.set("/a", View::Data, WatchMode::Persistent, true);
-        assert_eq!(watches.fire("/a", WatchEventKind::ChildrenChanged), Some(Change::Children));
+        assert_eq!(watches.fire("/a", WatchEventKind::ChildrenChanged), Some(WatchEventType::Children));
         let a = || vec!["/a".to_owned()];
         let there = WatchLists { since: 5, data: a(), children: a(), persistent: a(), existence: vec![] };
         assert_eq!(watches.lists(5), [there]);
-        assert_eq!(watches.fire("/a", WatchEventKind::Deleted), Some(Change::Removed));
+        assert_eq!(watches.fire("/a", WatchEventKind::Deleted), Some(WatchEventType::Removed));
         let gone = WatchLists { since: 6, existence: a(), persistent: a(), ..WatchLists::default() };
         assert_eq!(watches.lists(6), [gone]);
         watches.remove("/a");

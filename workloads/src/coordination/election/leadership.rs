@@ -20,7 +20,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_checker::wording::{KeyOperations, by_key, describe, key_prefix, wrong};
-use ordalia_checker::{Budget, Checker, Findings, HistoryView, Judgement, Message, message};
+use ordalia_checker::{Budget, Checker, FindingCollector, HistoryView, Judgement, Message, message};
 use ordalia_history::{Operation, Outcome};
 
 /// Checks the results of leader queries.
@@ -59,7 +59,7 @@ impl Checker for Leadership {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["stale", "vacated", "too-early", "another"]);
+        let mut findings = FindingCollector::new(&["stale", "vacated", "too-early", "another"]);
         let mut readings = 0usize;
         let mut proved = 0usize;
         for of in by_key(&seen.operations) {
@@ -113,7 +113,7 @@ impl<'a> Record<'a> {
         Self { terms, by_epoch, known }
     }
 
-    fn judge(&self, of: &KeyOperations<'_>, reading: &Operation, findings: &mut Findings) {
+    fn judge(&self, of: &KeyOperations<'_>, reading: &Operation, findings: &mut FindingCollector) {
         let named = epoch(reading);
         let say = |rest: Message| message!("{}{} {}", key_prefix(of.key), wrong(reading), rest);
         let begun = self.known.partition_point(|(end, ..)| *end < reading.invoke_index);
@@ -148,7 +148,7 @@ impl<'a> Record<'a> {
         reading: &Operation,
         named: Option<u64>,
         say: impl Fn(Message) -> Message,
-        findings: &mut Findings,
+        findings: &mut FindingCollector,
     ) {
         let begun = self.terms.partition_point(|term| end(term.elected) < reading.invoke_index);
         let present = begun.checked_sub(1).and_then(|at| self.terms.get(at));

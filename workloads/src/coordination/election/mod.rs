@@ -10,7 +10,7 @@ mod leadership;
 
 use std::time::Duration;
 
-use ordalia_checker::models::{self, LeaseLock};
+use ordalia_checker::models::{self, LeaseLockChecker};
 use ordalia_checker::{Checker, CheckerInfo};
 use ordalia_generator::generators::ClientGenerator;
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
@@ -132,7 +132,7 @@ impl Workload for Election {
         with_general(
             vec![
                 models::Leader.checker(),
-                Box::new(LeaseLock::new("campaign", "resign").named("epochs")),
+                Box::new(LeaseLockChecker::new("campaign", "resign").named("epochs")),
                 Box::new(leadership::Leadership),
             ],
             stats,

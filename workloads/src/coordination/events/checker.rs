@@ -24,9 +24,9 @@
 use std::collections::BTreeMap;
 
 use ordalia_checker::wording::{describe, wrong};
-use ordalia_checker::{Budget, Checker, Findings, HistoryView, Judgement, message, wording};
+use ordalia_checker::{Budget, Checker, FindingCollector, HistoryView, Judgement, message, wording};
 use ordalia_history::{Operation, Outcome, Value};
-use ordalia_vocabulary::coordination::{Change, Event};
+use ordalia_vocabulary::coordination::{Event, WatchEventType};
 
 use super::WATCH_ONCE;
 use super::one_shot::{OneShots, continues};
@@ -38,7 +38,7 @@ pub struct Events;
 /// An acknowledged write of a node.
 struct Write<'a> {
     operation: &'a Operation,
-    what: Change,
+    what: WatchEventType,
     version: u64,
     zxid: u64,
 }
@@ -74,7 +74,8 @@ impl Checker for Events {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["renumbered", "out-of-order", "skipped", "lost", "unwatched"]);
+        let mut findings =
+            FindingCollector::new(&["renumbered", "out-of-order", "skipped", "lost", "unwatched"]);
         let writes = writes(&seen.operations);
         let mut sessions: BTreeMap<u64, Session<'_>> = BTreeMap::new();
         let mut judged = 0;
@@ -113,8 +114,8 @@ fn writes(operations: &[Operation]) -> Writes<'_> {
     let mut writes = Writes::new();
     for operation in operations.iter().filter(|operation| operation.outcome == Outcome::Ok) {
         let what = match operation.f.as_str() {
-            "create" => Change::Created,
-            "write" => Change::Changed,
+            "create" => WatchEventType::Created,
+            "write" => WatchEventType::Changed,
             _ => continue,
         };
         let number = |at: usize| operation.output.get(at).and_then(Value::as_u64);
@@ -126,7 +127,7 @@ fn writes(operations: &[Operation]) -> Writes<'_> {
 }
 
 /// The events that an operation returned.
-fn events(operation: &Operation, findings: &mut Findings) -> Vec<Event> {
+fn events(operation: &Operation, findings: &mut FindingCollector) -> Vec<Event> {
     if !matches!(operation.f.as_str(), "poll" | "next") || operation.outcome != Outcome::Ok {
         return Vec::new();
     }
@@ -144,7 +145,7 @@ fn events(operation: &Operation, findings: &mut Findings) -> Vec<Event> {
 }
 
 /// Compares an event with the response to the write that caused it.
-fn compare(by: &Operation, event: &Event, writes: &Writes<'_>, findings: &mut Findings) {
+fn compare(by: &Operation, event: &Event, writes: &Writes<'_>, findings: &mut FindingCollector) {
     let Some(write) = find(event, writes) else { return };
     // Without a version it only says that something may have changed.
     if event.version.is_some() && (event.what, event.version) != (write.what, Some(write.version)) {
@@ -199,7 +200,13 @@ impl<'a> Session<'a> {
     }
 
     /// Checks that an event continues the earlier ones.
-    fn tell(&mut self, poll: &Operation, event: &Event, writes: &Writes<'_>, findings: &mut Findings) {
+    fn tell(
+        &mut self,
+        poll: &Operation,
+        event: &Event,
+        writes: &Writes<'_>,
+        findings: &mut FindingCollector,
+    ) {
         let (number, zxid) = self.last;
         if Some(event.number) != number.checked_add(1) {
             findings.broken("renumbered", || {
@@ -232,7 +239,12 @@ impl<'a> Session<'a> {
     }
 
     /// Checks that the events so far have all writes that were acknowledged before the poll. Returns their number.
-    fn check_complete(&mut self, poll: &Operation, writes: &Writes<'_>, findings: &mut Findings) -> usize {
+    fn check_complete(
+        &mut self,
+        poll: &Operation,
+        writes: &Writes<'_>,
+        findings: &mut FindingCollector,
+    ) -> usize {
         let mut judged = 0;
         for (path, watch) in self.watches.iter().filter_map(|(path, watch)| Some((*path, watch.as_ref()?))) {
             let until = watch.unset.map_or(poll.invoke_index, |unset| unset.invoke_index);
@@ -260,7 +272,12 @@ impl<'a> Session<'a> {
 
     /// Checks that each one-shot watch has fired if a write was acknowledged between it and the poll. Returns the number of
     /// watches that have fired since the last poll, or should have.
-    fn check_fired(&mut self, poll: &Operation, writes: &Writes<'_>, findings: &mut Findings) -> usize {
+    fn check_fired(
+        &mut self,
+        poll: &Operation,
+        writes: &Writes<'_>,
+        findings: &mut FindingCollector,
+    ) -> usize {
         let mut judged = 0;
         for (path, one_shots) in &mut self.one_shots {
             judged += std::mem::take(&mut one_shots.fired);
@@ -291,7 +308,13 @@ impl<'a> Session<'a> {
 
 impl Watch<'_> {
     /// Checks that an event continues the earlier ones of its node, and that the watch was still set.
-    fn tell(&mut self, poll: &Operation, event: &Event, writes: &Writes<'_>, findings: &mut Findings) {
+    fn tell(
+        &mut self,
+        poll: &Operation,
+        event: &Event,
+        writes: &Writes<'_>,
+        findings: &mut FindingCollector,
+    ) {
         if self.loose > 0 {
             self.loose -= 1;
         } else if !continues(self.version, event) {

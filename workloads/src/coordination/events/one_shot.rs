@@ -1,14 +1,14 @@
 //! The one-shot watches that a session has set on one node.
 
 use ordalia_history::{Operation, Outcome};
-use ordalia_vocabulary::coordination::{Change, Event};
+use ordalia_vocabulary::coordination::{Event, WatchEventType};
 
 /// Whether an event is the next change of a node that has this version, or that does not exist.
 pub(super) fn continues(version: Option<u64>, event: &Event) -> bool {
     match (event.what, version) {
-        (Change::Created, None) => event.version == Some(0),
-        (Change::Changed, Some(before)) => event.version == before.checked_add(1),
-        (Change::Removed, Some(_)) => true,
+        (WatchEventType::Created, None) => event.version == Some(0),
+        (WatchEventType::Changed, Some(before)) => event.version == before.checked_add(1),
+        (WatchEventType::Removed, Some(_)) => true,
         _ => false,
     }
 }

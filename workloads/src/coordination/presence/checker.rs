@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use ordalia_checker::wording::{KeyOperations, at, by_key, key_prefix, wrong};
 use ordalia_checker::{
-    Budget, Checker, CheckerScope, Findings, HistoryView, Judgement, Message, message, wording,
+    Budget, Checker, CheckerScope, FindingCollector, HistoryView, Judgement, Message, message, wording,
 };
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, Value, fault_windows, nanos};
 
@@ -191,7 +191,7 @@ impl Checker for Presence {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["missing", "lingering", "made-up"]);
+        let mut findings = FindingCollector::new(&["missing", "lingering", "made-up"]);
         let faults = fault_windows(seen.events);
         let sessions = Sessions::new(&seen.operations, self.enter, &faults);
         let mut lists = 0;
@@ -233,7 +233,11 @@ impl Checker for Presence {
 
 impl Presence {
     /// The successful lists of a key, in order of invocation.
-    fn observations<'a>(&self, of: &KeyOperations<'a>, findings: &mut Findings) -> Vec<Observation<'a>> {
+    fn observations<'a>(
+        &self,
+        of: &KeyOperations<'a>,
+        findings: &mut FindingCollector,
+    ) -> Vec<Observation<'a>> {
         let mut observations = Vec::new();
         let lists = of.operations.iter().copied();
         for list in lists.filter(|operation| operation.f == self.list && operation.outcome == Outcome::Ok) {
@@ -255,7 +259,7 @@ impl Presence {
         key: Option<&Value>,
         observations: &[Observation<'_>],
         mut stays: Vec<Stay<'_>>,
-        findings: &mut Findings,
+        findings: &mut FindingCollector,
     ) -> usize {
         stays.sort_by_key(|stay| stay.from);
         let mut pending = stays.iter().peekable();
@@ -294,7 +298,7 @@ impl Presence {
         moves: &BTreeMap<&str, Moves<'_>>,
         sessions: &Sessions<'_>,
         faults: &[FaultWindow],
-        findings: &mut Findings,
+        findings: &mut FindingCollector,
     ) -> usize {
         let ends: BTreeMap<&str, Vec<(u64, Gone<'_>)>> =
             moves.iter().map(|(who, own)| (*who, self.ends(who, own, sessions))).collect();

@@ -1,7 +1,7 @@
 //! The final phase of `queue`, against a broker that hides a message.
 
 use ordalia_generator::{ConvergenceReads, Interpreter, InterpreterAction};
-use ordalia_node::Group;
+use ordalia_node::NodeGroup;
 
 use super::*;
 
@@ -36,8 +36,14 @@ fn drain_hidden(visible_ns: u64) -> (u64, bool) {
     let queue = new_queue();
     acknowledge(&queue);
     let mut interpreter = Interpreter::new(1);
-    let reads =
-        ConvergenceReads::new(&queue, queue.final_reads(1), &Group::all_electing(1), |_| true, 1, LIMIT_NS);
+    let reads = ConvergenceReads::new(
+        &queue,
+        queue.final_reads(1),
+        &NodeGroup::all_electing(1),
+        |_| true,
+        1,
+        LIMIT_NS,
+    );
     interpreter.begin_final_reads(reads.unwrap(), 0);
     let mut now_ns = 0;
     let mut last_ns = 0;

@@ -16,7 +16,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_checker::wording::{by_key, key_prefix, wrong};
-use ordalia_checker::{Budget, Checker, Findings, HistoryView, Judgement, message};
+use ordalia_checker::{Budget, Checker, FindingCollector, HistoryView, Judgement, message};
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, Value, fault_windows};
 
 use crate::shared::operations::{begun, ended};
@@ -34,7 +34,7 @@ impl Checker for Synced {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["stale"]);
+        let mut findings = FindingCollector::new(&["stale"]);
         let faults = fault_windows(seen.events);
         let before = before(&seen.operations);
         let mut judged = 0_u64;
@@ -103,7 +103,7 @@ fn check_read(
     sync: &Operation,
     read: &Operation,
     written: &Written<'_>,
-    findings: &mut Findings,
+    findings: &mut FindingCollector,
 ) {
     let known = written.partition_point(|(time, ..)| *time < sync.invoked_ns).checked_sub(1);
     let Some((_, version, write)) = known.and_then(|at| written.get(at)) else { return };

@@ -22,7 +22,7 @@ use std::time::Duration;
 
 use ordalia_checker::wording::{KeyOperations, by_key, describe, key_prefix, listed, wrong};
 use ordalia_checker::{
-    Budget, Checker, CheckerScope, Findings, HistoryView, Judgement, Message, message, wording,
+    Budget, Checker, CheckerScope, FindingCollector, HistoryView, Judgement, Message, message, wording,
 };
 use ordalia_history::{FaultWindow, Operation, Outcome, Value, fault_windows, nanos};
 
@@ -62,7 +62,7 @@ impl Checker for Watch {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["out-of-order", "rewritten", "lost"]);
+        let mut findings = FindingCollector::new(&["out-of-order", "rewritten", "lost"]);
         let faults = fault_windows(seen.events);
         let mut sessions = Sessions::new();
         for operation in seen.operations.iter().filter(|operation| operation.f == "session") {
@@ -90,7 +90,7 @@ impl Checker for Watch {
     }
 }
 
-fn logs_of<'a>(of: &KeyOperations<'a>, findings: &mut Findings) -> Vec<Log<'a>> {
+fn logs_of<'a>(of: &KeyOperations<'a>, findings: &mut FindingCollector) -> Vec<Log<'a>> {
     let mut logs = Vec::new();
     for operation in &of.operations {
         if operation.f != "watch_log" || operation.outcome != Outcome::Ok {
@@ -135,7 +135,7 @@ impl Watch {
         logs: &[Log<'_>],
         sessions: &Sessions<'_>,
         faults: &[FaultWindow],
-        findings: &mut Findings,
+        findings: &mut FindingCollector,
     ) -> usize {
         let writes: Vec<(&Operation, u64)> = of
             .operations
@@ -200,7 +200,7 @@ impl Watch {
         (first, log): (&Log<'_>, &Log<'_>),
         writes: &[(&Operation, u64)],
         faults: &[FaultWindow],
-        findings: &mut Findings,
+        findings: &mut FindingCollector,
     ) -> usize {
         let bound = nanos(self.bound);
         let begin = log.operation.invoked_ns;

@@ -7,7 +7,7 @@
 
 mod checker;
 
-use ordalia_checker::{Budget, Checker, CheckerInfo, CheckerScope, Findings, HistoryView, Judgement};
+use ordalia_checker::{Budget, Checker, CheckerInfo, CheckerScope, FindingCollector, HistoryView, Judgement};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
 use ordalia_history::Event;
@@ -73,7 +73,7 @@ impl Checker for AnySessionsKept {
         if seen.operations.iter().any(|operation| operation.f == "session") {
             return self.0.judge(seen, budget);
         }
-        let mut findings = Findings::new(&[]);
+        let mut findings = FindingCollector::new(&[]);
         findings.detail("sessions", 0_usize);
         findings.conclude()
     }

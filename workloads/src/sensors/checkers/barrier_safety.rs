@@ -24,7 +24,9 @@
 use std::collections::BTreeMap;
 
 use ordalia_checker::wording::{events, node, wrong};
-use ordalia_checker::{Budget, Checker, CheckerScope, Findings, HistoryView, Judgement, Message, message};
+use ordalia_checker::{
+    Budget, Checker, CheckerScope, FindingCollector, HistoryView, Judgement, Message, message,
+};
 use ordalia_history::{Operation, Outcome, Value};
 
 use super::attendance::Attendance;
@@ -45,7 +47,7 @@ impl Checker for BarrierSafety {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["early-pass", "early-start", "unpassed", "left-out"]);
+        let mut findings = FindingCollector::new(&["early-pass", "early-start", "unpassed", "left-out"]);
         let node_events = NodeEvents::new(&seen.operations);
         check_passes(&node_events, &mut findings);
         check_starts(&node_events, &mut findings);
@@ -81,7 +83,7 @@ fn has_value(release: &Operation, sensor: &str) -> bool {
 }
 
 /// Checks that no sensor passes a round before a release of that round began.
-fn check_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
+fn check_passes(node_events: &NodeEvents<'_>, findings: &mut FindingCollector) {
     // Find the last measurement of each round. It only serves to explain an early pass.
     let mut last_measurements = BTreeMap::<u64, Step<'_>>::new();
     for step in node_events.steps.iter().filter(|step| step.is("measure", Outcome::Ok)) {
@@ -126,7 +128,7 @@ fn check_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
 }
 
 /// Checks that no sensor begins to measure before a release of the previous round began.
-fn check_starts(node_events: &NodeEvents<'_>, findings: &mut Findings) {
+fn check_starts(node_events: &NodeEvents<'_>, findings: &mut FindingCollector) {
     for step in node_events.steps.iter().filter(|step| step.operation.f == "measure") {
         let Some(previous_round) =
             step.round.checked_sub(1).filter(|previous_round| node_events.on_record(*previous_round))
@@ -157,7 +159,7 @@ fn check_starts(node_events: &NodeEvents<'_>, findings: &mut Findings) {
 }
 
 /// Checks that a sensor that has measured waits at the barrier before it measures a later round in the same session.
-fn check_own_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
+fn check_own_passes(node_events: &NodeEvents<'_>, findings: &mut FindingCollector) {
     // The last measurement of each sensor that it must follow with a pass.
     let mut unpassed = BTreeMap::<&str, Step<'_>>::new();
     for step in &node_events.steps {
@@ -196,7 +198,7 @@ fn check_own_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
 }
 
 /// Checks that each release has a value of every sensor that it had to wait for.
-fn check_values(node_events: &NodeEvents<'_>, findings: &mut Findings) {
+fn check_values(node_events: &NodeEvents<'_>, findings: &mut FindingCollector) {
     let attendance = Attendance::new(node_events);
     for (round, releases) in &node_events.releases {
         for release in releases {

@@ -27,7 +27,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ordalia_checker::wording::{at, expected, found, node, wrong};
-use ordalia_checker::{Budget, Checker, CheckerScope, Findings, HistoryView, Judgement, message};
+use ordalia_checker::{Budget, Checker, CheckerScope, FindingCollector, HistoryView, Judgement, message};
 use ordalia_history::{FaultWindow, Operation, Outcome, Value, fault_windows, nanos};
 
 use super::node_events::{NodeEvents, in_round, sensor};
@@ -138,7 +138,7 @@ impl Checker for Configuration {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["late", "malformed", "other-value", "went-back"]);
+        let mut findings = FindingCollector::new(&["late", "malformed", "other-value", "went-back"]);
         let node_events = NodeEvents::new(&seen.operations);
         let known = Configurations::new(&seen.operations);
         check_in_force(&node_events, &known, &mut findings);
@@ -179,7 +179,7 @@ impl Configuration {
         known: &Configurations<'_>,
         faults: &[FaultWindow],
         end: u64,
-        findings: &mut Findings,
+        findings: &mut FindingCollector,
     ) -> u64 {
         let bound = self.bound_ns();
         let Some(name) = configure.key.as_ref().and_then(Value::as_str) else { return 0 };
@@ -232,7 +232,7 @@ impl Configuration {
 }
 
 /// Checks that each value in force was configured with its version, is well formed, and does not go back.
-fn check_in_force(node_events: &NodeEvents<'_>, known: &Configurations<'_>, findings: &mut Findings) {
+fn check_in_force(node_events: &NodeEvents<'_>, known: &Configurations<'_>, findings: &mut FindingCollector) {
     for ((name, who), events) in &known.in_force {
         let mut previous: Option<(u64, &Operation)> = None;
         for event in events {

@@ -24,7 +24,7 @@ use std::collections::BTreeMap;
 
 use ordalia_checker::wording::{events, expected, found, listed, show, wrong};
 use ordalia_checker::{
-    Budget, Checker, CheckerScope, Findings, HistoryView, Judgement, Message, message, wording,
+    Budget, Checker, CheckerScope, FindingCollector, HistoryView, Judgement, Message, message, wording,
 };
 use ordalia_history::{Operation, Outcome, Value};
 
@@ -51,7 +51,7 @@ impl Checker for MeansChecker {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(&[
+        let mut findings = FindingCollector::new(&[
             "wrong-mean",
             "wrong-value",
             "recorded-twice",
@@ -120,7 +120,7 @@ fn reported_mean(operation: &Operation) -> Option<f64> {
     field(operation, "mean").and_then(Value::as_f64)
 }
 
-fn check_post(post: &Operation, findings: &mut Findings) {
+fn check_post(post: &Operation, findings: &mut FindingCollector) {
     let (Some(round), Some(reported), Some(right)) = (number(post, "round"), reported_mean(post), mean(post))
     else {
         let event = post.invoke_index;
@@ -156,7 +156,7 @@ fn check_values(
     source: &Operation,
     node_events: &NodeEvents<'_>,
     measured: &Measured<'_>,
-    findings: &mut Findings,
+    findings: &mut FindingCollector,
 ) -> usize {
     let Some(round) = number(source, "round") else { return 0 };
     // If the previous round was released before the history begins, the measurements of this round may be missing.
@@ -217,7 +217,7 @@ fn check_records<'a>(
     posted: impl Iterator<Item = &'a Operation>,
     node_events: &NodeEvents<'_>,
     posts: &BTreeMap<u64, Vec<&Operation>>,
-    findings: &mut Findings,
+    findings: &mut FindingCollector,
 ) -> BTreeMap<u64, &'a Operation> {
     let mut records: BTreeMap<u64, &Operation> = BTreeMap::new();
     for record in posted {
@@ -285,7 +285,7 @@ fn check_kept(
     records: &BTreeMap<u64, &Operation>,
     node_events: &NodeEvents<'_>,
     posts: &BTreeMap<u64, Vec<&Operation>>,
-    findings: &mut Findings,
+    findings: &mut FindingCollector,
 ) {
     // Without any record the verdict is unknown, which the caller reports.
     if records.is_empty() {
@@ -326,7 +326,7 @@ fn check_posted<'a>(
     node_events: &NodeEvents<'_>,
     posts: &BTreeMap<u64, Vec<&Operation>>,
     leads: impl Iterator<Item = &'a Operation>,
-    findings: &mut Findings,
+    findings: &mut FindingCollector,
 ) {
     // Find the event with which the leader of each epoch took over.
     let takeovers: BTreeMap<Option<u64>, &Operation> = leads

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use ordalia_history::Outcome;
-use ordalia_history::verdict::{Metric, MetricInputs, Unit, quantile};
+use ordalia_history::verdict::{Metric, MetricInputs, MetricUnit, quantile};
 
 use crate::shared::operations::number;
 
@@ -18,9 +18,19 @@ pub(super) fn metrics(run: &MetricInputs<'_>) -> Vec<Metric> {
     waits_ns.sort_unstable();
     let wait_ms = |share| quantile(&waits_ns, share).map_or(f64::NAN, |ns| ns as f64 / 1e6);
     vec![
-        Metric::quality("rounds", "rounds under load", Unit::Count, rounds.len() as f64),
-        Metric::quality("barrier_waits", "waits at the barrier", Unit::Count, waits_ns.len() as f64),
-        Metric::cost("barrier_wait_p50_ms", "median wait at the barrier", Unit::Milliseconds, wait_ms(0.5)),
-        Metric::cost("barrier_wait_p99_ms", "p99 wait at the barrier", Unit::Milliseconds, wait_ms(0.99)),
+        Metric::quality("rounds", "rounds under load", MetricUnit::Count, rounds.len() as f64),
+        Metric::quality("barrier_waits", "waits at the barrier", MetricUnit::Count, waits_ns.len() as f64),
+        Metric::cost(
+            "barrier_wait_p50_ms",
+            "median wait at the barrier",
+            MetricUnit::Milliseconds,
+            wait_ms(0.5),
+        ),
+        Metric::cost(
+            "barrier_wait_p99_ms",
+            "p99 wait at the barrier",
+            MetricUnit::Milliseconds,
+            wait_ms(0.99),
+        ),
     ]
 }

@@ -17,7 +17,9 @@
 use std::collections::BTreeMap;
 
 use ordalia_checker::wording::wrong;
-use ordalia_checker::{Budget, Checker, CheckerScope, Findings, HistoryView, Judgement, Message, message};
+use ordalia_checker::{
+    Budget, Checker, CheckerScope, FindingCollector, HistoryView, Judgement, Message, message,
+};
 use ordalia_history::{FaultEffect, Operation, Outcome, fault_windows};
 
 use super::node_events::{Location, NodeEvents, in_round, location, name, sensor};
@@ -37,7 +39,7 @@ impl Checker for SingleLeaderChecker {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["shared-epoch", "stale-release", "stale-post"]);
+        let mut findings = FindingCollector::new(&["shared-epoch", "stale-release", "stale-post"]);
         let node_events = NodeEvents::new(&seen.operations);
 
         // The first event of an epoch determines its leader. All later events must come from the same sensor.
@@ -133,7 +135,7 @@ impl<'a> ReleaseLog<'a> {
     }
 
     /// Checks that no release succeeds that began after a release of a higher epoch had completed.
-    fn check_releases(&self, operations: &[Operation], findings: &mut Findings) {
+    fn check_releases(&self, operations: &[Operation], findings: &mut FindingCollector) {
         for release in operations {
             if release.f != "release" || release.outcome != Outcome::Ok {
                 continue;
@@ -147,7 +149,7 @@ impl<'a> ReleaseLog<'a> {
     }
 
     /// Checks that the sink records no post that began after a release of a higher epoch had completed.
-    fn check_posts(&self, operations: &[Operation], findings: &mut Findings) {
+    fn check_posts(&self, operations: &[Operation], findings: &mut FindingCollector) {
         // Collect the means that the sink recorded as the first of their round, by epoch and round.
         let mut records: BTreeMap<(u64, u64), &Operation> = BTreeMap::new();
         for operation in operations {

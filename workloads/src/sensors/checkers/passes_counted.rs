@@ -23,7 +23,8 @@ use std::collections::{BTreeMap, HashMap};
 
 use ordalia_checker::wording::wrong;
 use ordalia_checker::{
-    Budget, Checker, CheckerInputs, CheckerScope, Findings, HistoryView, Judgement, Message, message, wording,
+    Budget, Checker, CheckerInputs, CheckerScope, FindingCollector, HistoryView, Judgement, Message, message,
+    wording,
 };
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, fault_windows};
 
@@ -73,7 +74,7 @@ impl Checker for PassCountChecker {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["miscounted", "same-total", "counted-twice", "uncounted"]);
+        let mut findings = FindingCollector::new(&["miscounted", "same-total", "counted-twice", "uncounted"]);
         let node_events = NodeEvents::new(&seen.operations);
         let passes = passes(&node_events, &mut findings);
         let increments: Vec<&Operation> = seen
@@ -105,7 +106,7 @@ fn is_known(increment: &Operation) -> bool {
 }
 
 /// Collects when each pass was counted, and reports passes with two successful increments.
-fn passes<'a>(node_events: &NodeEvents<'a>, findings: &mut Findings) -> Passes<'a> {
+fn passes<'a>(node_events: &NodeEvents<'a>, findings: &mut FindingCollector) -> Passes<'a> {
     let mut passes = Passes::new();
     for step in node_events.steps.iter().filter(|step| step.operation.f == "increment") {
         let increment = step.operation;
@@ -174,7 +175,7 @@ impl PassCountChecker {
         &self,
         node_events: &NodeEvents<'_>,
         observations: &[Observation<'_>],
-        findings: &mut Findings,
+        findings: &mut FindingCollector,
     ) {
         // The initial value lies between `low` and `high`. Each observation narrows this range. `low_by` and `high_by` are the
         // observations that set the bounds.
@@ -289,7 +290,7 @@ fn what(operation: &Operation) -> Message {
 }
 
 /// Checks that no two successful increments return the same total.
-fn check_distinct(increments: &[&Operation], findings: &mut Findings) {
+fn check_distinct(increments: &[&Operation], findings: &mut FindingCollector) {
     let mut first: HashMap<u64, &Operation> = HashMap::new();
     for increment in increments.iter().filter(|increment| increment.outcome == Outcome::Ok) {
         let Some(total) = number(increment, "total") else {
@@ -334,7 +335,7 @@ fn may_have_ended(sensor: &str, faults: &[FaultWindow], from_ns: u64, to_ns: u64
 }
 
 /// Checks that each pass is counted before its sensor advances to a later round.
-fn check_counted(node_events: &NodeEvents<'_>, faults: &[FaultWindow], findings: &mut Findings) {
+fn check_counted(node_events: &NodeEvents<'_>, faults: &[FaultWindow], findings: &mut FindingCollector) {
     let mut owed: BTreeMap<&str, Owed<'_>> = BTreeMap::new();
     for step in &node_events.steps {
         let operation = step.operation;

@@ -16,7 +16,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_checker::wording::{at, listed, node};
-use ordalia_checker::{Budget, Checker, CheckerScope, Findings, HistoryView, Judgement, Message, message};
+use ordalia_checker::{
+    Budget, Checker, CheckerScope, FindingCollector, HistoryView, Judgement, Message, message,
+};
 use ordalia_history::verdict::{Metric, MetricInputs};
 use ordalia_history::{Operation, Outcome, fault_windows, nanos};
 
@@ -63,7 +65,7 @@ impl Checker for Progress {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["stuck"]);
+        let mut findings = FindingCollector::new(&["stuck"]);
         let reached = reached(&seen.operations);
 
         // Progress is required only after the last heal, or from the first event if there were no faults.
@@ -121,7 +123,7 @@ impl Progress {
         reached: &[Reached],
         healed: u64,
         end: u64,
-        findings: &mut Findings,
+        findings: &mut FindingCollector,
     ) {
         let bound = nanos(self.bound);
         let before = reached.iter().rev().find(|(time, _)| *time <= healed).map(|(_, round)| *round);
@@ -161,7 +163,7 @@ impl Progress {
     }
 
     /// Makes the verdict unknown if the rounds seem to have stopped, but the test ended before the time limit was over.
-    fn check_end(&self, reached: &[Reached], healed: u64, end: u64, findings: &mut Findings) {
+    fn check_end(&self, reached: &[Reached], healed: u64, end: u64, findings: &mut FindingCollector) {
         let Some(&(last_ns, round)) = reached.last().filter(|(time, _)| *time > healed) else { return };
         let silence = end.saturating_sub(last_ns);
         let bound = nanos(self.bound);
@@ -180,7 +182,12 @@ impl Progress {
 ///
 /// A barrier that permanently loses a sensor continues with the others, which does not show that the sensor
 /// can rejoin.
-fn check_attendance(node_events: &NodeEvents<'_>, reached: &[Reached], healed: u64, findings: &mut Findings) {
+fn check_attendance(
+    node_events: &NodeEvents<'_>,
+    reached: &[Reached],
+    healed: u64,
+    findings: &mut FindingCollector,
+) {
     let rounds = reached.iter().filter(|(time, _)| *time > healed).count();
     if rounds < MIN_ROUNDS_TO_REJOIN {
         return;

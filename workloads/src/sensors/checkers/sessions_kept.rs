@@ -19,7 +19,9 @@
 
 use std::time::Duration;
 
-use ordalia_checker::{Budget, Checker, CheckerScope, Findings, HistoryView, Judgement, Message, message};
+use ordalia_checker::{
+    Budget, Checker, CheckerScope, FindingCollector, HistoryView, Judgement, Message, message,
+};
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, fault_windows, nanos};
 
 use super::node_events::{Location, NodeEvents, in_round, sensor};
@@ -53,7 +55,7 @@ impl Checker for SessionExpiryChecker {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["lost", "early"]);
+        let mut findings = FindingCollector::new(&["lost", "early"]);
         let faults = fault_windows(seen.events);
         let timeout = nanos(self.timeout);
         let sessions =

@@ -30,7 +30,7 @@ pub struct Event {
     /// The node that was watched.
     pub path: String,
     /// The kind of change.
-    pub what: Change,
+    pub what: WatchEventType,
     /// The new data version for `created` and `changed`, or the new children version for `children`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<u64>,
@@ -39,7 +39,7 @@ pub struct Event {
 /// A change to a watched node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Change {
+pub enum WatchEventType {
     /// The node was created.
     Created,
     /// The value of the node was set.

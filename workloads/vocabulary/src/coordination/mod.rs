@@ -5,7 +5,7 @@
 
 mod answers;
 
-pub use answers::{Change, CoordinationResponse, Event, Stat};
+pub use answers::{CoordinationResponse, Event, Stat, WatchEventType};
 use ordalia_node::Value;
 use serde::{Deserialize, Serialize};
 

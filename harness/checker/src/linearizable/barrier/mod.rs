@@ -32,8 +32,8 @@ use serde_json::json;
 
 use super::model_info::{ModelError, ModelInfo};
 use super::{
-    BudgetTracker, Limit, LinearizabilityAnalysis, LinearizabilityChecker, Progress, UnknownAlgorithm,
-    UnsupportedOperation, ValueInterner,
+    BudgetLimit, BudgetTracker, CheckProgress, LinearizabilityAnalysis, LinearizabilityChecker,
+    UnknownAlgorithm, UnsupportedOperation, ValueInterner,
 };
 use crate::{Budget, Checker, History, HistoryView, Judgement, clients};
 
@@ -62,7 +62,7 @@ fn barrier_checker(
     algorithm: &str,
 ) -> Result<Box<dyn LinearizabilityChecker>, ModelError> {
     match algorithm {
-        "auto" | NAME => Ok(Box::new(Barrier::new(parties))),
+        "auto" | NAME => Ok(Box::new(BarrierModel::new(parties))),
         other => Err(ModelError::Algorithm(UnknownAlgorithm {
             name: other.to_owned(),
             model: NAME,
@@ -73,14 +73,14 @@ fn barrier_checker(
 
 /// The `barrier` model.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Barrier {
+pub struct BarrierModel {
     parties: Option<u64>,
 }
 
 /// The most memory for an operation, in bytes.
 const BYTES_PER_OPERATION: usize = 256;
 
-impl Barrier {
+impl BarrierModel {
     /// Creates a barrier for the given number of parties or, with `None`, for however many arrive.
     pub fn new(parties: Option<u64>) -> Self {
         Self { parties }
@@ -153,7 +153,7 @@ impl Barrier {
     }
 }
 
-impl Checker for Barrier {
+impl Checker for BarrierModel {
     fn name(&self) -> &'static str {
         "linearizable"
     }
@@ -167,17 +167,18 @@ impl Checker for Barrier {
     }
 }
 
-impl Barrier {
+impl BarrierModel {
     fn examine_all(
         &self,
         operations: &[Operation],
         budget: &Budget,
-        progress: &Arc<Progress>,
+        progress: &Arc<CheckProgress>,
     ) -> LinearizabilityAnalysis {
         let tracker = BudgetTracker::with_progress(budget, Arc::clone(progress));
         let mut reservation = tracker.reservation();
         let bytes = operations.len().saturating_mul(BYTES_PER_OPERATION);
-        let affordable: Result<(), Limit> = tracker.check_time().and_then(|()| reservation.charge(bytes));
+        let affordable: Result<(), BudgetLimit> =
+            tracker.check_time().and_then(|()| reservation.charge(bytes));
         let mut values = ValueInterner::default();
         match self.partition(operations, &mut values) {
             Err(unsupported) => report::unsupported(&unsupported),
@@ -196,12 +197,12 @@ impl Barrier {
     }
 }
 
-impl LinearizabilityChecker for Barrier {
+impl LinearizabilityChecker for BarrierModel {
     fn examine_operations(
         &self,
         operations: Operations<'_>,
         budget: &Budget,
-        progress: &Arc<Progress>,
+        progress: &Arc<CheckProgress>,
     ) -> LinearizabilityAnalysis {
         self.examine_all(&operations.listed(), budget, progress)
     }

@@ -1,13 +1,14 @@
 //! The verdict on barriers.
 
 use ordalia_history::verdict::Finding;
-use ordalia_history::verdict::details::{CheckedModel, FirstFailure, KeyCounts, OperationCount};
+use ordalia_history::verdict::details::{CheckedModel, FirstNonlinearizablePoint, KeyCounts, OperationCount};
 use ordalia_history::{Operation, Value};
 use serde_json::json;
 
 use super::super::judgement::also_failing;
 use super::super::{
-    Failure, KeyAnalysis, Limit, LinearizabilityAnalysis, UnsupportedOperation, ValueId, ValueInterner,
+    BudgetLimit, KeyLinearizabilityAnalysis, LinearizabilityAnalysis, LinearizabilityFailure,
+    UnsupportedOperation, ValueId, ValueInterner,
 };
 use super::generation::{Generation, KeyVisits, TooEarly, Why};
 use crate::wording::{describe, key_prefix, wrong};
@@ -35,7 +36,7 @@ pub(super) fn unsupported(unsupported: &UnsupportedOperation) -> Linearizability
 }
 
 /// The verdict if the budget does not suffice for one pass.
-pub(super) fn exhausted(keys: &[KeyVisits], limit: Limit) -> LinearizabilityAnalysis {
+pub(super) fn exhausted(keys: &[KeyVisits], limit: BudgetLimit) -> LinearizabilityAnalysis {
     let mut judgement = begun();
     let total: usize = keys.iter().map(|key| key.completed).sum();
     let reason = format!("undecided: {limit} after 0 of {total} operations were linearized");
@@ -61,8 +62,15 @@ fn begun() -> Judgement {
     judgement
 }
 
-fn examined(key: &KeyVisits, verdict: Verdict, order: Vec<usize>) -> KeyAnalysis {
-    KeyAnalysis { key: key.key.clone(), verdict, algorithm: NAME, order, stuck: None, failure: None }
+fn examined(key: &KeyVisits, verdict: Verdict, order: Vec<usize>) -> KeyLinearizabilityAnalysis {
+    KeyLinearizabilityAnalysis {
+        key: key.key.clone(),
+        verdict,
+        algorithm: NAME,
+        order,
+        stuck: None,
+        failure: None,
+    }
 }
 
 /// The context of a verdict.
@@ -82,7 +90,7 @@ impl Report<'_> {
         if observed == 0 {
             judgement.unknown("nothing", "nothing was observed: no party passed the barrier");
         }
-        let keys: Vec<KeyAnalysis> = keys.iter().map(|key| self.key(key)).collect();
+        let keys: Vec<KeyLinearizabilityAnalysis> = keys.iter().map(|key| self.key(key)).collect();
         self.conclude(&keys, &mut judgement);
         judgement.set(&OperationCount { operations: (completed + crashed) as u64 });
         judgement.set(&KeyCounts {
@@ -97,7 +105,7 @@ impl Report<'_> {
         LinearizabilityAnalysis { judgement, keys }
     }
 
-    fn key(&self, key: &KeyVisits) -> KeyAnalysis {
+    fn key(&self, key: &KeyVisits) -> KeyLinearizabilityAnalysis {
         let early = key.generations.iter().filter_map(|(number, generation)| {
             generation.too_early(self.parties).map(|early| (*number, generation, early))
         });
@@ -109,7 +117,7 @@ impl Report<'_> {
         let order = order.into_iter().map(|(.., operation)| operation).collect();
         match early {
             None => examined(key, Verdict::Valid, order),
-            Some((number, generation, early)) => KeyAnalysis {
+            Some((number, generation, early)) => KeyLinearizabilityAnalysis {
                 stuck: Some(early.passage),
                 failure: Some(self.failure(&key.key, number, generation, early)),
                 ..examined(key, Verdict::Invalid, order)
@@ -123,7 +131,7 @@ impl Report<'_> {
         number: ValueId,
         generation: &Generation,
         early: TooEarly,
-    ) -> Failure {
+    ) -> LinearizabilityFailure {
         let stuck = &self.operations[early.passage];
         let number = self.values.text(number);
         let arrived = self.arrived(generation, early.complete);
@@ -134,7 +142,7 @@ impl Report<'_> {
             _ => end_ns,
         };
         let margin_ns = (later_ns.saturating_sub(stuck.invoked_ns) / 10).max(MIN_MARGIN_NS);
-        Failure {
+        LinearizabilityFailure {
             finding: Finding::new(
                 Verdict::Invalid,
                 KIND,
@@ -185,9 +193,12 @@ impl Report<'_> {
     }
 
     /// Explains the first failure in time, and lists the others.
-    fn conclude(&self, keys: &[KeyAnalysis], judgement: &mut Judgement) {
-        let complete = |key: &KeyAnalysis| key.stuck.and_then(|stuck| self.operations[stuck].complete_index);
-        let mut failing: Vec<&KeyAnalysis> = keys.iter().filter(|key| key.stuck.is_some()).collect();
+    fn conclude(&self, keys: &[KeyLinearizabilityAnalysis], judgement: &mut Judgement) {
+        let complete = |key: &KeyLinearizabilityAnalysis| {
+            key.stuck.and_then(|stuck| self.operations[stuck].complete_index)
+        };
+        let mut failing: Vec<&KeyLinearizabilityAnalysis> =
+            keys.iter().filter(|key| key.stuck.is_some()).collect();
         failing.sort_by_key(|key| complete(key));
         let names = failing.iter().take(MAX_KEYS).map(|key| key.key.clone()).collect();
         if let Some((first, others)) = failing.split_first() {
@@ -199,13 +210,18 @@ impl Report<'_> {
     }
 
     /// The details of one failure.
-    fn describe(&self, key: &KeyAnalysis, failing_keys: Vec<Option<Value>>, judgement: &mut Judgement) {
+    fn describe(
+        &self,
+        key: &KeyLinearizabilityAnalysis,
+        failing_keys: Vec<Option<Value>>,
+        judgement: &mut Judgement,
+    ) {
         let (Some(stuck), Some(failure)) = (key.stuck, &key.failure) else { return };
         let operations = self.operations;
         let last = &key.order[key.order.len().saturating_sub(MAX_PREFIX)..];
         let linearized: Vec<u64> = last.iter().map(|at| operations[*at].invoke_index).collect();
         judgement.add(failure.finding.clone());
-        judgement.set(&FirstFailure {
+        judgement.set(&FirstNonlinearizablePoint {
             key: key.key.clone(),
             failing_keys,
             operation: (&operations[stuck]).into(),

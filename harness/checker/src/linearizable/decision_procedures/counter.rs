@@ -18,14 +18,16 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, ObjectHistory};
+use crate::linearizable::{
+    BudgetLimit, BudgetTracker, DecisionProcedure, DecisionProcedureResult, ObjectHistory,
+};
 use crate::models::{Counter, CounterOp};
 
 /// The `counter` decision procedure, for counters.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct CounterProcedure;
+pub struct CounterDecisionProcedure;
 
-impl DecisionProcedure<Counter> for CounterProcedure {
+impl DecisionProcedure<Counter> for CounterDecisionProcedure {
     fn name(&self) -> &'static str {
         "counter"
     }
@@ -35,7 +37,7 @@ impl DecisionProcedure<Counter> for CounterProcedure {
         _: &Counter,
         task: &ObjectHistory<Counter>,
         tracker: &BudgetTracker,
-    ) -> Result<Decision, Limit> {
+    ) -> Result<DecisionProcedureResult, BudgetLimit> {
         tracker.check_time()?;
         let mut reservation = tracker.reservation();
         reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;
@@ -43,7 +45,7 @@ impl DecisionProcedure<Counter> for CounterProcedure {
             Ok(positions) => positions.judge().unwrap_or_else(|decision| decision),
             Err(decision) => decision,
         };
-        if !matches!(decision, Decision::Abstain(_)) {
+        if !matches!(decision, DecisionProcedureResult::Abstain(_)) {
             tracker.advance(task.completed() as u64);
         }
         Ok(decision)
@@ -95,7 +97,7 @@ fn delta(op: &CounterOp) -> i128 {
 
 /// The size of a step: the size of all increments if it is the same, and otherwise 1 with their sign. The
 /// latter needs a result for each increment.
-fn step_size(task: &ObjectHistory<Counter>) -> Result<i128, Decision> {
+fn step_size(task: &ObjectHistory<Counter>) -> Result<i128, DecisionProcedureResult> {
     let mut deltas = task.calls.iter().map(|call| delta(&call.op)).filter(|delta| *delta != 0);
     let Some(first) = deltas.next() else { return Ok(1) };
     if deltas.all(|delta| delta == first) {
@@ -103,10 +105,10 @@ fn step_size(task: &ObjectHistory<Counter>) -> Result<i128, Decision> {
     }
     let same_sign = |op: &CounterOp| delta(op).signum() * first.signum() >= 0;
     if !task.calls.iter().all(|call| same_sign(&call.op)) {
-        return Err(Decision::Abstain("the counter both increases and decreases"));
+        return Err(DecisionProcedureResult::Abstain("the counter both increases and decreases"));
     }
     if task.calls.iter().any(|call| matches!(call.op, CounterOp::Add(delta) if delta != 0)) {
-        return Err(Decision::Abstain("some increments of different sizes have no result"));
+        return Err(DecisionProcedureResult::Abstain("some increments of different sizes have no result"));
     }
     Ok(first.signum())
 }
@@ -116,7 +118,7 @@ impl<'a> Positions<'a> {
     ///
     /// # Errors
     /// Fails if the algorithm cannot decide the history, or if a value is impossible.
-    fn new(task: &'a ObjectHistory<Counter>) -> Result<Self, Decision> {
+    fn new(task: &'a ObjectHistory<Counter>) -> Result<Self, DecisionProcedureResult> {
         let step = step_size(task)?;
         let mut positions = Self { task, fixed: Vec::new(), loose: Vec::new(), idle: Vec::new() };
         for (at, call) in task.calls.iter().enumerate() {
@@ -126,7 +128,7 @@ impl<'a> Positions<'a> {
                 CounterOp::Add(_) => positions.loose.push(Loose { complete, invoke: call.invoke, call: at }),
                 CounterOp::Read(_) | CounterOp::AddAndGet(0, _) if call.complete.is_none() => {}
                 CounterOp::AddAndGet(..) if call.complete.is_none() => {
-                    return Err(Decision::Abstain("a crashed increment has a result"));
+                    return Err(DecisionProcedureResult::Abstain("a crashed increment has a result"));
                 }
                 CounterOp::Read(value) | CounterOp::AddAndGet(_, value) => {
                     let (start, end) = positions.place(at, delta(&call.op), value, step)?;
@@ -140,21 +142,29 @@ impl<'a> Positions<'a> {
     }
 
     /// The value before and after a call, in steps.
-    fn place(&self, at: usize, delta: i128, value: i128, step: i128) -> Result<(i128, i128), Decision> {
+    fn place(
+        &self,
+        at: usize,
+        delta: i128,
+        value: i128,
+        step: i128,
+    ) -> Result<(i128, i128), DecisionProcedureResult> {
         let end = value.checked_sub(self.task.init).and_then(|value| {
             let start = value.checked_sub(delta)?;
             Some((start, value))
         });
-        let Some((start, end)) = end else { return Err(Decision::Abstain("a value is too large")) };
+        let Some((start, end)) = end else {
+            return Err(DecisionProcedureResult::Abstain("a value is too large"));
+        };
         let steps = |value: i128| Some((value.checked_div(step)?, value.checked_rem(step)?));
         match (steps(start), steps(end)) {
             (Some((start, 0)), Some((end, 0))) if start >= 0 => Ok((start, end)),
             (Some(_), Some(_)) => Err(self.illegal(&[at])),
-            _ => Err(Decision::Abstain("a value is too large")),
+            _ => Err(DecisionProcedureResult::Abstain("a value is too large")),
         }
     }
 
-    fn judge(&self) -> Result<Decision, Decision> {
+    fn judge(&self) -> Result<DecisionProcedureResult, DecisionProcedureResult> {
         self.in_time()?;
         // For each fixed call, the first completion among it and all following ones.
         let mut due: Vec<u64> = self.fixed.iter().map(|fixed| fixed.complete).collect();
@@ -174,11 +184,11 @@ impl<'a> Positions<'a> {
             begun = begun.max((fixed.invoke, Some(fixed.call)));
         }
         filler.fill_rest(begun)?;
-        Ok(Decision::Legal { order: self.with_idle(&filler.order) })
+        Ok(DecisionProcedureResult::Legal { order: self.with_idle(&filler.order) })
     }
 
     /// Fails if a call completed before the invocation of one with an earlier position.
-    fn in_time(&self) -> Result<(), Decision> {
+    fn in_time(&self) -> Result<(), DecisionProcedureResult> {
         let mut begun: (u64, Option<usize>) = (0, None);
         for fixed in &self.fixed {
             if let (invoke, Some(earlier)) = begun
@@ -193,14 +203,14 @@ impl<'a> Positions<'a> {
 
     /// The verdict that these calls are impossible, together with all increments: a value is the sum of them
     /// all.
-    fn illegal(&self, calls: &[usize]) -> Decision {
+    fn illegal(&self, calls: &[usize]) -> DecisionProcedureResult {
         let belongs = |at: &usize| delta(&self.task.calls[*at].op) != 0 || calls.contains(at);
-        Decision::Illegal { core: (0..self.task.calls.len()).filter(belongs).collect() }
+        DecisionProcedureResult::Illegal { core: (0..self.task.calls.len()).filter(belongs).collect() }
     }
 
     /// The verdict that too many increments completed before that call was invoked. If they are too many for
     /// the call itself, the proof needs no other observation.
-    fn too_many(&self, begun: Option<usize>) -> Decision {
+    fn too_many(&self, begun: Option<usize>) -> DecisionProcedureResult {
         let calls = &self.task.calls;
         if let Some(fixed) = self.fixed.iter().find(|fixed| Some(fixed.call) == begun) {
             let ahead = calls.iter().filter(|call| delta(&call.op) != 0);
@@ -209,7 +219,9 @@ impl<'a> Positions<'a> {
                 return self.illegal(&[fixed.call]);
             }
         }
-        Decision::Illegal { core: (0..calls.len()).filter(|at| calls[*at].op != CounterOp::Add(0)).collect() }
+        DecisionProcedureResult::Illegal {
+            core: (0..calls.len()).filter(|at| calls[*at].op != CounterOp::Add(0)).collect(),
+        }
     }
 
     /// The order with the adds of 0, each at its invocation.
@@ -243,7 +255,12 @@ struct GapFiller<'a> {
 impl GapFiller<'_> {
     /// Fills a gap of `count` steps, before a call that must complete by `due`, and after all calls that were
     /// invoked by `begun`.
-    fn fill(&mut self, count: i128, due: u64, begun: (u64, Option<usize>)) -> Result<(), Decision> {
+    fn fill(
+        &mut self,
+        count: i128,
+        due: u64,
+        begun: (u64, Option<usize>),
+    ) -> Result<(), DecisionProcedureResult> {
         if count == 0 {
             return Ok(());
         }
@@ -260,7 +277,7 @@ impl GapFiller<'_> {
         Ok(())
     }
 
-    fn take(&mut self, loose: Loose, begun: (u64, Option<usize>)) -> Result<(), Decision> {
+    fn take(&mut self, loose: Loose, begun: (u64, Option<usize>)) -> Result<(), DecisionProcedureResult> {
         if loose.complete < begun.0 {
             return Err(self.positions.too_many(begun.1));
         }
@@ -269,7 +286,7 @@ impl GapFiller<'_> {
     }
 
     /// Adds the remaining completed increments at the end.
-    fn fill_rest(&mut self, begun: (u64, Option<usize>)) -> Result<(), Decision> {
+    fn fill_rest(&mut self, begun: (u64, Option<usize>)) -> Result<(), DecisionProcedureResult> {
         let from = self.order.len();
         let waiting = std::mem::take(&mut self.heap).into_iter().map(|Reverse(loose)| loose);
         let rest = self.positions.loose[self.next..].iter().copied();
@@ -281,7 +298,7 @@ impl GapFiller<'_> {
     }
 
     /// The verdict that there are too few increments before the call that completes at `due`.
-    fn too_few(&self, due: u64) -> Decision {
+    fn too_few(&self, due: u64) -> DecisionProcedureResult {
         let late = self.positions.fixed.iter().rev().find(|fixed| fixed.complete == due);
         self.positions.illegal(&late.map(|fixed| fixed.call).into_iter().collect::<Vec<_>>())
     }

@@ -7,15 +7,15 @@
 //! only observations could follow.
 
 use super::super::{
-    BudgetTracker, Call, Decision, DecisionProcedure, Dependency, Limit, MemoryReservation, ObjectHistory,
-    ValueId,
+    BudgetLimit, BudgetTracker, Call, DecisionProcedure, DecisionProcedureResult, MemoryReservation,
+    ObjectHistory, ShrinkDependency, ValueId,
 };
 use crate::linearizable::Model;
 use crate::models::{FencedLock, FencedLockOp, FencedLockState, FencingToken};
 
 /// The `holds` decision procedure, for fenced locks.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct FencedLockProcedure;
+pub struct FencedLockDecisionProcedure;
 
 /// Stands for a missing call.
 const NONE: u32 = u32::MAX;
@@ -41,18 +41,18 @@ struct Process {
 /// Why there is no order.
 enum Stop {
     Abstain(&'static str),
-    Limit(Limit),
+    Limit(BudgetLimit),
     /// These calls are impossible, together with all calls with their tokens.
     Illegal(Vec<u32>),
 }
 
-impl From<Limit> for Stop {
-    fn from(limit: Limit) -> Self {
+impl From<BudgetLimit> for Stop {
+    fn from(limit: BudgetLimit) -> Self {
         Self::Limit(limit)
     }
 }
 
-impl DecisionProcedure<FencedLock> for FencedLockProcedure {
+impl DecisionProcedure<FencedLock> for FencedLockDecisionProcedure {
     fn name(&self) -> &'static str {
         "holds"
     }
@@ -62,17 +62,17 @@ impl DecisionProcedure<FencedLock> for FencedLockProcedure {
         model: &FencedLock,
         task: &ObjectHistory<FencedLock>,
         tracker: &BudgetTracker,
-    ) -> Result<Decision, Limit> {
+    ) -> Result<DecisionProcedureResult, BudgetLimit> {
         let mut reservation = tracker.reservation();
         match arrange(task, tracker, &mut reservation) {
             Ok(order) => {
                 tracker.advance(task.completed() as u64);
-                Ok(Decision::Legal { order })
+                Ok(DecisionProcedureResult::Legal { order })
             }
-            Err(Stop::Illegal(calls)) => {
-                Ok(Decision::Illegal { core: core(model, &task.calls, &calls, &mut reservation)? })
-            }
-            Err(Stop::Abstain(why)) => Ok(Decision::Abstain(why)),
+            Err(Stop::Illegal(calls)) => Ok(DecisionProcedureResult::Illegal {
+                core: core(model, &task.calls, &calls, &mut reservation)?,
+            }),
+            Err(Stop::Abstain(why)) => Ok(DecisionProcedureResult::Abstain(why)),
             Err(Stop::Limit(limit)) => Err(limit),
         }
     }
@@ -235,13 +235,13 @@ fn core(
     calls: &[Call<FencedLockOp>],
     failing: &[u32],
     reservation: &mut MemoryReservation<'_>,
-) -> Result<Vec<usize>, Limit> {
+) -> Result<Vec<usize>, BudgetLimit> {
     let token = |call: &u32| match model.dependency(&calls[*call as usize].op) {
-        Dependency::Values(tokens) => tokens.first().copied(),
-        Dependency::All | Dependency::AllValues | Dependency::Kept => None,
+        ShrinkDependency::Values(tokens) => tokens.first().copied(),
+        ShrinkDependency::All | ShrinkDependency::AllValues | ShrinkDependency::Kept => None,
     };
     let tokens: Vec<ValueId> = failing.iter().filter_map(token).collect();
-    let whole = calls.iter().any(|call| model.dependency(&call.op) == Dependency::All);
+    let whole = calls.iter().any(|call| model.dependency(&call.op) == ShrinkDependency::All);
     let mut core = Vec::new();
     for (at, call) in calls.iter().enumerate() {
         let named = match call.op {

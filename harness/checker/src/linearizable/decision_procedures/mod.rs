@@ -8,10 +8,10 @@ mod set;
 mod versions;
 mod zones;
 
-pub use buffers::{BagProcedure, QueueProcedure, StackProcedure};
-pub use counter::CounterProcedure;
-pub use holds::FencedLockProcedure;
-pub use rising::{LeaseProcedure, RevisionProcedure};
-pub use set::SetProcedure;
-pub use versions::VersionedRegisterProcedure;
-pub use zones::RegisterProcedure;
+pub use buffers::{QueueDecisionProcedure, StackDecisionProcedure, UnorderedQueueDecisionProcedure};
+pub use counter::CounterDecisionProcedure;
+pub use holds::FencedLockDecisionProcedure;
+pub use rising::{LeaseDecisionProcedure, RevisionRegisterDecisionProcedure};
+pub use set::SetDecisionProcedure;
+pub use versions::VersionedRegisterDecisionProcedure;
+pub use zones::RegisterDecisionProcedure;

@@ -8,19 +8,26 @@
 //! legal if and only if no call completes before the invocation of a call that is earlier in the arrangement.
 //! Sorting by the latest such invocation gives the order.
 
-use crate::linearizable::{BudgetTracker, Call, Decision, DecisionProcedure, Limit, ObjectHistory, ValueId};
+use crate::linearizable::{
+    BudgetLimit, BudgetTracker, Call, DecisionProcedure, DecisionProcedureResult, ObjectHistory, ValueId,
+};
 use crate::models::{Set, SetElements, SetOp};
 
 /// The `set` decision procedure, for sets.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct SetProcedure;
+pub struct SetDecisionProcedure;
 
-impl DecisionProcedure<Set> for SetProcedure {
+impl DecisionProcedure<Set> for SetDecisionProcedure {
     fn name(&self) -> &'static str {
         "set"
     }
 
-    fn decide(&self, _: &Set, task: &ObjectHistory<Set>, tracker: &BudgetTracker) -> Result<Decision, Limit> {
+    fn decide(
+        &self,
+        _: &Set,
+        task: &ObjectHistory<Set>,
+        tracker: &BudgetTracker,
+    ) -> Result<DecisionProcedureResult, BudgetLimit> {
         tracker.check_time()?;
         let mut reservation = tracker.reservation();
         let numbers = numbers(task);
@@ -30,7 +37,7 @@ impl DecisionProcedure<Set> for SetProcedure {
             Ok(arrangement) => arrangement.judge(),
             Err(decision) => decision,
         };
-        if !matches!(decision, Decision::Abstain(_)) {
+        if !matches!(decision, DecisionProcedureResult::Abstain(_)) {
             tracker.advance(task.completed() as u64);
         }
         Ok(decision)
@@ -84,7 +91,7 @@ impl<'a> Arrangement<'a> {
     ///
     /// # Errors
     /// Fails if no legal arrangement exists.
-    fn new(task: &'a ObjectHistory<Set>, numbers: usize) -> Result<Self, Decision> {
+    fn new(task: &'a ObjectHistory<Set>, numbers: usize) -> Result<Self, DecisionProcedureResult> {
         let reads = reads(task);
         let none = Element { initial: false, add: None, found: false, level: usize::MAX, missed: (0, None) };
         let mut arrangement = Self {
@@ -106,10 +113,10 @@ impl<'a> Arrangement<'a> {
         Ok(arrangement)
     }
 
-    fn note(&mut self, at: usize, call: &Call<SetOp>) -> Result<(), Decision> {
+    fn note(&mut self, at: usize, call: &Call<SetOp>) -> Result<(), DecisionProcedureResult> {
         let completed = call.complete.is_some();
         match &call.op {
-            SetOp::Remove(_) => return Err(Decision::Abstain("an element was removed")),
+            SetOp::Remove(_) => return Err(DecisionProcedureResult::Abstain("an element was removed")),
             SetOp::Add(element) => {
                 self.element(*element).add.get_or_insert(at);
             }
@@ -132,7 +139,7 @@ impl<'a> Arrangement<'a> {
     }
 
     /// Collects the distinct reads, and for each element the first one that shows it.
-    fn sort_kinds(&mut self, reads: &[(&'a SetElements, usize)]) -> Result<(), Decision> {
+    fn sort_kinds(&mut self, reads: &[(&'a SetElements, usize)]) -> Result<(), DecisionProcedureResult> {
         for (elements, call) in reads {
             match self.kinds.last() {
                 Some((last, _)) if last == elements => continue,
@@ -150,7 +157,7 @@ impl<'a> Arrangement<'a> {
     }
 
     /// Records the elements that a read shows first.
-    fn show(&mut self, elements: &SetElements, call: usize) -> Result<(), Decision> {
+    fn show(&mut self, elements: &SetElements, call: usize) -> Result<(), DecisionProcedureResult> {
         let level = self.kinds.len();
         let mut initial = 0;
         for element in elements.list() {
@@ -166,7 +173,7 @@ impl<'a> Arrangement<'a> {
     }
 
     /// Fails if a `contains` found an element that was never added, or did not find an initial one.
-    fn found_without_add(&self) -> Result<(), Decision> {
+    fn found_without_add(&self) -> Result<(), DecisionProcedureResult> {
         for (at, call) in self.task.calls.iter().enumerate() {
             let SetOp::Contains(element, held) = &call.op else { continue };
             let entry = self.get(*element);
@@ -241,7 +248,7 @@ impl<'a> Arrangement<'a> {
         }
     }
 
-    fn judge(&self) -> Decision {
+    fn judge(&self) -> DecisionProcedureResult {
         let mut placed: Vec<(u64, usize, usize)> = Vec::with_capacity(self.task.calls.len());
         for (at, call) in self.task.calls.iter().enumerate() {
             let Some((bound, rank)) = self.position(at) else { continue };
@@ -252,11 +259,11 @@ impl<'a> Arrangement<'a> {
         }
         // Almost sorted already: for most calls the bound is their own invocation.
         placed.sort();
-        Decision::Legal { order: placed.into_iter().map(|(.., at)| at).collect() }
+        DecisionProcedureResult::Legal { order: placed.into_iter().map(|(.., at)| at).collect() }
     }
 
     /// The verdict if a call completed before another that must come first.
-    fn too_late(&self, at: usize, bound: Bound) -> Decision {
+    fn too_late(&self, at: usize, bound: Bound) -> DecisionProcedureResult {
         let mut observers: Vec<usize> = bound.1.into_iter().chain([at]).collect();
         let element = match &self.task.calls[at].op {
             SetOp::Add(element) | SetOp::Contains(element, _) => Some(self.get(*element)),
@@ -274,7 +281,7 @@ impl<'a> Arrangement<'a> {
 
     /// The verdict that these observations are impossible. The proof includes the adds of the named elements,
     /// or all adds if there is a read of the whole set.
-    fn illegal(&self, observers: &[usize]) -> Decision {
+    fn illegal(&self, observers: &[usize]) -> DecisionProcedureResult {
         let calls = &self.task.calls;
         let global = observers.iter().any(|at| matches!(calls[*at].op, SetOp::Read(_)));
         let named = |at: &usize| match &calls[*at].op {
@@ -286,7 +293,7 @@ impl<'a> Arrangement<'a> {
             SetOp::Add(element) => global || named.contains(element),
             _ => observers.contains(at),
         };
-        Decision::Illegal { core: (0..calls.len()).filter(belongs).collect() }
+        DecisionProcedureResult::Illegal { core: (0..calls.len()).filter(belongs).collect() }
     }
 }
 

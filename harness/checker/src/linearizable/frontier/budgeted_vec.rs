@@ -1,7 +1,7 @@
 //! A vector that reserves its memory in the budget.
 
 use crate::linearizable::tracker::MemoryReservation;
-use crate::linearizable::{BudgetTracker, Limit};
+use crate::linearizable::{BudgetLimit, BudgetTracker};
 
 /// A vector whose memory counts against the budget.
 #[derive(Debug)]
@@ -20,7 +20,7 @@ impl<'a, T> BudgetedVec<'a, T> {
     ///
     /// # Errors
     /// Fails if the memory budget runs out.
-    pub(super) fn push(&mut self, item: T) -> Result<(), Limit> {
+    pub(super) fn push(&mut self, item: T) -> Result<(), BudgetLimit> {
         if self.items.len() == self.items.capacity() {
             self.grow(self.items.len() + 1)?;
         }
@@ -32,7 +32,7 @@ impl<'a, T> BudgetedVec<'a, T> {
     ///
     /// # Errors
     /// Fails if the memory budget runs out.
-    pub(super) fn resize(&mut self, length: usize, item: T) -> Result<(), Limit>
+    pub(super) fn resize(&mut self, length: usize, item: T) -> Result<(), BudgetLimit>
     where
         T: Clone,
     {
@@ -47,7 +47,7 @@ impl<'a, T> BudgetedVec<'a, T> {
     ///
     /// # Errors
     /// Fails if the memory budget runs out.
-    pub(super) fn copy(&mut self, items: &[T]) -> Result<(), Limit>
+    pub(super) fn copy(&mut self, items: &[T]) -> Result<(), BudgetLimit>
     where
         T: Copy,
     {
@@ -61,7 +61,7 @@ impl<'a, T> BudgetedVec<'a, T> {
 
     /// At least doubles the capacity. Old and new buffer exist at the same time for a moment.
     #[cold]
-    fn grow(&mut self, length: usize) -> Result<(), Limit> {
+    fn grow(&mut self, length: usize) -> Result<(), BudgetLimit> {
         let old = self.items.capacity();
         let new = (2 * old).max(length).max(16);
         self.reservation.charge(new.saturating_mul(size_of::<T>()))?;

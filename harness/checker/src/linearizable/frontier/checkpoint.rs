@@ -6,7 +6,7 @@ use super::layer::Configuration;
 use super::mask::Mask;
 use super::pending::Underway;
 use super::search::{Search, Stop};
-use crate::linearizable::{BudgetTracker, Limit};
+use crate::linearizable::{BudgetLimit, BudgetTracker};
 
 /// The number of completions between two checkpoints.
 const SPACING: u64 = 64;
@@ -36,7 +36,7 @@ impl<K> Checkpoints<'_, K> {
 
 impl<'a, K: Mask> Search<'a, K> {
     /// Sets a checkpoint if the last one is old enough. Returns whether it did.
-    pub(super) fn note_point(&mut self, tracker: &'a BudgetTracker) -> Result<bool, Limit> {
+    pub(super) fn note_point(&mut self, tracker: &'a BudgetTracker) -> Result<bool, BudgetLimit> {
         if self.passed < self.points.next {
             return Ok(false);
         }

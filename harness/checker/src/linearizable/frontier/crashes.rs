@@ -4,7 +4,7 @@ use super::budgeted_vec::BudgetedVec;
 use super::index::{Index, NONE};
 use super::mask::{Mask, mix};
 use super::objects::Objects;
-use crate::linearizable::{BudgetTracker, Limit};
+use crate::linearizable::{BudgetLimit, BudgetTracker};
 
 /// A class of identical crashed calls.
 #[derive(Debug)]
@@ -43,7 +43,7 @@ impl<'a, K: Mask> Crashes<'a, K> {
     ///
     /// # Errors
     /// Fails if the memory budget runs out.
-    pub(super) fn new(objects: &mut Objects<'_>, tracker: &'a BudgetTracker) -> Result<Self, Limit> {
+    pub(super) fn new(objects: &mut Objects<'_>, tracker: &'a BudgetTracker) -> Result<Self, BudgetLimit> {
         let mut classes: Vec<Class<'a>> = Vec::new();
         let mut packs = BudgetedVec::new(tracker);
         for at in 0.. {
@@ -126,7 +126,7 @@ impl<'a, K: Mask> Crashes<'a, K> {
     ///
     /// # Errors
     /// Fails if the memory budget runs out.
-    pub(super) fn take(&mut self, used: u32, class: u32) -> Result<Option<(u32, u32)>, Limit> {
+    pub(super) fn take(&mut self, used: u32, class: u32) -> Result<Option<(u32, u32)>, BudgetLimit> {
         let Class { invoked, word, shift, field, .. } = self.classes[class as usize];
         let count = self.pack(used)[word as usize] >> shift & field;
         if count >= u64::from(invoked) {
@@ -138,7 +138,7 @@ impl<'a, K: Mask> Crashes<'a, K> {
         Ok(Some((call, self.number_scratch()?)))
     }
 
-    fn number_scratch(&mut self) -> Result<u32, Limit> {
+    fn number_scratch(&mut self) -> Result<u32, BudgetLimit> {
         let words = self.words;
         let packs = &self.packs;
         let scratch = &self.scratch;
@@ -174,7 +174,7 @@ impl<'a, K: Mask> Crashes<'a, K> {
     ///
     /// # Errors
     /// Fails if the memory budget runs out.
-    pub(super) fn keep(&mut self, marks: &mut [u32]) -> Result<(), Limit> {
+    pub(super) fn keep(&mut self, marks: &mut [u32]) -> Result<(), BudgetLimit> {
         let mut kept = 0;
         for (at, mark) in marks.iter_mut().enumerate() {
             if *mark == NONE && at > 0 {

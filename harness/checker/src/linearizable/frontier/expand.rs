@@ -4,12 +4,12 @@ use super::index::NONE;
 use super::layer::Configuration;
 use super::mask::Mask;
 use super::search::Search;
-use crate::linearizable::Limit;
+use crate::linearizable::BudgetLimit;
 
 impl<K: Mask> Search<'_, K> {
     /// Adds all configurations with one more mutator. Returns the number of new ones in which the operation
     /// in `slot` is placed.
-    pub(super) fn expand(&mut self, parent: Configuration<K>, slot: usize) -> Result<usize, Limit> {
+    pub(super) fn expand(&mut self, parent: Configuration<K>, slot: usize) -> Result<usize, BudgetLimit> {
         let mut done = 0;
 
         // Try each pending mutator that is legal in this state and not placed yet.
@@ -52,7 +52,7 @@ impl<K: Mask> Search<'_, K> {
     }
 
     /// Adds a configuration that was reached by placing `call`. Returns false if a known configuration dominates it.
-    fn reach(&mut self, new: Configuration<K>, call: u32) -> Result<bool, Limit> {
+    fn reach(&mut self, new: Configuration<K>, call: u32) -> Result<bool, BudgetLimit> {
         let added = self.layer.add(new, self.pending.mutators, &self.crashes)?;
         if added {
             self.layer.note(self.log.add(new.node, call)?);
@@ -62,7 +62,12 @@ impl<K: Mask> Search<'_, K> {
 
     /// Places a crashed call, if its effect can be visible. Returns whether the operation in `slot` is placed
     /// in the new configuration.
-    fn expand_crashed(&mut self, parent: Configuration<K>, class: u32, slot: usize) -> Result<bool, Limit> {
+    fn expand_crashed(
+        &mut self,
+        parent: Configuration<K>,
+        class: u32,
+        slot: usize,
+    ) -> Result<bool, BudgetLimit> {
         // Skip a call that is illegal, changes nothing, or only undoes the last crashed call. Also skip it while an identical
         // completed operation is not placed, because that operation goes first.
         let after = self.objects.step(parent.state, class)?;
@@ -92,7 +97,7 @@ impl<K: Mask> Search<'_, K> {
     }
 
     /// Whether some operation has a different result after the crashed call.
-    fn is_noticed(&mut self, parent: Configuration<K>, class: u32, after: u32) -> Result<bool, Limit> {
+    fn is_noticed(&mut self, parent: Configuration<K>, class: u32, after: u32) -> Result<bool, BudgetLimit> {
         let before = self.pending.legal(parent.state, &mut self.objects)?;
         let legal = self.pending.legal(after, &mut self.objects)?;
         let open = legal.and(self.pending.mutators).without(parent.placed);
@@ -112,7 +117,7 @@ impl<K: Mask> Search<'_, K> {
 
     /// Returns true if some crashed call has a different result in the state `after` than in `state`. A crashed call of
     /// `class` leads from `state` to `after`.
-    fn enables_another(&mut self, state: u32, class: u32, after: u32) -> Result<bool, Limit> {
+    fn enables_another(&mut self, state: u32, class: u32, after: u32) -> Result<bool, BudgetLimit> {
         if let Some(known) = self.enabling.get(state, class) {
             return Ok(known == 1);
         }

@@ -1,7 +1,7 @@
 //! A hash index.
 
 use super::budgeted_vec::BudgetedVec;
-use crate::linearizable::{BudgetTracker, Limit};
+use crate::linearizable::{BudgetLimit, BudgetTracker};
 
 /// Stands for a missing number.
 pub(super) const NONE: u32 = u32::MAX;
@@ -42,7 +42,7 @@ impl<'a> Index<'a> {
     ///
     /// # Errors
     /// Fails if the memory budget runs out.
-    pub(super) fn add(&mut self, hash: u64) -> Result<u32, Limit> {
+    pub(super) fn add(&mut self, hash: u64) -> Result<u32, BudgetLimit> {
         if self.links.len() == self.heads.len() {
             self.rehash()?;
         }
@@ -54,7 +54,7 @@ impl<'a> Index<'a> {
         Ok(number)
     }
 
-    fn rehash(&mut self) -> Result<(), Limit> {
+    fn rehash(&mut self) -> Result<(), BudgetLimit> {
         let buckets = (2 * self.heads.len()).max(16);
         self.heads.clear();
         self.heads.resize(buckets, NONE)?;

@@ -4,7 +4,7 @@ use super::budgeted_vec::BudgetedVec;
 use super::crashes::Crashes;
 use super::index::NONE;
 use super::mask::{Mask, mix};
-use crate::linearizable::{BudgetTracker, Limit};
+use crate::linearizable::{BudgetLimit, BudgetTracker};
 
 /// The pending operations that are placed, and the state of the object.
 #[derive(Clone, Copy, Debug)]
@@ -93,7 +93,7 @@ impl<'a, K: Mask> Layer<'a, K> {
         mut new: Configuration<K>,
         mutators: K,
         crashes: &Crashes<'_, K>,
-    ) -> Result<bool, Limit> {
+    ) -> Result<bool, BudgetLimit> {
         if self.entries.len() >= self.heads.len() {
             self.rehash(mutators)?;
         }
@@ -138,7 +138,7 @@ impl<'a, K: Mask> Layer<'a, K> {
         (hash >> 32) as usize & (self.heads.len() - 1)
     }
 
-    fn rehash(&mut self, mutators: K) -> Result<(), Limit> {
+    fn rehash(&mut self, mutators: K) -> Result<(), BudgetLimit> {
         let buckets = (2 * self.heads.len()).max(64);
         self.heads.clear();
         self.heads.resize(buckets, NONE)?;

@@ -2,7 +2,7 @@
 
 use super::budgeted_vec::BudgetedVec;
 use super::index::NONE;
-use crate::linearizable::{BudgetTracker, Limit};
+use crate::linearizable::{BudgetLimit, BudgetTracker};
 
 /// Mutators in the order in which they were placed.
 #[derive(Debug)]
@@ -27,7 +27,7 @@ impl<'a> Log<'a> {
     ///
     /// # Errors
     /// Fails if the memory budget runs out.
-    pub(super) fn new(tracker: &'a BudgetTracker) -> Result<Self, Limit> {
+    pub(super) fn new(tracker: &'a BudgetTracker) -> Result<Self, BudgetLimit> {
         let mut nodes = BudgetedVec::new(tracker);
         nodes.push((NONE, NONE))?;
         Ok(Self {
@@ -42,7 +42,7 @@ impl<'a> Log<'a> {
     ///
     /// # Errors
     /// Fails if the memory budget runs out.
-    pub(super) fn add(&mut self, parent: u32, call: u32) -> Result<u32, Limit> {
+    pub(super) fn add(&mut self, parent: u32, call: u32) -> Result<u32, BudgetLimit> {
         self.nodes.push((parent, call))?;
         Ok(self.nodes.len() as u32 - 1)
     }
@@ -57,7 +57,7 @@ impl<'a> Log<'a> {
     ///
     /// # Errors
     /// Fails if the memory budget runs out.
-    pub(super) fn keep<'b>(&mut self, in_use: impl Iterator<Item = &'b mut u32>) -> Result<(), Limit> {
+    pub(super) fn keep<'b>(&mut self, in_use: impl Iterator<Item = &'b mut u32>) -> Result<(), BudgetLimit> {
         let in_use: Vec<&mut u32> = in_use.collect();
         self.marks.truncate(0);
         self.marks.resize(self.nodes.len(), NONE)?;
@@ -101,7 +101,7 @@ impl<'a> Log<'a> {
     }
 
     /// Moves the path to a node to the trunk.
-    fn flush(&mut self, shared: usize) -> Result<(), Limit> {
+    fn flush(&mut self, shared: usize) -> Result<(), BudgetLimit> {
         for at in 1..=shared {
             if self.marks[at] != NONE {
                 self.trunk.push(self.nodes[at].1)?;

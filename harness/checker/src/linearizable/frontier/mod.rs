@@ -69,8 +69,8 @@ use objects::Numbered;
 use search::{Outcome, Search, Stop};
 
 use super::{
-    Algorithm, BudgetTracker, Limit, LinearizationResult, Model, ObjectHistory, SearchPosition, StepBudget,
-    StepCounter,
+    Algorithm, BudgetLimit, BudgetTracker, LinearizationResult, Model, ObjectHistory, SearchStopPosition,
+    StepBudget, StepCounter,
 };
 
 /// The `frontier` algorithm, which tracks all reachable configurations event by event (Lowe's just-in-time
@@ -104,7 +104,7 @@ impl FrontierSearch {
         effort: &StepCounter<'_>,
     ) -> LinearizationResult<M::State> {
         if task.calls.len() >= u32::MAX as usize / 2 {
-            let limit = Limit::NotApplicable("there are more than 2³¹ operations");
+            let limit = BudgetLimit::NotApplicable("there are more than 2³¹ operations");
             return LinearizationResult::Exhausted { limit, placed: 0, at: None };
         }
 
@@ -115,7 +115,7 @@ impl FrontierSearch {
         let mut width_index = 0;
         loop {
             let Some(pass) = passes.get(mask_index) else {
-                let limit = Limit::NotApplicable("more than 4096 operations are concurrent");
+                let limit = BudgetLimit::NotApplicable("more than 4096 operations are concurrent");
                 return LinearizationResult::Exhausted { limit, placed: 0, at: None };
             };
             let mut numbers = Numbers::new(model, task, effort.tracker());
@@ -135,7 +135,7 @@ fn pass<K: Mask>(
     history: &mut dyn Numbered,
     effort: &StepCounter<'_>,
     width: usize,
-) -> (Result<Outcome, Stop>, (usize, Option<SearchPosition>)) {
+) -> (Result<Outcome, Stop>, (usize, Option<SearchStopPosition>)) {
     let mut search = match Search::<K>::begin(history, effort, width) {
         Ok(search) => search,
         Err(limit) => return (Err(limit.into()), (0, None)),

@@ -9,7 +9,9 @@ use super::objects::{Interval, Numbered};
 use super::replay::Replay;
 use super::search::Outcome;
 use crate::linearizable::wgl::Mix;
-use crate::linearizable::{BudgetTracker, Counterexample, Limit, LinearizationResult, Model, ObjectHistory};
+use crate::linearizable::{
+    BudgetLimit, BudgetTracker, Counterexample, LinearizationResult, Model, ObjectHistory,
+};
 
 /// A task with the states that were reached and the classes of identical operations, both numbered.
 pub(super) struct Numbers<'a, M: Model> {
@@ -41,7 +43,7 @@ impl<'a, M: Model> Numbers<'a, M> {
     ///
     /// # Errors
     /// Fails if the memory budget runs out.
-    pub(super) fn number(&mut self, state: M::State) -> Result<u32, Limit> {
+    pub(super) fn number(&mut self, state: M::State) -> Result<u32, BudgetLimit> {
         let hash = hash_of(&state);
         let states = &self.states;
         if let Some(known) = self.state_index.find(hash, |known| states[known as usize] == state) {
@@ -56,7 +58,7 @@ impl<'a, M: Model> Numbers<'a, M> {
     ///
     /// # Errors
     /// Fails if the memory budget runs out.
-    pub(super) fn finding(&self, outcome: Outcome) -> Result<LinearizationResult<M::State>, Limit> {
+    pub(super) fn finding(&self, outcome: Outcome) -> Result<LinearizationResult<M::State>, BudgetLimit> {
         let Self { model, task, tracker, .. } = *self;
         match outcome {
             Outcome::Legal { mutators } => {
@@ -88,7 +90,7 @@ impl<M: Model> Numbered for Numbers<'_, M> {
         Some(Interval { invoke: call.invoke, complete: call.complete, observes })
     }
 
-    fn class_of(&mut self, call: usize) -> Result<u32, Limit> {
+    fn class_of(&mut self, call: usize) -> Result<u32, BudgetLimit> {
         let calls = &self.task.calls;
         let classes = &self.classes;
         let op = &calls[call].op;
@@ -105,11 +107,11 @@ impl<M: Model> Numbered for Numbers<'_, M> {
         self.classes.len()
     }
 
-    fn init(&mut self) -> Result<u32, Limit> {
+    fn init(&mut self) -> Result<u32, BudgetLimit> {
         self.number(self.task.init.clone())
     }
 
-    fn step(&mut self, state: u32, class: u32) -> Result<u32, Limit> {
+    fn step(&mut self, state: u32, class: u32) -> Result<u32, BudgetLimit> {
         let op = &self.task.calls[self.classes[class as usize] as usize].op;
         match self.model.step(&self.states[state as usize], op) {
             Some(after) => self.number(after),
@@ -121,7 +123,7 @@ impl<M: Model> Numbered for Numbers<'_, M> {
         self.states.len()
     }
 
-    fn keep_states(&mut self, marks: &mut [u32]) -> Result<(), Limit> {
+    fn keep_states(&mut self, marks: &mut [u32]) -> Result<(), BudgetLimit> {
         let mut kept = 0;
         for (at, mark) in marks.iter_mut().enumerate() {
             if *mark == NONE {
@@ -141,7 +143,7 @@ impl<M: Model> Numbered for Numbers<'_, M> {
         Ok(())
     }
 
-    fn again(&self, states: &[u32]) -> Result<(Box<dyn Numbered + '_>, Vec<u32>), Limit> {
+    fn again(&self, states: &[u32]) -> Result<(Box<dyn Numbered + '_>, Vec<u32>), BudgetLimit> {
         let mut new = Numbers::new(self.model, self.task, self.tracker);
         let number = |state: &u32| new.number(self.states[*state as usize].clone());
         let numbers = states.iter().map(number).collect::<Result<_, _>>()?;

@@ -2,7 +2,7 @@
 
 use super::index::NONE;
 use super::steps::Steps;
-use crate::linearizable::{BudgetTracker, Limit};
+use crate::linearizable::{BudgetLimit, BudgetTracker};
 
 /// When an operation took effect, in event indices, and whether it is an observation.
 #[derive(Clone, Copy, Debug)]
@@ -21,26 +21,26 @@ pub(super) trait Numbered {
     fn call(&self, at: usize) -> Option<Interval>;
 
     /// The class of a call.
-    fn class_of(&mut self, call: usize) -> Result<u32, Limit>;
+    fn class_of(&mut self, call: usize) -> Result<u32, BudgetLimit>;
 
     /// The number of classes.
     fn classes(&self) -> usize;
 
     /// The initial state.
-    fn init(&mut self) -> Result<u32, Limit>;
+    fn init(&mut self) -> Result<u32, BudgetLimit>;
 
     /// The state after an operation of that class; [`NONE`] if the operation is not legal.
-    fn step(&mut self, state: u32, class: u32) -> Result<u32, Limit>;
+    fn step(&mut self, state: u32, class: u32) -> Result<u32, BudgetLimit>;
 
     /// The number of states.
     fn states(&self) -> usize;
 
     /// Keeps only the marked states (those with a mark other than [`NONE`]), and sets each mark to the new
     /// number.
-    fn keep_states(&mut self, marks: &mut [u32]) -> Result<(), Limit>;
+    fn keep_states(&mut self, marks: &mut [u32]) -> Result<(), BudgetLimit>;
 
     /// Creates a new numbering of the same history, and returns it with the numbers that `states` have in it.
-    fn again(&self, states: &[u32]) -> Result<(Box<dyn Numbered + '_>, Vec<u32>), Limit>;
+    fn again(&self, states: &[u32]) -> Result<(Box<dyn Numbered + '_>, Vec<u32>), BudgetLimit>;
 }
 
 /// A numbered history with a cache of its steps: the states of a model can be large.
@@ -63,7 +63,7 @@ impl<'a> Objects<'a> {
     }
 
     /// See [`Numbered::class_of`].
-    pub(super) fn class_of(&mut self, call: usize) -> Result<u32, Limit> {
+    pub(super) fn class_of(&mut self, call: usize) -> Result<u32, BudgetLimit> {
         self.history.class_of(call)
     }
 
@@ -73,7 +73,7 @@ impl<'a> Objects<'a> {
     }
 
     /// See [`Numbered::init`].
-    pub(super) fn init(&mut self) -> Result<u32, Limit> {
+    pub(super) fn init(&mut self) -> Result<u32, BudgetLimit> {
         self.history.init()
     }
 
@@ -84,7 +84,7 @@ impl<'a> Objects<'a> {
 
     /// See [`Numbered::step`].
     #[inline]
-    pub(super) fn step(&mut self, state: u32, class: u32) -> Result<u32, Limit> {
+    pub(super) fn step(&mut self, state: u32, class: u32) -> Result<u32, BudgetLimit> {
         self.work += 1;
         match self.steps.get(state, class) {
             Some(known) => Ok(known),
@@ -93,7 +93,7 @@ impl<'a> Objects<'a> {
     }
 
     #[cold]
-    fn first_step(&mut self, state: u32, class: u32) -> Result<u32, Limit> {
+    fn first_step(&mut self, state: u32, class: u32) -> Result<u32, BudgetLimit> {
         let after = self.history.step(state, class)?;
         self.work += if after == NONE { 2 } else { 32 };
         self.steps.fit(self.history.states())?;
@@ -102,14 +102,14 @@ impl<'a> Objects<'a> {
     }
 
     /// See [`Numbered::keep_states`].
-    pub(super) fn keep_states(&mut self, marks: &mut [u32]) -> Result<(), Limit> {
+    pub(super) fn keep_states(&mut self, marks: &mut [u32]) -> Result<(), BudgetLimit> {
         self.history.keep_states(marks)?;
         self.steps.clear();
         Ok(())
     }
 
     /// See [`Numbered::again`].
-    pub(super) fn again(&self, states: &[u32]) -> Result<(Box<dyn Numbered + '_>, Vec<u32>), Limit> {
+    pub(super) fn again(&self, states: &[u32]) -> Result<(Box<dyn Numbered + '_>, Vec<u32>), BudgetLimit> {
         self.history.again(states)
     }
 
@@ -119,7 +119,7 @@ impl<'a> Objects<'a> {
         &mut self,
         max_states: usize,
         max_steps: usize,
-    ) -> Result<Option<Vec<u32>>, Limit> {
+    ) -> Result<Option<Vec<u32>>, BudgetLimit> {
         let mut states = vec![self.init()?];
         let mut at = 0;
         while at < states.len() {

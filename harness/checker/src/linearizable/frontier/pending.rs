@@ -4,7 +4,7 @@ use super::budgeted_vec::BudgetedVec;
 use super::index::NONE;
 use super::mask::Mask;
 use super::objects::Objects;
-use crate::linearizable::{BudgetTracker, Limit};
+use crate::linearizable::{BudgetLimit, BudgetTracker};
 
 /// A pending operation.
 #[derive(Clone, Copy, Debug)]
@@ -78,7 +78,7 @@ impl<'a, K: Mask> Pending<'a, K> {
         class: u32,
         complete: u64,
         observes: bool,
-    ) -> Result<Option<usize>, Limit> {
+    ) -> Result<Option<usize>, BudgetLimit> {
         let vacant = (0..self.slots.len()).find(|slot| !self.occupied.has(*slot));
         let slot = vacant.unwrap_or(self.slots.len());
         if slot >= K::SLOTS {
@@ -111,7 +111,7 @@ impl<'a, K: Mask> Pending<'a, K> {
     }
 
     /// Records the slot of an invocation in the ring buffer, and begins a new epoch.
-    fn note(&mut self, slot: usize) -> Result<(), Limit> {
+    fn note(&mut self, slot: usize) -> Result<(), BudgetLimit> {
         let at = self.epoch as usize % K::SLOTS;
         self.epoch += 1;
         match self.latest.get_mut(at) {
@@ -138,7 +138,7 @@ impl<'a, K: Mask> Pending<'a, K> {
     /// # Errors
     /// Fails if the memory budget runs out.
     #[inline]
-    pub(super) fn legal(&mut self, state: u32, objects: &mut Objects<'_>) -> Result<K, Limit> {
+    pub(super) fn legal(&mut self, state: u32, objects: &mut Objects<'_>) -> Result<K, BudgetLimit> {
         match self.rows.get(state as usize) {
             Some(row) if row.epoch == self.epoch => Ok(row.legal),
             _ => self.find_legal(state, objects),
@@ -146,12 +146,12 @@ impl<'a, K: Mask> Pending<'a, K> {
     }
 
     /// Brings the cached set of legal operations of a state up to date, and returns that set.
-    fn find_legal(&mut self, state: u32, objects: &mut Objects<'_>) -> Result<K, Limit> {
+    fn find_legal(&mut self, state: u32, objects: &mut Objects<'_>) -> Result<K, BudgetLimit> {
         if self.rows.len() <= state as usize {
             self.rows.resize(objects.states().max(state as usize + 1), Row { epoch: 0, legal: K::EMPTY })?;
         }
         let mut row = self.rows[state as usize];
-        let mut judge = |slot: usize, class: u32| -> Result<(), Limit> {
+        let mut judge = |slot: usize, class: u32| -> Result<(), BudgetLimit> {
             let legal = objects.step(state, class)? != NONE;
             row.legal = row.legal.without(K::only(slot));
             if legal {
@@ -181,7 +181,7 @@ impl<'a, K: Mask> Pending<'a, K> {
     ///
     /// # Errors
     /// Fails if the memory budget runs out.
-    pub(super) fn underway(&self, tracker: &'a BudgetTracker) -> Result<Underway<'a, K>, Limit> {
+    pub(super) fn underway(&self, tracker: &'a BudgetTracker) -> Result<Underway<'a, K>, BudgetLimit> {
         let mut slots = BudgetedVec::new(tracker);
         slots.copy(&self.slots)?;
         let Self { occupied, observations, mutators, .. } = *self;
@@ -192,7 +192,7 @@ impl<'a, K: Mask> Pending<'a, K> {
     ///
     /// # Errors
     /// Fails if the memory budget runs out.
-    pub(super) fn restore(&mut self, copy: &Underway<'a, K>) -> Result<(), Limit> {
+    pub(super) fn restore(&mut self, copy: &Underway<'a, K>) -> Result<(), BudgetLimit> {
         self.slots.truncate(0);
         self.slots.copy(&copy.slots)?;
         self.occupied = copy.occupied;

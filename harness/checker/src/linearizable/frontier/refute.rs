@@ -13,7 +13,7 @@ use super::layer::Configuration;
 use super::mask::Mask;
 use super::objects::Objects;
 use super::search::{Search, Stop};
-use crate::linearizable::{Limit, StepCounter};
+use crate::linearizable::{BudgetLimit, StepCounter};
 
 /// The maximum number of states for which a refutation is tried.
 const MAX_STATES: usize = 64;
@@ -28,7 +28,7 @@ const MAX_CONFIGURATIONS: usize = 1 << 17;
 ///
 /// # Errors
 /// Fails if the memory budget runs out.
-pub(super) fn states(objects: &mut Objects<'_>) -> Result<Option<Vec<u32>>, Limit> {
+pub(super) fn states(objects: &mut Objects<'_>) -> Result<Option<Vec<u32>>, BudgetLimit> {
     objects.reachable(MAX_STATES, MAX_STEPS)
 }
 
@@ -76,7 +76,7 @@ pub(super) fn refutes<K: Mask>(
 
 impl<K: Mask> Search<'_, K> {
     /// Starts from the given states with every set of pending mutators. Returns false if there are too many.
-    fn take_all(&mut self, states: &[u32]) -> Result<bool, Limit> {
+    fn take_all(&mut self, states: &[u32]) -> Result<bool, BudgetLimit> {
         let mutators = self.pending.mutators;
         let max_sets = MAX_CONFIGURATIONS / states.len().max(1);
 

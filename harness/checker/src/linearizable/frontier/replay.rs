@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 
 use super::budgeted_vec::BudgetedVec;
-use crate::linearizable::{BudgetTracker, Limit, Model, ObjectHistory};
+use crate::linearizable::{BudgetLimit, BudgetTracker, Model, ObjectHistory};
 
 /// Marks a call that is not in the order.
 const OUT: u32 = u32::MAX;
@@ -30,7 +30,7 @@ impl<M: Model> Replay<'_, M> {
         &self,
         tracker: &BudgetTracker,
         observed: &dyn Fn(usize) -> bool,
-    ) -> Result<Vec<usize>, Limit> {
+    ) -> Result<Vec<usize>, BudgetLimit> {
         let calls = &self.task.calls;
         let mut positions = BudgetedVec::new(tracker);
         positions.resize(calls.len(), OUT)?;

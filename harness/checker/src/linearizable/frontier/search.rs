@@ -12,13 +12,13 @@ use super::objects::{Numbered, Objects};
 use super::pending::Pending;
 use super::refute::{refutes, states};
 use super::steps::Steps;
-use crate::linearizable::{BudgetTracker, Counterexample, Limit, SearchPosition, StepCounter};
+use crate::linearizable::{BudgetLimit, BudgetTracker, Counterexample, SearchStopPosition, StepCounter};
 
 /// Why a pass ended without a result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Stop {
     /// The budget ran out.
-    Exhausted(Limit),
+    Exhausted(BudgetLimit),
     /// More operations are concurrent than there are slots.
     TooNarrow,
     /// No configuration is left, but some were dropped before.
@@ -46,8 +46,8 @@ pub(super) enum Outcome {
     },
 }
 
-impl From<Limit> for Stop {
-    fn from(limit: Limit) -> Self {
+impl From<BudgetLimit> for Stop {
+    fn from(limit: BudgetLimit) -> Self {
         Self::Exhausted(limit)
     }
 }
@@ -107,7 +107,7 @@ impl<'a, K: Mask> Search<'a, K> {
         history: &'a mut dyn Numbered,
         effort: &'a StepCounter<'a>,
         width: usize,
-    ) -> Result<Self, Limit> {
+    ) -> Result<Self, BudgetLimit> {
         let tracker = effort.tracker();
         tracker.check_time()?;
         let mut objects = Objects::new(history, tracker);
@@ -167,7 +167,7 @@ impl<'a, K: Mask> Search<'a, K> {
     }
 
     /// Counts a completion, and sets a checkpoint when it is time.
-    fn note_completion(&mut self) -> Result<(), Limit> {
+    fn note_completion(&mut self) -> Result<(), BudgetLimit> {
         self.passed += 1;
         self.effort.reach(self.passed as usize);
 
@@ -218,7 +218,7 @@ impl<'a, K: Mask> Search<'a, K> {
         self.effort.spend(stuck)?;
         match refutes::<K>(&self.objects, self.effort, &states, start, stuck) {
             // The refutation is optional, so its lack of memory does not end the pass.
-            Err(Stop::Exhausted(Limit::Memory(_))) => Ok(false),
+            Err(Stop::Exhausted(BudgetLimit::Memory(_))) => Ok(false),
             other => other,
         }
     }
@@ -229,15 +229,15 @@ impl<'a, K: Mask> Search<'a, K> {
     }
 
     /// The completed calls that were placed, and the current event.
-    pub(super) fn reached(&self) -> (usize, SearchPosition) {
+    pub(super) fn reached(&self) -> (usize, SearchStopPosition) {
         let placed =
             self.frontier.iter().map(|configuration| configuration.placed.count()).max().unwrap_or(0);
         let configurations = self.frontier.len().max(self.layer.len());
-        (self.passed as usize + placed, SearchPosition { event: self.event, configurations })
+        (self.passed as usize + placed, SearchStopPosition { event: self.event, configurations })
     }
 
     /// Counts the steps since the last call.
-    fn spend(&mut self) -> Result<(), Limit> {
+    fn spend(&mut self) -> Result<(), BudgetLimit> {
         let object_steps = std::mem::take(&mut self.objects.work);
         let layer_steps = std::mem::take(&mut self.layer.work);
         self.effort.spend(4 + object_steps + layer_steps)
@@ -351,7 +351,7 @@ impl<'a, K: Mask> Search<'a, K> {
     }
 
     /// Drops unused states, packs and branches of the log, when there are enough of them.
-    fn collect(&mut self) -> Result<(), Limit> {
+    fn collect(&mut self) -> Result<(), BudgetLimit> {
         if self.log.is_large() {
             let Self { log, frontier, points, .. } = self;
             log.keep(in_use(frontier, points).map(|configuration| &mut configuration.node))?;
@@ -386,7 +386,7 @@ impl<'a, K: Mask> Search<'a, K> {
         &mut self,
         numbers: usize,
         number: impl Fn(&Configuration<K>) -> u32,
-    ) -> Result<BudgetedVec<'a, u32>, Limit> {
+    ) -> Result<BudgetedVec<'a, u32>, BudgetLimit> {
         let mut marks = BudgetedVec::new(self.tracker);
         marks.resize(numbers, NONE)?;
         for configuration in in_use(&mut self.frontier, &mut self.points) {
@@ -411,7 +411,7 @@ impl<'a, K: Mask> Search<'a, K> {
 
     /// The states that were reached, beginning with `first`. Then the states after one unused crashed call,
     /// which the search skipped because they had no visible effect.
-    fn states_from(&mut self, first: u32) -> Result<Vec<u32>, Limit> {
+    fn states_from(&mut self, first: u32) -> Result<Vec<u32>, BudgetLimit> {
         let mut numbers = vec![first];
         for configuration in
             self.layer.entries().iter().filter(|configuration| configuration.unobserved != DOMINATED)

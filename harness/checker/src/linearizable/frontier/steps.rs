@@ -3,7 +3,7 @@
 use super::budgeted_vec::BudgetedVec;
 use super::index::NONE;
 use super::mask::mix;
-use crate::linearizable::{BudgetTracker, Limit};
+use crate::linearizable::{BudgetLimit, BudgetTracker};
 
 /// A direct-mapped cache: each step has one slot, given by its hash, and a new step overwrites the old one
 /// there.
@@ -53,7 +53,7 @@ impl<'a> Steps<'a> {
     ///
     /// # Errors
     /// Fails if the memory budget runs out.
-    pub(super) fn fit(&mut self, states: usize) -> Result<(), Limit> {
+    pub(super) fn fit(&mut self, states: usize) -> Result<(), BudgetLimit> {
         let wanted = (64 * states).next_power_of_two().clamp(1 << 10, MAX_STEPS);
         if self.slots.len() >= wanted || self.stored < self.slots.len() {
             return Ok(());

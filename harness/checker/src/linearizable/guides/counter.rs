@@ -5,7 +5,7 @@
 //! begun. A result below these two is a contradiction. With the signs exchanged, the same gives the upper bound.
 
 use super::{HeuristicResult, SearchHeuristic, reserve};
-use crate::linearizable::{BudgetTracker, Call, Limit, MemoryReservation, ObjectHistory, StepCounter};
+use crate::linearizable::{BudgetLimit, BudgetTracker, Call, MemoryReservation, ObjectHistory, StepCounter};
 use crate::models::{Counter, CounterOp};
 
 /// The maximum number of floors to keep. Keeping fewer weakens the bound, but it remains sound.
@@ -15,7 +15,7 @@ const MAX_FLOORS: usize = 64;
 pub(crate) fn counter_guide(
     task: &ObjectHistory<Counter>,
     reservation: &mut MemoryReservation<'_>,
-) -> Result<Box<dyn SearchHeuristic>, Limit> {
+) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
     reserve(task.calls.len(), reservation)?;
     Ok(Box::new(Bounds { initial: task.init, calls: task.calls.clone() }))
 }
@@ -111,13 +111,13 @@ impl Bounds {
 }
 
 impl SearchHeuristic for Bounds {
-    fn contradiction(&self, tracker: &BudgetTracker) -> Result<Option<u64>, Limit> {
+    fn contradiction(&self, tracker: &BudgetTracker) -> Result<Option<u64>, BudgetLimit> {
         tracker.check_time()?;
         let events = self.events();
         Ok([1, -1].into_iter().filter_map(|sign| self.first_too_low(&events, sign)).min())
     }
 
-    fn search(&self, _: &StepCounter<'_>) -> Result<HeuristicResult, Limit> {
-        Err(Limit::NotApplicable("there is no guided search for counters"))
+    fn search(&self, _: &StepCounter<'_>) -> Result<HeuristicResult, BudgetLimit> {
+        Err(BudgetLimit::NotApplicable("there is no guided search for counters"))
     }
 }

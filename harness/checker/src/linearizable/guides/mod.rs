@@ -18,7 +18,7 @@ pub(crate) use multi_register::multi_register_guide;
 pub(crate) use ordered_map::ordered_map_guide;
 pub(crate) use queue::queue_guide;
 
-use super::{BudgetTracker, Limit, StepCounter};
+use super::{BudgetLimit, BudgetTracker, StepCounter};
 
 /// Model-specific necessary conditions and a guided search, prepared for one history. See
 /// [`Model::guide`](super::Model::guide).
@@ -28,14 +28,14 @@ pub trait SearchHeuristic {
     ///
     /// # Errors
     /// Fails if the time or memory budget runs out.
-    fn contradiction(&self, tracker: &BudgetTracker) -> Result<Option<u64>, Limit>;
+    fn contradiction(&self, tracker: &BudgetTracker) -> Result<Option<u64>, BudgetLimit>;
 
     /// Searches for a legal order.
     ///
     /// # Errors
-    /// Fails if the step limit is reached or the budget runs out. Returns [`Limit::NotApplicable`] if the
+    /// Fails if the step limit is reached or the budget runs out. Returns [`BudgetLimit::NotApplicable`] if the
     /// search gives up.
-    fn search(&self, effort: &StepCounter<'_>) -> Result<HeuristicResult, Limit>;
+    fn search(&self, effort: &StepCounter<'_>) -> Result<HeuristicResult, BudgetLimit>;
 }
 
 /// The result of a [`SearchHeuristic`]'s search.
@@ -58,9 +58,9 @@ pub enum HeuristicResult {
 const BYTES_PER_CALL: usize = 256;
 
 /// Reserves the memory for a guide, and makes sure that its calls and values can be numbered with 32 bits.
-fn reserve(calls: usize, reservation: &mut super::MemoryReservation<'_>) -> Result<(), Limit> {
+fn reserve(calls: usize, reservation: &mut super::MemoryReservation<'_>) -> Result<(), BudgetLimit> {
     if calls >= 1 << 29 {
-        return Err(Limit::NotApplicable("there are too many operations"));
+        return Err(BudgetLimit::NotApplicable("there are too many operations"));
     }
     reservation.charge(calls.saturating_mul(BYTES_PER_CALL))
 }

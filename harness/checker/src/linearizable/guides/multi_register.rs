@@ -10,10 +10,10 @@ use foldhash::HashMap;
 
 use super::{HeuristicResult, SearchHeuristic, reserve};
 use crate::linearizable::{
-    BudgetTracker, Call, Limit, LinearizationResult, MemoryReservation, ObjectHistory, StepCounter, ValueId,
-    Wgl,
+    BudgetLimit, BudgetTracker, Call, LinearizationResult, MemoryReservation, ObjectHistory, StepCounter,
+    ValueId, Wgl,
 };
-use crate::models::{MultiRegister, Transaction};
+use crate::models::{MultiRegister, MultiRegisterTxn};
 
 /// What the transactions have done with one value of one register.
 #[derive(Default)]
@@ -35,7 +35,7 @@ struct Settled {
 pub(crate) fn multi_register_guide(
     task: &ObjectHistory<MultiRegister>,
     reservation: &mut MemoryReservation<'_>,
-) -> Result<Box<dyn SearchHeuristic>, Limit> {
+) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
     reserve(task.calls.iter().map(|call| call.op.len()).sum(), reservation)?;
     let uses = uses(task);
     let mut settled =
@@ -71,7 +71,7 @@ fn uses(task: &ObjectHistory<MultiRegister>) -> HashMap<ValueId, Uses> {
 /// The event by which a crashed transaction must have taken effect, if a read shows that.
 fn deadline(
     task: &ObjectHistory<MultiRegister>,
-    call: &Call<Transaction>,
+    call: &Call<MultiRegisterTxn>,
     uses: &HashMap<ValueId, Uses>,
 ) -> Option<u64> {
     let mut deadline = None;
@@ -87,11 +87,11 @@ fn deadline(
 }
 
 impl SearchHeuristic for Settled {
-    fn contradiction(&self, _: &BudgetTracker) -> Result<Option<u64>, Limit> {
+    fn contradiction(&self, _: &BudgetTracker) -> Result<Option<u64>, BudgetLimit> {
         Ok(None)
     }
 
-    fn search(&self, effort: &StepCounter<'_>) -> Result<HeuristicResult, Limit> {
+    fn search(&self, effort: &StepCounter<'_>) -> Result<HeuristicResult, BudgetLimit> {
         // A step does not depend on the initial values of the model.
         match Wgl::within(&MultiRegister::default(), &self.task, effort) {
             LinearizationResult::Linearizable { order } => Ok(HeuristicResult::Legal {

@@ -10,7 +10,7 @@ use foldhash::HashMap;
 
 use super::{SearchHeuristic, multi_register_guide};
 use crate::key_range::KeyIndex;
-use crate::linearizable::{Limit, MemoryReservation, ObjectHistory, ValueId};
+use crate::linearizable::{BudgetLimit, MemoryReservation, ObjectHistory, ValueId};
 use crate::models::{MapEntry, MapOp, MultiRegister, OrderedMap, RegisterAccess, held};
 
 /// The numbers of the registers, and of the pairs of a register and a value.
@@ -50,7 +50,7 @@ impl<'a> Numbers<'a> {
 pub(crate) fn ordered_map_guide(
     task: &ObjectHistory<OrderedMap>,
     reservation: &mut MemoryReservation<'_>,
-) -> Result<Box<dyn SearchHeuristic>, Limit> {
+) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
     let mut numbers = Numbers::new(task);
     let index = KeyIndex::new(numbers.keys.iter().map(|key| (Arc::clone(key), *key)));
     let mut calls = Vec::new();

@@ -4,7 +4,7 @@
 use ordalia_history::Value;
 use ordalia_history::verdict::details::{KeyCounts, OperationCount};
 use ordalia_history::verdict::{
-    EvidenceFile, Failure, Finding, HistoryReloader, LinearizabilityAnalysis, evidence,
+    EvidenceFile, Finding, HistoryReloader, LinearizabilityAnalysis, LinearizabilityFailure, evidence,
 };
 
 use super::{Key, Online, Stage};
@@ -90,7 +90,8 @@ fn list_failing(found: &mut LinearizabilityAnalysis, history: &History, unexplai
         failing.sort_by_key(|(index, _)| *index);
         let others = also_failing(failing.iter().skip(1).map(|(_, key)| *key).chain(unexplained));
         let listed = first + 1..first + 1 + usize::from(failing.len() > 1);
-        findings.splice(listed, [Finding::new(Verdict::Invalid, Failure::UNEXPLAINED, others)]);
+        findings
+            .splice(listed, [Finding::new(Verdict::Invalid, LinearizabilityFailure::UNEXPLAINED, others)]);
     }
 }
 

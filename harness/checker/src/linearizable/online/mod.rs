@@ -32,7 +32,7 @@ use std::time::Duration;
 
 use foldhash::HashMap;
 use object::{Object, Role};
-use ordalia_history::verdict::{EvidenceFile, Finding, HistoryReloader, OnlineChecker, OnlineStatus};
+use ordalia_history::verdict::{EvidenceFile, Finding, HistoryReloader, OnlineChecker, OnlineCheckerStatus};
 use ordalia_history::{Operation, Value};
 use window::{Context, Cut, Stop, Window};
 
@@ -96,7 +96,7 @@ pub(super) struct Online<'a> {
     scratch: ValueInterner,
     /// The first operation that the model does not support. With one, the history cannot be judged.
     unsupported: Option<Operation>,
-    status: OnlineStatus,
+    status: OnlineCheckerStatus,
 }
 
 impl<'a> Online<'a> {
@@ -132,7 +132,7 @@ impl<'a> Online<'a> {
             since_sweep: 0,
             scratch: ValueInterner::default(),
             unsupported: None,
-            status: OnlineStatus::default(),
+            status: OnlineCheckerStatus::default(),
         }
     }
 
@@ -255,9 +255,9 @@ impl OnlineChecker for Online<'_> {
         }
     }
 
-    fn status(&mut self) -> OnlineStatus {
+    fn status(&mut self) -> OnlineCheckerStatus {
         if self.unsupported.is_some() {
-            return OnlineStatus::default();
+            return OnlineCheckerStatus::default();
         }
         self.check_changed();
         self.status.clone()

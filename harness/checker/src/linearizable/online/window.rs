@@ -3,7 +3,7 @@
 use ordalia_history::Operation;
 use ordalia_history::verdict::text::shorten;
 use ordalia_history::verdict::wording::{key_prefix, wrong};
-use ordalia_history::verdict::{Failure, Finding, Verdict, message};
+use ordalia_history::verdict::{Finding, LinearizabilityFailure, Verdict, message};
 
 use super::object::{Found, Object, Role};
 use crate::Budget;
@@ -320,5 +320,8 @@ fn violated(context: &Context<'_>, stuck: &Operation) -> Stop {
     let claim = shorten(&context.initial.claim(stuck), SHOWN);
     let why =
         message!("{}{} {claim}, which no legal order allows", key_prefix(stuck.key.as_ref()), wrong(stuck));
-    Stop::Violated(completion(stuck), Box::new(Finding::new(Verdict::Invalid, Failure::UNEXPLAINED, why)))
+    Stop::Violated(
+        completion(stuck),
+        Box::new(Finding::new(Verdict::Invalid, LinearizabilityFailure::UNEXPLAINED, why)),
+    )
 }

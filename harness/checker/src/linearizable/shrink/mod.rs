@@ -6,7 +6,7 @@
 //!    later are pending. In a legal order no operation that is invoked later comes before one that has
 //!    completed.
 //! 2. Observations: they change nothing.
-//! 3. Whole groups of operations that share values, as the model's [`Dependency`](super::Dependency)s allow.
+//! 3. Whole groups of operations that share values, as the model's [`ShrinkDependency`](super::ShrinkDependency)s allow.
 //! 4. Results: an operation whose completion is ignored is treated as crashed.
 //!
 //! Leaving out operations only makes a history easier to order: if a part fails, every larger part fails too.
@@ -33,7 +33,7 @@ use trial::Trial;
 
 use super::partition::sorted_by;
 use super::unreachable::unreachable;
-use super::{BudgetTracker, FailingSubhistory, KeyAnalysis, Model, ShrunkHistory};
+use super::{BudgetTracker, FailingSubhistory, KeyLinearizabilityAnalysis, Model, ShrunkHistory};
 use crate::Budget;
 
 /// The time limit for shrinking; the best result so far is used.
@@ -46,7 +46,7 @@ const READABLE: usize = 12;
 pub(super) fn shrink<M: Model>(
     model: &M,
     operations: &[Operation],
-    found: &KeyAnalysis,
+    found: &KeyLinearizabilityAnalysis,
     budget: &Budget,
 ) -> Option<ShrunkHistory> {
     let stuck = found.stuck?;
@@ -76,7 +76,7 @@ pub(super) fn shrink<M: Model>(
 fn unexplained<M: Model>(
     model: &M,
     pieces: &Pieces<M>,
-    found: &KeyAnalysis,
+    found: &KeyLinearizabilityAnalysis,
     tracker: &BudgetTracker,
 ) -> Option<FailingSubhistory> {
     let all_pieces: Vec<usize> = (0..pieces.pieces.len()).collect();

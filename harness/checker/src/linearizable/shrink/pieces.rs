@@ -3,7 +3,9 @@
 use ordalia_history::{Operation, Outcome, Value};
 
 use super::super::partition::sorted_by;
-use super::super::{Call, Dependency, Model, ObjectHistory, ParsedOp, UnsupportedOperation, ValueInterner};
+use super::super::{
+    Call, Model, ObjectHistory, ParsedOp, ShrinkDependency, UnsupportedOperation, ValueInterner,
+};
 use crate::clients;
 
 /// The operations of one key.
@@ -22,7 +24,7 @@ pub(super) struct Piece<Op> {
     /// The parsed operation and its interval.
     pub(super) call: Call<Op>,
     /// Which other operations this one depends on.
-    pub(super) dependency: Dependency,
+    pub(super) dependency: ShrinkDependency,
     /// Whether the operation never changes the state.
     pub(super) observation: bool,
     /// The parsed operation if its completion were unknown; `None` if the model ignores it then.

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use super::super::{
-    Algorithm, AutoAlgorithm, BudgetTracker, Decision, Limit, LinearizationResult, Model, ObjectHistory,
+    Algorithm, AutoAlgorithm, BudgetLimit, BudgetTracker, DecisionProcedureResult, LinearizationResult,
+    Model, ObjectHistory,
 };
 use super::{Piece, Pieces};
 
@@ -35,15 +36,15 @@ impl<'a, M: Model> Trial<'a, M> {
     ///
     /// # Errors
     /// Fails if the time is up.
-    pub(super) fn fails(&self, kept: &[usize]) -> Result<bool, Limit> {
+    pub(super) fn fails(&self, kept: &[usize]) -> Result<bool, BudgetLimit> {
         self.tracker.check_time()?;
         let task = self.pieces.task(kept);
         let slice = self.slice();
         for procedure in self.model.decision_procedures() {
             match procedure.decide(self.model, &task, &slice) {
-                Ok(Decision::Legal { .. }) => return Ok(false),
-                Ok(Decision::Illegal { .. }) => return Ok(true),
-                Ok(Decision::Abstain(_)) | Err(_) => {}
+                Ok(DecisionProcedureResult::Legal { .. }) => return Ok(false),
+                Ok(DecisionProcedureResult::Illegal { .. }) => return Ok(true),
+                Ok(DecisionProcedureResult::Abstain(_)) | Err(_) => {}
             }
         }
         Ok(matches!(self.search(&task), LinearizationResult::NotLinearizable(_)))
@@ -59,7 +60,8 @@ impl<'a, M: Model> Trial<'a, M> {
         let task = self.pieces.task(kept);
         let slice = self.slice();
         for procedure in self.model.decision_procedures() {
-            if let Ok(Decision::Illegal { core }) = procedure.decide(self.model, &task, &slice) {
+            if let Ok(DecisionProcedureResult::Illegal { core }) = procedure.decide(self.model, &task, &slice)
+            {
                 return core.into_iter().filter_map(|call| kept.get(call).copied()).collect();
             }
         }

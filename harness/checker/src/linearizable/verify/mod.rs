@@ -10,7 +10,7 @@
 //!
 //! Other proofs may leave out operations, if the rest of a linearizable history would still be linearizable.
 //! These are: operations that began after the last event of the proof; observations; and operations that
-//! share no value with any that stays (see [`Dependency`]). A proof may also ignore a completion, if the same
+//! share no value with any that stays (see [`ShrinkDependency`]). A proof may also ignore a completion, if the same
 //! process has no later operation in the proof: a client that releases a lock has certainly acquired it.
 
 mod erased;
@@ -20,8 +20,8 @@ use std::collections::{HashMap, HashSet};
 use erased::{ErasedModel, Opaque};
 use ordalia_history::{Operation, Outcome, Process, Value};
 
-use super::{Dependency, Model, ParsedOp, ValueId, ValueInterner};
-use crate::certificate::{Certificate, Fingerprint, VerificationError, VerifiedVerdict, Violation};
+use super::{Model, ParsedOp, ShrinkDependency, ValueId, ValueInterner};
+use crate::certificate::{Certificate, HistoryFingerprint, VerificationError, VerifiedVerdict, Violation};
 use crate::{History, clients};
 
 /// The most memory for the sets of operations and states at one event, in bytes. Beyond it the proof is too
@@ -57,10 +57,10 @@ fn verify_erased(
     history: &History,
     certificate: &Certificate,
 ) -> Result<VerifiedVerdict, VerificationError> {
-    let found = Fingerprint::new(&history.operations);
+    let found = HistoryFingerprint::new(&history.operations);
     if found != certificate.history {
         let describe =
-            |print: &Fingerprint| format!("{} operations, checksum {}", print.operations, print.crc32);
+            |print: &HistoryFingerprint| format!("{} operations, checksum {}", print.operations, print.crc32);
         let expected = describe(&certificate.history);
         let found = describe(&found);
         return refuted(format!("it belongs to a different history: expected {expected}, found {found}"));
@@ -248,10 +248,13 @@ fn unexplained(
 
 /// Checks that the operations that are left out (`goes`) share no value with the operations that are kept (`stays`).
 /// `goes` has no observations. Each operation is given as the event of its invocation and its dependency.
-fn apart(stays: &[(u64, Dependency)], goes: &[(u64, Dependency)]) -> Result<(), VerificationError> {
+fn apart(
+    stays: &[(u64, ShrinkDependency)],
+    goes: &[(u64, ShrinkDependency)],
+) -> Result<(), VerificationError> {
     let mut gone: HashMap<ValueId, u64> = HashMap::new();
     for (event, dependency) in goes {
-        let Dependency::Values(values) = dependency else {
+        let ShrinkDependency::Values(values) = dependency else {
             return refuted(format!("the operation at event {event} cannot be omitted"));
         };
         gone.extend(values.iter().map(|value| (*value, *event)));
@@ -261,9 +264,9 @@ fn apart(stays: &[(u64, Dependency)], goes: &[(u64, Dependency)]) -> Result<(), 
     }
     for (event, dependency) in stays {
         let values = match dependency {
-            Dependency::Values(values) => values,
-            Dependency::Kept => continue,
-            Dependency::All | Dependency::AllValues => {
+            ShrinkDependency::Values(values) => values,
+            ShrinkDependency::Kept => continue,
+            ShrinkDependency::All | ShrinkDependency::AllValues => {
                 return refuted(format!(
                     "if event {event} is in the proof, only observations can be omitted"
                 ));

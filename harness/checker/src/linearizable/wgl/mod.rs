@@ -37,8 +37,8 @@ use seen::{Configuration, Seen};
 use timeline::{ENDS, Timeline};
 
 use super::{
-    Algorithm, BudgetTracker, Counterexample, Limit, LinearizationResult, Model, ObjectHistory, StepBudget,
-    StepCounter,
+    Algorithm, BudgetLimit, BudgetTracker, Counterexample, LinearizationResult, Model, ObjectHistory,
+    StepBudget, StepCounter,
 };
 
 /// The `wgl` algorithm: Wing and Gong's depth-first search with Lowe's configuration cache.
@@ -180,7 +180,7 @@ impl<'a, M: Model> Search<'a, M> {
         task: &'a ObjectHistory<M>,
         effort: &'a StepCounter<'a>,
         horizon: Option<u32>,
-    ) -> Result<Self, Limit> {
+    ) -> Result<Self, BudgetLimit> {
         effort.tracker().check_time()?;
 
         // Reserve the memory that grows with the number of calls, before any of it is allocated.
@@ -234,7 +234,7 @@ impl<'a, M: Model> Search<'a, M> {
     }
 
     /// Searches until all completed calls are placed, or until no choice is left.
-    fn run(&mut self) -> Result<LinearizationResult<M::State>, Limit> {
+    fn run(&mut self) -> Result<LinearizationResult<M::State>, BudgetLimit> {
         loop {
             self.spend()?;
 
@@ -267,7 +267,7 @@ impl<'a, M: Model> Search<'a, M> {
     }
 
     /// Charges the steps for one choice. They grow with the number of calls that the choice looks at.
-    fn spend(&self) -> Result<(), Limit> {
+    fn spend(&self) -> Result<(), BudgetLimit> {
         self.effort.spend(STEPS_PER_CHOICE + self.concurrent + self.crashed.classes(self.frontier).len() / 4)
     }
 
@@ -434,7 +434,7 @@ impl<'a, M: Model> Search<'a, M> {
     }
 
     /// Stores the configuration; returns false if it was visited before.
-    fn remember(&mut self) -> Result<bool, Limit> {
+    fn remember(&mut self) -> Result<bool, BudgetLimit> {
         let state = self.state.clone();
         let unobserved = self.unobserved.clone();
         self.seen.insert(Configuration::new(&self.placed, &self.crashed, self.frontier, state, unobserved))

@@ -6,7 +6,7 @@ use std::hash::{BuildHasherDefault, Hash, Hasher};
 use super::crashed::Crashed;
 use super::placed::Placed;
 use crate::linearizable::tracker::MemoryReservation;
-use crate::linearizable::{BudgetTracker, Limit};
+use crate::linearizable::{BudgetLimit, BudgetTracker};
 
 /// The placed calls and the state of the object.
 ///
@@ -75,7 +75,7 @@ impl<'a, S: Clone + Eq + Hash> Seen<'a, S> {
     ///
     /// # Errors
     /// Fails if the memory budget runs out.
-    pub(super) fn insert(&mut self, mut configuration: Configuration<S>) -> Result<bool, Limit> {
+    pub(super) fn insert(&mut self, mut configuration: Configuration<S>) -> Result<bool, BudgetLimit> {
         // An unobserved crashed call only restricts the continuations. If the same configuration has failed without that
         // restriction, it also fails with it.
         if let Some(unobserved) = configuration.unobserved.take() {
@@ -97,7 +97,7 @@ impl<'a, S: Clone + Eq + Hash> Seen<'a, S> {
     }
 
     /// Doubles the table. Old and new table exist at the same time for a moment.
-    fn grow(&mut self) -> Result<(), Limit> {
+    fn grow(&mut self) -> Result<(), BudgetLimit> {
         let old = Self::table_bytes(self.table.capacity());
         let capacity = (2 * self.table.capacity()).max(48);
         self.reservation.charge(Self::table_bytes(capacity))?;

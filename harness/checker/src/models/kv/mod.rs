@@ -30,8 +30,8 @@ use super::words::{is_contradicted, returned_false};
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, any, checker};
 use crate::linearizable::{
-    Dependency, Limit, Linearizable, MemoryReservation, Model, ObjectHistory, ParsedOp, ReachableResults,
-    SearchHeuristic, UnsupportedOperation, ValueId, ValueInterner, guides,
+    BudgetLimit, Linearizable, MemoryReservation, Model, ObjectHistory, ParsedOp, ReachableResults,
+    SearchHeuristic, ShrinkDependency, UnsupportedOperation, ValueId, ValueInterner, guides,
 };
 
 /// `kv` for the command line and for lists.
@@ -235,16 +235,16 @@ impl Model for Kv {
         Some(Box::new(EverHeld::from(init)))
     }
 
-    fn dependency(&self, op: &KvOp) -> Dependency {
+    fn dependency(&self, op: &KvOp) -> ShrinkDependency {
         match op {
             KvOp::Get(value) | KvOp::Put(value) | KvOp::Delete(value) | KvOp::Missing(value) => {
-                Dependency::Values(vec![value.id])
+                ShrinkDependency::Values(vec![value.id])
             }
-            KvOp::Cas(from, to) => Dependency::Values(vec![from.id, to.id]),
+            KvOp::Cas(from, to) => ShrinkDependency::Values(vec![from.id, to.id]),
             // Without some group of operations, the key might have held exactly this value.
-            KvOp::Refused(..) => Dependency::AllValues,
+            KvOp::Refused(..) => ShrinkDependency::AllValues,
             // Its effect depends on all earlier operations.
-            KvOp::Append(_) => Dependency::All,
+            KvOp::Append(_) => ShrinkDependency::All,
         }
     }
 
@@ -252,7 +252,7 @@ impl Model for Kv {
         &self,
         task: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Box<dyn SearchHeuristic>, Limit> {
+    ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
         guides::kv_guide(task, reservation)
     }
 

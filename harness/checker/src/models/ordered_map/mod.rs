@@ -34,8 +34,8 @@ use serde_json::Map;
 use crate::Checker;
 use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
 use crate::linearizable::{
-    Call, Dependency, Limit, Linearizable, MemoryReservation, Model, ObjectHistory, ParsedOp,
-    ReachableResults, SearchHeuristic, UnsupportedOperation, ValueId, ValueInterner, guides,
+    BudgetLimit, Call, Linearizable, MemoryReservation, Model, ObjectHistory, ParsedOp, ReachableResults,
+    SearchHeuristic, ShrinkDependency, UnsupportedOperation, ValueId, ValueInterner, guides,
 };
 
 /// The entry of the model `ordered-map` in the list of models.
@@ -184,12 +184,14 @@ impl Model for OrderedMap {
 
     /// A result depends on the puts of its values, and on the deletes of the keys that it lacks. It does not name these keys,
     /// so all deletes stay. Without some puts, no further key exists.
-    fn dependency(&self, op: &MapOp) -> Dependency {
+    fn dependency(&self, op: &MapOp) -> ShrinkDependency {
         match op {
-            MapOp::Put((_, ValueId::NIL)) => Dependency::Kept,
-            MapOp::Get((_, ValueId::NIL)) => Dependency::Values(Vec::new()),
-            MapOp::Put((_, value)) | MapOp::Get((_, value)) => Dependency::Values(vec![*value]),
-            MapOp::Scan(scan) => Dependency::Values(scan.rows.iter().map(|(_, value)| *value).collect()),
+            MapOp::Put((_, ValueId::NIL)) => ShrinkDependency::Kept,
+            MapOp::Get((_, ValueId::NIL)) => ShrinkDependency::Values(Vec::new()),
+            MapOp::Put((_, value)) | MapOp::Get((_, value)) => ShrinkDependency::Values(vec![*value]),
+            MapOp::Scan(scan) => {
+                ShrinkDependency::Values(scan.rows.iter().map(|(_, value)| *value).collect())
+            }
         }
     }
 
@@ -197,7 +199,7 @@ impl Model for OrderedMap {
         &self,
         task: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Box<dyn SearchHeuristic>, Limit> {
+    ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
         guides::ordered_map_guide(task, reservation)
     }
 

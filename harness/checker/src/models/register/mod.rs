@@ -14,9 +14,9 @@ use super::words::{is_contradicted, returned_false};
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, any, checker};
 use crate::linearizable::{
-    DecisionProcedure, Dependency, Limit, Linearizable, MemoryReservation, Model, ObjectHistory, ParsedOp,
-    ReachableResults, RegisterProcedure, SearchHeuristic, UnsupportedOperation, ValueId, ValueInterner,
-    guides,
+    BudgetLimit, DecisionProcedure, Linearizable, MemoryReservation, Model, ObjectHistory, ParsedOp,
+    ReachableResults, RegisterDecisionProcedure, SearchHeuristic, ShrinkDependency, UnsupportedOperation,
+    ValueId, ValueInterner, guides,
 };
 
 /// `register` for the command line and for lists.
@@ -173,24 +173,24 @@ impl Model for Register {
         }))
     }
 
-    fn dependency(&self, op: &RegisterOp) -> Dependency {
+    fn dependency(&self, op: &RegisterOp) -> ShrinkDependency {
         match *op {
-            RegisterOp::Read(value) | RegisterOp::Write(value) => Dependency::Values(vec![value]),
-            RegisterOp::Cas(from, to) => Dependency::Values(vec![from, to]),
+            RegisterOp::Read(value) | RegisterOp::Write(value) => ShrinkDependency::Values(vec![value]),
+            RegisterOp::Cas(from, to) => ShrinkDependency::Values(vec![from, to]),
             // Without some group of operations, the register might have held exactly this value.
-            RegisterOp::Refused(..) => Dependency::AllValues,
+            RegisterOp::Refused(..) => ShrinkDependency::AllValues,
         }
     }
 
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {
-        vec![Box::new(RegisterProcedure)]
+        vec![Box::new(RegisterDecisionProcedure)]
     }
 
     fn guide(
         &self,
         task: &ObjectHistory<Self>,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Box<dyn SearchHeuristic>, Limit> {
+    ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
         guides::register_guide(task, reservation)
     }
 

@@ -23,7 +23,7 @@ use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, any, checker, nothing};
 use crate::linearizable::{
     DecisionProcedure, Linearizable, Model, ParsedOp, ReachableResults, UnsupportedOperation, ValueId,
-    ValueInterner, VersionedRegisterProcedure,
+    ValueInterner, VersionedRegisterDecisionProcedure,
 };
 
 /// The entry of the model `versioned-register` in the list of models.
@@ -231,7 +231,7 @@ impl Model for VersionedRegister {
     }
 
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {
-        vec![Box::new(VersionedRegisterProcedure)]
+        vec![Box::new(VersionedRegisterDecisionProcedure)]
     }
 
     fn observes(&self, op: &VersionedOp) -> Option<VersionedRegisterState> {

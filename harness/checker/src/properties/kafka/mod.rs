@@ -29,7 +29,7 @@ use std::collections::BTreeMap;
 use logs::Logs;
 use transactions::Transactions;
 
-use crate::{Budget, Checker, Findings, HistoryView, Judgement, Message, message};
+use crate::{Budget, Checker, FindingCollector, HistoryView, Judgement, Message, message};
 
 /// The violations that are always counted.
 const KINDS: &[&str] = &[
@@ -66,7 +66,7 @@ impl Checker for Kafka {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(KINDS);
+        let mut findings = FindingCollector::new(KINDS);
         // An operation that cannot be read may have sent or polled anything, so no other finding would be certain.
         let history = match Transactions::read(&seen.operations) {
             Ok(history) => history,
@@ -91,7 +91,7 @@ impl Checker for Kafka {
 
 /// The anomalies of a history. The sentence of each begins with its name.
 struct Anomalies {
-    findings: Findings,
+    findings: FindingCollector,
     strict: bool,
     tolerated: BTreeMap<&'static str, u64>,
 }

@@ -7,5 +7,5 @@ mod etcd;
 mod floors;
 mod registers;
 
-pub use etcd::EtcdRequests;
-pub use registers::GlobalRevision;
+pub use etcd::EtcdRobustnessChecker;
+pub use registers::RevisionOrderChecker;

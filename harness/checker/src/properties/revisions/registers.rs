@@ -17,13 +17,13 @@ use super::floors::{Floors, Shown};
 use crate::linearizable::{Model, ParsedOp, ValueInterner};
 use crate::models::{RevisionOp, RevisionRegister};
 use crate::wording::{key_prefix, wrong};
-use crate::{Budget, Checker, Findings, HistoryView, Judgement, message};
+use crate::{Budget, Checker, FindingCollector, HistoryView, Judgement, message};
 
 /// Checks that revisions follow real-time order across all keys.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct GlobalRevision;
+pub struct RevisionOrderChecker;
 
-impl GlobalRevision {
+impl RevisionOrderChecker {
     /// The name of the checker.
     pub const NAME: &str = "global-revision";
 }
@@ -54,7 +54,7 @@ impl Access {
     }
 }
 
-impl Checker for GlobalRevision {
+impl Checker for RevisionOrderChecker {
     fn name(&self) -> &str {
         Self::NAME
     }
@@ -64,7 +64,7 @@ impl Checker for GlobalRevision {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["stale-revision"]);
+        let mut findings = FindingCollector::new(&["stale-revision"]);
         let accesses = accesses(&seen.operations, &mut findings);
         let mut shown = Vec::new();
         let mut of_keys: HashMap<&Option<Value>, BTreeSet<u64>> = HashMap::default();
@@ -89,7 +89,10 @@ impl Checker for GlobalRevision {
     }
 }
 
-fn accesses<'a>(operations: &'a [Operation], findings: &mut Findings) -> Vec<(&'a Operation, Access)> {
+fn accesses<'a>(
+    operations: &'a [Operation],
+    findings: &mut FindingCollector,
+) -> Vec<(&'a Operation, Access)> {
     let model = RevisionRegister::default();
     let mut values = ValueInterner::default();
     let mut accesses = Vec::new();
@@ -109,7 +112,7 @@ fn check(
     access: Access,
     floor: Shown<'_>,
     revisions: &BTreeSet<u64>,
-    findings: &mut Findings,
+    findings: &mut FindingCollector,
 ) {
     let (verb, revision) = match access {
         Access::Write(revision) => ("returned", Some(revision)),

@@ -26,7 +26,7 @@ use ordalia_history::verdict::details::{CheckedModel, OperationCount};
 use ordalia_history::{Operation, Outcome, Value};
 use search::{Answer, Program, Search};
 
-use super::{Guarantee, SessionGuarantee};
+use super::{SessionGuarantee, SessionGuaranteeKind};
 use crate::linearizable::{BudgetTracker, Model, ValueInterner};
 use crate::models::Register;
 use crate::wording::{describe, key_prefix, listed};
@@ -55,7 +55,7 @@ impl<M: Model> Sequential<M> {
     /// The first violation of a session guarantee, if any.
     fn broken_session(&self, seen: &HistoryView<'_>, budget: &Budget) -> Option<Message> {
         let initial = self.sessions_of.as_ref()?;
-        Guarantee::ALL.into_iter().find_map(|guarantee| {
+        SessionGuaranteeKind::ALL.into_iter().find_map(|guarantee| {
             let checker = SessionGuarantee::new(guarantee).beginning_with(initial.clone());
             let judgement = checker.judge(seen, budget);
             let reason =

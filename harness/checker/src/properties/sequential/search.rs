@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use ordalia_history::{Operation, Outcome, Process, Value};
 
 use crate::linearizable::{
-    BudgetTracker, Limit, MemoryReservation, Model, ParsedOp, UnsupportedOperation, ValueInterner,
+    BudgetLimit, BudgetTracker, MemoryReservation, Model, ParsedOp, UnsupportedOperation, ValueInterner,
 };
 
 /// One operation of a session, parsed by the model.
@@ -141,7 +141,7 @@ impl<'s, M: Model> Search<'s, M> {
     ///
     /// # Errors
     /// Fails if the budget of time or memory runs out.
-    pub(super) fn run(&mut self) -> Result<Answer, Limit> {
+    pub(super) fn run(&mut self) -> Result<Answer, BudgetLimit> {
         self.tracker.check_time()?;
         let mut path: Vec<Frame<M::State>> = Vec::new();
         let mut undo = Vec::new();
@@ -166,7 +166,7 @@ impl<'s, M: Model> Search<'s, M> {
     }
 
     /// The next session to try. Goes back if there is none left.
-    fn next_choice(&mut self, path: &mut Vec<Frame<M::State>>) -> Result<Option<usize>, Limit> {
+    fn next_choice(&mut self, path: &mut Vec<Frame<M::State>>) -> Result<Option<usize>, BudgetLimit> {
         while let Some(frame) = path.last_mut() {
             if let Some(session) = frame.untried.pop() {
                 return Ok(Some(session));
@@ -185,7 +185,7 @@ impl<'s, M: Model> Search<'s, M> {
         Ok(None)
     }
 
-    fn mark_dead_end(&mut self) -> Result<(), Limit> {
+    fn mark_dead_end(&mut self) -> Result<(), BudgetLimit> {
         let sizes = (self.now.placed.len() * size_of::<u32>(), self.now.states.len() * size_of::<M::State>());
         // The entry, a table that is at least half full, and the overhead of the allocator.
         self.reservation.charge(sizes.0 + sizes.1 + 2 * size_of::<Configuration<M::State>>() + 64)?;

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, HashMap};
 
 use ordalia_history::Operation;
 
-use super::guarantee::Guarantee;
+use super::guarantee::SessionGuaranteeKind;
 use super::traces::{Access, Step, Traces};
-use crate::linearizable::{BudgetTracker, Limit};
+use crate::linearizable::{BudgetLimit, BudgetTracker};
 
 /// A constraint: one version comes before another.
 pub(super) struct Constraint<'a> {
@@ -45,10 +45,10 @@ const STEPS_PER_CLOCK_CHECK: usize = 1024;
 /// # Errors
 /// Fails if the time is up.
 pub(super) fn constraints<'a>(
-    guarantee: Guarantee,
+    guarantee: SessionGuaranteeKind,
     traces: &Traces<'a>,
     tracker: &BudgetTracker,
-) -> Result<Vec<Vec<Constraint<'a>>>, Limit> {
+) -> Result<Vec<Vec<Constraint<'a>>>, BudgetLimit> {
     let mut constraints: Vec<Vec<Constraint<'a>>> = traces.keys.iter().map(|_| Vec::new()).collect();
     let past = Past::new(guarantee, traces);
     for (number, session) in traces.sessions.iter().enumerate() {
@@ -72,13 +72,13 @@ struct Past<'a> {
 }
 
 impl<'a> Past<'a> {
-    fn new(guarantee: Guarantee, traces: &Traces<'a>) -> Self {
+    fn new(guarantee: SessionGuaranteeKind, traces: &Traces<'a>) -> Self {
         let mut by_key: HashMap<_, Vec<_>> = HashMap::new();
         for (number, session) in traces.sessions.iter().enumerate() {
             for step in session {
                 let from_others = match (guarantee, step.access) {
-                    (Guarantee::MonotonicWrites, Access::Write(version)) => Some(version),
-                    (Guarantee::WritesFollowReads, Access::Read(version)) => version,
+                    (SessionGuaranteeKind::MonotonicWrites, Access::Write(version)) => Some(version),
+                    (SessionGuaranteeKind::WritesFollowReads, Access::Read(version)) => version,
                     _ => None,
                 };
                 if let Some(version) = from_others {
@@ -112,7 +112,7 @@ struct Last<'a> {
 
 /// Goes through one session.
 struct Walk<'t, 'a> {
-    guarantee: Guarantee,
+    guarantee: SessionGuaranteeKind,
     number: usize,
     traces: &'t Traces<'a>,
     past: &'t Past<'a>,
@@ -140,7 +140,7 @@ impl<'a> Walk<'_, 'a> {
             });
         };
         if let Some(write) = last.write {
-            constraint(write, self.guarantee == Guarantee::MonotonicWrites);
+            constraint(write, self.guarantee == SessionGuaranteeKind::MonotonicWrites);
         }
         // Only writes follow reads stores them.
         for read in last.reads.drain(..) {
@@ -156,19 +156,22 @@ impl<'a> Walk<'_, 'a> {
             constraints.push(Constraint { from, to: version, own, why: Why::Did(operation, step.operation) });
         };
         match self.guarantee {
-            Guarantee::ReadYourWrites => constraint(last.write, true),
-            Guarantee::MonotonicReads => constraint(last.read, true),
+            SessionGuaranteeKind::ReadYourWrites => constraint(last.write, true),
+            SessionGuaranteeKind::MonotonicReads => constraint(last.read, true),
             // Monotonic reads are assumed for these two guarantees, except for reads of the initial value.
             _ if version.is_some() => constraint(last.read, false),
             _ => {}
         }
         last.read = version.map(|version| (version, step.operation)).or(last.read);
-        if self.guarantee == Guarantee::WritesFollowReads {
+        if self.guarantee == SessionGuaranteeKind::WritesFollowReads {
             let again = |version: &usize| last.reads.last().is_some_and(|(known, _)| known == version);
             let fresh = version.filter(|version| !again(version));
             last.reads.extend(fresh.map(|version| (version, step.operation)));
         }
-        if matches!(self.guarantee, Guarantee::MonotonicWrites | Guarantee::WritesFollowReads) {
+        if matches!(
+            self.guarantee,
+            SessionGuaranteeKind::MonotonicWrites | SessionGuaranteeKind::WritesFollowReads
+        ) {
             self.add_from_others(step, version, constraints);
         }
     }

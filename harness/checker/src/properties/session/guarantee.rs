@@ -2,7 +2,7 @@
 
 /// One of the four session guarantees of Terry et al.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Guarantee {
+pub enum SessionGuaranteeKind {
     /// A read sees all earlier writes in its session.
     ReadYourWrites,
     /// A read sees at least what earlier reads in its session saw.
@@ -13,22 +13,22 @@ pub enum Guarantee {
     WritesFollowReads,
 }
 
-impl Guarantee {
+impl SessionGuaranteeKind {
     /// All four session guarantees.
-    pub const ALL: [Guarantee; 4] = [
-        Guarantee::ReadYourWrites,
-        Guarantee::MonotonicReads,
-        Guarantee::MonotonicWrites,
-        Guarantee::WritesFollowReads,
+    pub const ALL: [SessionGuaranteeKind; 4] = [
+        SessionGuaranteeKind::ReadYourWrites,
+        SessionGuaranteeKind::MonotonicReads,
+        SessionGuaranteeKind::MonotonicWrites,
+        SessionGuaranteeKind::WritesFollowReads,
     ];
 
     /// Returns the name of the guarantee's checker, such as `read-your-writes`.
     pub fn name(self) -> &'static str {
         match self {
-            Guarantee::ReadYourWrites => "read-your-writes",
-            Guarantee::MonotonicReads => "monotonic-reads",
-            Guarantee::MonotonicWrites => "monotonic-writes",
-            Guarantee::WritesFollowReads => "writes-follow-reads",
+            SessionGuaranteeKind::ReadYourWrites => "read-your-writes",
+            SessionGuaranteeKind::MonotonicReads => "monotonic-reads",
+            SessionGuaranteeKind::MonotonicWrites => "monotonic-writes",
+            SessionGuaranteeKind::WritesFollowReads => "writes-follow-reads",
         }
     }
 }

@@ -39,24 +39,24 @@ mod order;
 mod traces;
 
 use constraints::constraints;
-pub use guarantee::Guarantee;
+pub use guarantee::SessionGuaranteeKind;
 use ordalia_history::Value;
 use order::judge;
 use traces::Traces;
 
 use crate::linearizable::BudgetTracker;
-use crate::{Budget, Checker, CheckerInputs, Findings, HistoryView, Judgement};
+use crate::{Budget, Checker, CheckerInputs, FindingCollector, HistoryView, Judgement};
 
 /// Checks a single session guarantee.
 #[derive(Clone, Debug)]
 pub struct SessionGuarantee {
-    guarantee: Guarantee,
+    guarantee: SessionGuaranteeKind,
     initial: Value,
 }
 
 impl SessionGuarantee {
     /// Creates a checker for the given guarantee, for registers that are initially nil.
-    pub fn new(guarantee: Guarantee) -> Self {
+    pub fn new(guarantee: SessionGuaranteeKind) -> Self {
         Self { guarantee, initial: Value::Null }
     }
 
@@ -78,7 +78,7 @@ impl Checker for SessionGuarantee {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["broken"]);
+        let mut findings = FindingCollector::new(&["broken"]);
         let traces = Traces::read(&seen.operations, &self.initial, &mut findings);
         let tracker = BudgetTracker::new(budget);
         match constraints(self.guarantee, &traces, &tracker) {

@@ -5,10 +5,14 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 use super::constraints::{Constraint, Why};
 use super::traces::{Key, Traces};
 use crate::wording::{actor, events, key_prefix, listed, show, wrong};
-use crate::{Findings, Message, components, message};
+use crate::{FindingCollector, Message, components, message};
 
 /// Reports the constraints that cannot be satisfied.
-pub(super) fn judge(traces: &Traces<'_>, constraints: &[Vec<Constraint<'_>>], findings: &mut Findings) {
+pub(super) fn judge(
+    traces: &Traces<'_>,
+    constraints: &[Vec<Constraint<'_>>],
+    findings: &mut FindingCollector,
+) {
     for (key, constraints) in traces.keys.iter().zip(constraints) {
         let order = Order { key, constraints };
         for constraint in constraints.iter().filter(|constraint| constraint.own && constraint.to.is_none()) {

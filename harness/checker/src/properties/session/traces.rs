@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use ordalia_history::{Operation, Outcome, Process, Value};
 
 use crate::wording::{describe, key_prefix, show};
-use crate::{Findings, message, wording};
+use crate::{FindingCollector, message, wording};
 
 /// The writes and reads of one key.
 pub(super) struct Key<'a> {
@@ -61,7 +61,11 @@ struct RecordedStep<'a> {
 
 impl<'a> Traces<'a> {
     /// Parses a history of registers. Unsupported operations are reported and left out.
-    pub(super) fn read(operations: &'a [Operation], initial: &Value, findings: &mut Findings) -> Self {
+    pub(super) fn read(
+        operations: &'a [Operation],
+        initial: &Value,
+        findings: &mut FindingCollector,
+    ) -> Self {
         let mut traces = Traces::default();
         let recorded = traces.sort(operations, findings);
         traces.sessions.resize_with(recorded.session_count, Vec::new);
@@ -82,7 +86,7 @@ impl<'a> Traces<'a> {
     }
 
     /// Splits the history into keys and sessions.
-    fn sort(&mut self, operations: &'a [Operation], findings: &mut Findings) -> Recorded<'a> {
+    fn sort(&mut self, operations: &'a [Operation], findings: &mut FindingCollector) -> Recorded<'a> {
         let mut at_key: HashMap<Option<&Value>, usize> = HashMap::new();
         let mut of_process: HashMap<Process, usize> = HashMap::new();
         let mut recorded = Recorded::default();
@@ -132,7 +136,7 @@ impl<'a> Traces<'a> {
     }
 
     /// Adds a step to its session.
-    fn place(&mut self, step: RecordedStep<'a>, initial: &Value, findings: &mut Findings) {
+    fn place(&mut self, step: RecordedStep<'a>, initial: &Value, findings: &mut FindingCollector) {
         let key = &self.keys[step.key];
         let version = key.versions.get(step.value).copied();
         let access = match (step.wrote, version) {
@@ -169,7 +173,7 @@ struct Recorded<'a> {
 
 impl<'a> Key<'a> {
     /// Assigns a version to a write.
-    fn add(&mut self, step: &RecordedStep<'a>, initial: &Value, findings: &mut Findings) {
+    fn add(&mut self, step: &RecordedStep<'a>, initial: &Value, findings: &mut FindingCollector) {
         let version = self.writes.len();
         let earlier = self.versions.insert(step.value, version).map(|version| &self.writes[version]);
         if (earlier.is_some() || step.value == initial) && !self.ambiguous {
@@ -195,7 +199,7 @@ impl<'a> Key<'a> {
     }
 }
 
-fn report_unsupported(operation: &Operation, expected: &str, findings: &mut Findings) {
+fn report_unsupported(operation: &Operation, expected: &str, findings: &mut FindingCollector) {
     findings.unknown("unsupported", || {
         let event = operation.invoke_index;
         let f = &operation.f;

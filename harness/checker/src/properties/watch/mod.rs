@@ -34,7 +34,7 @@ use input::Input;
 use ordalia_history::Operation;
 use violations::Violations;
 
-use crate::{Budget, Checker, Findings, HistoryView, Judgement};
+use crate::{Budget, Checker, FindingCollector, HistoryView, Judgement};
 
 /// The violations that are always counted.
 const KINDS: &[&str] = &[
@@ -60,7 +60,7 @@ impl Checker for Watch {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, _budget: &Budget) -> Judgement {
-        let mut violations = Violations(Findings::new(KINDS));
+        let mut violations = Violations(FindingCollector::new(KINDS));
         match Input::read(&seen.operations) {
             Ok(input) => check(&input, &mut violations),
             Err(why) => violations.0.unknown("unsupported", || why),
@@ -70,7 +70,7 @@ impl Checker for Watch {
 }
 
 /// Adds the violations that the responses of one watch show by themselves, without any knowledge of the writes.
-pub(super) fn check_responses(watch: &Operation, findings: Findings) -> Findings {
+pub(super) fn check_responses(watch: &Operation, findings: FindingCollector) -> FindingCollector {
     let mut violations = Violations(findings);
     match Input::read(std::slice::from_ref(watch)) {
         Ok(input) => input.streams.iter().for_each(|stream| stream::check(stream, &mut violations)),

@@ -4,10 +4,10 @@ use ordalia_history::Value;
 
 use super::input::{Event, Stream};
 use crate::wording::{key_prefix, show, wrong};
-use crate::{Findings, Message, message};
+use crate::{FindingCollector, Message, message};
 
 /// The findings of a check. The sentence of each violation begins with its guarantee.
-pub(super) struct Violations(pub Findings);
+pub(super) struct Violations(pub FindingCollector);
 
 impl Violations {
     pub fn add(&mut self, guarantee: &'static str, key: Option<&Value>, text: impl FnOnce() -> Message) {

@@ -11,7 +11,7 @@ use ordalia_history::verdict::text::many;
 use super::Facts;
 use crate::transactions::finding::Subject;
 use crate::transactions::history::{Access, Flaw, Op};
-use crate::transactions::{BaseLevel, Id};
+use crate::transactions::{BaseIsolationLevel, Id};
 
 /// What a transaction has done to a key so far.
 #[derive(Default)]
@@ -86,7 +86,7 @@ impl Facts<'_> {
         let updaters = &uses.updaters[..=sources];
         let txns = [&[history.writer(version)], updaters].concat();
         let subject = Subject { wrong: last, ..Subject::key(key) };
-        self.report("lost-update", BaseLevel::CursorStability, subject, &txns, |h| {
+        self.report("lost-update", BaseIsolationLevel::CursorStability, subject, &txns, |h| {
             let key = h.key_name(key);
             let value = h.text(version);
             if let [first, second] = *updaters {
@@ -127,7 +127,7 @@ impl Facts<'_> {
             if !(if is_list { history.seen(op).ends_with(&own.writes) } else { op.version == last }) {
                 self.report(
                     "internal",
-                    BaseLevel::ReadUncommitted,
+                    BaseIsolationLevel::ReadUncommitted,
                     subject,
                     &[history.writer(op.version), txn],
                     |h| format!("{}, right after it had written {}", h.describe_read(txn, op), h.text(last)),
@@ -138,7 +138,7 @@ impl Facts<'_> {
         let first = *own.read.get_or_insert(*op);
         if history.seen(&first) != history.seen(op) {
             let txns = [history.writer(first.version), history.writer(op.version), txn];
-            self.report("internal", BaseLevel::ReadAtomic, subject, &txns, |h| {
+            self.report("internal", BaseIsolationLevel::ReadAtomic, subject, &txns, |h| {
                 format!("{}, but earlier it had read {}", h.describe_read(txn, op), h.result(&first))
             });
         }

@@ -5,7 +5,7 @@ use foldhash::HashSet;
 use super::Facts;
 use crate::transactions::finding::Subject;
 use crate::transactions::history::{Access, Op};
-use crate::transactions::{BaseLevel, Id, NONE};
+use crate::transactions::{BaseIsolationLevel, Id, NONE};
 
 impl Facts<'_> {
     pub(super) fn place_elements(&mut self) {
@@ -34,7 +34,7 @@ impl Facts<'_> {
         self.is_disordered[key as usize] = true;
         self.report(
             "duplicate-elements",
-            BaseLevel::ReadUncommitted,
+            BaseIsolationLevel::ReadUncommitted,
             Subject::read(self.history, reader, version),
             &[self.history.writer(version), reader],
             |h| {
@@ -59,16 +59,22 @@ impl Facts<'_> {
         self.is_disordered[op.key as usize] = true;
         let at = own.iter().zip(&key.longest).take_while(|(own, other)| own == other).count();
         let txns = [history.writer(own[at]), history.writer(key.longest[at]), reader, key.witness];
-        self.report("incompatible-order", BaseLevel::ReadCommitted, Subject::key(op.key), &txns, |h| {
-            let own = h.list_text(&own[..=at]);
-            let other = h.list_text(&key.longest[..=at]);
-            format!(
-                "key {} begins with {own} for {}, but with {other} for {}",
-                h.key_name(op.key),
-                h.name(reader),
-                h.name(key.witness)
-            )
-        });
+        self.report(
+            "incompatible-order",
+            BaseIsolationLevel::ReadCommitted,
+            Subject::key(op.key),
+            &txns,
+            |h| {
+                let own = h.list_text(&own[..=at]);
+                let other = h.list_text(&key.longest[..=at]);
+                format!(
+                    "key {} begins with {own} for {}, but with {other} for {}",
+                    h.key_name(op.key),
+                    h.name(reader),
+                    h.name(key.witness)
+                )
+            },
+        );
     }
 
     /// Checks that two appends of one transaction keep their order.
@@ -78,7 +84,7 @@ impl Facts<'_> {
             let reader = self.history.key(key).witness;
             self.is_disordered[key as usize] = true;
             let subject = Subject::read(self.history, reader, later);
-            self.report("incompatible-order", BaseLevel::ReadCommitted, subject, &[writer, reader], |h| {
+            self.report("incompatible-order", BaseIsolationLevel::ReadCommitted, subject, &[writer, reader], |h| {
                 let earlier = h.text(earlier);
                 let later = h.text(later);
                 let key = h.key_name(key);

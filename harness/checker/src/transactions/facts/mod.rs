@@ -12,7 +12,7 @@ use super::edge_kind::Kind;
 use crate::transactions::finding::{Case, EXAMPLES, Edge, Evidence, Finding, Subject};
 use crate::transactions::groups::Groups;
 use crate::transactions::history::{Access, Op};
-use crate::transactions::{BaseLevel, Id, Level, NONE, OrderConstraint, Transactions};
+use crate::transactions::{BaseIsolationLevel, Id, Level, NONE, OrderConstraint, TransactionHistory};
 
 /// The number of writing transactions below which a history counts as an example such as write skew, in which no read has
 /// to see a write.
@@ -22,7 +22,7 @@ const MANY_WRITERS: usize = 10;
 pub(crate) type Item = (Id, Id);
 
 pub(crate) struct Facts<'h> {
-    pub history: &'h Transactions,
+    pub history: &'h TransactionHistory,
     /// For each transaction, whether it was ok, or has an unknown outcome and a write that was read. All others can be
     /// treated as aborted.
     pub is_committed: Vec<bool>,
@@ -53,7 +53,7 @@ pub(crate) struct Known {
 }
 
 impl<'h> Facts<'h> {
-    pub fn new(history: &'h Transactions) -> Self {
+    pub fn new(history: &'h TransactionHistory) -> Self {
         let mut facts = Self {
             history,
             is_committed: history.txns.iter().map(|txn| txn.outcome == Outcome::Ok).collect(),
@@ -169,10 +169,10 @@ impl<'h> Facts<'h> {
     fn report(
         &mut self,
         name: &str,
-        base: BaseLevel,
+        base: BaseIsolationLevel,
         subject: Subject,
         txns: &[Id],
-        sentence: impl FnOnce(&Transactions) -> String,
+        sentence: impl FnOnce(&TransactionHistory) -> String,
     ) {
         let level = Level(base, OrderConstraint::Any);
         if self.findings.iter().filter(|found| found.level == level && found.name == name).count() < EXAMPLES
@@ -217,14 +217,18 @@ impl<'h> Facts<'h> {
         let is_returned = op.kind == Access::Row(query);
         if is_returned && history.matches(predicate, op.version) == Some(false) {
             let txns = [history.writer(op.version), reader];
-            self.report("predicate-read-mismatch", BaseLevel::ReadUncommitted, subject, &txns, |h| {
-                format!("{}, although it queried {predicate}", h.describe_read(reader, op))
-            });
+            self.report(
+                "predicate-read-mismatch",
+                BaseIsolationLevel::ReadUncommitted,
+                subject,
+                &txns,
+                |h| format!("{}, although it queried {predicate}", h.describe_read(reader, op)),
+            );
         }
         if is_returned || history.is_initial(op.version) || history.writer(op.version) != NONE {
             return self.observe(reader, history.seen(op));
         }
-        self.report("predicate-read-miss", BaseLevel::ReadUncommitted, subject, &[reader], |h| {
+        self.report("predicate-read-miss", BaseIsolationLevel::ReadUncommitted, subject, &[reader], |h| {
             format!(
                 "{}, although that key has existed from the start and all its versions match",
                 h.describe_read(reader, op)
@@ -249,20 +253,26 @@ impl<'h> Facts<'h> {
             };
             let subject = Subject::read(history, reader, version);
             match history.outcome_of(version) {
-                None => self.report("garbage-read", BaseLevel::ReadUncommitted, subject, &[reader], |_| {
-                    let initial = history.key(key).initial;
-                    match history.value(version) {
-                        Value::Null => format!(
-                            "{}, but the key's initial value is {} and nil was never written",
-                            read(),
-                            history.text(initial)
-                        ),
-                        _ => format!("{}, but that value was never written", read()),
-                    }
-                }),
+                None => self.report(
+                    "garbage-read",
+                    BaseIsolationLevel::ReadUncommitted,
+                    subject,
+                    &[reader],
+                    |_| {
+                        let initial = history.key(key).initial;
+                        match history.value(version) {
+                            Value::Null => format!(
+                                "{}, but the key's initial value is {} and nil was never written",
+                                read(),
+                                history.text(initial)
+                            ),
+                            _ => format!("{}, but that value was never written", read()),
+                        }
+                    },
+                ),
                 Some(Outcome::Fail) => {
                     aborted = Some(version);
-                    self.report("G1a", BaseLevel::ReadCommitted, subject, &[writer, reader], |h| {
+                    self.report("G1a", BaseIsolationLevel::ReadCommitted, subject, &[writer, reader], |h| {
                         format!("{}, but its writer {} was aborted", read(), h.name(writer))
                     });
                 }
@@ -273,7 +283,7 @@ impl<'h> Facts<'h> {
                     let Some(dirty) = aborted.take() else { continue };
                     self.report(
                         "dirty-update",
-                        BaseLevel::ReadCommitted,
+                        BaseIsolationLevel::ReadCommitted,
                         Subject::read(history, reader, dirty),
                         &[history.writer(dirty), writer, reader],
                         |h| {
@@ -303,7 +313,7 @@ impl<'h> Facts<'h> {
             let writer = self.history.writer(version);
             let next = self.known(version).overwritten_by;
             let subject = Subject::read(self.history, reader, version);
-            self.report("G1b", BaseLevel::ReadCommitted, subject, &[writer, reader], |h| {
+            self.report("G1b", BaseIsolationLevel::ReadCommitted, subject, &[writer, reader], |h| {
                 let key = h.key_name(key);
                 let writer = h.name(writer);
                 format!(
@@ -329,7 +339,7 @@ impl<'h> Facts<'h> {
                 });
                 let (versions, writers): (Vec<Id>, Vec<Id>) =
                     cycle.map(|version| (version, self.history.writer(version))).unzip();
-                self.report("cyclic-versions", BaseLevel::ReadCommitted, Subject::key(self.history.key_of(at)), &writers, |h| {
+                self.report("cyclic-versions", BaseIsolationLevel::ReadCommitted, Subject::key(self.history.key_of(at)), &writers, |h| {
                     format!(
                         "in key {}, each of {} was written after its writer had read the next, in a cycle",
                         h.key_name(h.key_of(at)),

@@ -3,7 +3,7 @@
 use super::Facts;
 use crate::transactions::finding::Subject;
 use crate::transactions::history::{Access, Op};
-use crate::transactions::{BaseLevel, Id, NONE};
+use crate::transactions::{BaseIsolationLevel, Id, NONE};
 
 /// What the current transaction has done to a key.
 #[derive(Clone, Copy)]
@@ -84,14 +84,14 @@ impl Facts<'_> {
             Err(own) => {
                 let txns = [history.writer(op.version), txn];
                 // In Adya's model a transaction sees its own writes at every level.
-                return self.report("internal", BaseLevel::ReadUncommitted, subject, &txns, |h| {
+                return self.report("internal", BaseIsolationLevel::ReadUncommitted, subject, &txns, |h| {
                     format!("{}, right after it had written {}", read(), h.text(own))
                 });
             }
         };
         if history.writer(version) == txn {
             // The transaction depends on itself, which is the shortest case of G1c.
-            return self.report("future-read", BaseLevel::ReadCommitted, subject, &[txn], |h| {
+            return self.report("future-read", BaseIsolationLevel::ReadCommitted, subject, &[txn], |h| {
                 format!("{}, before it wrote {} itself", read(), h.text(version))
             });
         }
@@ -101,7 +101,7 @@ impl Facts<'_> {
         } else if first != version {
             self.report(
                 "internal",
-                BaseLevel::ReadAtomic,
+                BaseIsolationLevel::ReadAtomic,
                 subject,
                 &[history.writer(first), history.writer(version), txn],
                 |h| {
@@ -152,7 +152,7 @@ impl Facts<'_> {
         let rival = self.history.writer(known.child);
         self.report(
             "lost-update",
-            BaseLevel::CursorStability,
+            BaseIsolationLevel::CursorStability,
             Subject { wrong: txn, ..Subject::key(op.key) },
             &[self.history.writer(parent), rival, txn],
             |h| {

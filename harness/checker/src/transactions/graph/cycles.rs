@@ -6,7 +6,7 @@
 use super::{Graph, Hop, Paths, View};
 use crate::transactions::edge_kind::Kind;
 use crate::transactions::finding::{EXAMPLES, Edge, Proof, Shape};
-use crate::transactions::{BaseLevel, Id, Level, NONE, OrderConstraint};
+use crate::transactions::{BaseIsolationLevel, Id, Level, NONE, OrderConstraint};
 
 /// Limits on the edges visited and the cycles tried when looking for a cycle shorter than the first.
 const WORK: u64 = 2_000_000;
@@ -154,16 +154,19 @@ pub(crate) fn cycles(graph: &Graph) -> Vec<Proof> {
 }
 
 /// Finds cycles of all shapes that are worse than the shape `known`.
-fn find_worse_cycles<'g>(tangle: impl Fn(BaseLevel) -> Tangle<'g>, known: Option<Shape>) -> Vec<Proof> {
-    let writes = tangle(BaseLevel::ReadUncommitted);
-    let dependencies = tangle(BaseLevel::ReadCommitted);
+fn find_worse_cycles<'g>(
+    tangle: impl Fn(BaseIsolationLevel) -> Tangle<'g>,
+    known: Option<Shape>,
+) -> Vec<Proof> {
+    let writes = tangle(BaseIsolationLevel::ReadUncommitted);
+    let dependencies = tangle(BaseIsolationLevel::ReadCommitted);
     let mut found = writes.through(Kind::Ww, writes.edges(Kind::Ww), false);
     found.extend(dependencies.through(Kind::Wr, dependencies.edges(Kind::Wr), false));
     if known.is_some_and(|known| known <= Shape::Single) {
         return found;
     }
-    let snapshots = tangle(BaseLevel::SnapshotIsolation);
-    let serial = tangle(BaseLevel::Serializable);
+    let snapshots = tangle(BaseIsolationLevel::SnapshotIsolation);
+    let serial = tangle(BaseIsolationLevel::Serializable);
     found.extend(serial.through(Kind::Rw, dependencies.closed(snapshots.edges(Kind::Rw)).into_iter(), true));
     found.extend(snapshots.through(Kind::Rw, snapshots.edges(Kind::Rw), false));
     let needs_adjacent = |(from, to): &(Id, Id)| {

@@ -10,7 +10,7 @@ use super::Graph;
 use crate::components::strongly_connected;
 use crate::transactions::edge_kind::{KINDS, Kind};
 use crate::transactions::finding::Edge;
-use crate::transactions::{BaseLevel, Id, Level, NONE};
+use crate::transactions::{BaseIsolationLevel, Id, Level, NONE};
 
 #[derive(Clone, Copy)]
 pub(crate) struct View<'g> {
@@ -32,12 +32,12 @@ pub(crate) struct Hop {
 impl<'g> View<'g> {
     pub fn new(graph: &'g Graph, Level(base, order): Level) -> Self {
         let counts = |kind: &&Kind| match kind {
-            Kind::Wr => base >= BaseLevel::ReadCommitted,
-            Kind::Rw => base >= BaseLevel::SnapshotIsolation,
+            Kind::Wr => base >= BaseIsolationLevel::ReadCommitted,
+            Kind::Rw => base >= BaseIsolationLevel::SnapshotIsolation,
             other => other.order() <= order,
         };
         let kinds = KINDS.iter().filter(counts).fold(0, |kinds, kind| kinds | 1 << *kind as u8);
-        Self { graph, kinds, shift: (base == BaseLevel::SnapshotIsolation).into() }
+        Self { graph, kinds, shift: (base == BaseIsolationLevel::SnapshotIsolation).into() }
     }
 
     pub fn has_anti_dependencies(self) -> bool {

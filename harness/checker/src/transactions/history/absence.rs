@@ -12,7 +12,7 @@ use ordalia_history::Outcome;
 
 use super::predicate::{Predicate, Step};
 use super::tables::Tables;
-use super::{Access, Atom, Op, Transactions, Version};
+use super::{Access, Atom, Op, TransactionHistory, Version};
 use crate::key_range::{KeyIndex, key_text};
 use crate::transactions::groups::Groups;
 use crate::transactions::{Id, NONE};
@@ -31,7 +31,7 @@ struct Summary {
 }
 
 struct Inference<'a> {
-    history: &'a Transactions,
+    history: &'a TransactionHistory,
     /// For each key, the versions that are aborted or overwritten by their own writer.
     dirty: Groups<Id>,
     /// For each key, the version that a read of nil has seen if none explains it.
@@ -100,7 +100,7 @@ pub(super) fn infer(tables: &mut Tables, writes: &BTreeMap<Id, Vec<Op>>, results
 }
 
 /// For each key, the versions that a committed state can have, and the other ones that were written.
-fn sort_versions(history: &Transactions) -> (Groups<Id>, Groups<Id>) {
+fn sort_versions(history: &TransactionHistory) -> (Groups<Id>, Groups<Id>) {
     let mut is_overwritten = vec![false; history.versions.len()];
     let mut last = vec![NONE; history.keys.len()];
     for (txn, op) in
@@ -122,7 +122,7 @@ fn sort_versions(history: &Transactions) -> (Groups<Id>, Groups<Id>) {
     (clean, dirty)
 }
 
-fn registers(history: &Transactions) -> HashMap<Atom, Vec<Id>> {
+fn registers(history: &TransactionHistory) -> HashMap<Atom, Vec<Id>> {
     let mut registers: HashMap<Atom, Vec<Id>> = HashMap::default();
     for key in (0..history.keys.len() as Id).filter(|key| is_register(history, *key)) {
         let object = history.atoms.find(&history.scoped(key).0.unwrap_or_default());
@@ -133,7 +133,7 @@ fn registers(history: &Transactions) -> HashMap<Atom, Vec<Id>> {
     registers
 }
 
-fn is_register(history: &Transactions, key: Id) -> bool {
+fn is_register(history: &TransactionHistory, key: Id) -> bool {
     !history.is_list(key) && history.is_judged(key)
 }
 

@@ -3,22 +3,24 @@
 use foldhash::HashMap;
 use ordalia_history::sessions::SessionTxn;
 use ordalia_history::verdict::text;
-use ordalia_history::{Event, EventType, MicroOp, MicroOpKind, MicroOps, Operand, Outcome, Process, Value};
+use ordalia_history::{
+    Event, EventType, MicroOp, MicroOpKind, MicroOpValue, MicroOps, Outcome, Process, Value,
+};
 
-use super::error::{EventError, MAX_OPERATIONS};
+use super::error::{MAX_OPERATIONS, TransactionEventError};
 use super::rows::Rows;
 use super::steps::{Verb, answers, compare, micro_op};
 use super::tables::Tables;
-use super::{Assumptions, Timestamp, Transactions, Txn};
+use super::{HistoryAssumptions, Timestamp, TransactionHistory, Txn};
 use crate::transactions::groups::push;
 use crate::transactions::{Id, NONE};
 
 /// The name of the operation that says which rows exist at first.
 pub(crate) const INIT: &str = "init";
 
-/// Builds [`Transactions`] from events, one at a time.
+/// Builds [`TransactionHistory`] from events, one at a time.
 #[derive(Default)]
-pub struct Builder {
+pub struct TransactionHistoryBuilder {
     tables: Tables,
     rows: Rows,
     /// The number of each process, and its last transaction that was ok.
@@ -50,9 +52,9 @@ fn with_value(mut event: Event, ops: Option<&MicroOps>) -> Event {
     event
 }
 
-impl Builder {
+impl TransactionHistoryBuilder {
     /// Creates a builder that interprets events under the given assumptions.
-    pub fn assuming(assumptions: Assumptions) -> Self {
+    pub fn assuming(assumptions: HistoryAssumptions) -> Self {
         let mut builder = Self::default();
         builder.tables.history.assumptions = assumptions;
         builder
@@ -69,7 +71,7 @@ impl Builder {
     ///
     /// # Errors
     /// Fails with the index of the first event that [`push`](Self::push) rejects, and the reason.
-    pub fn from_events(events: &[Event]) -> Result<Transactions, (u64, EventError)> {
+    pub fn from_events(events: &[Event]) -> Result<TransactionHistory, (u64, TransactionEventError)> {
         Self::default().finish_with(events)
     }
 
@@ -77,7 +79,10 @@ impl Builder {
     ///
     /// # Errors
     /// Fails with the index of the first event that [`push`](Self::push) rejects, and the reason.
-    pub fn finish_with(mut self, events: &[Event]) -> Result<Transactions, (u64, EventError)> {
+    pub fn finish_with(
+        mut self,
+        events: &[Event],
+    ) -> Result<TransactionHistory, (u64, TransactionEventError)> {
         for event in events {
             self.push(event.clone()).map_err(|why| (event.index, why))?;
         }
@@ -86,7 +91,7 @@ impl Builder {
 
     /// Estimates the memory that the history and its graph will use, in bytes.
     pub fn bytes(&self) -> u64 {
-        let Transactions { txns, ops, keys, versions, forks, nemesis, atoms, commits, .. } =
+        let TransactionHistory { txns, ops, keys, versions, forks, nemesis, atoms, commits, .. } =
             &self.tables.history;
         let tables =
             130 * txns.len() + 40 * ops.items() + 120 * keys.len() + 50 * versions.len() + 4 * forks.items();
@@ -98,7 +103,7 @@ impl Builder {
     ///
     /// # Errors
     /// Fails if the event is malformed or inconsistent with earlier events.
-    pub fn push(&mut self, event: Event) -> Result<(), EventError> {
+    pub fn push(&mut self, event: Event) -> Result<(), TransactionEventError> {
         let process = event.process;
         let history = &mut self.tables.history;
         let invoked = self.open.remove(&process).map(Invocation::into_event);
@@ -118,9 +123,9 @@ impl Builder {
             return Ok(());
         }
         match (event.kind, invoked) {
-            (EventType::Invoke, Some(_)) => Err(EventError::AlreadyOpen(process)),
+            (EventType::Invoke, Some(_)) => Err(TransactionEventError::AlreadyOpen(process)),
             (EventType::Invoke, None) => self.invoke(event, None),
-            (_, None) if history.has_invocations => Err(EventError::NothingOpen(process)),
+            (_, None) if history.has_invocations => Err(TransactionEventError::NothingOpen(process)),
             (_, None) => self.complete(&event, &event, 0),
             (_, Some((invocation, after))) => self.pair(invocation, event, after),
         }
@@ -131,7 +136,7 @@ impl Builder {
     ///
     /// # Errors
     /// Fails if the event is inconsistent with earlier events.
-    pub fn push_micro_ops(&mut self, event: Event, ops: MicroOps) -> Result<(), EventError> {
+    pub fn push_micro_ops(&mut self, event: Event, ops: MicroOps) -> Result<(), TransactionEventError> {
         let is_plain = event.process.is_client() && event.key.is_none();
         let is_asked = |open: &Invocation| open.ops.as_ref().is_some_and(|asked| answers(asked, &ops));
         let outcome = match (event.kind, self.open.get(&event.process)) {
@@ -155,14 +160,14 @@ impl Builder {
     ///
     /// # Errors
     /// Fails if there are too many transactions.
-    pub fn push_session(&mut self, txn: &SessionTxn) -> Result<(), EventError> {
+    pub fn push_session(&mut self, txn: &SessionTxn) -> Result<(), TransactionEventError> {
         let outcome = if txn.is_committed { Outcome::Ok } else { Outcome::Fail };
         self.begin(Process::Client(txn.session), outcome)?;
         self.tables.prefetch(txn.ops.iter().map(|op| (op.key, op.value.unwrap_or(0))));
         let ops = txn.ops.iter().map(|op| MicroOp {
             verb: if op.is_write { MicroOpKind::Write } else { MicroOpKind::Read },
             key: op.key,
-            operand: op.value.map_or(Operand::Nil, Operand::Integer),
+            operand: op.value.map_or(MicroOpValue::Nil, MicroOpValue::Integer),
         });
         self.add_integers(outcome, ops);
         Ok(())
@@ -175,11 +180,11 @@ impl Builder {
         self.tables.history.ops.close();
     }
 
-    fn invoke(&mut self, event: Event, ops: Option<MicroOps>) -> Result<(), EventError> {
+    fn invoke(&mut self, event: Event, ops: Option<MicroOps>) -> Result<(), TransactionEventError> {
         let history = &mut self.tables.history;
         let (time, earlier) = self.last_completion;
         if history.count() > 0 && !history.has_invocations {
-            return Err(EventError::MixedInvocations);
+            return Err(TransactionEventError::MixedInvocations);
         }
         for op in event.value.as_array().into_iter().flatten() {
             if let (Verb::Unknown, name, _) = micro_op(op)? {
@@ -193,7 +198,12 @@ impl Builder {
         Ok(())
     }
 
-    fn pair(&mut self, mut invocation: Event, mut completion: Event, after: Id) -> Result<(), EventError> {
+    fn pair(
+        &mut self,
+        mut invocation: Event,
+        mut completion: Event,
+        after: Id,
+    ) -> Result<(), TransactionEventError> {
         if completion.kind == EventType::Ok {
             compare(&invocation.value, &completion.value)?;
         } else if let Some(asked) = invocation.value.as_array_mut().filter(|asked| !asked.is_empty()) {
@@ -204,11 +214,11 @@ impl Builder {
         self.complete(&invocation, &completion, after)
     }
 
-    fn begin(&mut self, name: Process, outcome: Outcome) -> Result<&mut Txn, EventError> {
+    fn begin(&mut self, name: Process, outcome: Outcome) -> Result<&mut Txn, TransactionEventError> {
         let history = &mut self.tables.history;
         let id = history.count();
         if history.ops.items() + history.txns.len() > MAX_OPERATIONS {
-            return Err(EventError::TooLarge);
+            return Err(TransactionEventError::TooLarge);
         }
         let (process, last) = self.processes.entry(name).or_insert_with(|| {
             history.processes.push(name);
@@ -236,7 +246,7 @@ impl Builder {
         invocation: &Event,
         completion: &Event,
         after: Id,
-    ) -> Result<Outcome, EventError> {
+    ) -> Result<Outcome, TransactionEventError> {
         let outcome = match completion.kind {
             EventType::Ok => Outcome::Ok,
             EventType::Fail => Outcome::Fail,
@@ -261,11 +271,18 @@ impl Builder {
         Ok(outcome)
     }
 
-    fn complete(&mut self, invocation: &Event, completion: &Event, after: Id) -> Result<(), EventError> {
+    fn complete(
+        &mut self,
+        invocation: &Event,
+        completion: &Event,
+        after: Id,
+    ) -> Result<(), TransactionEventError> {
         let is_init = is_init(invocation) || is_init(completion);
         if completion.kind == EventType::Ok && !completion.value.is_array() && !is_init {
             let found = text::value(&completion.value);
-            return Err(EventError::Malformed(format!("expected a list of micro-operations, found {found}")));
+            return Err(TransactionEventError::Malformed(format!(
+                "expected a list of micro-operations, found {found}"
+            )));
         }
         let outcome = self.begin_with(invocation, completion, after)?;
         let object = invocation.key.as_ref();
@@ -282,7 +299,12 @@ impl Builder {
         Ok(())
     }
 
-    fn add(&mut self, op: &Value, outcome: Outcome, object: Option<&Value>) -> Result<(), EventError> {
+    fn add(
+        &mut self,
+        op: &Value,
+        outcome: Outcome,
+        object: Option<&Value>,
+    ) -> Result<(), TransactionEventError> {
         let history = &mut self.tables.history;
         match (micro_op(op)?, object) {
             ((verb, ..), _) if verb.is_read() && outcome != Outcome::Ok => {}
@@ -302,7 +324,7 @@ impl Builder {
     }
 
     /// Returns the finished history. Transactions that are still open are indeterminate.
-    pub fn finish(mut self) -> Transactions {
+    pub fn finish(mut self) -> TransactionHistory {
         let mut open: Vec<_> =
             std::mem::take(&mut self.open).into_values().map(Invocation::into_event).collect();
         open.sort_by_key(|(invocation, _)| invocation.index);

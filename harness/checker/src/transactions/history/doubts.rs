@@ -5,7 +5,7 @@ use ordalia_history::{Event, EventType};
 
 use super::absence::MAX_INFERRED;
 use super::flaw::{Flaw, NAMED};
-use super::{Predicate, Transactions};
+use super::{Predicate, TransactionHistory};
 use crate::key_range::key_text;
 use crate::transactions::Id;
 
@@ -13,7 +13,7 @@ use crate::transactions::Id;
 const READS: [&str; 2] = ["read", "get"];
 const WRITES: [&str; 7] = ["write", "put", "cas", "append", "add", "insert", "delete"];
 
-impl Transactions {
+impl TransactionHistory {
     /// Remembers an event that is not part of a transaction, if the verdict may depend on it.
     pub(super) fn note_ignored(&mut self, event: &Event) {
         if !event.process.is_client() {

@@ -5,10 +5,10 @@ use ordalia_history::Process;
 /// The graph has three bits less than an [`Id`] for its vertices, and several vertices for each transaction.
 pub(super) const MAX_OPERATIONS: usize = 1 << 27;
 
-/// The error returned when a [`Builder`](super::Builder) rejects an event or a transaction.
+/// The error returned when a [`TransactionHistoryBuilder`](super::TransactionHistoryBuilder) rejects an event or a transaction.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
-pub enum EventError {
+pub enum TransactionEventError {
     /// This process invoked a transaction before its previous one completed.
     #[error("process {0} invokes a transaction while its previous one is still open")]
     AlreadyOpen(Process),

@@ -14,9 +14,9 @@ mod tables;
 mod timestamp;
 
 use atoms::{Atom, Atoms, short};
-pub use builder::Builder;
 pub(crate) use builder::INIT;
-pub use error::EventError;
+pub use builder::TransactionHistoryBuilder;
+pub use error::TransactionEventError;
 pub(crate) use flaw::Flaw;
 use flaw::UnknownSteps;
 use ordalia_history::{Event, EventNumbering, Name, Outcome, Process, Value};
@@ -27,9 +27,9 @@ pub(crate) use timestamp::Timestamp;
 use crate::transactions::groups::Groups;
 use crate::transactions::{Id, NONE};
 
-/// A history of transactions in completion order, created by a [`Builder`].
+/// A history of transactions in completion order, created by a [`TransactionHistoryBuilder`].
 #[derive(Clone)]
-pub struct Transactions {
+pub struct TransactionHistory {
     pub(crate) txns: Vec<Txn>,
     pub(crate) ops: Groups<Op>,
     pub(crate) keys: Vec<Key>,
@@ -74,12 +74,12 @@ pub struct Transactions {
     ignored_write: Option<Name>,
     /// The numbering used to name transactions.
     pub numbering: EventNumbering,
-    pub(crate) assumptions: Assumptions,
+    pub(crate) assumptions: HistoryAssumptions,
 }
 
 /// Assumptions about a history that cannot be inferred from its events.
 #[derive(Clone, Debug, Default)]
-pub struct Assumptions {
+pub struct HistoryAssumptions {
     /// The initial value of each register. If it is not null, a read of null means that the key was absent.
     pub initial: Value,
     /// Whether transactions from different processes are concurrent when one is invoked at exactly the time
@@ -161,7 +161,7 @@ pub(crate) struct Version {
     pub key: Id,
 }
 
-impl Transactions {
+impl TransactionHistory {
     fn empty() -> Self {
         Self {
             txns: Vec::new(),
@@ -191,7 +191,7 @@ impl Transactions {
             ignored_read: None,
             ignored_write: None,
             numbering: EventNumbering::default(),
-            assumptions: Assumptions::default(),
+            assumptions: HistoryAssumptions::default(),
         }
     }
 

@@ -7,7 +7,7 @@ use ordalia_history::Value;
 use serde_json::json;
 
 use super::atoms::short;
-use super::{Atom, Op, Transactions};
+use super::{Atom, Op, TransactionHistory};
 use crate::key_range::{KeyRange, key_text};
 use crate::transactions::{Id, NONE};
 
@@ -106,7 +106,7 @@ impl fmt::Display for Predicate {
     }
 }
 
-impl Transactions {
+impl TransactionHistory {
     /// Returns whether any committed transaction contains a predicate read.
     pub fn has_predicates(&self) -> bool {
         !self.queries.is_empty()

@@ -12,7 +12,7 @@ use serde_json::json;
 
 use super::predicate::{Predicate, Query};
 use super::tables::Tables;
-use super::{Access, Atom, EventError, Flaw, Op, Transactions, absence};
+use super::{Access, Atom, Flaw, Op, TransactionEventError, TransactionHistory, absence};
 use crate::transactions::{Id, NONE};
 
 /// The key of a row as the file has it.
@@ -43,7 +43,7 @@ pub(super) struct Rows {
 
 impl Rows {
     /// Takes the values of the invocation and the completion of the last transaction, which is an `init`.
-    pub fn init(&mut self, history: &mut Transactions, object: Option<&Value>, values: [&Value; 2]) {
+    pub fn init(&mut self, history: &mut TransactionHistory, object: Option<&Value>, values: [&Value; 2]) {
         let object = history.atoms.intern(object.unwrap_or(&Value::Null));
         let merged: BTreeMap<_, _> = values.into_iter().filter_map(Value::as_object).flatten().collect();
         let rows = merged.into_iter().map(|(key, value)| (key.as_str().into(), value));
@@ -54,11 +54,11 @@ impl Rows {
     /// Takes a predicate read of the last transaction.
     pub fn query(
         &mut self,
-        history: &mut Transactions,
+        history: &mut TransactionHistory,
         object: Option<&Value>,
         predicate: &Value,
         result: &Value,
-    ) -> Result<(), EventError> {
+    ) -> Result<(), TransactionEventError> {
         let object = history.atoms.intern(object.unwrap_or(&Value::Null));
         let is_pair = |row: &Value| row.as_array().is_some_and(|row| row.len() == 2);
         let rows = match result {
@@ -70,7 +70,7 @@ impl Rows {
                 self.rows(history, object, false, rows.iter().map(|row| (row[0].clone(), &row[1])))
             }
             _ => {
-                return Err(EventError::Malformed(format!(
+                return Err(TransactionEventError::Malformed(format!(
                     "expected the rows of a predicate read, as a map or as a list of [key value], found {}",
                     text::value(result)
                 )));
@@ -86,12 +86,12 @@ impl Rows {
     /// A row whose value is nil does not exist.
     fn rows<'a>(
         &mut self,
-        history: &mut Transactions,
+        history: &mut TransactionHistory,
         object: Atom,
         is_of_map: bool,
         rows: impl Iterator<Item = (Value, &'a Value)>,
     ) -> Vec<Row> {
-        let Transactions { atoms, assumptions, .. } = history;
+        let TransactionHistory { atoms, assumptions, .. } = history;
         let row = |(key, value): (Value, &Value)| {
             let value = if *value == assumptions.initial { Atom::NIL } else { atoms.intern(value) };
             (Name { object, key: atoms.intern(&key), is_of_map }, value)
@@ -135,7 +135,7 @@ impl Rows {
     }
 
     /// The history with the reads and writes of all rows.
-    pub fn finish(mut self, mut tables: Tables) -> Transactions {
+    pub fn finish(mut self, mut tables: Tables) -> TransactionHistory {
         let is_plain = self.inits.is_empty() && self.results.is_empty() && !tables.history.has_deletes;
         let writes = self.apply_inits(&mut tables);
         let results = (0..).zip(std::mem::take(&mut self.results));
@@ -191,7 +191,7 @@ struct FirstUses {
 }
 
 impl FirstUses {
-    fn new<'a>(history: &Transactions, inits: impl Iterator<Item = (Id, &'a Vec<Op>)>) -> Self {
+    fn new<'a>(history: &TransactionHistory, inits: impl Iterator<Item = (Id, &'a Vec<Op>)>) -> Self {
         let mut uses = Self { keys: vec![[NONE; 2]; history.keys.len()], objects: HashMap::default() };
         let of_inits = inits.flat_map(|(txn, ops)| ops.iter().map(move |op| (txn, *op)));
         for (txn, op) in history.ops.pairs().chain(of_inits) {
@@ -208,7 +208,7 @@ impl FirstUses {
         uses
     }
 
-    fn all_follow(&self, history: &Transactions, init: &Init, ops: &[Op]) -> bool {
+    fn all_follow(&self, history: &TransactionHistory, init: &Init, ops: &[Op]) -> bool {
         let txn = history.txn(init.txn);
         let is_first = |[first, second]: [u32; 2]| first == txn.events[0] && second > txn.events[1];
         txn.outcome == Outcome::Ok

@@ -4,7 +4,7 @@ use foldhash::HashMap;
 use ordalia_history::verdict::text;
 use ordalia_history::{MicroOp, MicroOpKind, MicroOps, Value};
 
-use super::EventError::{self, Malformed};
+use super::TransactionEventError::{self, Malformed};
 
 /// What a micro-operation does.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -60,7 +60,7 @@ impl Verb {
 /// A micro-operation with its key and its value.
 type Parts<'a> = (Verb, &'a Value, &'a Value);
 
-pub(super) fn micro_op(op: &Value) -> Result<Parts<'_>, EventError> {
+pub(super) fn micro_op(op: &Value) -> Result<Parts<'_>, TransactionEventError> {
     let wrong = || {
         Malformed(format!(
             "expected [r key value], [w key value] or [append key element], found {}",
@@ -96,7 +96,7 @@ pub(super) fn answers(invoked: &MicroOps, completed: &MicroOps) -> bool {
 /// other writes. An invocation may leave out all of them, or the value of a write.
 ///
 /// The error describes the first difference.
-pub(super) fn compare(invoked: &Value, completed: &Value) -> Result<(), EventError> {
+pub(super) fn compare(invoked: &Value, completed: &Value) -> Result<(), TransactionEventError> {
     let (Some(invoked), Some(completed)) = (invoked.as_array(), completed.as_array()) else { return Ok(()) };
     let is_same = |(asked, done): (&Value, &Value)| match (asked, done) {
         (Value::Array(asked), Value::Array(done)) => match (&asked[..], &done[..]) {

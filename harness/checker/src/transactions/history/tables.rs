@@ -1,16 +1,16 @@
 //! Gives numbers to keys and versions, and adds micro-operations to the last transaction.
 
-use ordalia_history::{MicroOp, Operand, Outcome, Value};
+use ordalia_history::{MicroOp, MicroOpValue, Outcome, Value};
 
 use super::index::Index;
 use super::steps::Verb;
-use super::{Access, Atom, Flaw, Key, Op, Transactions, Version};
+use super::{Access, Atom, Flaw, Key, Op, TransactionHistory, Version};
 use crate::transactions::groups::push;
 use crate::transactions::{Id, NONE};
 
 /// A history, with the indices that are needed only while it grows.
 pub(super) struct Tables {
-    pub history: Transactions,
+    pub history: TransactionHistory,
     /// It has only the scope 0.
     keys: Index,
     /// Each key is a scope.
@@ -19,7 +19,7 @@ pub(super) struct Tables {
 
 impl Default for Tables {
     fn default() -> Self {
-        Self { history: Transactions::empty(), keys: Index::default(), versions: Index::default() }
+        Self { history: TransactionHistory::empty(), keys: Index::default(), versions: Index::default() }
     }
 }
 
@@ -28,7 +28,7 @@ impl Tables {
     pub fn add(&mut self, verb: Verb, key: &Value, value: &Value) {
         let key = self.history.atoms.intern(key);
         let key = self.key(key);
-        let Transactions { assumptions, atoms, are_lists, .. } = &mut self.history;
+        let TransactionHistory { assumptions, atoms, are_lists, .. } = &mut self.history;
         let is_initial = verb != Verb::Append && *value == assumptions.initial;
         let atom = match value {
             _ if verb == Verb::Delete => Atom::DEAD,
@@ -52,17 +52,17 @@ impl Tables {
             _ if !self.history.assumptions.initial.is_null() => {
                 self.add(verb, &name.into(), &operand.to_value())
             }
-            Operand::Nil => self.access(verb, key, Atom::NIL),
-            Operand::Integer(value) => {
+            MicroOpValue::Nil => self.access(verb, key, Atom::NIL),
+            MicroOpValue::Integer(value) => {
                 let atom = self.history.atoms.intern_integer(value);
                 self.access(verb, key, atom);
             }
-            Operand::List(elements)
+            MicroOpValue::List(elements)
                 if verb == Verb::Read && self.history.are_lists[key as usize] != Some(false) =>
             {
                 self.read_list(key, elements.iter().map(|element| Atom::from_short(*element)))
             }
-            Operand::List(_) => self.add(verb, &name.into(), &operand.to_value()),
+            MicroOpValue::List(_) => self.add(verb, &name.into(), &operand.to_value()),
         }
     }
 
@@ -107,7 +107,7 @@ impl Tables {
 
     fn read_list(&mut self, key: Id, elements: impl ExactSizeIterator<Item = Atom> + Clone) {
         self.use_as(key, true);
-        let Transactions { keys, versions, .. } = &mut self.history;
+        let TransactionHistory { keys, versions, .. } = &mut self.history;
         let Key { longest, initial, .. } = &keys[key as usize];
         let length = elements.len();
         let known = longest.len();
@@ -118,7 +118,7 @@ impl Tables {
                 let version = self.version(key, element);
                 self.history.forks.push(version);
             }
-            let Transactions { forks, ops, .. } = &mut self.history;
+            let TransactionHistory { forks, ops, .. } = &mut self.history;
             let version = *forks.close().last().unwrap_or(&initial);
             return ops.push(Op { version, key, kind: Access::Fork(forks.count() - 1) });
         }
@@ -183,7 +183,7 @@ impl Tables {
 
     /// Notes what shows only when all keys and versions are known.
     pub fn close(&mut self) {
-        let Transactions { keys, are_lists, versions, ops, assumptions, .. } = &mut self.history;
+        let TransactionHistory { keys, are_lists, versions, ops, assumptions, .. } = &mut self.history;
         // In a list nil is the empty list, whatever registers hold at first.
         let reads = if assumptions.initial.is_null() { &mut [] } else { ops.items_mut() };
         for op in reads.iter_mut().filter(|op| op.kind == Access::Read) {
@@ -194,7 +194,7 @@ impl Tables {
             }
         }
         for version in 0..versions.len() {
-            let Transactions { keys, versions, writers, atoms, .. } = &self.history;
+            let TransactionHistory { keys, versions, writers, atoms, .. } = &self.history;
             let (NONE, Version { key, value }) = (writers[version], versions[version]) else { continue };
             if atoms.twin(value).is_some_and(|twin| self.versions.get(key, twin).is_some())
                 || atoms.twin(keys[key as usize].name).is_some_and(|twin| self.keys.get(0, twin).is_some())

@@ -4,14 +4,14 @@ use ordalia_history::Value;
 use ordalia_history::verdict::text;
 use serde_json::{Number, json};
 
-use super::EventError;
+use super::TransactionEventError;
 
 /// An integer, and a second one that orders timestamps with the same first one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Timestamp(i128, i128);
 
 impl Timestamp {
-    pub fn new(value: &Value) -> Result<Self, EventError> {
+    pub fn new(value: &Value) -> Result<Self, TransactionEventError> {
         let integer = |value: &Value| value.as_number().and_then(Number::as_i128);
         let parts = match value.as_array().map(Vec::as_slice) {
             Some([first, second]) => integer(first).zip(integer(second)),
@@ -19,7 +19,7 @@ impl Timestamp {
         };
         parts.map(|(first, second)| Self(first, second)).ok_or_else(|| {
             let found = text::value(value);
-            EventError::Malformed(format!(
+            TransactionEventError::Malformed(format!(
                 "expected a commit timestamp (an integer or a pair of integers), found {found}"
             ))
         })

@@ -5,10 +5,11 @@ use std::collections::HashSet;
 
 use ordalia_checker::Budget;
 use ordalia_checker::linearizable::{
-    BudgetTracker, Call, Decision, Dependency, Model, ObjectHistory, ValueId, ValueInterner,
+    BudgetTracker, Call, DecisionProcedureResult, Model, ObjectHistory, ShrinkDependency, ValueId,
+    ValueInterner,
 };
 use ordalia_checker::models::{
-    Buffer, BufferOp, Counter, CounterOp, FifoQueue, QueueDiscipline, Set, Stack, UnorderedQueue,
+    Counter, CounterOp, FifoQueue, QueueDiscipline, QueueOrStack, QueueOrStackOp, Set, Stack, UnorderedQueue,
 };
 use ordalia_tiers::second_tier;
 use rand::{RngExt, SeedableRng};
@@ -37,8 +38,8 @@ fn confirm<M: Model>(model: &M, task: &ObjectHistory<M>, tally: &mut Tally) {
     for procedure in model.decision_procedures() {
         let decision = procedure.decide(model, task, &BudgetTracker::new(&Budget::default())).unwrap();
         match decision {
-            Decision::Abstain(_) => tally.abstained += 1,
-            Decision::Legal { order } => {
+            DecisionProcedureResult::Abstain(_) => tally.abstained += 1,
+            DecisionProcedureResult::Legal { order } => {
                 tally.legal += 1;
                 assert!(oracle(model, task), "wrongly legal: {:#?}", task.calls);
                 replay(model, task, &order);
@@ -48,7 +49,7 @@ fn confirm<M: Model>(model: &M, task: &ObjectHistory<M>, tally: &mut Tally) {
                     assert!(task.calls[call].complete.is_none(), "{call} is missing: {:#?}", task.calls);
                 }
             }
-            Decision::Illegal { core } => {
+            DecisionProcedureResult::Illegal { core } => {
                 tally.illegal += 1;
                 assert!(!oracle(model, task), "wrongly illegal by {core:?}: {:#?}", task.calls);
                 confirm_core(model, task, &core);
@@ -69,14 +70,14 @@ fn confirm_core<M: Model>(model: &M, task: &ObjectHistory<M>, core: &[usize]) {
     let mut tied = false;
     for call in core {
         match dependency(*call) {
-            Dependency::Values(values) => kept.extend(values),
-            Dependency::Kept => {}
-            Dependency::AllValues | Dependency::All => tied = true,
+            ShrinkDependency::Values(values) => kept.extend(values),
+            ShrinkDependency::Kept => {}
+            ShrinkDependency::AllValues | ShrinkDependency::All => tied = true,
         }
     }
     for call in (0..task.calls.len()).filter(left_out) {
         assert!(!tied, "{call} may not be left out of {core:?}: {:#?}", task.calls);
-        let Dependency::Values(values) = dependency(call) else {
+        let ShrinkDependency::Values(values) = dependency(call) else {
             panic!("{call} is tied to all: {:#?}", task.calls)
         };
         assert!(values.iter().all(|value| !kept.contains(value)), "{call} {core:?}: {:#?}", task.calls);
@@ -158,7 +159,7 @@ fn random_histories_of_other_buffers_with_crashed_takes() {
 /// All histories of two values of which one or both are taken, with crashed takes and one empty result.
 #[test]
 fn all_small_histories_of_queues_with_crashed_takes() {
-    use BufferOp::{Empty, Put, Take, TakeUnknown};
+    use QueueOrStackOp::{Empty, Put, Take, TakeUnknown};
     let v = values(2);
     let model = FifoQueue::new(Vec::new());
     let mut tally = Tally::default();
@@ -172,7 +173,7 @@ fn all_small_histories_of_queues_with_crashed_takes() {
         shapes(ops.len(), &mut |spans| {
             permutations(&ops, &mut |ops| {
                 let calls = spans.iter().zip(ops);
-                let calls: Vec<Call<BufferOp>> =
+                let calls: Vec<Call<QueueOrStackOp>> =
                     calls.map(|(span, op)| Call { op: *op, invoke: span.0, complete: span.1 }).collect();
                 // Crashed takes have no known value, and crashed calls have no result.
                 if calls.iter().all(|call| match call.op {
@@ -190,12 +191,12 @@ fn all_small_histories_of_queues_with_crashed_takes() {
 
 /// All histories with puts of 0, 1, … and takes of any of these values.
 fn all_of<D: QueueDiscipline>(puts: usize, takes: usize, empties: usize, tally: &mut Tally) {
-    let model = Buffer::<D>::new(Vec::new());
+    let model = QueueOrStack::<D>::new(Vec::new());
     let v = values(puts);
     let count = puts + takes + empties;
-    let mut ops: Vec<BufferOp> = v.iter().map(|value| BufferOp::Put(*value)).collect();
-    ops.extend(v.iter().take(takes).map(|value| BufferOp::Take(*value)));
-    ops.extend(vec![BufferOp::Empty; empties]);
+    let mut ops: Vec<QueueOrStackOp> = v.iter().map(|value| QueueOrStackOp::Put(*value)).collect();
+    ops.extend(v.iter().take(takes).map(|value| QueueOrStackOp::Take(*value)));
+    ops.extend(vec![QueueOrStackOp::Empty; empties]);
     let init = model.init(&mut ValueInterner::default());
     shapes(count, &mut |spans| {
         // Crashes are tested elsewhere.
@@ -210,8 +211,12 @@ fn all_of<D: QueueDiscipline>(puts: usize, takes: usize, empties: usize, tally: 
     });
 }
 
-fn permutations(ops: &[BufferOp], visit: &mut impl FnMut(&[BufferOp])) {
-    fn extend(left: &mut Vec<BufferOp>, placed: &mut Vec<BufferOp>, visit: &mut impl FnMut(&[BufferOp])) {
+fn permutations(ops: &[QueueOrStackOp], visit: &mut impl FnMut(&[QueueOrStackOp])) {
+    fn extend(
+        left: &mut Vec<QueueOrStackOp>,
+        placed: &mut Vec<QueueOrStackOp>,
+        visit: &mut impl FnMut(&[QueueOrStackOp]),
+    ) {
         if left.is_empty() {
             visit(placed);
         }
@@ -241,7 +246,7 @@ fn all_small<D: QueueDiscipline>() {
 fn all_histories_of_two_values() {
     all_small::<ordalia_checker::models::Fifo>();
     all_small::<ordalia_checker::models::Lifo>();
-    all_small::<ordalia_checker::models::Unordered>();
+    all_small::<ordalia_checker::models::UnorderedDiscipline>();
 }
 
 /// Calls in random order with random intervals: more of them are almost legal than of the modified histories.
@@ -250,24 +255,24 @@ fn scatter<D: QueueDiscipline>(
     count: usize,
     empties: usize,
     initial: usize,
-) -> ObjectHistory<Buffer<D>> {
+) -> ObjectHistory<QueueOrStack<D>> {
     let v = values(count);
-    let mut ops: Vec<BufferOp> = Vec::new();
+    let mut ops: Vec<QueueOrStackOp> = Vec::new();
     for value in &v[initial..] {
-        ops.push(BufferOp::Put(*value));
+        ops.push(QueueOrStackOp::Put(*value));
     }
     for value in &v {
         if rng.random_bool(0.8) {
-            ops.push(BufferOp::Take(*value));
+            ops.push(QueueOrStackOp::Take(*value));
         }
     }
-    ops.extend(vec![BufferOp::Empty; empties]);
+    ops.extend(vec![QueueOrStackOp::Empty; empties]);
     // A legal order, with wide random intervals around it.
-    let mut calls: Vec<Call<BufferOp>> = Vec::new();
+    let mut calls: Vec<Call<QueueOrStackOp>> = Vec::new();
     for op in ops {
         let at = match op {
-            BufferOp::Put(_) => rng.random_range(0..60),
-            BufferOp::Take(_) => rng.random_range(20..100),
+            QueueOrStackOp::Put(_) => rng.random_range(0..60),
+            QueueOrStackOp::Take(_) => rng.random_range(20..100),
             _ => rng.random_range(0..100),
         };
         let before = rng.random_range(0..30);
@@ -296,7 +301,7 @@ fn scattered<D: QueueDiscipline>() {
         let count = 2 + round % 4;
         let empties = round / 4 % 3;
         let initial = if round % 5 == 0 { 1 + round % 2 } else { 0 };
-        let model = Buffer::<D>::new((0..initial).map(|value| json!(value)).collect());
+        let model = QueueOrStack::<D>::new((0..initial).map(|value| json!(value)).collect());
         let task = scatter::<D>(&mut rng, count, empties, initial);
         confirm(&model, &task, &mut tally);
     }
@@ -308,7 +313,7 @@ fn scattered<D: QueueDiscipline>() {
 fn scattered_histories_of_buffers() {
     scattered::<ordalia_checker::models::Fifo>();
     scattered::<ordalia_checker::models::Lifo>();
-    scattered::<ordalia_checker::models::Unordered>();
+    scattered::<ordalia_checker::models::UnorderedDiscipline>();
 }
 
 /// The second read misses additions that completed before it, but only because the first read saw an addition

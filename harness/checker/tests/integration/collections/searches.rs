@@ -1,7 +1,7 @@
 //! Tests the models with all searches.
 
 use ordalia_checker::linearizable::{Call, ObjectHistory};
-use ordalia_checker::models::{BufferOp, UnorderedQueue};
+use ordalia_checker::models::{QueueOrStackOp, UnorderedQueue};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
@@ -55,13 +55,13 @@ fn random_histories_with_crashes_and_duplicates() {
 /// The verdict of brute force if each crashed dequeue took one fixed value, for all choices of these values.
 fn by_choice(task: &ObjectHistory<UnorderedQueue>, at: usize) -> bool {
     let model = UnorderedQueue::model();
-    let unknown = |call: &Call<BufferOp>| call.op == BufferOp::TakeUnknown;
+    let unknown = |call: &Call<QueueOrStackOp>| call.op == QueueOrStackOp::TakeUnknown;
     let Some(next) = (at..task.calls.len()).find(|call| unknown(&task.calls[*call])) else {
         return oracle(&model, task);
     };
     values(task.calls.len()).into_iter().any(|value| {
         let mut task = task.clone();
-        task.calls[next].op = BufferOp::Take(value);
+        task.calls[next].op = QueueOrStackOp::Take(value);
         by_choice(&task, next + 1)
     })
 }
@@ -79,11 +79,11 @@ fn unknown_removals_agree_with_trying_every_value() {
         }
         // Crashed dequeues only matter for dequeues that find the queue empty.
         for call in &mut task.calls {
-            if matches!(call.op, BufferOp::Take(_)) && rng.random_bool(0.4) {
-                call.op = BufferOp::Empty;
+            if matches!(call.op, QueueOrStackOp::Take(_)) && rng.random_bool(0.4) {
+                call.op = QueueOrStackOp::Empty;
             }
         }
-        unknowns += task.calls.iter().filter(|call| call.op == BufferOp::TakeUnknown).count();
+        unknowns += task.calls.iter().filter(|call| call.op == QueueOrStackOp::TakeUnknown).count();
         let expected = oracle(&UnorderedQueue::model(), &task);
         assert_eq!(by_choice(&task, 0), expected, "{:#?}", task.calls);
         verdicts[usize::from(expected)] += 1;

@@ -4,8 +4,8 @@ use std::fmt::Debug;
 
 use ordalia_checker::linearizable::{Call, Model, ObjectHistory, ValueId, ValueInterner};
 use ordalia_checker::models::{
-    Buffer, BufferOp, Counter, CounterOp, FifoQueue, QueueDiscipline, Set, SetElements, SetOp, Stack,
-    UnorderedQueue,
+    Counter, CounterOp, FifoQueue, QueueDiscipline, QueueOrStack, QueueOrStackOp, Set, SetElements, SetOp,
+    Stack, UnorderedQueue,
 };
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -52,39 +52,43 @@ fn value(rng: &mut ChaCha8Rng, at: usize, domain: usize) -> ValueId {
     if domain == 0 { values[at] } else { values[rng.random_range(0..domain)] }
 }
 
-impl<D: QueueDiscipline> World for Buffer<D> {
+impl<D: QueueDiscipline> World for QueueOrStack<D> {
     fn model() -> Self {
         Self::new(Vec::new())
     }
 
-    fn intend(rng: &mut ChaCha8Rng, at: usize, domain: usize) -> BufferOp {
-        if rng.random_bool(0.5) { BufferOp::Put(value(rng, at, domain)) } else { BufferOp::TakeUnknown }
+    fn intend(rng: &mut ChaCha8Rng, at: usize, domain: usize) -> QueueOrStackOp {
+        if rng.random_bool(0.5) {
+            QueueOrStackOp::Put(value(rng, at, domain))
+        } else {
+            QueueOrStackOp::TakeUnknown
+        }
     }
 
-    fn perform(&self, rng: &mut ChaCha8Rng, state: &D::State, op: &BufferOp) -> BufferOp {
+    fn perform(&self, rng: &mut ChaCha8Rng, state: &D::State, op: &QueueOrStackOp) -> QueueOrStackOp {
         match op {
-            BufferOp::TakeUnknown if D::is_empty(state) => BufferOp::Empty,
-            BufferOp::TakeUnknown => BufferOp::Take(any(rng, &D::takeable(state))),
+            QueueOrStackOp::TakeUnknown if D::is_empty(state) => QueueOrStackOp::Empty,
+            QueueOrStackOp::TakeUnknown => QueueOrStackOp::Take(any(rng, &D::takeable(state))),
             other => *other,
         }
     }
 
-    fn crashed(op: &BufferOp) -> Option<BufferOp> {
-        Some(if matches!(op, BufferOp::Put(_)) { *op } else { BufferOp::TakeUnknown })
+    fn crashed(op: &QueueOrStackOp) -> Option<QueueOrStackOp> {
+        Some(if matches!(op, QueueOrStackOp::Put(_)) { *op } else { QueueOrStackOp::TakeUnknown })
     }
 
-    fn mutated(rng: &mut ChaCha8Rng, op: &BufferOp, values: &[ValueId]) -> BufferOp {
+    fn mutated(rng: &mut ChaCha8Rng, op: &QueueOrStackOp, values: &[ValueId]) -> QueueOrStackOp {
         match op {
-            BufferOp::Take(_) if rng.random_bool(0.2) => BufferOp::Empty,
-            BufferOp::Take(_) | BufferOp::Empty => BufferOp::Take(any(rng, values)),
+            QueueOrStackOp::Take(_) if rng.random_bool(0.2) => QueueOrStackOp::Empty,
+            QueueOrStackOp::Take(_) | QueueOrStackOp::Empty => QueueOrStackOp::Take(any(rng, values)),
             other => *other,
         }
     }
 
-    fn alphabet() -> Vec<BufferOp> {
+    fn alphabet() -> Vec<QueueOrStackOp> {
         let v = values(2);
-        let both = v.iter().flat_map(|value| [BufferOp::Put(*value), BufferOp::Take(*value)]);
-        both.chain([BufferOp::Empty, BufferOp::TakeUnknown]).collect()
+        let both = v.iter().flat_map(|value| [QueueOrStackOp::Put(*value), QueueOrStackOp::Take(*value)]);
+        both.chain([QueueOrStackOp::Empty, QueueOrStackOp::TakeUnknown]).collect()
     }
 }
 

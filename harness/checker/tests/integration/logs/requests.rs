@@ -1,7 +1,7 @@
 //! A report of etcd's robustness tests is correct if a plain store gives its responses in some order of its requests.
 
 use ordalia_checker::Verdict;
-use ordalia_checker::properties::EtcdRequests;
+use ordalia_checker::properties::EtcdRobustnessChecker;
 use ordalia_history::{Operation, Outcome};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -128,7 +128,7 @@ fn a_report_is_valid_if_and_only_if_some_order_explains_it() {
         if seed % 2 == 1 {
             flip(rng, &mut operations, || Box::new(Store::new()), 4);
         }
-        let judgement = judge(&EtcdRequests, &operations);
+        let judgement = judge(&EtcdRobustnessChecker, &operations);
         let is_legal = is_explained(&Store::new(), &Vec::from_iter(&operations));
         let shows_change = operations.iter().any(|one| one.output["Revision"].as_u64() > Some(1));
         let is_right = match judgement.valid {

@@ -1,6 +1,8 @@
 //! The two ways into a builder give the same history.
 
-use ordalia_checker::transactions::{Analysis, Assumptions, Builder, EventError, Level};
+use ordalia_checker::transactions::{
+    Analysis, HistoryAssumptions, Level, TransactionEventError, TransactionHistoryBuilder,
+};
 use ordalia_history::verdict::Budget;
 use ordalia_history::{Event, MicroOps, Value};
 use rand::{RngExt, SeedableRng};
@@ -10,8 +12,15 @@ use serde_json::json;
 use super::differential::histories::{events, mutate, random};
 
 /// The judgement, if the events for which `is_flat` says so are pushed as [`MicroOps`].
-fn judged(events: &[Event], initial: &Value, mut is_flat: impl FnMut() -> bool) -> Result<Value, EventError> {
-    let mut builder = Builder::assuming(Assumptions { initial: initial.clone(), ..Assumptions::default() });
+fn judged(
+    events: &[Event],
+    initial: &Value,
+    mut is_flat: impl FnMut() -> bool,
+) -> Result<Value, TransactionEventError> {
+    let mut builder = TransactionHistoryBuilder::assuming(HistoryAssumptions {
+        initial: initial.clone(),
+        ..HistoryAssumptions::default()
+    });
     for event in events.iter().cloned() {
         match MicroOps::from_json(event.value.to_string().as_bytes()) {
             Some((ops, _)) if is_flat() => {

@@ -1,6 +1,6 @@
 //! Predicate reads of ranges of keys. `differential/predicates.rs` compares them with brute force.
 
-use ordalia_checker::transactions::{Analysis, Builder};
+use ordalia_checker::transactions::{Analysis, TransactionHistoryBuilder};
 use ordalia_checker::{Budget, Judgement, Verdict};
 use ordalia_history::{Event, EventType, Process, Value};
 use serde_json::json;
@@ -11,7 +11,7 @@ fn judge(level: &str, txns: &[Value]) -> Judgement {
         Event::new(at, at, Process::Client(at), EventType::Ok, "txn".into(), steps.clone())
     };
     let events: Vec<Event> = (0..).zip(txns).map(event).collect();
-    let history = Builder::from_events(&events).unwrap();
+    let history = TransactionHistoryBuilder::from_events(&events).unwrap();
     Analysis::new(&history, level.parse().unwrap(), &Budget::default()).judgement()
 }
 

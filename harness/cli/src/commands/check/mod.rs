@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use ordalia::Catalog;
 use ordalia::check::{
-    Check, CheckedHistoryKind, ClientOutcomeCounts, HistoryCheckResult, LINEARIZABLE, Observer, Phase,
+    Check, CheckedHistoryKind, ClientOutcomeCounts, HistoryCheckResult, LINEARIZABLE, Phase, ProgressObserver,
 };
 use ordalia_history::verdict::details::OperationCount;
 
@@ -26,7 +26,7 @@ struct Terminal {
     plain: bool,
 }
 
-impl Observer for Terminal {
+impl ProgressObserver for Terminal {
     fn note(&self, text: &str) {
         note!("ordalia: {text}");
     }

@@ -6,8 +6,8 @@ use std::io::Write as _;
 use ordalia::check::{Check, LINEARIZABLE, has_proofs};
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
 use ordalia_history::verdict::details::{
-    CheckTime, CheckedModel, CitedOperation, CompatibleModels, FirstFailure, FirstFailureContext, KeyCounts,
-    OperationCount, OperationRef,
+    CheckDuration, CheckedModel, CitedOperation, CompatibleModels, FirstNonlinearizablePoint, KeyCounts,
+    NonlinearizablePointContext, OperationCount, OperationRef,
 };
 use ordalia_history::verdict::text::{abridge, many, named_process, one_line};
 use ordalia_report::format::precise_time;
@@ -72,8 +72,8 @@ fn scope(judgement: &Judgement) -> String {
 
 /// The details of the first violation, one per line.
 fn violation(judgement: &Judgement) -> String {
-    let Some(failure) = judgement.get::<FirstFailure>() else { return String::new() };
-    let around = judgement.get::<FirstFailureContext>();
+    let Some(failure) = judgement.get::<FirstNonlinearizablePoint>() else { return String::new() };
+    let around = judgement.get::<NonlinearizablePointContext>();
     let around = around.as_ref();
     let facts = [
         ("operation", operation(&failure, around)),
@@ -92,7 +92,7 @@ fn violation(judgement: &Judgement) -> String {
 }
 
 /// `read 3 by process 7 at n2, events 340–345, from 1.234567 s to 1.240001 s`
-fn operation(failure: &FirstFailure, around: Option<&FirstFailureContext>) -> String {
+fn operation(failure: &FirstNonlinearizablePoint, around: Option<&NonlinearizablePointContext>) -> String {
     let operation = &failure.operation;
     let shown = around.map_or(operation.f.as_str(), |around| around.shown.as_str());
     let mut text = format!("{} by {}", abridge(shown, MAX_VALUE), process(&operation.at));
@@ -110,7 +110,7 @@ fn operation(failure: &FirstFailure, around: Option<&FirstFailureContext>) -> St
 }
 
 /// `5, since write 5 by process 2 (events 320–322)`
-fn state(failure: &FirstFailure, around: Option<&FirstFailureContext>) -> String {
+fn state(failure: &FirstNonlinearizablePoint, around: Option<&NonlinearizablePointContext>) -> String {
     let states = shortened(&failure.states, " or ");
     match around.and_then(|around| around.since.as_ref()) {
         Some(since) => format!("{states}, since {}", mention(since)),
@@ -119,7 +119,7 @@ fn state(failure: &FirstFailure, around: Option<&FirstFailureContext>) -> String
 }
 
 /// The concurrent operations.
-fn concurrent(around: &FirstFailureContext) -> String {
+fn concurrent(around: &NonlinearizablePointContext) -> String {
     let shown: Vec<String> = around.concurrent.iter().take(LISTED).map(mention).collect();
     let more = around.concurrent_count.saturating_sub(shown.len() as u64);
     let more = if more > 0 { format!("; and {more} more") } else { String::new() };
@@ -130,7 +130,7 @@ fn concurrent(around: &FirstFailureContext) -> String {
 const LISTED: usize = 4;
 
 /// `312 operations before it have a legal order (520 completed on this key)`
-fn linearized(failure: &FirstFailure, around: &FirstFailureContext) -> String {
+fn linearized(failure: &FirstNonlinearizablePoint, around: &NonlinearizablePointContext) -> String {
     let ordered = failure.prefix_length;
     let total = around.key_operations;
     let scope = if failure.key.is_some() { " on this key" } else { "" };
@@ -163,7 +163,7 @@ fn events(operation: &OperationRef) -> String {
 
 /// `checked in 0.210 s, 24.0 k operations/s, algorithm: zones (8 keys), wgl (2 keys)`
 fn effort(judgement: &Judgement) -> Option<String> {
-    let CheckTime { seconds } = judgement.get()?;
+    let CheckDuration { seconds } = judgement.get()?;
     let OperationCount { operations } = judgement.get()?;
     let counts = judgement.get::<KeyCounts>().unwrap_or_default();
     let rate = operations as f64 / seconds.max(1e-6);

@@ -7,7 +7,7 @@ use std::thread::{Builder, JoinHandle};
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
-use ordalia_checker::linearizable::Progress;
+use ordalia_checker::linearizable::CheckProgress;
 
 use crate::commands::interrupt::on_interrupt;
 use crate::streams::{is_live, note};
@@ -29,7 +29,7 @@ pub struct Display {
 
 impl Display {
     /// Starts the thread.
-    pub fn start(progress: Arc<Progress>, plain: bool) -> Self {
+    pub fn start(progress: Arc<CheckProgress>, plain: bool) -> Self {
         let live = is_live(plain);
         let (end, ended) = channel::<()>();
         let started = Instant::now();
@@ -61,13 +61,13 @@ impl Drop for Display {
 }
 
 /// Waiting for a signal needs a runtime and a thread, which take longer to start than a small history takes to check.
-fn stop_at_interrupt(progress: Arc<Progress>) {
+fn stop_at_interrupt(progress: Arc<CheckProgress>) {
     static WAITING: Once = Once::new();
     // After an error, Ctrl-C still ends the process.
     WAITING.call_once(|| drop(on_interrupt("stopping the check", move || progress.interrupt())));
 }
 
-fn render(progress: &Progress, started: Instant, runs_on: impl Fn(Duration) -> bool) {
+fn render(progress: &CheckProgress, started: Instant, runs_on: impl Fn(Duration) -> bool) {
     let bar = ProgressBar::new_spinner();
     if let Ok(style) = ProgressStyle::with_template("{spinner} {wide_msg}") {
         bar.set_style(style);
@@ -81,7 +81,7 @@ fn render(progress: &Progress, started: Instant, runs_on: impl Fn(Duration) -> b
     }
 }
 
-fn write(progress: &Progress, started: Instant, runs_on: impl Fn(Duration) -> bool) {
+fn write(progress: &CheckProgress, started: Instant, runs_on: impl Fn(Duration) -> bool) {
     loop {
         note!("{}", line(progress.read(), progress.steps(), started.elapsed()));
         if !runs_on(PLAIN_PERIOD) {

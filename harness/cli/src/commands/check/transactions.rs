@@ -4,10 +4,12 @@ use std::io::Write;
 
 use anyhow::Context;
 use ordalia::check::{Check, CheckedHistoryKind, HistoryCheckResult};
-use ordalia_checker::transactions::{AnomalyExample, Isolation, IsolationDetails, Level, OrderConstraint};
+use ordalia_checker::transactions::{
+    AnomalyExample, IsolationChecker, IsolationDetails, Level, OrderConstraint,
+};
 use ordalia_checker::{Judgement, TestVerdict};
 use ordalia_history::Value;
-use ordalia_history::verdict::details::{CheckTime, LevelVerdicts};
+use ordalia_history::verdict::details::{CheckDuration, LevelVerdicts};
 use ordalia_history::verdict::text::{abridge, count, many};
 use serde_json::json;
 
@@ -20,8 +22,10 @@ const MAX_PRINTED: usize = 10;
 /// Prints the verdict, as JSON or as text.
 pub fn print(check: &Check, checked: &HistoryCheckResult, json: bool) -> anyhow::Result<()> {
     let mut others = checked.verdict.clone();
-    let isolation =
-        others.checkers.remove(Isolation::NAME).context("expected a result from the isolation checker")?;
+    let isolation = others
+        .checkers
+        .remove(IsolationChecker::NAME)
+        .context("expected a result from the isolation checker")?;
     let details = isolation.get().context("expected the details of the isolation check")?;
     let levels = isolation.get().context("expected the verdicts on all isolation levels")?;
     if json {
@@ -29,7 +33,7 @@ pub fn print(check: &Check, checked: &HistoryCheckResult, json: bool) -> anyhow:
     }
     if !others.checkers.is_empty() {
         output::print(&others, check)?;
-        write!(stdout(), "\n{}: ", Isolation::NAME)?;
+        write!(stdout(), "\n{}: ", IsolationChecker::NAME)?;
     }
     print_isolation(&isolation, &details, &levels, checked.subject)?;
     account::print(&checked.source)
@@ -102,7 +106,7 @@ fn print_isolation(
         }
     }
     let search = if details.searched { ", including a search for the version order" } else { "" };
-    let seconds = judgement.get::<CheckTime>().map_or(0.0, |time| time.seconds);
+    let seconds = judgement.get::<CheckDuration>().map_or(0.0, |time| time.seconds);
     writeln!(out, "checked in {seconds:.3} s{search}")?;
     if let Some(kind) = first_kind {
         writeln!(

@@ -10,7 +10,7 @@ use ordalia::Catalog;
 use ordalia::Error;
 use ordalia::catalog::RunnableTarget;
 use ordalia::run::{RealTest, runtime};
-use ordalia_node::{Group, NodeId};
+use ordalia_node::{NodeGroup, NodeId};
 use ordalia_runner::{CommandReceiver, CommandSender, InteractiveCommand, Observer, Progress};
 use ordalia_store::plan::{Command, Mode, TestPlan};
 use tokio::sync::watch;
@@ -51,8 +51,8 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
     let operator = Arc::new(Operator {
         remote: remote.clone(),
         nodes,
-        serving: Group::for_clients(&groups),
-        electing: Group::electing(&groups),
+        serving: NodeGroup::for_clients(&groups),
+        electing: NodeGroup::electing(&groups),
         keeps_text: matches!(catalog.startable(&plan.target)?, RunnableTarget::System(_)),
         restarting: Default::default(),
         directory: OnceLock::new(),

@@ -12,7 +12,7 @@ use futures_util::stream::FuturesUnordered;
 use ordalia::run::RealTest;
 use ordalia::{Catalog, Error};
 use ordalia_generator::{
-    Generator, Interpreter, InterpreterAction, Invocation, Op, Reply, Routing, Thread, Workload,
+    ClientRouting, Generator, Interpreter, InterpreterAction, Invocation, Op, Reply, Thread, Workload,
     WorkloadSettings, generators,
 };
 use ordalia_history::verdict::{Checker, only_reads, operation_kind};
@@ -108,7 +108,7 @@ impl Operations {
             target,
             checkers: workload.checkers(),
             interpreter: Interpreter::new(self.threads),
-            routing: Routing::new(addresses.keys().copied().collect(), self.threads),
+            routing: ClientRouting::new(addresses.keys().copied().collect(), self.threads),
             addresses,
             idle_clients: BTreeMap::new(),
             timeout,
@@ -178,7 +178,7 @@ struct Load<'a> {
     target: &'a dyn Target,
     checkers: Vec<Box<dyn Checker>>,
     interpreter: Interpreter<'a>,
-    routing: Routing,
+    routing: ClientRouting,
     addresses: BTreeMap<NodeId, SocketAddr>,
     idle_clients: BTreeMap<(Thread, NodeId), Box<dyn Client>>,
     timeout: Duration,

@@ -6,7 +6,7 @@ use ordalia::{Catalog, Error};
 use ordalia_history::verdict::Verdict;
 use ordalia_runner::Observer;
 use ordalia_runner::placement::Site;
-use ordalia_store::plan::{Failover, TestPlan};
+use ordalia_store::plan::{FailoverExpectation, TestPlan};
 
 use super::line;
 use crate::commands::interrupt;
@@ -69,8 +69,8 @@ pub(super) fn print(catalog: &Catalog, test: &RealTest) -> Result<Checked, Error
         return Ok(Checked::Problem(Verdict::Unknown));
     }
     // A declared failover time stays as it is.
-    if test.settings().plan.failover_time == Some(Failover::Never) {
-        calibration.timing.failover_time = Some(Failover::Never);
+    if test.settings().plan.failover_time == Some(FailoverExpectation::Never) {
+        calibration.timing.failover_time = Some(FailoverExpectation::Never);
     }
     line("timing", "add these lines to the target file to avoid measuring them again:");
     line("", "[defaults]");

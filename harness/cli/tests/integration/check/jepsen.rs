@@ -5,7 +5,7 @@ use std::io::Write;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
-use ordalia_history::HistorySink;
+use ordalia_history::HistoryFileWriter;
 use tempfile::TempDir;
 
 use super::forms::serial;
@@ -50,7 +50,7 @@ fn the_history_is_found_in_a_store() {
     );
     let binary = store(&[("test.fressian", "\u{1}")]);
     expect_in(binary.path(), "check store/latest", 254, "found only test.fressian");
-    let mut sink = HistorySink::create(&binary.path().join(TEST).join("history.edn.gz")).unwrap();
+    let mut sink = HistoryFileWriter::create(&binary.path().join(TEST).join("history.edn.gz")).unwrap();
     sink.write_all(edn.as_bytes()).unwrap();
     sink.finish().unwrap();
     expect_in(binary.path(), "check store/latest", 0, "history.edn.gz");

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use ordalia_node::{
-    Effect, Effects, Env, ErrorReply, Group, Input, Node, NodeConfig, NodeId, RecoveredState, Ticket, Time,
+    Effect, Effects, Env, ErrorReply, Input, Node, NodeConfig, NodeGroup, NodeId, RecoveredState,
+    RequestHandle, Time,
 };
 
 /// The time that a new cluster has to elect a leader, and then to reply.
@@ -41,8 +42,8 @@ pub fn ask_new_cluster<N: Node>(
         cluster.carry_out(id, effects);
     }
     cluster.run();
-    let asked = Group::for_clients(&N::groups(size, &like.options))[0];
-    cluster.inputs.push_back((asked, Input::Request { ticket: Ticket(1), request }));
+    let asked = NodeGroup::for_clients(&N::groups(size, &like.options))[0];
+    cluster.inputs.push_back((asked, Input::Request { ticket: RequestHandle(1), request }));
     cluster.run();
     cluster.reply
 }

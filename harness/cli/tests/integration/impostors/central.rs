@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_node::{
-    Effects, Env, ErrorCode, Group, Input, Node, NodeConfig, NodeId, NodeInfo, RecoveredState, StartError,
-    Status, Ticket,
+    Effects, Env, ErrorCode, Input, Node, NodeConfig, NodeGroup, NodeId, NodeInfo, RecoveredState,
+    RequestHandle, StartError, Status,
 };
 use serde_json::{Value, json};
 
@@ -26,7 +26,7 @@ fn offsets(request: &Value) -> BTreeMap<String, u64> {
     serde_json::from_value(request["offsets"].clone()).unwrap()
 }
 
-fn reply(ticket: Ticket, answer: Value, out: &mut Effects<Central>) {
+fn reply(ticket: RequestHandle, answer: Value, out: &mut Effects<Central>) {
     if answer["type"] == "error" {
         out.refuse(ticket, ErrorCode::KeyDoesNotExist, "the lease has ended");
     } else {
@@ -152,7 +152,7 @@ impl Node for Central {
                 let answer = self.serve(request, out);
                 out.send(from, (ticket, answer));
             }
-            Input::Message { message: (ticket, answer), .. } => reply(Ticket(ticket), answer, out),
+            Input::Message { message: (ticket, answer), .. } => reply(RequestHandle(ticket), answer, out),
             Input::Timer(lease) => drop(self.serve(json!({"type": "expire", "lease": lease}), out)),
             Input::HttpReply { .. } => {}
         }
@@ -162,7 +162,7 @@ impl Node for Central {
         Status::new("up")
     }
 
-    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        Group::all_leaderless(nodes)
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<NodeGroup> {
+        NodeGroup::all_leaderless(nodes)
     }
 }

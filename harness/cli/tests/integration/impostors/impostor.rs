@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::convert::identity;
 
 use ordalia_node::{
-    Body, Effect, Effects, Env, ErrorCode, ExternalService, FaultModel, Group, Input, Node, NodeConfig,
-    NodeId, NodeInfo, RecoveredState, StartError, Status, Ticket,
+    Body, Effect, Effects, Env, ErrorCode, ExternalService, FaultModel, Input, Node, NodeConfig, NodeGroup,
+    NodeId, NodeInfo, RecoveredState, RequestHandle, StartError, Status,
 };
 use serde_json::{Value, json};
 
@@ -54,7 +54,7 @@ pub struct Impostor<N> {
     config: NodeConfig,
     has_restarted: bool,
     /// The type of each request that the correct node works on, and its first answer to each type.
-    asked: BTreeMap<Ticket, String>,
+    asked: BTreeMap<RequestHandle, String>,
     first_answers: BTreeMap<String, Value>,
 }
 
@@ -68,11 +68,16 @@ fn is_write(request: &Value) -> bool {
 impl<N: Node> Impostor<N> {
     fn is_last_for_clients(&self) -> bool {
         let groups = N::groups(self.config.nodes.len() as u16, &self.config.options);
-        Group::for_clients(&groups).last() == Some(&self.config.id)
+        NodeGroup::for_clients(&groups).last() == Some(&self.config.id)
     }
 
     /// Handles a request in the way of the defect. Returns it if the correct node is to handle it.
-    fn cheat(&mut self, ticket: Ticket, mut request: Value, out: &mut Effects<Self>) -> Option<N::Request> {
+    fn cheat(
+        &mut self,
+        ticket: RequestHandle,
+        mut request: Value,
+        out: &mut Effects<Self>,
+    ) -> Option<N::Request> {
         let kind = request["type"].as_str().unwrap().to_owned();
         let typed: N::Request = Body::new(&request).read().unwrap();
         let is_read_only = self.defect == Defect::RefusesWrites
@@ -167,7 +172,7 @@ impl<N: Node> Node for Impostor<N> {
         self.correct.status()
     }
 
-    fn groups(nodes: u16, options: &BTreeMap<String, String>) -> Vec<Group> {
+    fn groups(nodes: u16, options: &BTreeMap<String, String>) -> Vec<NodeGroup> {
         N::groups(nodes, options)
     }
 

@@ -25,7 +25,7 @@ use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_coordination::Coordination;
 use ordalia_generator::{WorkloadInfo, unsupported};
 use ordalia_nemesis::{Kill, Schedule, Targets, TimedFault};
-use ordalia_node::{Group, Node, NodeInfo, Topology};
+use ordalia_node::{Node, NodeGroup, NodeInfo, Topology};
 use ordalia_raft_kv::RaftKv;
 use ordalia_sensor_barrier::SensorBarrier;
 use ordalia_sim::{Latency, RecordingOptions, SimSettings, SimulateFn, simulate};
@@ -90,7 +90,7 @@ fn model_for(workload: &WorkloadInfo) -> Model {
 /// load before has enough successes of each kind.
 fn verdict(info: &WorkloadInfo, defect: Defect) -> TestVerdict {
     let model = model_for(info);
-    let victim = Group::for_clients(&(model.topology.groups)(model.nodes, &BTreeMap::new()))[0];
+    let victim = NodeGroup::for_clients(&(model.topology.groups)(model.nodes, &BTreeMap::new()))[0];
     let kill = TimedFault::new(4_000, 3_500, Kill { targets: Targets::Nodes(vec![victim]) });
     let mut settings = SimSettings::under(Schedule::new(model.nodes, None, vec![kill]));
     settings.plan.concurrency = Some(Concurrency::Total(usize::from(model.nodes)));

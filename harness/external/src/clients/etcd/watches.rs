@@ -6,7 +6,7 @@ use std::time::Duration;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use ordalia_node::{ErrorCode, ErrorReply, Key, Value};
 use ordalia_vocabulary::revisions::{
-    Action, RevisionRequest, RevisionResponse, WatchEvent, WatchRequest, WatchResponse,
+    KeyChangeKind, RevisionRequest, RevisionResponse, WatchEvent, WatchRequest, WatchResponse,
 };
 use serde_json::json;
 use tokio::time::{Instant, timeout_at};
@@ -51,15 +51,16 @@ impl Etcd {
         }
     }
 
-    async fn change(&mut self, txn: &[(Action, Key, Value)]) -> Result<RevisionResponse, Failure> {
-        let step = |(action, key, value): &(Action, Key, Value)| match action {
-            Action::Put => json!({"requestPut": put(key, value)}),
-            Action::Delete => json!({"requestDeleteRange": {"key": name(key)}}),
+    async fn change(&mut self, txn: &[(KeyChangeKind, Key, Value)]) -> Result<RevisionResponse, Failure> {
+        let step = |(action, key, value): &(KeyChangeKind, Key, Value)| match action {
+            KeyChangeKind::Put => json!({"requestPut": put(key, value)}),
+            KeyChangeKind::Delete => json!({"requestDeleteRange": {"key": name(key)}}),
         };
         let answer =
             self.ask("/v3/kv/txn", &json!({"success": Vec::from_iter(txn.iter().map(step))})).await?;
-        let has_changed = |(at, step): (usize, &(Action, Key, Value))| {
-            step.0 == Action::Put || answer["responses"][at]["response_delete_range"].get("deleted").is_some()
+        let has_changed = |(at, step): (usize, &(KeyChangeKind, Key, Value))| {
+            step.0 == KeyChangeKind::Put
+                || answer["responses"][at]["response_delete_range"].get("deleted").is_some()
         };
         // Otherwise the revision in the reply belongs to an earlier change.
         if !txn.iter().enumerate().any(has_changed) {
@@ -156,7 +157,7 @@ fn event(event: &Value) -> io::Result<WatchEvent> {
     Ok(WatchEvent {
         revision,
         key: Key(key),
-        action: if is_put { Action::Put } else { Action::Delete },
+        action: if is_put { KeyChangeKind::Put } else { KeyChangeKind::Delete },
         value: is_put.then(|| stored(pair)).transpose()?,
         prev: event.get("prev_kv").map(stored).transpose()?,
         created: is_put.then(|| pair["create_revision"] == pair["mod_revision"]),

@@ -17,11 +17,12 @@ mod tests;
 use std::sync::{Arc, Mutex, OnceLock};
 
 use ordalia_checker::linearizable::{
-    KeyAnalysis, LinearizabilityAnalysis, LinearizabilityChecker, Model, ParsedOp, ShrunkHistory,
-    UnsupportedOperation, ValueInterner, Visualization,
+    KeyLinearizabilityAnalysis, LinearizabilityAnalysis, LinearizabilityChecker,
+    LinearizabilityVisualization, Model, ParsedOp, ShrunkHistory, UnsupportedOperation, ValueInterner,
 };
 use ordalia_checker::{
-    Budget, Checker, CheckerInputs, History, HistoryView, Judgement, Linearizable, Progress, Verdict, message,
+    Budget, CheckProgress, Checker, CheckerInputs, History, HistoryView, Judgement, Linearizable, Verdict,
+    message,
 };
 use ordalia_history::verdict::details::CheckedModel;
 use ordalia_history::verdict::text::bytes;
@@ -89,7 +90,7 @@ impl CustomModelChecker {
         &self,
         operations: Operations<'_>,
         budget: &Budget,
-        progress: &Arc<Progress>,
+        progress: &Arc<CheckProgress>,
     ) -> Option<LinearizabilityAnalysis> {
         let table = Table::start(&self.program, budget)
             .map_err(|why| self.shared.stop.set(Stop::Failed(why.to_string())));
@@ -160,7 +161,7 @@ impl LinearizabilityChecker for CustomModelChecker {
         &self,
         operations: Operations<'_>,
         budget: &Budget,
-        progress: &Arc<Progress>,
+        progress: &Arc<CheckProgress>,
     ) -> LinearizabilityAnalysis {
         self.try_to_examine(operations, budget, progress).unwrap_or_else(|| {
             let judgement = self.failure().map(|why| not_judged(&why)).unwrap_or_else(|| {
@@ -177,13 +178,22 @@ impl LinearizabilityChecker for CustomModelChecker {
         })
     }
 
-    fn shrink(&self, history: &History, found: &KeyAnalysis, budget: &Budget) -> Option<ShrunkHistory> {
+    fn shrink(
+        &self,
+        history: &History,
+        found: &KeyLinearizabilityAnalysis,
+        budget: &Budget,
+    ) -> Option<ShrunkHistory> {
         let shrunk = self.search.shrink(history, found, budget);
         // The table may have stopped during the search, and then the result cannot be trusted.
         if self.shared.stop.get().is_some() { None } else { shrunk }
     }
 
-    fn visualize(&self, history: &History, examination: &LinearizabilityAnalysis) -> Visualization {
+    fn visualize(
+        &self,
+        history: &History,
+        examination: &LinearizabilityAnalysis,
+    ) -> LinearizabilityVisualization {
         self.search.visualize(history, examination)
     }
 }

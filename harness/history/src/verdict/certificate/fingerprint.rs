@@ -10,14 +10,14 @@ use crate::Operation;
 /// messages are excluded, so the fingerprint is independent of the file format.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Fingerprint {
+pub struct HistoryFingerprint {
     /// The number of operations.
     pub operations: u64,
     /// CRC-32 (as in Ethernet and gzip), as eight hexadecimal digits.
     pub crc32: String,
 }
 
-impl Fingerprint {
+impl HistoryFingerprint {
     /// Computes a history's fingerprint.
     pub fn new(operations: &[Operation]) -> Self {
         let mut checksum = Checksum(crc32fast::Hasher::new());

@@ -18,7 +18,7 @@ mod fingerprint;
 
 use std::io::{self, Read, Write};
 
-pub use fingerprint::Fingerprint;
+pub use fingerprint::HistoryFingerprint;
 use serde::{Deserialize, Deserializer, Serialize};
 use thiserror::Error;
 
@@ -41,12 +41,12 @@ pub struct Certificate {
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
     pub initial: Option<Value>,
     /// The fingerprint of the history that the certificate belongs to.
-    pub history: Fingerprint,
+    pub history: HistoryFingerprint,
     /// The verdict that is proved: true if the history is linearizable.
     pub valid: bool,
     /// A legal order for each key, if the history is linearizable.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub keys: Vec<KeyOrder>,
+    pub keys: Vec<KeyLinearization>,
     /// The operations that have no legal order; `None` if the history is linearizable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub violation: Option<Violation>,
@@ -55,7 +55,7 @@ pub struct Certificate {
 /// A legal order of one key's operations.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct KeyOrder {
+pub struct KeyLinearization {
     /// The key; absent if the test has a single object.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<Value>,
@@ -171,7 +171,7 @@ impl Certificate {
                 found
                     .keys
                     .iter()
-                    .map(|key| KeyOrder { key: key.key.clone(), linearization: invoked(&key.order) }),
+                    .map(|key| KeyLinearization { key: key.key.clone(), linearization: invoked(&key.order) }),
             ),
             Verdict::Invalid => {
                 let core = core.filter(|core| core.sound).ok_or(NoProofError::NoCore)?;
@@ -184,7 +184,7 @@ impl Certificate {
             version: VERSION,
             model: model.to_owned(),
             initial: initial.cloned(),
-            history: Fingerprint::new(&history.operations),
+            history: HistoryFingerprint::new(&history.operations),
             valid: violation.is_none(),
             keys,
             violation,
@@ -244,12 +244,12 @@ mod tests {
 
     use super::*;
 
-    fn certificate(keys: Vec<KeyOrder>) -> Certificate {
+    fn certificate(keys: Vec<KeyLinearization>) -> Certificate {
         Certificate {
             version: VERSION,
             model: "register".to_owned(),
             initial: Some(Value::Null),
-            history: Fingerprint::new(&[]),
+            history: HistoryFingerprint::new(&[]),
             valid: true,
             keys,
             violation: None,
@@ -264,7 +264,7 @@ mod tests {
 
     #[test]
     fn certificates_roundtrip() {
-        let order = |key| KeyOrder { key, linearization: vec![3, 1] };
+        let order = |key| KeyLinearization { key, linearization: vec![3, 1] };
         for keys in [vec![], vec![order(None)], vec![order(Some(json!("k"))), order(Some(json!(2)))]] {
             let mut certificate = certificate(keys);
             for initial in [None, Some(Value::Null), Some(json!({"a": {}}))] {

@@ -24,14 +24,14 @@ struct Kind {
 /// Collects the findings from one check. Kinds use kebab case and details use snake case, so `made-up` is
 /// counted in `made_up_count`.
 #[derive(Debug)]
-pub struct Findings {
+pub struct FindingCollector {
     kinds: Vec<Kind>,
     /// Where the property is broken, each location once; the detail `locations`.
     locations: Vec<Value>,
     judgement: Judgement,
 }
 
-impl Findings {
+impl FindingCollector {
     /// Creates an empty collection. `kinds` lists the violation kinds whose counts are always reported.
     pub fn new(kinds: &[&'static str]) -> Self {
         let kind =
@@ -126,7 +126,7 @@ mod tests {
 
     #[test]
     fn all_findings_are_counted_and_the_first_ones_are_described() {
-        let mut findings = Findings::new(&["lost"]);
+        let mut findings = FindingCollector::new(&["lost"]);
         findings.unknown("unread", || "nothing was read".to_owned());
         for at in 0..9 {
             findings.broken("lost", || format!("{at} was lost"));
@@ -137,31 +137,32 @@ mod tests {
         assert_eq!(judgement.reasons().len(), MAX_DESCRIBED + 2);
         assert_eq!(judgement.reasons()[MAX_DESCRIBED], "4 more of this kind: lost");
         assert_eq!(judgement.details["lost_count"], 9);
-        let mut late = Findings::new(&[]);
+        let mut late = FindingCollector::new(&[]);
         late.unknown("unread", || "nothing was read".to_owned());
         late.broken("torn", || "half was read".to_owned());
         assert_eq!(late.conclude().reasons(), ["half was read", "nothing was read"]);
-        assert_eq!(Findings::new(&["made-up"]).conclude().details["made_up_count"], 0);
+        assert_eq!(FindingCollector::new(&["made-up"]).conclude().details["made_up_count"], 0);
     }
 
     #[test]
     fn locations_are_listed_once_and_limited() {
-        let mut findings = Findings::new(&["late"]);
-        let late =
-            |findings: &mut Findings, location| findings.broken_at("late", &[location], || "late".to_owned());
+        let mut findings = FindingCollector::new(&["late"]);
+        let late = |findings: &mut FindingCollector, location| {
+            findings.broken_at("late", &[location], || "late".to_owned())
+        };
         for _ in 0..2 {
             late(&mut findings, json!({"key": 3, "node": "n4"}));
         }
         late(&mut findings, json!({"node": "n4"}));
         late(&mut findings, json!({}));
         let sentences = json!([{"key": 3, "node": "n4"}, {"node": "n4"}]);
-        let mut many = Findings::new(&["late"]);
+        let mut many = FindingCollector::new(&["late"]);
         for key in 0..1_000 {
             late(&mut many, json!({"key": key}));
         }
         assert_eq!(findings.conclude().details["locations"], sentences);
         assert_eq!(many.conclude().details["locations"].as_array().map(Vec::len), Some(LOCATIONS));
-        let mut unknown = Findings::new(&["late"]);
+        let mut unknown = FindingCollector::new(&["late"]);
         unknown.unknown("unread", || "nothing was read".to_owned());
         assert!(!unknown.conclude().details.contains_key("locations"));
     }

@@ -12,7 +12,7 @@ mod message;
 use std::fmt;
 
 pub(crate) use bounded::{bounded, shallow};
-pub use collector::Findings;
+pub use collector::FindingCollector;
 pub use facts::{FindingEvidence, Interval};
 pub use message::{Message, MessagePart, MessageWriter};
 use serde::{Deserialize, Serialize};

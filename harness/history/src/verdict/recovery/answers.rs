@@ -4,13 +4,13 @@ use crate::{FaultWindow, Operation};
 
 /// The first responses to operations invoked after each fault started and after it was healed.
 #[derive(Clone, Debug)]
-pub struct FirstResponses {
+pub struct ResponsesAfterFaults {
     /// Each fault start and heal in chronological order, with the first response to an operation invoked
     /// between it and the next.
     marks: Vec<(u64, Option<u64>)>,
 }
 
-impl FirstResponses {
+impl ResponsesAfterFaults {
     /// Creates an empty collector for the given faults.
     pub fn after(faults: &[FaultWindow]) -> Self {
         let times = faults.iter().flat_map(|fault| [Some(fault.start_ns), fault.end_ns]).flatten();

@@ -5,7 +5,7 @@ mod quiet;
 
 use std::time::Duration;
 
-pub use answers::FirstResponses;
+pub use answers::ResponsesAfterFaults;
 use quiet::QuietTimes;
 use serde::{Deserialize, Serialize};
 
@@ -21,12 +21,12 @@ use crate::{FaultWindow, Operation, nanos};
 /// The verdict is invalid if the system never responds after the last heal, provided that clients kept trying
 /// for long enough. If they did not, the verdict is unknown.
 #[derive(Clone, Copy, Debug)]
-pub struct Recovery {
+pub struct RecoveryTimeChecker {
     /// How long clients must go without a response before the verdict is invalid.
     pub bound: Duration,
 }
 
-impl Default for Recovery {
+impl Default for RecoveryTimeChecker {
     /// Allows ten seconds for a recovery.
     fn default() -> Self {
         Self { bound: Duration::from_secs(10) }
@@ -62,7 +62,7 @@ pub struct FaultRecovery {
     pub unconfirmed: Vec<String>,
 }
 
-impl Checker for Recovery {
+impl Checker for RecoveryTimeChecker {
     fn name(&self) -> &str {
         Self::NAME
     }
@@ -76,13 +76,13 @@ impl Checker for Recovery {
     }
 }
 
-impl Recovery {
+impl RecoveryTimeChecker {
     /// The name of the checker in verdicts.
     pub const NAME: &str = "recovery";
 
     fn judge_source(&self, source: &dyn OperationSource) -> Judgement {
         let faults = source.faults();
-        let mut answers = FirstResponses::after(&faults);
+        let mut answers = ResponsesAfterFaults::after(&faults);
         let mut quiet = QuietTimes::new(&faults);
         let mut tried = Tried::after_last_heal(&faults);
         source.each_of_clients(&mut |operation| {
@@ -98,7 +98,7 @@ impl Recovery {
         let mut judgement = Judgement::new(Verdict::Valid);
         self.judge_the_end(&faults, tried.length_ns(), &answers, &mut judgement);
         judgement.detail("worst_ns", recoveries.iter().filter_map(|recovery| recovery.recovery_ns).max());
-        judgement.set(&Recoveries { recoveries });
+        judgement.set(&FaultRecoverySummary { recoveries });
         judgement
     }
 
@@ -107,7 +107,7 @@ impl Recovery {
         &self,
         faults: &[FaultWindow],
         tried_ns: u64,
-        answers: &FirstResponses,
+        answers: &ResponsesAfterFaults,
         judgement: &mut Judgement,
     ) {
         if let Some(fault) = faults.iter().find(|fault| fault.end_ns.is_none()) {
@@ -211,11 +211,11 @@ impl Tried {
 
 /// Measures the recovery from each fault, up to the first response of any type. The results are ordered by
 /// fault start time.
-pub fn recoveries(faults: &[FaultWindow], answers: &FirstResponses) -> Vec<FaultRecovery> {
+pub fn recoveries(faults: &[FaultWindow], answers: &ResponsesAfterFaults) -> Vec<FaultRecovery> {
     faults.iter().map(|fault| measure(fault, faults, answers)).collect()
 }
 
-fn measure(fault: &FaultWindow, faults: &[FaultWindow], answers: &FirstResponses) -> FaultRecovery {
+fn measure(fault: &FaultWindow, faults: &[FaultWindow], answers: &ResponsesAfterFaults) -> FaultRecovery {
     let clear_ns = fault.end_ns.and_then(|end| clear_from(end, faults));
     let first_ok_ns = clear_ns.and_then(|clear| answers.first_from(clear));
     let interrupted_by = clear_ns
@@ -250,12 +250,12 @@ fn clear_from(time: u64, faults: &[FaultWindow]) -> Option<u64> {
 
 /// How the system recovered from its faults.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Recoveries {
+pub struct FaultRecoverySummary {
     /// One entry per fault.
     pub recoveries: Vec<FaultRecovery>,
 }
 
-impl Details for Recoveries {}
+impl Details for FaultRecoverySummary {}
 
 #[cfg(test)]
 mod tests {
@@ -288,7 +288,8 @@ mod tests {
             Event::new(0, time, Process::Nemesis, EventType::Info, "kill".into(), value)
         };
         let events = [(0, FaultPhase::Start), (healed_ns, FaultPhase::Healed)].map(event).into();
-        Recovery::default().judge_source(&History { events, operations }).details["recoveries"][0].clone()
+        RecoveryTimeChecker::default().judge_source(&History { events, operations }).details["recoveries"][0]
+            .clone()
     }
 
     /// The recovery in milliseconds from a fault that ends at 1,000 ms. Each read has its start, its end and its outcome.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ordalia_node::{HttpCallError, NodeConfig, NodeId, RecoveredState, Status, Ticket};
+use ordalia_node::{HttpCallError, NodeConfig, NodeId, RecoveredState, RequestHandle, Status};
 
 use crate::conformance::scripted_node::ON_START;
 use crate::conformance::{Script, ScriptedNode};
@@ -67,7 +67,7 @@ pub trait TestDriver {
     fn is_writing(&mut self, node: NodeId) -> bool;
 
     /// Sends a request to a node. Requests are numbered from 0. `None` if the node does not run.
-    fn request(&mut self, node: NodeId, script: Script) -> Option<Ticket>;
+    fn request(&mut self, node: NodeId, script: Script) -> Option<RequestHandle>;
 
     /// Delivers a peer's message to a node.
     fn deliver(&mut self, from: NodeId, to: NodeId, number: u64, script: Script);

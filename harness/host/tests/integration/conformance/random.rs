@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia_node::{NodeId, Ticket};
+use ordalia_node::{NodeId, RequestHandle};
 use proptest::collection::vec;
 use proptest::prelude::*;
 
@@ -97,7 +97,7 @@ fn play<S: TestDriver>(on_start: &Script, steps: &[Step]) -> Vec<String> {
     for step in steps {
         match step {
             Step::Request(script) => {
-                let ticket: Option<Ticket> = driver.request(N1, script.clone());
+                let ticket: Option<RequestHandle> = driver.request(N1, script.clone());
                 lines.push(format!("accepted: {}", ticket.is_some()));
             }
             Step::Message(script) => driver.deliver(N2, N1, 1, script.clone()),

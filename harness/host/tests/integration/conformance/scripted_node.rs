@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use ordalia_node::{
     Effects, Env, ErrorCode, ErrorReply, Input, Node, NodeConfig, NodeEvent, NodeEventKind, NodeId, NodeInfo,
-    RecoveredState, StartError, Status, Ticket, Time,
+    RecoveredState, RequestHandle, StartError, Status, Time,
 };
 use serde::{Deserialize, Serialize};
 
@@ -99,7 +99,7 @@ impl ScriptedNode {
     /// The URL of its HTTP calls, on which nobody listens.
     pub const URL: &str = "http://nowhere/";
 
-    fn carry_out(&mut self, script: Script, ticket: Option<Ticket>, out: &mut Effects<Self>) {
+    fn carry_out(&mut self, script: Script, ticket: Option<RequestHandle>, out: &mut Effects<Self>) {
         for action in script {
             match action {
                 Action::Persist(record) => out.persist(record),
@@ -117,7 +117,7 @@ impl ScriptedNode {
                         out.reply(ticket, Err(refusal()));
                     }
                 }
-                Action::ReplyTo(ticket) => out.reply(Ticket(ticket), Ok(Reply::PlayOk)),
+                Action::ReplyTo(ticket) => out.reply(RequestHandle(ticket), Ok(Reply::PlayOk)),
                 Action::SetTimer(timer, after_us, then) => {
                     self.timer_scripts.insert(timer, then);
                     out.set_timer(timer, Duration::from_micros(after_us));

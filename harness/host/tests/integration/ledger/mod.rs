@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use ordalia_node::{
     Effects, Env, ErrorCode, ErrorReply, Input, Key, Node, NodeConfig, NodeId, NodeInfo, RecoveredState,
-    StartError, Status, Ticket, Value,
+    RequestHandle, StartError, Status, Value,
 };
 use serde::{Deserialize, Serialize};
 
@@ -113,7 +113,7 @@ impl Ledger {
         }
     }
 
-    fn handle(&mut self, ticket: Ticket, request: Request, out: &mut Effects<Self>) {
+    fn handle(&mut self, ticket: RequestHandle, request: Request, out: &mut Effects<Self>) {
         match request {
             Request::Read { key: Key(key) } => {
                 let absent = ErrorReply::new(ErrorCode::KeyDoesNotExist, &key);
@@ -138,7 +138,7 @@ impl Ledger {
         }
     }
 
-    fn write(&mut self, ticket: Ticket, key: &str, value: &Value, out: &mut Effects<Self>) {
+    fn write(&mut self, ticket: RequestHandle, key: &str, value: &Value, out: &mut Effects<Self>) {
         assert!(key != "panic", "the request asks for a panic");
         if key == "tick" {
             out.set_timer(Tick, Duration::from_millis(value.as_u64().unwrap_or(0)));

@@ -101,7 +101,8 @@ fn a_stall_explains_only_what_happened_during_it() {
 
 #[test]
 fn a_stall_explains_the_failures_of_the_probe() {
-    let probe = Some(ordalia_history::verdict::ProbeResults { took_ns: 5_000 * MS, ..Default::default() });
+    let probe =
+        Some(ordalia_history::verdict::LivenessProbeResults { took_ns: 5_000 * MS, ..Default::default() });
     let info = RunInfo { probe, ..info(10_100, &[(20_200, 25_000)]) };
     assert_eq!(kind_after(&info, (LIVENESS, "node-not-recovered")), "controller-stalled");
 }

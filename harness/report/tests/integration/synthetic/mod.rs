@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 
-use ordalia_history::verdict::Unavailability;
-use ordalia_history::verdict::details::{FirstFailure, KeyCounts};
+use ordalia_history::verdict::AvailabilityGapSummary;
+use ordalia_history::verdict::details::{FirstNonlinearizablePoint, KeyCounts};
 use ordalia_history::verdict::{AvailabilityGap, Judgement, TestVerdict, Verdict};
 use ordalia_history::{
     Event, EventType, FaultPhase, OpError, Operation, Outcome, Process, fault_event_value, pair,
@@ -297,7 +297,7 @@ fn verdict(operations: &[Operation], stale: u64) -> TestVerdict {
         ..KeyCounts::default()
     });
     linearizable.detail("operations", operations.len());
-    linearizable.set(&FirstFailure {
+    linearizable.set(&FirstNonlinearizablePoint {
         key: failing.key.clone(),
         failing_keys: vec![failing.key.clone()],
         operation: failing.into(),
@@ -317,7 +317,7 @@ fn verdict(operations: &[Operation], stale: u64) -> TestVerdict {
         during_faults: Vec::new(),
     };
     let gaps = vec![gap(2_410, 2_750), gap(13_900, 14_200)];
-    availability.set(&Unavailability { min_gap_ns: 250 * MS, longest_gap_ns: 340 * MS, gaps });
+    availability.set(&AvailabilityGapSummary { min_gap_ns: 250 * MS, longest_gap_ns: 340 * MS, gaps });
     let mut stats = Judgement::new(Verdict::Valid);
     stats.unknown("too-few", format!("only 3 transfer operations were ok; expected 10 {HOSTILE}"));
     let checkers = [

@@ -201,7 +201,7 @@ fn max_absent(nodes: usize, has_commands: bool) -> usize {
 
 /// The nodes that can be members.
 fn candidates(world: &World<'_>) -> Vec<NodeId> {
-    ordalia_node::Group::replica_sets(&world.groups)
+    ordalia_node::NodeGroup::replica_sets(&world.groups)
         .into_iter()
         .next()
         .map(|set| set.nodes)

@@ -16,7 +16,7 @@ use ordalia_nemesis::{
     TimedFault,
 };
 use ordalia_node::byzantine::ByzantineDirective;
-use ordalia_node::{Assertion, NodeId, Trigger};
+use ordalia_node::{Assertion, FaultTrigger, NodeId};
 
 use super::{World, WorldEvent};
 use crate::trace::TraceEventKind;
@@ -43,7 +43,7 @@ impl World<'_> {
     /// A node reported a trace event, which may fire a trigger. Faults that wait for it begin at once, before the
     /// following effects of the node are executed.
     pub(super) fn fire_trigger(&mut self, node: NodeId, event: &str) {
-        let fires = |trigger: &&Trigger| trigger.events.contains(&event);
+        let fires = |trigger: &&FaultTrigger| trigger.events.contains(&event);
         if let Some(trigger) = self.triggers.iter().find(fires) {
             self.fire(trigger.name, node, None);
         }

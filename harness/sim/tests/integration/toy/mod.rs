@@ -7,8 +7,8 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::verdict::Checker;
 use ordalia_nemesis::ClusterUnderTest;
 use ordalia_node::{
-    Body, Effects, Env, FaultModel, Input, Node, NodeConfig, NodeId, NodeInfo, RecoveredState, StartError,
-    Status, Trigger,
+    Body, Effects, Env, FaultModel, FaultTrigger, Input, Node, NodeConfig, NodeId, NodeInfo, RecoveredState,
+    StartError, Status,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -19,12 +19,12 @@ const PING: Duration = Duration::from_millis(10);
 const PINGS: u64 = 50;
 const RECORDS: usize = 40;
 
-const fn trigger(name: &'static str, events: &'static [&'static str]) -> Trigger {
-    Trigger { name, events, in_status: None }
+const fn trigger(name: &'static str, events: &'static [&'static str]) -> FaultTrigger {
+    FaultTrigger { name, events, in_status: None }
 }
 
 /// The triggers for faults.
-pub const TRIGGERS: &[Trigger] = &[
+pub const TRIGGERS: &[FaultTrigger] = &[
     trigger("election", &["become-candidate"]),
     trigger("append", &["append"]),
     trigger("snapshot", &["snapshot"]),

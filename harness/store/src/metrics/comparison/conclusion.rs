@@ -85,7 +85,7 @@ impl Comparison {
 
 /// `lower p50 latency (−12 %)`, if the difference is significant.
 fn describe_change(row: &MetricRow, difference: &Difference) -> Option<String> {
-    use super::Unit::{Count, PerOperation};
+    use super::MetricUnit::{Count, PerOperation};
     let direction = match (difference.decision, row.unit) {
         (SignificanceResult::Higher, Count | PerOperation) => "more",
         (SignificanceResult::Lower, Count | PerOperation) => "fewer",

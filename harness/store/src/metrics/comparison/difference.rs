@@ -5,7 +5,7 @@
 //! of Wang and Ramdas, *Anytime-valid t-tests and confidence sequences for Gaussian means with unknown variance*, 2023. Like the
 //! t-test, it assumes roughly normal differences, so rates and latencies are compared by the logarithm of their ratio.
 
-use ordalia_history::verdict::Unit;
+use ordalia_history::verdict::MetricUnit;
 use serde::{Deserialize, Serialize};
 
 use crate::metrics::statistics::Interval;
@@ -53,15 +53,16 @@ pub struct Difference {
 impl Difference {
     /// Compares the second value of each pair with the first. `error_rate` bounds the probability that the interval ever misses
     /// the true value, however often it is recomputed with more pairs.
-    pub(super) fn new(pairs: &[(f64, f64)], unit: Unit, error_rate: f64) -> Self {
+    pub(super) fn new(pairs: &[(f64, f64)], unit: MetricUnit, error_rate: f64) -> Self {
         let pairs =
             Vec::from_iter(pairs.iter().filter(|(first, second)| first.is_finite() && second.is_finite()));
-        let is_ratio = unit != Unit::Fraction && pairs.iter().all(|(first, second)| first.min(*second) > 0.0);
+        let is_ratio =
+            unit != MetricUnit::Fraction && pairs.iter().all(|(first, second)| first.min(*second) > 0.0);
         let difference =
             |(first, second): &&(f64, f64)| if is_ratio { second.ln() - first.ln() } else { second - first };
         let differences = Vec::from_iter(pairs.iter().map(difference));
         let margin = match unit {
-            Unit::Fraction => FRACTION_MARGIN,
+            MetricUnit::Fraction => FRACTION_MARGIN,
             _ if is_ratio => RELATIVE_MARGIN.ln_1p(),
             _ => {
                 RELATIVE_MARGIN * pairs.iter().map(|(first, _)| first.abs()).sum::<f64>() / pairs.len() as f64
@@ -98,7 +99,7 @@ impl Difference {
 
     /// Formats the estimate if it is significant, as in `−26 %`, and otherwise the decision. Returns `None`
     /// if there are no pairs.
-    pub fn summary(&self, unit: Unit) -> Option<String> {
+    pub fn summary(&self, unit: MetricUnit) -> Option<String> {
         let estimate = self.estimate?;
         Some(match self.decision {
             SignificanceResult::Higher | SignificanceResult::Lower => self.text(unit, estimate),
@@ -108,13 +109,13 @@ impl Difference {
     }
 
     /// Formats the estimate or an end of its interval: `−26 %`, `×3.1`, `+4.2 points` or `+120 ms`.
-    pub fn text(&self, unit: Unit, value: f64) -> String {
+    pub fn text(&self, unit: MetricUnit, value: f64) -> String {
         let text = match unit {
             _ if self.is_ratio && !(0.1..2.0).contains(&value) => {
                 return if value > 1.0 { format!("×{value:.1}") } else { format!("÷{:.0}", value.recip()) };
             }
             _ if self.is_ratio => format!("{:+.0} %", 100.0 * (value - 1.0)),
-            Unit::Fraction => format!("{:+.1} points", 100.0 * value),
+            MetricUnit::Fraction => format!("{:+.1} points", 100.0 * value),
             _ => unit.signed(value),
         };
         text.replace('-', "−")
@@ -142,13 +143,17 @@ mod tests {
     use super::*;
 
     fn against_100(values: &[f64]) -> Difference {
-        Difference::new(&Vec::from_iter(values.iter().map(|value| (100.0, *value))), Unit::Microseconds, 0.01)
+        Difference::new(
+            &Vec::from_iter(values.iter().map(|value| (100.0, *value))),
+            MetricUnit::Microseconds,
+            0.01,
+        )
     }
 
     #[test]
     fn a_large_difference_is_decided_by_five_pairs_but_not_by_four() {
         let values = [70.0, 74.0, 75.0, 73.0, 78.0];
-        assert_eq!(against_100(&values).summary(Unit::Microseconds).unwrap(), "−26 %");
+        assert_eq!(against_100(&values).summary(MetricUnit::Microseconds).unwrap(), "−26 %");
         assert_eq!(against_100(&values[..4]).decision, SignificanceResult::Undecided);
     }
 
@@ -174,7 +179,8 @@ mod tests {
         let mut false_differences = 0;
         for _ in 0..400 {
             let pairs = Vec::from_iter((0..50).map(|_| (latency(), latency())));
-            let differs = |count| Difference::new(&pairs[..count], Unit::Microseconds, 0.05).is_significant();
+            let differs =
+                |count| Difference::new(&pairs[..count], MetricUnit::Microseconds, 0.05).is_significant();
             false_differences += u32::from((1..=pairs.len()).any(differs));
         }
         assert!(false_differences <= 20, "{false_differences} of 400");

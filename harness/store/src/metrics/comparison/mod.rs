@@ -16,7 +16,7 @@ mod table;
 pub use alike::{ComparisonInput, IncomparableRunsError, SharedSettings};
 pub use difference::{Difference, MIN_PAIRS, SignificanceResult};
 use ordalia_history::verdict::text::many;
-pub use ordalia_history::verdict::{MetricDirection, Unit};
+pub use ordalia_history::verdict::{MetricDirection, MetricUnit};
 use ordalia_history::verdict::{TestVerdict, Verdict};
 use serde::{Deserialize, Serialize};
 pub use table::{METRICS, MetricInfo, MetricRow, MetricSummary};

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ordalia_history::verdict::{Metric, MetricDirection};
 use serde::{Deserialize, Serialize};
 
-use super::Unit;
+use super::MetricUnit;
 use super::alike::ComparisonInput;
 use super::difference::Difference;
 use crate::metrics::faults::FaultTransition;
@@ -27,7 +27,7 @@ pub struct MetricRow {
     /// The title of the metric in tables and plots.
     pub title: String,
     /// The unit of the metric's values.
-    pub unit: Unit,
+    pub unit: MetricUnit,
     /// Whether higher or lower values are better.
     pub better: MetricDirection,
     /// Whether the conclusion is based on this metric.
@@ -71,7 +71,7 @@ pub struct MetricInfo {
     /// The title of the metric in tables and plots.
     pub title: &'static str,
     /// The unit of the metric's values.
-    pub unit: Unit,
+    pub unit: MetricUnit,
     /// Whether higher or lower values of the metric are better.
     pub better: MetricDirection,
     /// The metric of a run; `None` if the run has none.
@@ -81,7 +81,7 @@ pub struct MetricInfo {
 const fn info(
     name: &'static str,
     title: &'static str,
-    unit: Unit,
+    unit: MetricUnit,
     better: MetricDirection,
     of: fn(&Metrics) -> Option<f64>,
 ) -> MetricInfo {
@@ -99,7 +99,7 @@ fn recovery(metrics: &Metrics, mark: FaultTransition) -> Option<f64> {
 }
 
 use MetricDirection::{Higher, Lower, Neither};
-use Unit::{BytesPerOperation, Count, Fraction, Microseconds, Milliseconds, PerOperation, PerSecond};
+use MetricUnit::{BytesPerOperation, Count, Fraction, Microseconds, Milliseconds, PerOperation, PerSecond};
 
 /// The metrics of a run as a whole, in the order of the table.
 pub const METRICS: [MetricInfo; 20] = [
@@ -199,7 +199,7 @@ fn after_rows(
 fn row(
     sides: usize,
     entries: &[ComparisonInput],
-    (metric, title, unit, better): (String, String, Unit, MetricDirection),
+    (metric, title, unit, better): (String, String, MetricUnit, MetricDirection),
     of: impl Fn(&ComparisonInput) -> Option<f64>,
 ) -> MetricRow {
     let by_side: Vec<BTreeMap<u64, f64>> = (0..sides)

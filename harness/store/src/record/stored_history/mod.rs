@@ -12,8 +12,8 @@ use std::io;
 
 use ordalia_history::verdict::{History, OperationSource};
 use ordalia_history::{
-    Event, EventPairer, FaultWindow, FaultWindows, Operation, PairError, PairingUpdate, ReadError,
-    fault_windows, pair,
+    Event, EventPairer, EventPairingError, FaultWindow, FaultWindowTracker, Operation, PairingUpdate,
+    ReadError, fault_windows, pair,
 };
 use order::{InvocationOrder, Stragglers};
 
@@ -39,7 +39,7 @@ pub struct StoredHistory {
     end_ns: u64,
     is_torn: bool,
     /// The first event that cannot be paired, with its place in the file.
-    unpaired: Option<(String, PairError)>,
+    unpaired: Option<(String, EventPairingError)>,
     /// Why a pass has missed operations.
     failure: RefCell<Option<ReadError>>,
 }
@@ -119,7 +119,7 @@ impl StoredHistory {
     }
 
     /// Returns the pairing error that cut the history short, or `None` if all events can be paired.
-    pub fn unpaired(&self) -> Option<&PairError> {
+    pub fn unpaired(&self) -> Option<&EventPairingError> {
         self.unpaired.as_ref().map(|(_, error)| error)
     }
 
@@ -201,8 +201,8 @@ impl OperationSource for StoredHistory {
 struct Survey {
     history: StoredHistory,
     pairing: EventPairer,
-    faults: FaultWindows,
-    unpaired: Option<PairError>,
+    faults: FaultWindowTracker,
+    unpaired: Option<EventPairingError>,
 }
 
 impl Survey {

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_node::{Cluster, Invariant, InvariantInfo, NodeId, Violation};
+use ordalia_node::{GlobalClusterState, Invariant, InvariantInfo, InvariantViolation, NodeId};
 
 use super::{CausalBroadcast, TimestampedUpdate};
 use crate::dissemination::Dot;
@@ -53,7 +53,7 @@ pub(super) fn invariants() -> Invariant<CausalBroadcast> {
     let mut truth = HappensBefore::default();
     Invariant::together(
         &[CAUSAL_DELIVERY, VECTOR_CLOCK, CLOCK_CONDITION],
-        move |cluster: &dyn Cluster<CausalBroadcast>, changed| {
+        move |cluster: &dyn GlobalClusterState<CausalBroadcast>, changed| {
             let Some(node) = cluster.node(changed) else { return Ok(()) };
             let mut past = truth.pasts.remove(&changed).unwrap_or_default();
             past.counts.resize(cluster.size().into(), 0);
@@ -87,7 +87,7 @@ impl Past {
 }
 
 impl HappensBefore {
-    fn send(&mut self, message: &TimestampedUpdate, past: &Past) -> Result<(), Violation> {
+    fn send(&mut self, message: &TimestampedUpdate, past: &Past) -> Result<(), InvariantViolation> {
         let TimestampedUpdate { sender, vector, lamport, .. } = message;
         let mut causes = past.counts.clone();
         causes[sender.index()] = *self.sent.entry(*sender).and_modify(|sent| *sent += 1).or_insert(1);
@@ -107,7 +107,12 @@ impl HappensBefore {
         Ok(())
     }
 
-    fn deliver(&self, node: NodeId, message: &TimestampedUpdate, past: &Past) -> Result<(), Violation> {
+    fn deliver(
+        &self,
+        node: NodeId,
+        message: &TimestampedUpdate,
+        past: &Past,
+    ) -> Result<(), InvariantViolation> {
         let (sender, number) = message.dot();
         let wrong = |how: &str| {
             CAUSAL_DELIVERY.violated(format!("{node} delivered message {number} from {sender} {how}"))

@@ -35,11 +35,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_node::{
-    Assumptions, Claim, CrashModel, Effects, Env, FaultModel, Group, Input, Invariant, LinkModel,
-    MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, OptionInfo, RecoveredState, SizeError, StartError,
-    Status, Value,
+    Claim, ClusterSizeError, CrashModel, Effects, Env, FaultModel, Input, Invariant, LinkModel,
+    MessagePurpose, Node, NodeConfig, NodeGroup, NodeId, NodeInfo, OptionInfo, RecoveredState, StartError,
+    Status, SystemAssumptions, Value,
 };
-use ordalia_vocabulary::replicated::{Addition, ReplicaRequest, ReplicaResponse};
+use ordalia_vocabulary::replicated::{AddPayload, ReplicaRequest, ReplicaResponse};
 use serde::{Deserialize, Serialize};
 
 use crate::dissemination::{Dot, STORAGE, crashes, learned};
@@ -192,11 +192,11 @@ impl Node for CausalBroadcast {
         Status::new("node").with("delivered", self.delivered.len()).with("held_back", self.held_back.len())
     }
 
-    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        Group::all_leaderless(nodes)
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<NodeGroup> {
+        NodeGroup::all_leaderless(nodes)
     }
 
-    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), ClusterSizeError> {
         ordalia_node::at_least(2, nodes, "a broadcast requires at least one other node")
     }
 
@@ -206,7 +206,7 @@ impl Node for CausalBroadcast {
         } else {
             (CrashModel::None, LinkModel::Reliable)
         };
-        Assumptions { crashes, links, ..Assumptions::ASYNCHRONOUS }.into()
+        SystemAssumptions { crashes, links, ..SystemAssumptions::ASYNCHRONOUS }.into()
     }
 
     fn purpose(message: &Message) -> MessagePurpose {
@@ -301,8 +301,10 @@ impl CausalBroadcast {
         for TimestampedUpdate { update, .. } in &self.delivered {
             match update {
                 ReplicaRequest::Broadcast { message } => messages.push(message.clone()),
-                ReplicaRequest::Add(Addition::Element { element }) => elements.push(element),
-                ReplicaRequest::Add(Addition::Delta { delta }) => *sum.get_or_insert(0) += i64::from(*delta),
+                ReplicaRequest::Add(AddPayload::Element { element }) => elements.push(element),
+                ReplicaRequest::Add(AddPayload::Delta { delta }) => {
+                    *sum.get_or_insert(0) += i64::from(*delta)
+                }
                 ReplicaRequest::Topology { .. } | ReplicaRequest::Read => {}
             }
         }

@@ -31,11 +31,11 @@ use std::time::Duration;
 use crdt::Replica;
 pub use crdt::Update;
 use ordalia_node::{
-    Assumptions, Claim, Cluster, CrashModel, Effects, Env, FaultModel, Group, Input, Invariant,
-    InvariantInfo, Node, NodeConfig, NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState,
-    SizeError, StartError, Status,
+    Claim, ClusterSizeError, CrashModel, Effects, Env, FaultModel, GlobalClusterState, Input, Invariant,
+    InvariantInfo, Node, NodeConfig, NodeGroup, NodeId, NodeInfo, OptionInfo, PredictedMetric,
+    RecoveredState, StartError, Status, SystemAssumptions,
 };
-use ordalia_vocabulary::replicated::{Addition, ReplicaRequest, ReplicaResponse};
+use ordalia_vocabulary::replicated::{AddPayload, ReplicaRequest, ReplicaResponse};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use serde::{Deserialize, Serialize};
@@ -180,16 +180,16 @@ impl Node for Gossip {
         Status::new("node").with("updates", self.updates.len()).with("hot", self.hot.len())
     }
 
-    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        Group::all_leaderless(nodes)
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<NodeGroup> {
+        NodeGroup::all_leaderless(nodes)
     }
 
-    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), ClusterSizeError> {
         ordalia_node::at_least(2, nodes, "each node needs a peer to gossip with")
     }
 
     fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
-        Assumptions { crashes: crashes(options), ..Assumptions::ASYNCHRONOUS }.into()
+        SystemAssumptions { crashes: crashes(options), ..SystemAssumptions::ASYNCHRONOUS }.into()
     }
 
     /// For anti-entropy alone, in rounds that begin together: Pittel 1987, and Karp et al. 2000.
@@ -216,10 +216,10 @@ impl Gossip {
             ReplicaRequest::Broadcast { message } => {
                 (Update::Message(message.to_string()), ReplicaResponse::BroadcastOk)
             }
-            ReplicaRequest::Add(Addition::Element { element }) => {
+            ReplicaRequest::Add(AddPayload::Element { element }) => {
                 (Update::Element(element.to_string()), ReplicaResponse::AddOk)
             }
-            ReplicaRequest::Add(Addition::Delta { delta }) => {
+            ReplicaRequest::Add(AddPayload::Delta { delta }) => {
                 (self.replica.add(self.id, delta, env.now(), self.bugs), ReplicaResponse::AddOk)
             }
         };
@@ -322,7 +322,7 @@ const REPLICAS_CONVERGE: InvariantInfo = InvariantInfo {
     otherwise: "clients of different nodes read different data indefinitely",
 };
 
-fn replicas_converge(cluster: &dyn Cluster<Gossip>) -> Result<(), String> {
+fn replicas_converge(cluster: &dyn GlobalClusterState<Gossip>) -> Result<(), String> {
     let Some((best, fullest)) = cluster.nodes().max_by_key(|(_, node)| node.updates.len()) else {
         return Ok(());
     };

@@ -36,9 +36,9 @@ use std::time::Duration;
 
 use coordinator::Coordinator;
 use ordalia_node::{
-    Claim, Cluster, Effects, Env, ErrorCode, FaultModel, Input, Invariant, InvariantInfo, Key,
-    MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, PredictedMetric, RecoveredState, StartError, Status,
-    Ticket,
+    Claim, Effects, Env, ErrorCode, FaultModel, GlobalClusterState, Input, Invariant, InvariantInfo, Key,
+    MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, PredictedMetric, RecoveredState, RequestHandle,
+    StartError, Status,
 };
 use ordalia_vocabulary::lock::{LockRequest, LockResponse};
 use serde::{Deserialize, Serialize};
@@ -110,7 +110,7 @@ pub enum Timer {
 #[derive(Debug)]
 struct Waiting {
     key: Key,
-    ticket: Ticket,
+    ticket: RequestHandle,
     /// The epoch in which the request was made.
     epoch: u64,
 }
@@ -230,7 +230,7 @@ fn embed(effects: &mut Effects<Bully>, out: &mut Effects<CentralMutex>) {
 }
 
 impl CentralMutex {
-    fn request(&mut self, ticket: Ticket, key: Key, env: &mut Env, out: &mut Effects<Self>) {
+    fn request(&mut self, ticket: RequestHandle, key: Key, env: &mut Env, out: &mut Effects<Self>) {
         self.requests += 1;
         self.waiting.insert(self.requests, Waiting { key: key.clone(), ticket, epoch: self.epoch });
         out.set_timer(Timer::Expire(self.requests), REQUEST_TIMEOUT);
@@ -244,7 +244,7 @@ impl CentralMutex {
         out.reply(ticket, Ok(LockResponse::Acquired { token }));
     }
 
-    fn release(&mut self, ticket: Ticket, hold: &(Key, u64), env: &mut Env, out: &mut Effects<Self>) {
+    fn release(&mut self, ticket: RequestHandle, hold: &(Key, u64), env: &mut Env, out: &mut Effects<Self>) {
         let is_fenced = !self.bugs.has(Bug::LeaseWithoutFencing);
         let found = self.held.iter().find(|(_, held)| held.0 == hold.0 && (held.1 == hold.1 || !is_fenced));
         let Some((&number, _)) = found else {
@@ -331,7 +331,7 @@ const QUEUE_KEPT: InvariantInfo = InvariantInfo {
     otherwise: "their clients time out",
 };
 
-fn queue_kept(cluster: &dyn Cluster<CentralMutex>, changed: NodeId) -> Result<(), String> {
+fn queue_kept(cluster: &dyn GlobalClusterState<CentralMutex>, changed: NodeId) -> Result<(), String> {
     let Some(coordinator) = cluster.node(changed).and_then(|node| node.coordinator.as_ref()) else {
         return Ok(());
     };

@@ -19,7 +19,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ordalia_node::{Cluster, Effects, Env, ErrorCode, Invariant, InvariantInfo, Key};
+use ordalia_node::{Effects, Env, ErrorCode, GlobalClusterState, Invariant, InvariantInfo, Key};
 use petgraph::algo::tarjan_scc;
 use petgraph::graphmap::DiGraphMap;
 use serde::{Deserialize, Serialize};
@@ -119,25 +119,30 @@ pub(super) const ONE_VICTIM: InvariantInfo = InvariantInfo {
 pub(super) fn invariants() -> Invariant<RicartAgrawala> {
     let mut deadlocked = BTreeSet::new();
     let mut latest = BTreeSet::new();
-    Invariant::together(&[NO_PHANTOM, ONE_VICTIM], move |cluster: &dyn Cluster<RicartAgrawala>, changed| {
-        let Some(node) = cluster.node(changed) else { return Ok(()) };
-        if node.blocked().next().is_some() {
-            for cycle in cycles(cluster) {
-                latest.extend(cycle.iter().copied().max());
-                deadlocked.extend(cycle);
+    Invariant::together(
+        &[NO_PHANTOM, ONE_VICTIM],
+        move |cluster: &dyn GlobalClusterState<RicartAgrawala>, changed| {
+            let Some(node) = cluster.node(changed) else { return Ok(()) };
+            if node.blocked().next().is_some() {
+                for cycle in cycles(cluster) {
+                    latest.extend(cycle.iter().copied().max());
+                    deadlocked.extend(cycle);
+                }
             }
-        }
-        let Some(victim) = node.victim.filter(|victim| !latest.contains(victim)) else { return Ok(()) };
-        let aborted = format!("{changed} aborted its request with clock {}", victim.0);
-        match deadlocked.contains(&victim) {
-            true => ONE_VICTIM.violated(format!("{aborted}, although its cycle contains a newer request")),
-            false => NO_PHANTOM.violated(format!("{aborted}, which was never part of a deadlock")),
-        }
-    })
+            let Some(victim) = node.victim.filter(|victim| !latest.contains(victim)) else { return Ok(()) };
+            let aborted = format!("{changed} aborted its request with clock {}", victim.0);
+            match deadlocked.contains(&victim) {
+                true => {
+                    ONE_VICTIM.violated(format!("{aborted}, although its cycle contains a newer request"))
+                }
+                false => NO_PHANTOM.violated(format!("{aborted}, which was never part of a deadlock")),
+            }
+        },
+    )
 }
 
 /// The cycles of the true wait-for graph.
-fn cycles(cluster: &dyn Cluster<RicartAgrawala>) -> Vec<Vec<RequestTimestamp>> {
+fn cycles(cluster: &dyn GlobalClusterState<RicartAgrawala>) -> Vec<Vec<RequestTimestamp>> {
     let blocked: BTreeMap<_, _> = cluster.nodes().flat_map(|(_, node)| node.blocked()).collect();
     let edges = blocked.values().filter_map(|(stamp, own)| Some((**stamp, *blocked.get(&own.key)?.0)));
     let graph: DiGraphMap<RequestTimestamp, ()> = DiGraphMap::from_edges(edges);

@@ -37,9 +37,9 @@ use std::time::Duration;
 
 pub use deadlock::Probe;
 use ordalia_node::{
-    Assumptions, Claim, Cluster, CrashModel, Effects, Env, ErrorCode, FaultModel, Group, Input, Invariant,
-    InvariantInfo, Key, LinkModel, Node, NodeConfig, NodeId, NodeInfo, PredictedMetric, RecoveredState,
-    SizeError, StartError, Status, Ticket,
+    Claim, ClusterSizeError, CrashModel, Effects, Env, ErrorCode, FaultModel, GlobalClusterState, Input,
+    Invariant, InvariantInfo, Key, LinkModel, Node, NodeConfig, NodeGroup, NodeId, NodeInfo, PredictedMetric,
+    RecoveredState, RequestHandle, StartError, Status, SystemAssumptions,
 };
 use ordalia_vocabulary::lock::{LockRequest, LockResponse};
 use serde::{Deserialize, Serialize};
@@ -105,7 +105,7 @@ struct Own {
     key: Key,
     owner: String,
     /// The client that waits. `None` when it holds the lock.
-    waiting: Option<Ticket>,
+    waiting: Option<RequestHandle>,
     /// The nodes that have not replied.
     missing: BTreeSet<NodeId>,
 }
@@ -200,17 +200,21 @@ impl Node for RicartAgrawala {
             .with("deferred", self.deferred.len())
     }
 
-    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
-        Group::all_leaderless(nodes)
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<NodeGroup> {
+        NodeGroup::all_leaderless(nodes)
     }
 
-    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), SizeError> {
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), ClusterSizeError> {
         ordalia_node::at_least(2, nodes, "each node needs a peer to request permission from")
     }
 
     fn fault_model(_: &BTreeMap<String, String>) -> FaultModel {
-        Assumptions { crashes: CrashModel::None, links: LinkModel::Reliable, ..Assumptions::ASYNCHRONOUS }
-            .into()
+        SystemAssumptions {
+            crashes: CrashModel::None,
+            links: LinkModel::Reliable,
+            ..SystemAssumptions::ASYNCHRONOUS
+        }
+        .into()
     }
 
     fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
@@ -228,7 +232,7 @@ impl Node for RicartAgrawala {
 }
 
 impl RicartAgrawala {
-    fn request(&mut self, ticket: Ticket, key: Key, owner: String, out: &mut Effects<Self>) {
+    fn request(&mut self, ticket: RequestHandle, key: Key, owner: String, out: &mut Effects<Self>) {
         self.clock = self.clock.saturating_add(1);
         let stamp = RequestTimestamp(self.clock, self.id);
         out.send_all(&self.peers, &Message::Request { key: key.clone(), clock: self.clock });
@@ -292,7 +296,7 @@ impl RicartAgrawala {
         out.set_timer(Timer::Expire(stamp), HOLD_TIMEOUT);
     }
 
-    fn release(&mut self, ticket: Ticket, hold: (&Key, &String, u64), out: &mut Effects<Self>) {
+    fn release(&mut self, ticket: RequestHandle, hold: (&Key, &String, u64), out: &mut Effects<Self>) {
         let is_held = |(stamp, own): &(&RequestTimestamp, &Own)| {
             own.waiting.is_none() && (&own.key, &own.owner, stamp.token()) == hold
         };
@@ -347,7 +351,7 @@ const ALL_REPLY: InvariantInfo = InvariantInfo {
     otherwise: "a client starves",
 };
 
-fn all_reply(cluster: &dyn Cluster<RicartAgrawala>) -> Result<(), String> {
+fn all_reply(cluster: &dyn GlobalClusterState<RicartAgrawala>) -> Result<(), String> {
     let unanswered = |(id, node): (NodeId, &RicartAgrawala)| {
         let (peer, owed) = node.owed.iter().find(|(_, owed)| **owed > 0)?;
         Some(format!("{id} never received {peer}'s reply to {owed} of its requests"))

@@ -3,7 +3,7 @@
 use ordalia_node::{ErrorCode, Value};
 use ordalia_raft::StateMachine;
 use ordalia_vocabulary::coordination::{
-    Change, CoordinationResponse, CreateMode, Event, SessionNumber, WatchMode, WriteOp,
+    CoordinationResponse, CreateMode, Event, SessionNumber, WatchEventType, WatchMode, WriteOp,
 };
 use serde_json::json;
 
@@ -65,7 +65,7 @@ fn exists(tree: &Tree, path: &str) -> bool {
     tree.nodes.get(path).is_some()
 }
 
-fn events(tree: &Tree, session: SessionNumber) -> Vec<(u64, String, Change)> {
+fn events(tree: &Tree, session: SessionNumber) -> Vec<(u64, String, WatchEventType)> {
     let events: Vec<Event> = tree.events_after(session, 0).unwrap();
     events.into_iter().map(|event| (event.number, event.path, event.what)).collect()
 }
@@ -159,7 +159,7 @@ fn ephemeral_nodes_are_removed_with_their_session() {
     watch(&mut tree, second, "/", View::Children, WatchMode::Persistent).unwrap();
     apply(&mut tree, Action::Expire { session: first, leader_since: 0 }).unwrap();
     assert_eq!(names(&tree, "/"), ["y"]);
-    let children = |number| (number, "/".to_owned(), Change::Children);
+    let children = |number| (number, "/".to_owned(), WatchEventType::Children);
     assert_eq!(events(&tree, second), [children(1), children(2)]);
     apply(&mut tree, Action::Close(second)).unwrap();
     assert_eq!((names(&tree, "/").len(), tree.watch_count()), (0, 0));
@@ -193,9 +193,9 @@ fn a_one_shot_watch_fires_once_and_a_persistent_one_each_time() {
     write(&mut tree, remove("/a/b")).unwrap();
     write(&mut tree, remove("/a")).unwrap();
     let path = || "/a".to_owned();
-    assert_eq!(events(&tree, once), [(1, path(), Change::Created)]);
+    assert_eq!(events(&tree, once), [(1, path(), WatchEventType::Created)]);
     use Change::{Changed, Children, Created, Removed};
-    let all: Vec<Change> = events(&tree, always).into_iter().map(|(.., what)| what).collect();
+    let all: Vec<WatchEventType> = events(&tree, always).into_iter().map(|(.., what)| what).collect();
     assert_eq!(all, [Created, Changed, Children, Children, Removed]);
     apply(&mut tree, Action::Acknowledge(always, 3)).unwrap();
     assert_eq!(events(&tree, always), [(4, path(), Children), (5, path(), Removed)]);

@@ -9,14 +9,16 @@
 use super::cover::free_moments;
 use super::crashed::assign_unordered;
 use super::pairs::{BYTES_PER_CALL, BufferHistory, NEVER, NO_CALL, Pair, Pairs};
-use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, ObjectHistory, ValueId};
-use crate::models::{BufferOp, UnorderedQueue};
+use crate::linearizable::{
+    BudgetLimit, BudgetTracker, DecisionProcedure, DecisionProcedureResult, ObjectHistory, ValueId,
+};
+use crate::models::{QueueOrStackOp, UnorderedQueue};
 
 /// The `bag` decision procedure, for unordered queues.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct BagProcedure;
+pub struct UnorderedQueueDecisionProcedure;
 
-impl DecisionProcedure<UnorderedQueue> for BagProcedure {
+impl DecisionProcedure<UnorderedQueue> for UnorderedQueueDecisionProcedure {
     fn name(&self) -> &'static str {
         "bag"
     }
@@ -26,29 +28,31 @@ impl DecisionProcedure<UnorderedQueue> for BagProcedure {
         _: &UnorderedQueue,
         task: &ObjectHistory<UnorderedQueue>,
         tracker: &BudgetTracker,
-    ) -> Result<Decision, Limit> {
+    ) -> Result<DecisionProcedureResult, BudgetLimit> {
         tracker.check_time()?;
         let mut reservation = tracker.reservation();
         reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;
         let Some(initial) = task.init.certain() else {
-            return Ok(Decision::Abstain("unknown values were removed from the initial state"));
+            return Ok(DecisionProcedureResult::Abstain(
+                "unknown values were removed from the initial state",
+            ));
         };
         let initial: Vec<ValueId> = initial.iter().collect();
         let decision = judge(&BufferHistory { initial: &initial, calls: &task.calls });
-        if !matches!(decision, Decision::Abstain(_)) {
+        if !matches!(decision, DecisionProcedureResult::Abstain(_)) {
             tracker.advance(task.completed() as u64);
         }
         Ok(decision)
     }
 }
 
-fn judge(history: &BufferHistory<'_>) -> Decision {
+fn judge(history: &BufferHistory<'_>) -> DecisionProcedureResult {
     if let Err(decision) = history.qualify() {
         return decision;
     }
     let (mut pairs, told_apart) = match history.pairs() {
         Ok(pairs) => (pairs, true),
-        Err(Decision::Abstain(_)) => match by_rank(history) {
+        Err(DecisionProcedureResult::Abstain(_)) => match by_rank(history) {
             Ok(pairs) => (pairs, false),
             Err(decision) => return decision,
         },
@@ -61,12 +65,14 @@ fn judge(history: &BufferHistory<'_>) -> Decision {
     };
     let moments = match moments {
         Ok(moments) => moments,
-        Err(Decision::Illegal { .. }) if !told_apart => {
-            return Decision::Abstain("a value was added more than once, and an operation found nothing");
+        Err(DecisionProcedureResult::Illegal { .. }) if !told_apart => {
+            return DecisionProcedureResult::Abstain(
+                "a value was added more than once, and an operation found nothing",
+            );
         }
         Err(decision) => return decision,
     };
-    Decision::Legal { order: order(&pairs, &moments) }
+    DecisionProcedureResult::Legal { order: order(&pairs, &moments) }
 }
 
 /// The interval of a call, and its position.
@@ -80,7 +86,7 @@ struct ValueCalls {
 }
 
 /// Pairs the k-th put of each value with its k-th take.
-fn by_rank(history: &BufferHistory<'_>) -> Result<Pairs, Decision> {
+fn by_rank(history: &BufferHistory<'_>) -> Result<Pairs, DecisionProcedureResult> {
     let mut pairs = history.others();
     for mut value_calls in value_calls(history) {
         value_calls.takes.sort_unstable_by_key(|(_, by, _)| *by);
@@ -110,9 +116,9 @@ fn value_calls(history: &BufferHistory<'_>) -> Vec<ValueCalls> {
     for (at, call) in history.calls.iter().enumerate() {
         let span = (history.from(call), history.by(call), at as u32);
         match call.op {
-            BufferOp::Put(value) => of(value, span, true),
-            BufferOp::Take(value) if call.complete.is_some() => of(value, span, false),
-            BufferOp::Take(_) | BufferOp::Empty | BufferOp::TakeUnknown => {}
+            QueueOrStackOp::Put(value) => of(value, span, true),
+            QueueOrStackOp::Take(value) if call.complete.is_some() => of(value, span, false),
+            QueueOrStackOp::Take(_) | QueueOrStackOp::Empty | QueueOrStackOp::TakeUnknown => {}
         }
     }
     by_value

@@ -1,7 +1,7 @@
 //! The times at which some value was certainly in the buffer.
 
 use super::pairs::{BufferHistory, Empty, Pair, Pairs};
-use crate::linearizable::{Decision, ValueId};
+use crate::linearizable::{DecisionProcedureResult, ValueId};
 
 /// The open intervals in which values were certainly in the buffer.
 pub(super) struct Cover {
@@ -75,7 +75,10 @@ impl Cover {
 ///
 /// # Errors
 /// Fails if there is no such time for one of these takes.
-pub(super) fn free_moments(history: &BufferHistory<'_>, pairs: &Pairs) -> Result<Vec<u64>, Decision> {
+pub(super) fn free_moments(
+    history: &BufferHistory<'_>,
+    pairs: &Pairs,
+) -> Result<Vec<u64>, DecisionProcedureResult> {
     if pairs.empties.is_empty() {
         return Ok(Vec::new());
     }
@@ -83,7 +86,7 @@ pub(super) fn free_moments(history: &BufferHistory<'_>, pairs: &Pairs) -> Result
     let moments = pairs.empties.iter().map(|empty| cover.gap(empty.from, empty.by).ok_or(empty));
     moments.collect::<Result<_, &Empty>>().map_err(|empty| {
         if pairs.crashed_takes {
-            return Decision::Abstain("a crashed operation may have removed the last value");
+            return DecisionProcedureResult::Abstain("a crashed operation may have removed the last value");
         }
         let chain = cover.chain(empty.from, empty.by);
         let values: Vec<ValueId> = chain.iter().map(|pair| pairs.pairs[*pair as usize].value).collect();

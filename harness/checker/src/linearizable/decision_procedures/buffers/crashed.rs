@@ -18,7 +18,7 @@
 
 use super::cover::Cover;
 use super::pairs::{BufferHistory, NEVER, NO_CALL, Pair, Pairs};
-use crate::linearizable::{Decision, ValueId};
+use crate::linearizable::{DecisionProcedureResult, ValueId};
 
 /// The loose values and the crashed takes.
 struct Loose {
@@ -60,7 +60,10 @@ impl Loose {
 ///
 /// # Errors
 /// Fails if there are too few crashed takes, or they were invoked too late.
-pub(super) fn assign(history: &BufferHistory<'_>, pairs: &mut Pairs) -> Result<Vec<u64>, Decision> {
+pub(super) fn assign(
+    history: &BufferHistory<'_>,
+    pairs: &mut Pairs,
+) -> Result<Vec<u64>, DecisionProcedureResult> {
     let loose = Loose::new(pairs);
     let overtaken = overtaken(history, pairs, &loose)?;
     remove_loose(history, pairs, &loose, overtaken)
@@ -70,7 +73,10 @@ pub(super) fn assign(history: &BufferHistory<'_>, pairs: &mut Pairs) -> Result<V
 ///
 /// # Errors
 /// Fails if there are too few crashed takes, or they were invoked too late.
-pub(super) fn assign_unordered(history: &BufferHistory<'_>, pairs: &mut Pairs) -> Result<Vec<u64>, Decision> {
+pub(super) fn assign_unordered(
+    history: &BufferHistory<'_>,
+    pairs: &mut Pairs,
+) -> Result<Vec<u64>, DecisionProcedureResult> {
     let loose = Loose::new(pairs);
     remove_loose(history, pairs, &loose, 0)
 }
@@ -79,7 +85,10 @@ pub(super) fn assign_unordered(history: &BufferHistory<'_>, pairs: &mut Pairs) -
 ///
 /// # Errors
 /// Fails if there is no such time for one of them.
-pub(super) fn empty_moments(history: &BufferHistory<'_>, pairs: &Pairs) -> Result<Vec<u64>, Decision> {
+pub(super) fn empty_moments(
+    history: &BufferHistory<'_>,
+    pairs: &Pairs,
+) -> Result<Vec<u64>, DecisionProcedureResult> {
     moments(history, pairs, &Loose::new(pairs))
 }
 
@@ -89,7 +98,7 @@ fn remove_loose(
     pairs: &mut Pairs,
     loose: &Loose,
     at_least: usize,
-) -> Result<Vec<u64>, Decision> {
+) -> Result<Vec<u64>, DecisionProcedureResult> {
     let moments = moments(history, pairs, loose)?;
     let needed = moments.iter().map(|moment| loose.held(*moment)).fold(at_least, usize::max);
     for (at, take) in loose.pairs.iter().zip(&loose.takes).take(needed) {
@@ -99,7 +108,11 @@ fn remove_loose(
 }
 
 /// The number of loose values that must be gone, because values that were put later were taken.
-fn overtaken(history: &BufferHistory<'_>, pairs: &Pairs, loose: &Loose) -> Result<usize, Decision> {
+fn overtaken(
+    history: &BufferHistory<'_>,
+    pairs: &Pairs,
+    loose: &Loose,
+) -> Result<usize, DecisionProcedureResult> {
     let mut taken: Vec<&Pair> = pairs.pairs.iter().filter(|pair| pair.is_taken()).collect();
     taken.sort_by_key(|pair| pair.put_from);
     // For each pair, the one with the first end of its take among it and all later ones.
@@ -122,7 +135,11 @@ fn overtaken(history: &BufferHistory<'_>, pairs: &Pairs, loose: &Loose) -> Resul
 }
 
 /// For each take that found nothing, the first time at which the queue may have been empty.
-fn moments(history: &BufferHistory<'_>, pairs: &Pairs, loose: &Loose) -> Result<Vec<u64>, Decision> {
+fn moments(
+    history: &BufferHistory<'_>,
+    pairs: &Pairs,
+    loose: &Loose,
+) -> Result<Vec<u64>, DecisionProcedureResult> {
     let taken: Vec<Pair> = pairs.pairs.iter().filter(|pair| pair.is_taken()).copied().collect();
     let cover = Cover::new(&taken);
     let will_do = |moment: &u64| cover.is_free(*moment) && loose.may_be_gone(*moment);

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::crashed::empty_moments;
 use super::pairs::{BufferHistory, NEVER, Pair, Pairs};
 use super::stack::arrange;
-use crate::linearizable::{BudgetTracker, Decision, Limit, ValueId};
+use crate::linearizable::{BudgetLimit, BudgetTracker, DecisionProcedureResult, ValueId};
 
 /// The maximum number of arrangements to try.
 const MAX_ATTEMPTS: usize = 256;
@@ -27,7 +27,7 @@ pub(super) fn judge(
     history: &BufferHistory<'_>,
     pairs: &Pairs,
     tracker: &BudgetTracker,
-) -> Result<Decision, Limit> {
+) -> Result<DecisionProcedureResult, BudgetLimit> {
     let (taken, loose): (Vec<Pair>, Vec<Pair>) = pairs.pairs.iter().partition(|pair| pair.is_taken());
     // First leave out the loose values and the pops that found nothing. `core` is a set of values that has no legal order.
     if let Err(core) = arrange(&taken, &[], &[]) {
@@ -47,12 +47,12 @@ pub(super) fn judge(
             break;
         };
         match arrange(&[&taken[..], &removed].concat(), &pairs.empties, &moments) {
-            Ok(order) => return Ok(Decision::Legal { order }),
+            Ok(order) => return Ok(DecisionProcedureResult::Legal { order }),
             Err(core) if bring_forward(&core, &mut deadlines) => {}
             Err(_) => break,
         }
     }
-    Ok(Decision::Abstain("a crashed operation may have removed a value"))
+    Ok(DecisionProcedureResult::Abstain("a crashed operation may have removed a value"))
 }
 
 /// The deadlines that follow from the moments at which the stack was empty, and from single values that were popped.

@@ -21,6 +21,6 @@ mod queue;
 mod stack;
 mod trees;
 
-pub use bag::BagProcedure;
-pub use queue::QueueProcedure;
-pub use stack::StackProcedure;
+pub use bag::UnorderedQueueDecisionProcedure;
+pub use queue::QueueDecisionProcedure;
+pub use stack::StackDecisionProcedure;

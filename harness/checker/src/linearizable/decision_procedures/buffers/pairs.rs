@@ -1,7 +1,7 @@
 //! Pairs each put with its take.
 
-use crate::linearizable::{Call, Decision, ValueId};
-use crate::models::BufferOp;
+use crate::linearizable::{Call, DecisionProcedureResult, ValueId};
+use crate::models::QueueOrStackOp;
 
 /// A time after all events.
 pub(super) const NEVER: u64 = u64::MAX;
@@ -71,7 +71,7 @@ pub(super) const BYTES_PER_CALL: usize = 3 * size_of::<Pair>();
 #[derive(Clone, Copy)]
 pub(super) struct BufferHistory<'a> {
     pub(super) initial: &'a [ValueId],
-    pub(super) calls: &'a [Call<BufferOp>],
+    pub(super) calls: &'a [Call<QueueOrStackOp>],
 }
 
 impl BufferHistory<'_> {
@@ -80,48 +80,52 @@ impl BufferHistory<'_> {
         event.saturating_add(self.initial.len() as u64).min(NEVER - 1)
     }
 
-    pub(super) fn from(&self, call: &Call<BufferOp>) -> u64 {
+    pub(super) fn from(&self, call: &Call<QueueOrStackOp>) -> u64 {
         self.time(call.invoke)
     }
 
-    pub(super) fn by(&self, call: &Call<BufferOp>) -> u64 {
+    pub(super) fn by(&self, call: &Call<QueueOrStackOp>) -> u64 {
         self.time(call.complete.unwrap_or(NEVER))
     }
 
     /// The verdict that these values and these empty results have no legal order. If there are initial
     /// values, no operation can be left out.
-    pub(super) fn illegal(&self, values: &[ValueId], empties: &[u32]) -> Decision {
-        let belongs = |call: &Call<BufferOp>| match call.op {
-            BufferOp::Put(value) | BufferOp::Take(value) => {
+    pub(super) fn illegal(&self, values: &[ValueId], empties: &[u32]) -> DecisionProcedureResult {
+        let belongs = |call: &Call<QueueOrStackOp>| match call.op {
+            QueueOrStackOp::Put(value) | QueueOrStackOp::Take(value) => {
                 !self.initial.is_empty() || values.contains(&value)
             }
             // Without it, the value that it may have taken would be in the way.
-            BufferOp::TakeUnknown => true,
-            BufferOp::Empty => false,
+            QueueOrStackOp::TakeUnknown => true,
+            QueueOrStackOp::Empty => false,
         };
         let calls = self.calls.iter().enumerate();
         let mut core: Vec<usize> = calls.filter(|(_, call)| belongs(call)).map(|(at, _)| at).collect();
         core.extend(empties.iter().map(|call| *call as usize));
         core.sort_unstable();
         core.dedup();
-        Decision::Illegal { core }
+        DecisionProcedureResult::Illegal { core }
     }
 
     /// One more than the largest number of a value.
     pub(super) fn values(&self) -> usize {
         let named = self.calls.iter().filter_map(|call| match call.op {
-            BufferOp::Put(value) | BufferOp::Take(value) => Some(value.number()),
-            BufferOp::Empty | BufferOp::TakeUnknown => None,
+            QueueOrStackOp::Put(value) | QueueOrStackOp::Take(value) => Some(value.number()),
+            QueueOrStackOp::Empty | QueueOrStackOp::TakeUnknown => None,
         });
         let initial = self.initial.iter().map(|value| value.number());
         named.chain(initial).max().map_or(0, |highest| highest as usize + 1)
     }
 
     /// The decision that these values and empty takes are illegal, with all takes of unknown values added to the proof.
-    pub(super) fn illegal_with_unknown_takes(&self, values: &[ValueId], empties: &[u32]) -> Decision {
+    pub(super) fn illegal_with_unknown_takes(
+        &self,
+        values: &[ValueId],
+        empties: &[u32],
+    ) -> DecisionProcedureResult {
         let mut extra: Vec<u32> = Vec::new();
         if self.initial.is_empty() {
-            let unknown = (0u32..).zip(self.calls).filter(|(_, call)| call.op == BufferOp::TakeUnknown);
+            let unknown = (0u32..).zip(self.calls).filter(|(_, call)| call.op == QueueOrStackOp::TakeUnknown);
             extra.extend(unknown.map(|(at, _)| at));
         }
         self.illegal(values, &[empties, &extra].concat())
@@ -132,12 +136,12 @@ impl BufferHistory<'_> {
         let mut others = Pairs::default();
         for (at, call) in self.calls.iter().enumerate() {
             match (call.op, call.complete) {
-                (BufferOp::Empty, Some(_)) => {
+                (QueueOrStackOp::Empty, Some(_)) => {
                     let empty = Empty { call: at as u32, from: self.from(call), by: self.by(call) };
                     others.empties.push(empty);
                 }
-                (BufferOp::TakeUnknown, _) => others.unknown_takes.push((self.from(call), at as u32)),
-                (BufferOp::Take(_), None) => others.named_takes = true,
+                (QueueOrStackOp::TakeUnknown, _) => others.unknown_takes.push((self.from(call), at as u32)),
+                (QueueOrStackOp::Take(_), None) => others.named_takes = true,
                 _ => {}
             }
         }
@@ -149,13 +153,16 @@ impl BufferHistory<'_> {
     ///
     /// # Errors
     /// Fails with an abstention if there are too many calls, or if a completed take does not say which value it removed.
-    pub(super) fn qualify(&self) -> Result<(), Decision> {
+    pub(super) fn qualify(&self) -> Result<(), DecisionProcedureResult> {
         if self.calls.len() >= NO_CALL as usize {
-            return Err(Decision::Abstain("there are too many operations"));
+            return Err(DecisionProcedureResult::Abstain("there are too many operations"));
         }
-        let silent = |call: &Call<BufferOp>| call.op == BufferOp::TakeUnknown && call.complete.is_some();
+        let silent =
+            |call: &Call<QueueOrStackOp>| call.op == QueueOrStackOp::TakeUnknown && call.complete.is_some();
         if self.calls.iter().any(silent) {
-            return Err(Decision::Abstain("a completed operation does not record which value it removed"));
+            return Err(DecisionProcedureResult::Abstain(
+                "a completed operation does not record which value it removed",
+            ));
         }
         Ok(())
     }
@@ -165,7 +172,7 @@ impl BufferHistory<'_> {
     /// # Errors
     /// Fails if a value was taken without a put, taken twice, or taken before its put: then the history is illegal. Also
     /// fails if the values are not unique.
-    pub(super) fn pairs(&self) -> Result<Pairs, Decision> {
+    pub(super) fn pairs(&self) -> Result<Pairs, DecisionProcedureResult> {
         self.qualify()?;
         let mut pairing = Pairing::new(*self);
         for at in 0..self.calls.len() {
@@ -238,8 +245,8 @@ impl<'a> Pairing<'a> {
         let call = &self.history.calls[at];
         let span = (self.history.from(call), self.history.by(call));
         match call.op {
-            BufferOp::Put(value) => self.put(value, at as u32, span),
-            BufferOp::Take(value) if call.complete.is_some() => {
+            QueueOrStackOp::Put(value) => self.put(value, at as u32, span),
+            QueueOrStackOp::Take(value) if call.complete.is_some() => {
                 let index = self.index(value);
                 let pair = &mut self.pairs[index];
                 if pair.is_taken() {
@@ -249,7 +256,7 @@ impl<'a> Pairing<'a> {
                 pair.take = at as u32;
                 (pair.take_from, pair.take_by) = span;
             }
-            BufferOp::Take(_) | BufferOp::Empty | BufferOp::TakeUnknown => {}
+            QueueOrStackOp::Take(_) | QueueOrStackOp::Empty | QueueOrStackOp::TakeUnknown => {}
         }
     }
 
@@ -263,12 +270,12 @@ impl<'a> Pairing<'a> {
         if self.duplicates { first } else { first.or(self.twice_taken) }
     }
 
-    fn finish(mut self) -> Result<Pairs, Decision> {
+    fn finish(mut self) -> Result<Pairs, DecisionProcedureResult> {
         if let Some(value) = self.first_illegal() {
             return Err(self.history.illegal(&[value], &[]));
         }
         if self.duplicates {
-            return Err(Decision::Abstain("a value was added more than once"));
+            return Err(DecisionProcedureResult::Abstain("a value was added more than once"));
         }
         let calls = self.history.calls;
         let happened = |pair: &Pair| {

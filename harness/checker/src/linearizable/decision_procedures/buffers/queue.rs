@@ -18,14 +18,16 @@ use std::collections::VecDeque;
 use super::cover::free_moments;
 use super::crashed::assign;
 use super::pairs::{BYTES_PER_CALL, BufferHistory, NO_CALL, Pair, Pairs};
-use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, ObjectHistory};
+use crate::linearizable::{
+    BudgetLimit, BudgetTracker, DecisionProcedure, DecisionProcedureResult, ObjectHistory,
+};
 use crate::models::FifoQueue;
 
 /// The `queue` decision procedure, for FIFO queues in which each value is enqueued once.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct QueueProcedure;
+pub struct QueueDecisionProcedure;
 
-impl DecisionProcedure<FifoQueue> for QueueProcedure {
+impl DecisionProcedure<FifoQueue> for QueueDecisionProcedure {
     fn name(&self) -> &'static str {
         "queue"
     }
@@ -35,20 +37,20 @@ impl DecisionProcedure<FifoQueue> for QueueProcedure {
         _: &FifoQueue,
         task: &ObjectHistory<FifoQueue>,
         tracker: &BudgetTracker,
-    ) -> Result<Decision, Limit> {
+    ) -> Result<DecisionProcedureResult, BudgetLimit> {
         tracker.check_time()?;
         let mut reservation = tracker.reservation();
         reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;
         let initial = task.init.to_vec();
         let decision = judge(&BufferHistory { initial: &initial, calls: &task.calls });
-        if !matches!(decision, Decision::Abstain(_)) {
+        if !matches!(decision, DecisionProcedureResult::Abstain(_)) {
             tracker.advance(task.completed() as u64);
         }
         Ok(decision)
     }
 }
 
-fn judge(history: &BufferHistory<'_>) -> Decision {
+fn judge(history: &BufferHistory<'_>) -> DecisionProcedureResult {
     let mut pairs = match history.pairs() {
         Ok(pairs) => pairs,
         Err(decision) => return decision,
@@ -63,7 +65,7 @@ fn judge(history: &BufferHistory<'_>) -> Decision {
         Err(decision) => return decision,
     };
     match arrange(&pairs.pairs, &moments) {
-        Some(arrangement) => Decision::Legal { order: order(&pairs, &moments, &arrangement) },
+        Some(arrangement) => DecisionProcedureResult::Legal { order: order(&pairs, &moments, &arrangement) },
         None => refuse(history, &pairs),
     }
 }
@@ -163,15 +165,15 @@ fn order(pairs: &Pairs, moments: &[u64], arrangement: &[u32]) -> Vec<usize> {
 }
 
 /// The verdict if there is no arrangement.
-fn refuse(history: &BufferHistory<'_>, pairs: &Pairs) -> Decision {
+fn refuse(history: &BufferHistory<'_>, pairs: &Pairs) -> DecisionProcedureResult {
     let Some((first, second)) = inversion(&pairs.pairs) else {
-        return Decision::Abstain("no pair of values proves the violation");
+        return DecisionProcedureResult::Abstain("no pair of values proves the violation");
     };
     let first = &pairs.pairs[first];
     let second = &pairs.pairs[second];
     let is_certain = |pair: &Pair| pair.is_taken() && !pair.is_taken_unknown(pairs);
     if pairs.crashed_takes && !(is_certain(first) && is_certain(second)) {
-        return Decision::Abstain("a crashed operation may have removed a value");
+        return DecisionProcedureResult::Abstain("a crashed operation may have removed a value");
     }
     history.illegal(&[first.value, second.value], &[])
 }

@@ -18,14 +18,16 @@ use super::cover::free_moments;
 use super::crashed_pops;
 use super::pairs::{BYTES_PER_CALL, BufferHistory, Empty, NO_CALL, Pair};
 use super::trees::{Coverage, Greatest};
-use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, ObjectHistory};
+use crate::linearizable::{
+    BudgetLimit, BudgetTracker, DecisionProcedure, DecisionProcedureResult, ObjectHistory,
+};
 use crate::models::Stack;
 
 /// The `stack` decision procedure, for stacks on which each value is pushed once.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct StackProcedure;
+pub struct StackDecisionProcedure;
 
-impl DecisionProcedure<Stack> for StackProcedure {
+impl DecisionProcedure<Stack> for StackDecisionProcedure {
     fn name(&self) -> &'static str {
         "stack"
     }
@@ -35,13 +37,13 @@ impl DecisionProcedure<Stack> for StackProcedure {
         _: &Stack,
         task: &ObjectHistory<Stack>,
         tracker: &BudgetTracker,
-    ) -> Result<Decision, Limit> {
+    ) -> Result<DecisionProcedureResult, BudgetLimit> {
         tracker.check_time()?;
         let mut reservation = tracker.reservation();
         reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;
         let initial = task.init.to_vec();
         let decision = judge(&BufferHistory { initial: &initial, calls: &task.calls }, tracker)?;
-        if !matches!(decision, Decision::Abstain(_)) {
+        if !matches!(decision, DecisionProcedureResult::Abstain(_)) {
             tracker.advance(task.completed() as u64);
         }
         Ok(decision)
@@ -55,7 +57,10 @@ struct Placed {
     call: u32,
 }
 
-fn judge(history: &BufferHistory<'_>, tracker: &BudgetTracker) -> Result<Decision, Limit> {
+fn judge(
+    history: &BufferHistory<'_>,
+    tracker: &BudgetTracker,
+) -> Result<DecisionProcedureResult, BudgetLimit> {
     let pairs = match history.pairs() {
         Ok(pairs) => pairs,
         Err(decision) => return Ok(decision),
@@ -68,9 +73,9 @@ fn judge(history: &BufferHistory<'_>, tracker: &BudgetTracker) -> Result<Decisio
         Err(decision) => return Ok(decision),
     };
     Ok(match arrange(&pairs.pairs, &pairs.empties, &moments) {
-        Ok(order) => Decision::Legal { order },
+        Ok(order) => DecisionProcedureResult::Legal { order },
         Err(core) if pairs.crashed_takes && !core.iter().all(Pair::is_taken) => {
-            Decision::Abstain("a crashed operation may have removed a value")
+            DecisionProcedureResult::Abstain("a crashed operation may have removed a value")
         }
         Err(core) => history.illegal(&core.iter().map(|pair| pair.value).collect::<Vec<_>>(), &[]),
     })

@@ -7,10 +7,10 @@
 mod revisions;
 mod tokens;
 
-pub use revisions::RevisionProcedure;
-pub use tokens::LeaseProcedure;
+pub use revisions::RevisionRegisterDecisionProcedure;
+pub use tokens::LeaseDecisionProcedure;
 
-use crate::linearizable::{BudgetTracker, Decision, Limit, Model, ObjectHistory};
+use crate::linearizable::{BudgetLimit, BudgetTracker, DecisionProcedureResult, Model, ObjectHistory};
 
 /// An upper estimate of the memory for each call, in bytes.
 const BYTES_PER_CALL: usize = 128;
@@ -19,8 +19,8 @@ const BYTES_PER_CALL: usize = 128;
 const UPDATES_PER_CLOCK_CHECK: usize = 1 << 10;
 
 /// The decision for a history that has no legal order. The caller finds the first call that fails.
-fn illegal(calls: usize) -> Decision {
-    Decision::Illegal { core: (0..calls).collect() }
+fn illegal(calls: usize) -> DecisionProcedureResult {
+    DecisionProcedureResult::Illegal { core: (0..calls).collect() }
 }
 
 /// A legal order that has the updates in the given order, and all completed calls that `is_needed` selects. `None` if this
@@ -31,7 +31,7 @@ fn follow<M: Model>(
     updates: &[usize],
     is_needed: fn(&M::Op) -> bool,
     tracker: &BudgetTracker,
-) -> Result<Option<Vec<usize>>, Limit> {
+) -> Result<Option<Vec<usize>>, BudgetLimit> {
     let mut reservation = tracker.reservation();
     reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;
     let ends = task.calls.iter().map(|call| if is_needed(&call.op) { call.complete } else { None });

@@ -4,12 +4,14 @@
 //! and the revisions themselves contradict nothing, the algorithm abstains.
 
 use super::{follow, illegal};
-use crate::linearizable::{BudgetTracker, Call, Decision, DecisionProcedure, Limit, ObjectHistory, ValueId};
+use crate::linearizable::{
+    BudgetLimit, BudgetTracker, Call, DecisionProcedure, DecisionProcedureResult, ObjectHistory, ValueId,
+};
 use crate::models::{RevisionOp, RevisionRegister};
 
 /// The `revisions` decision procedure, for registers with increasing revisions.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct RevisionProcedure;
+pub struct RevisionRegisterDecisionProcedure;
 
 /// What a call does with a revision, in the order in which that must happen.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -29,7 +31,7 @@ struct Mark {
     value: Option<ValueId>,
 }
 
-impl DecisionProcedure<RevisionRegister> for RevisionProcedure {
+impl DecisionProcedure<RevisionRegister> for RevisionRegisterDecisionProcedure {
     fn name(&self) -> &'static str {
         "revisions"
     }
@@ -39,7 +41,7 @@ impl DecisionProcedure<RevisionRegister> for RevisionProcedure {
         model: &RevisionRegister,
         task: &ObjectHistory<RevisionRegister>,
         tracker: &BudgetTracker,
-    ) -> Result<Decision, Limit> {
+    ) -> Result<DecisionProcedureResult, BudgetLimit> {
         let calls = &task.calls;
         let marks = marks(&task.calls);
         if contradict(&marks, calls) {
@@ -47,7 +49,7 @@ impl DecisionProcedure<RevisionRegister> for RevisionProcedure {
         }
         if let Some(order) = follow(model, task, &updates(&marks), |_| true, tracker)? {
             tracker.advance(task.completed() as u64);
-            return Ok(Decision::Legal { order });
+            return Ok(DecisionProcedureResult::Legal { order });
         }
         let is_certain = |call: &Call<RevisionOp>| match call.op {
             RevisionOp::Write(_, returned) | RevisionOp::Cas(_, _, returned) => {
@@ -59,7 +61,7 @@ impl DecisionProcedure<RevisionRegister> for RevisionProcedure {
         Ok(if calls.iter().all(is_certain) {
             illegal(calls.len())
         } else {
-            Decision::Abstain("some revisions are unknown")
+            DecisionProcedureResult::Abstain("some revisions are unknown")
         })
     }
 }

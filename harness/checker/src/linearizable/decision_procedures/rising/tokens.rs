@@ -6,14 +6,16 @@
 use foldhash::{HashMap, HashSet};
 
 use super::{follow, illegal};
-use crate::linearizable::{BudgetTracker, Call, Decision, DecisionProcedure, Limit, ObjectHistory};
+use crate::linearizable::{
+    BudgetLimit, BudgetTracker, Call, DecisionProcedure, DecisionProcedureResult, ObjectHistory,
+};
 use crate::models::{Lease, LeaseOp, LeaseRef, LeaseState};
 
 /// The `tokens` decision procedure, for leases.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct LeaseProcedure;
+pub struct LeaseDecisionProcedure;
 
-impl DecisionProcedure<Lease> for LeaseProcedure {
+impl DecisionProcedure<Lease> for LeaseDecisionProcedure {
     fn name(&self) -> &'static str {
         "tokens"
     }
@@ -23,25 +25,31 @@ impl DecisionProcedure<Lease> for LeaseProcedure {
         model: &Lease,
         task: &ObjectHistory<Lease>,
         tracker: &BudgetTracker,
-    ) -> Result<Decision, Limit> {
+    ) -> Result<DecisionProcedureResult, BudgetLimit> {
         let calls = &task.calls;
         let updates = match updates(calls) {
             Some(updates) if task.init == LeaseState::default() => updates,
-            _ => return Ok(Decision::Abstain("an operation uses a lease whose acquire did not complete")),
+            _ => {
+                return Ok(DecisionProcedureResult::Abstain(
+                    "an operation uses a lease whose acquire did not complete",
+                ));
+            }
         };
         if let Some(order) = follow(model, task, &updates, |_| true, tracker)? {
             tracker.advance(task.completed() as u64);
-            return Ok(Decision::Legal { order });
+            return Ok(DecisionProcedureResult::Legal { order });
         }
         // In a history that is cut off, an acquire may have a token and no completion. Then it does not fit everywhere.
         let is_cut = calls
             .iter()
             .any(|call| call.complete.is_none() && matches!(call.op, LeaseOp::Acquire(_, Some(_))));
         if is_cut && follow(model, task, &updates, |op| *op != LeaseOp::Held, tracker)?.is_some() {
-            return Ok(Decision::Abstain("an acquire without a completion has a token"));
+            return Ok(DecisionProcedureResult::Abstain("an acquire without a completion has a token"));
         }
         if has_early_refusal(calls) {
-            return Ok(Decision::Abstain("a token was rejected before its acquire had completed"));
+            return Ok(DecisionProcedureResult::Abstain(
+                "a token was rejected before its acquire had completed",
+            ));
         }
         Ok(illegal(calls.len()))
     }

@@ -27,17 +27,19 @@ mod levels;
 use bounds::Bounds;
 use levels::{Levels, Stop};
 
-use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, ObjectHistory};
+use crate::linearizable::{
+    BudgetLimit, BudgetTracker, DecisionProcedure, DecisionProcedureResult, ObjectHistory,
+};
 use crate::models::{VersionedOp, VersionedRegister};
 
 /// The `versions` decision procedure, for versioned registers.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct VersionedRegisterProcedure;
+pub struct VersionedRegisterDecisionProcedure;
 
 /// An upper estimate of the memory for each call, in bytes.
 const BYTES_PER_CALL: usize = 256;
 
-impl DecisionProcedure<VersionedRegister> for VersionedRegisterProcedure {
+impl DecisionProcedure<VersionedRegister> for VersionedRegisterDecisionProcedure {
     fn name(&self) -> &'static str {
         "versions"
     }
@@ -47,14 +49,16 @@ impl DecisionProcedure<VersionedRegister> for VersionedRegisterProcedure {
         _: &VersionedRegister,
         task: &ObjectHistory<VersionedRegister>,
         tracker: &BudgetTracker,
-    ) -> Result<Decision, Limit> {
+    ) -> Result<DecisionProcedureResult, BudgetLimit> {
         tracker.check_time()?;
         let mut reservation = tracker.reservation();
         reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;
         let decision = match arrange(task) {
-            Ok(order) => Decision::Legal { order },
-            Err(Stop::Illegal(observations)) => Decision::Illegal { core: core(task, &observations) },
-            Err(Stop::Abstain(why)) => return Ok(Decision::Abstain(why)),
+            Ok(order) => DecisionProcedureResult::Legal { order },
+            Err(Stop::Illegal(observations)) => {
+                DecisionProcedureResult::Illegal { core: core(task, &observations) }
+            }
+            Err(Stop::Abstain(why)) => return Ok(DecisionProcedureResult::Abstain(why)),
         };
         tracker.advance(task.completed() as u64);
         Ok(decision)

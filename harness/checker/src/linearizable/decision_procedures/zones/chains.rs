@@ -5,7 +5,7 @@ use super::clock::{Moment, NEVER};
 use super::clusters::{Cluster, Link, NONE};
 use super::failure::{Failure, Side};
 use super::sweep::{Conflict, Zone};
-use crate::linearizable::{Limit, MemoryReservation};
+use crate::linearizable::{BudgetLimit, MemoryReservation};
 
 /// Clusters, joined to chains by cas operations.
 #[derive(Debug)]
@@ -30,7 +30,7 @@ impl Chains {
         list: &[Cluster],
         links: &[Link],
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Result<Self, Failure>, Limit> {
+    ) -> Result<Result<Self, Failure>, BudgetLimit> {
         reservation.charge(list.len() * Self::BYTES)?;
         let none = || vec![NONE; list.len()];
         let mut chains = Self { parent: none(), next: none(), cause: none(), zones: vec![None; list.len()] };

@@ -1,7 +1,7 @@
 //! Groups the calls by value, in one pass.
 
 use super::clock::{Clock, Moment, NEVER};
-use crate::linearizable::{BudgetTracker, Call, Limit, MemoryReservation, ValueId};
+use crate::linearizable::{BudgetLimit, BudgetTracker, Call, MemoryReservation, ValueId};
 use crate::models::RegisterOp;
 
 /// Stands for a missing cluster, call or position.
@@ -50,11 +50,11 @@ pub(super) struct Clusters {
 /// Why there are no clusters.
 pub(super) enum GatherError {
     Abstain(&'static str),
-    Limit(Limit),
+    Limit(BudgetLimit),
 }
 
-impl From<Limit> for GatherError {
-    fn from(limit: Limit) -> Self {
+impl From<BudgetLimit> for GatherError {
+    fn from(limit: BudgetLimit) -> Self {
         Self::Limit(limit)
     }
 }
@@ -135,7 +135,7 @@ impl Clusters {
         begin: Moment,
         end: Moment,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<u32, Limit> {
+    ) -> Result<u32, BudgetLimit> {
         let at = self.cluster(value, begin, reservation)?;
         let cluster = &mut self.list[at as usize];
         cluster.first_end = cluster.first_end.min(end);
@@ -149,7 +149,7 @@ impl Clusters {
         value: ValueId,
         begin: Moment,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<u32, Limit> {
+    ) -> Result<u32, BudgetLimit> {
         if self.of_value.len() <= value.number() as usize {
             let grown = (value.number() as usize + 1).max(self.of_value.len() + self.of_value.len() / 2);
             reservation.charge((grown - self.of_value.len()) * size_of::<u32>())?;
@@ -167,7 +167,10 @@ impl Clusters {
     }
 
     /// The links of all cas operations. A replaced value without any call gets an empty cluster.
-    pub(super) fn links(&mut self, reservation: &mut MemoryReservation<'_>) -> Result<Vec<Link>, Limit> {
+    pub(super) fn links(
+        &mut self,
+        reservation: &mut MemoryReservation<'_>,
+    ) -> Result<Vec<Link>, BudgetLimit> {
         reservation.charge(self.cas.len() * size_of::<Link>())?;
         let mut links = Vec::with_capacity(self.cas.len());
         for at in 0..self.cas.len() {
@@ -200,7 +203,7 @@ impl Clusters {
         &mut self,
         count: usize,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Vec<usize>, Limit> {
+    ) -> Result<Vec<usize>, BudgetLimit> {
         reservation.charge(count * size_of::<usize>())?;
         let mut order = vec![0; count];
         for (call, of) in self.of_call.iter().enumerate().filter(|(_, of)| **of != NONE) {

@@ -3,7 +3,7 @@
 use super::clock::{Clock, Moment};
 use super::clusters::{Clusters, Link, NONE, WRITES};
 use super::sweep::{Conflict, Zone};
-use crate::linearizable::{Call, Limit, MemoryReservation};
+use crate::linearizable::{BudgetLimit, Call, MemoryReservation};
 use crate::models::RegisterOp;
 
 /// The event of a call that matters.
@@ -46,7 +46,7 @@ impl Conflict {
 }
 
 /// The calls of a failure, and all writes of their values. Values that are linked by cas stay together, as
-/// [`Dependency`](crate::linearizable::Dependency) requires. Only the reads that matter are kept.
+/// [`ShrinkDependency`](crate::linearizable::ShrinkDependency) requires. Only the reads that matter are kept.
 pub(super) fn core(
     calls: &[Call<RegisterOp>],
     clock: Clock,
@@ -54,7 +54,7 @@ pub(super) fn core(
     links: &[Link],
     failure: &Failure,
     reservation: &mut MemoryReservation<'_>,
-) -> Result<Vec<usize>, Limit> {
+) -> Result<Vec<usize>, BudgetLimit> {
     let joined = UnionFind::new(clusters.list.len(), links, reservation)?;
     let mut wanted: Vec<_> =
         failure.calls.iter().map(|(at, side, moment)| (joined.group(*at), *side, *moment)).collect();
@@ -85,7 +85,11 @@ pub(super) fn core(
 struct UnionFind(Vec<u32>);
 
 impl UnionFind {
-    fn new(count: usize, links: &[Link], reservation: &mut MemoryReservation<'_>) -> Result<Self, Limit> {
+    fn new(
+        count: usize,
+        links: &[Link],
+        reservation: &mut MemoryReservation<'_>,
+    ) -> Result<Self, BudgetLimit> {
         if links.is_empty() {
             return Ok(Self(Vec::new()));
         }

@@ -35,14 +35,16 @@ use clusters::{Clusters, GatherError, Link};
 use failure::{Failure, Side};
 use sweep::{Conflict, Zone, sweep};
 
-use super::super::{BudgetTracker, Decision, DecisionProcedure, Limit, MemoryReservation, ObjectHistory};
+use super::super::{
+    BudgetLimit, BudgetTracker, DecisionProcedure, DecisionProcedureResult, MemoryReservation, ObjectHistory,
+};
 use crate::models::Register;
 
 /// The `zones` decision procedure, for registers.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct RegisterProcedure;
+pub struct RegisterDecisionProcedure;
 
-impl DecisionProcedure<Register> for RegisterProcedure {
+impl DecisionProcedure<Register> for RegisterDecisionProcedure {
     fn name(&self) -> &'static str {
         "zones"
     }
@@ -52,14 +54,14 @@ impl DecisionProcedure<Register> for RegisterProcedure {
         _: &Register,
         task: &ObjectHistory<Register>,
         tracker: &BudgetTracker,
-    ) -> Result<Decision, Limit> {
+    ) -> Result<DecisionProcedureResult, BudgetLimit> {
         let Some(clock) = Clock::new(&task.calls) else {
-            return Ok(Decision::Abstain("there are too many events"));
+            return Ok(DecisionProcedureResult::Abstain("there are too many events"));
         };
         let mut reservation = tracker.reservation();
         let mut clusters = match Clusters::gather(task.init, &task.calls, clock, tracker, &mut reservation) {
             Ok(clusters) => clusters,
-            Err(GatherError::Abstain(why)) => return Ok(Decision::Abstain(why)),
+            Err(GatherError::Abstain(why)) => return Ok(DecisionProcedureResult::Abstain(why)),
             Err(GatherError::Limit(limit)) => return Err(limit),
         };
         let links = clusters.links(&mut reservation)?;
@@ -67,7 +69,7 @@ impl DecisionProcedure<Register> for RegisterProcedure {
             Ok(placed) => placed,
             Err(failure) => {
                 let core = failure::core(&task.calls, clock, &clusters, &links, &failure, &mut reservation)?;
-                return Ok(Decision::Illegal { core });
+                return Ok(DecisionProcedureResult::Illegal { core });
             }
         };
         tracker.check_time()?;
@@ -76,12 +78,14 @@ impl DecisionProcedure<Register> for RegisterProcedure {
             match refused::insert(&task.calls, clock, &clusters, &order, &mut reservation)? {
                 Some(full_order) => order = full_order,
                 None => {
-                    return Ok(Decision::Abstain("a rejected cas does not fit into any of the orders tried"));
+                    return Ok(DecisionProcedureResult::Abstain(
+                        "a rejected cas does not fit into any of the orders tried",
+                    ));
                 }
             }
         }
         tracker.advance(task.completed() as u64);
-        Ok(Decision::Legal { order })
+        Ok(DecisionProcedureResult::Legal { order })
     }
 }
 
@@ -90,7 +94,7 @@ fn arrange(
     clusters: &mut Clusters,
     links: &[Link],
     reservation: &mut MemoryReservation<'_>,
-) -> Result<Result<u32, Failure>, Limit> {
+) -> Result<Result<u32, Failure>, BudgetLimit> {
     if links.is_empty() {
         return arrange_clusters(clusters, reservation);
     }
@@ -115,7 +119,7 @@ fn arrange(
 fn arrange_clusters(
     clusters: &mut Clusters,
     reservation: &mut MemoryReservation<'_>,
-) -> Result<Result<u32, Failure>, Limit> {
+) -> Result<Result<u32, Failure>, BudgetLimit> {
     let mut first = None;
     for (at, cluster) in clusters.list.iter().enumerate() {
         if cluster.first_end < cluster.write_begin {
@@ -151,7 +155,7 @@ impl Blocks {
         zones: impl Iterator<Item = Zone>,
         max_len: usize,
         reservation: &mut MemoryReservation<'_>,
-    ) -> Result<Result<Self, Conflict>, Limit> {
+    ) -> Result<Result<Self, Conflict>, BudgetLimit> {
         reservation.charge(max_len * size_of::<u32>())?;
         let mut heads = Vec::with_capacity(max_len);
         Ok(match sweep(zones, |head| heads.push(head)) {

@@ -2,7 +2,7 @@
 
 use super::clock::{Clock, Moment};
 use super::clusters::Clusters;
-use crate::linearizable::{Call, Limit, MemoryReservation};
+use crate::linearizable::{BudgetLimit, Call, MemoryReservation};
 use crate::models::RegisterOp;
 
 /// A refused cas, and the positions that real time allows.
@@ -20,7 +20,7 @@ pub(super) fn insert(
     clusters: &Clusters,
     order: &[usize],
     reservation: &mut MemoryReservation<'_>,
-) -> Result<Option<Vec<usize>>, Limit> {
+) -> Result<Option<Vec<usize>>, BudgetLimit> {
     reservation.charge((order.len() + 1) * 2 * size_of::<Moment>())?;
     reservation.charge(clusters.refused * (size_of::<Refusal>() + 2 * size_of::<(usize, usize)>()))?;
     let refusals = refusals(calls, clock, order);

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use super::{Access, Cells};
 use crate::linearizable::{
-    BudgetTracker, Decision, DecisionProcedure, Limit, ObjectHistory, RegisterProcedure, ValueId,
+    BudgetLimit, BudgetTracker, DecisionProcedure, DecisionProcedureResult, ObjectHistory,
+    RegisterDecisionProcedure, ValueId,
 };
 use crate::models::{Register, RegisterOp};
 
@@ -114,9 +115,9 @@ fn unmatched(cells: &Cells, windows: &[Window]) -> Option<u64> {
     None
 }
 
-/// A failure among the values that a single cell gets only once. [`RegisterProcedure`] decides these exactly, after all observations of
+/// A failure among the values that a single cell gets only once. [`RegisterDecisionProcedure`] decides these exactly, after all observations of
 /// other values are left out, and each of their sources is given a value of its own.
-pub(super) fn unique_values(cells: &Cells, tracker: &BudgetTracker) -> Result<Option<u64>, Limit> {
+pub(super) fn unique_values(cells: &Cells, tracker: &BudgetTracker) -> Result<Option<u64>, BudgetLimit> {
     let [initial] = cells.initial[..] else { return Ok(None) };
     let unique = |value: u32| {
         let sources = cells.sources[value as usize].len() + usize::from(value == initial);
@@ -135,8 +136,10 @@ pub(super) fn unique_values(cells: &Cells, tracker: &BudgetTracker) -> Result<Op
     });
     let task = ObjectHistory { init: ValueId::new(initial), calls: relaxed.collect() };
     let silent = tracker.slice(Duration::MAX, tracker.budget().memory_bytes / 2);
-    Ok(match RegisterProcedure.decide(&Register::default(), &task, &silent)? {
-        Decision::Illegal { core } => core.into_iter().filter_map(|at| task.calls[at].complete).max(),
-        Decision::Legal { .. } | Decision::Abstain(_) => None,
+    Ok(match RegisterDecisionProcedure.decide(&Register::default(), &task, &silent)? {
+        DecisionProcedureResult::Illegal { core } => {
+            core.into_iter().filter_map(|at| task.calls[at].complete).max()
+        }
+        DecisionProcedureResult::Legal { .. } | DecisionProcedureResult::Abstain(_) => None,
     })
 }

@@ -16,7 +16,7 @@ pub(crate) use set::set_guide;
 
 use super::{HeuristicResult, SearchHeuristic, reserve};
 use crate::linearizable::partition::sorted_by;
-use crate::linearizable::{BudgetTracker, Call, Limit, MemoryReservation, ObjectHistory, StepCounter};
+use crate::linearizable::{BudgetLimit, BudgetTracker, Call, MemoryReservation, ObjectHistory, StepCounter};
 use crate::models::{Register, RegisterOp};
 
 /// What a call does with the cells. Values are numbered, and each belongs to one cell.
@@ -96,7 +96,7 @@ pub(super) fn order_with_appends(
     (initial, width): (u32, u32),
     ways: impl Iterator<Item = (u32, u32, u32)>,
     effort: &StepCounter<'_>,
-) -> Result<HeuristicResult, Limit> {
+) -> Result<HeuristicResult, BudgetLimit> {
     let mut cells = Cells::with_sources(calls, vec![initial], width);
     cells.completed = cells.by_completion();
     let observers =
@@ -115,7 +115,7 @@ pub(super) fn order_with_appends(
 pub(crate) fn register_guide(
     task: &ObjectHistory<Register>,
     reservation: &mut MemoryReservation<'_>,
-) -> Result<Box<dyn SearchHeuristic>, Limit> {
+) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
     reserve(task.calls.len(), reservation)?;
     let mut largest = task.init;
     let mut number = |value| {
@@ -194,14 +194,14 @@ impl Cells {
 }
 
 impl SearchHeuristic for Cells {
-    fn contradiction(&self, tracker: &BudgetTracker) -> Result<Option<u64>, Limit> {
+    fn contradiction(&self, tracker: &BudgetTracker) -> Result<Option<u64>, BudgetLimit> {
         match conditions::too_few_sources(self) {
             None => conditions::unique_values(self, tracker),
             found => Ok(found),
         }
     }
 
-    fn search(&self, effort: &StepCounter<'_>) -> Result<HeuristicResult, Limit> {
+    fn search(&self, effort: &StepCounter<'_>) -> Result<HeuristicResult, BudgetLimit> {
         Ok(HeuristicResult::Legal { order: search::order(self, None, effort)? })
     }
 }

@@ -9,7 +9,7 @@
 use super::lists::Lists;
 use super::order::Order;
 use super::{Access, Appends, Cells};
-use crate::linearizable::{Limit, StepCounter};
+use crate::linearizable::{BudgetLimit, StepCounter};
 
 /// The maximum number of sources to try per value.
 const MAX_SOURCES: usize = 4;
@@ -52,14 +52,14 @@ pub(super) fn order(
     cells: &Cells,
     appends: Option<&Appends>,
     effort: &StepCounter<'_>,
-) -> Result<Vec<usize>, Limit> {
+) -> Result<Vec<usize>, BudgetLimit> {
     let mut search = Search::new(cells, appends);
     while let Some(&first) = search.order.pending().first() {
         effort.reach(cells.completed.partition_point(|call| cells.deadline(*call) < cells.deadline(first)));
         effort.spend(4 + std::mem::take(&mut search.order.steps))?;
         search.advance(first);
         if search.restarts > MAX_RESTARTS {
-            return Err(Limit::NotApplicable("the greedy search found no order"));
+            return Err(BudgetLimit::NotApplicable("the greedy search found no order"));
         }
     }
     Ok(search.order.calls())

@@ -2,7 +2,7 @@
 
 use super::{Access, Cells};
 use crate::linearizable::guides::{SearchHeuristic, reserve};
-use crate::linearizable::{Call, Limit, MemoryReservation, ObjectHistory, ValueId};
+use crate::linearizable::{BudgetLimit, Call, MemoryReservation, ObjectHistory, ValueId};
 use crate::models::{Set, SetOp};
 
 /// An upper estimate of the memory for each value that a read needs, in bytes.
@@ -17,7 +17,7 @@ fn value(element: ValueId, is_present: bool) -> u32 {
 pub(crate) fn set_guide(
     task: &ObjectHistory<Set>,
     reservation: &mut MemoryReservation<'_>,
-) -> Result<Box<dyn SearchHeuristic>, Limit> {
+) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
     reserve(task.calls.len(), reservation)?;
     let mut elements = Elements::from_task(task);
     let mut calls = Vec::with_capacity(task.calls.len());

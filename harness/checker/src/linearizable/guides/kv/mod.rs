@@ -13,16 +13,17 @@ use strings::{Step, Strings};
 
 use super::cells::{Access, Cells};
 use super::{SearchHeuristic, reserve};
-use crate::linearizable::{Call, Limit, MemoryReservation, ObjectHistory};
+use crate::linearizable::{BudgetLimit, Call, MemoryReservation, ObjectHistory};
 use crate::models::{Kv, PersistentString};
 
 /// The guide for one key.
 pub(crate) fn kv_guide(
     task: &ObjectHistory<Kv>,
     reservation: &mut MemoryReservation<'_>,
-) -> Result<Box<dyn SearchHeuristic>, Limit> {
+) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
     reserve(task.calls.len(), reservation)?;
-    let strings = Strings::new(task).ok_or(Limit::NotApplicable("the appends are indistinguishable"))?;
+    let strings =
+        Strings::new(task).ok_or(BudgetLimit::NotApplicable("the appends are indistinguishable"))?;
     reserve(strings.states.len(), reservation)?;
     let Some(appends) = appends_as_accesses(&strings) else { return Ok(Box::new(Pieces::new(strings))) };
     let access = |call: &Call<Step>| match &call.op {

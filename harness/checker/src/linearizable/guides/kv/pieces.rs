@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use super::strings::{Step, Strings};
 use crate::linearizable::guides::cells::{Access, order_with_appends};
 use crate::linearizable::partition::sorted_by;
-use crate::linearizable::{BudgetTracker, Call, HeuristicResult, Limit, SearchHeuristic, StepCounter};
+use crate::linearizable::{BudgetLimit, BudgetTracker, Call, HeuristicResult, SearchHeuristic, StepCounter};
 
 /// Identical calls in order of invocation: each invocation, and the latest completion up to it.
 #[derive(Clone, Default)]
@@ -83,7 +83,7 @@ impl Pieces {
 }
 
 impl SearchHeuristic for Pieces {
-    fn contradiction(&self, tracker: &BudgetTracker) -> Result<Option<u64>, Limit> {
+    fn contradiction(&self, tracker: &BudgetTracker) -> Result<Option<u64>, BudgetLimit> {
         let calls = &self.strings.calls;
         let deadline = |at: usize| calls[at].complete.unwrap_or(u64::MAX);
         let writes = (0..calls.len()).filter(|at| written(&calls[*at]).is_some());
@@ -104,8 +104,8 @@ impl SearchHeuristic for Pieces {
 
     /// Treats the key as one cell with appends, and runs the greedy search for cells on it.
     ///
-    /// That search can only prove that the history is legal. If it finds no order, it fails with a `Limit`.
-    fn search(&self, effort: &StepCounter<'_>) -> Result<HeuristicResult, Limit> {
+    /// That search can only prove that the history is legal. If it finds no order, it fails with a `BudgetLimit`.
+    fn search(&self, effort: &StepCounter<'_>) -> Result<HeuristicResult, BudgetLimit> {
         let Strings { calls, initial, states, pieces, .. } = &self.strings;
         // Pieces are numbered after states.
         let number = |piece: u32| states.len() as u32 + piece;

@@ -15,8 +15,8 @@ use foldhash::HashMap;
 use super::prefix::{Pair, Part, Prefix, Successors, Unpaired};
 use super::{NEVER, Queue, Span};
 use crate::linearizable::partition::sorted_by;
-use crate::linearizable::{HeuristicResult, Limit, MemoryReservation, StepCounter};
-use crate::models::BufferOp;
+use crate::linearizable::{BudgetLimit, HeuristicResult, MemoryReservation, StepCounter};
+use crate::models::QueueOrStackOp;
 
 /// Each pass has a beam that is this many times as wide.
 const WIDENING: usize = 4;
@@ -56,7 +56,7 @@ struct Pass<'a> {
     layer_bytes: usize,
 }
 
-pub(super) fn search(queue: &Queue, effort: &StepCounter<'_>) -> Result<HeuristicResult, Limit> {
+pub(super) fn search(queue: &Queue, effort: &StepCounter<'_>) -> Result<HeuristicResult, BudgetLimit> {
     let mut width = 1;
     loop {
         let mut pass = Pass {
@@ -81,7 +81,7 @@ pub(super) fn search(queue: &Queue, effort: &StepCounter<'_>) -> Result<Heuristi
 
 impl Pass<'_> {
     /// A prefix that has all completed takes, if one is found.
-    fn run(&mut self) -> Result<Option<Rc<Node>>, Limit> {
+    fn run(&mut self) -> Result<Option<Rc<Node>>, BudgetLimit> {
         let first = Node { cost: (0, 0), prefix: Prefix::first(self.queue, &mut |_| {}), last: None };
         let mut beam = vec![Rc::new(first)];
         for paired in 0.. {
@@ -118,7 +118,7 @@ impl Pass<'_> {
     }
 
     /// The best candidates. One is left out if another has the same completed calls, and no more crashed ones of any class.
-    fn select(&mut self, mut candidates: Vec<Candidate>) -> Result<Vec<Rc<Node>>, Limit> {
+    fn select(&mut self, mut candidates: Vec<Candidate>) -> Result<Vec<Rc<Node>>, BudgetLimit> {
         self.effort.spend(4 * candidates.len())?;
         candidates.sort_by_key(|candidate| candidate.cost);
         let mut seen: HashMap<(Unpaired, Unpaired), Vec<Rc<[u32]>>> = HashMap::default();
@@ -145,7 +145,7 @@ impl Pass<'_> {
     }
 
     /// Reserves the memory for one more entry of the log, which grows by doubling, and for three layers of this size.
-    fn charge(&mut self, layer_bytes: usize) -> Result<(), Limit> {
+    fn charge(&mut self, layer_bytes: usize) -> Result<(), BudgetLimit> {
         let more = layer_bytes.saturating_sub(self.layer_bytes);
         self.layer_bytes += more;
         self.reservation.charge(3 * more + 2 * size_of::<(Option<usize>, Pair)>())
@@ -158,14 +158,14 @@ impl Pass<'_> {
         let mut put_time = 0;
         let mut take_time = 0;
         let mut place = |span: &Span| {
-            if !matches!(span.op, BufferOp::Put(_)) {
+            if !matches!(span.op, QueueOrStackOp::Put(_)) {
                 take_time = span.from.max(take_time).max(put_time);
             }
             let time = match span.op {
-                BufferOp::Put(_) => span.from.max(put_time),
+                QueueOrStackOp::Put(_) => span.from.max(put_time),
                 _ => take_time,
             };
-            if matches!(span.op, BufferOp::Put(_) | BufferOp::Empty) {
+            if matches!(span.op, QueueOrStackOp::Put(_) | QueueOrStackOp::Empty) {
                 put_time = time;
             }
             timed.extend(span.call.map(|call| (time, call)));

@@ -7,7 +7,7 @@
 
 use super::{Queue, Span};
 use crate::linearizable::partition::sorted_by;
-use crate::models::BufferOp;
+use crate::models::QueueOrStackOp;
 
 /// The values that must be gone, and the takes that may have removed them.
 struct Balance {
@@ -39,7 +39,8 @@ fn sorted(spans: Vec<&Span>, time: fn(&Span) -> u64) -> impl Iterator<Item = &Sp
 /// The first completion of a take at which the numbers do not fit.
 pub(super) fn contradiction(queue: &Queue) -> Option<u64> {
     let spans = queue.puts.iter().chain(&queue.takes).chain(queue.crashed.iter().flatten());
-    let (puts, takes): (Vec<&Span>, Vec<&Span>) = spans.partition(|span| matches!(span.op, BufferOp::Put(_)));
+    let (puts, takes): (Vec<&Span>, Vec<&Span>) =
+        spans.partition(|span| matches!(span.op, QueueOrStackOp::Put(_)));
     // For each value the invocations of its puts, the first one last.
     let mut invocations = vec![Vec::new(); queue.values];
     for put in sorted(puts, |put| u64::MAX - put.from) {
@@ -62,7 +63,7 @@ pub(super) fn contradiction(queue: &Queue) -> Option<u64> {
             if let Some(value) = other.value() {
                 balance.change(value, -1);
             }
-            balance.uncovered -= i64::from(other.op == BufferOp::TakeUnknown);
+            balance.uncovered -= i64::from(other.op == QueueOrStackOp::TakeUnknown);
         }
         if balance.uncovered > 0 || balance.overdrawn > 0 {
             return Some(take.by);

@@ -8,8 +8,8 @@ use foldhash::HashMap;
 
 use super::{HeuristicResult, SearchHeuristic, reserve};
 use crate::linearizable::partition::sorted_by;
-use crate::linearizable::{BudgetTracker, Limit, MemoryReservation, ObjectHistory, StepCounter};
-use crate::models::{BufferOp, FifoQueue};
+use crate::linearizable::{BudgetLimit, BudgetTracker, MemoryReservation, ObjectHistory, StepCounter};
+use crate::models::{FifoQueue, QueueOrStackOp};
 
 /// A time after all events.
 const NEVER: u64 = u64::MAX;
@@ -17,7 +17,7 @@ const NEVER: u64 = u64::MAX;
 /// A call, or the put of an initial value. Times are event indices, shifted to leave room for the initial values.
 #[derive(Clone, Copy, Debug)]
 struct Span {
-    op: BufferOp,
+    op: QueueOrStackOp,
     from: u64,
     /// The completion; [`NEVER`] for a crashed call.
     by: u64,
@@ -31,8 +31,8 @@ impl Span {
     /// The number of the value that is put or taken.
     fn value(&self) -> Option<usize> {
         match self.op {
-            BufferOp::Put(value) | BufferOp::Take(value) => Some(value.number() as usize),
-            BufferOp::Empty | BufferOp::TakeUnknown => None,
+            QueueOrStackOp::Put(value) | QueueOrStackOp::Take(value) => Some(value.number() as usize),
+            QueueOrStackOp::Empty | QueueOrStackOp::TakeUnknown => None,
         }
     }
 }
@@ -46,7 +46,7 @@ struct Queue {
     takes: Vec<Span>,
     /// The crashed calls, in classes of identical ones.
     crashed: Vec<Vec<Span>>,
-    classes: HashMap<BufferOp, usize>,
+    classes: HashMap<QueueOrStackOp, usize>,
     /// One more than the largest number of a value.
     values: usize,
     /// The number of initial values.
@@ -57,12 +57,12 @@ struct Queue {
 pub(crate) fn queue_guide(
     task: &ObjectHistory<FifoQueue>,
     reservation: &mut MemoryReservation<'_>,
-) -> Result<Box<dyn SearchHeuristic>, Limit> {
+) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
     let initial = task.init.to_vec();
     reserve(task.calls.len() + initial.len(), reservation)?;
     let mut queue = Queue { shift: initial.len() as u64, ..Queue::default() };
     for (time, value) in (0..).zip(initial) {
-        queue.add(Span { op: BufferOp::Put(value), from: time, by: time, call: None, rank: 0 })?;
+        queue.add(Span { op: QueueOrStackOp::Put(value), from: time, by: time, call: None, rank: 0 })?;
     }
     for (at, call) in (0..).zip(&task.calls) {
         let time = |event: u64| event.saturating_add(queue.shift).min(NEVER - 1);
@@ -79,19 +79,19 @@ pub(crate) fn queue_guide(
 }
 
 impl Queue {
-    fn add(&mut self, span: Span) -> Result<(), Limit> {
+    fn add(&mut self, span: Span) -> Result<(), BudgetLimit> {
         self.values = self.values.max(span.value().map_or(0, |value| value + 1));
         match (span.op, span.by) {
-            (BufferOp::Empty, NEVER) => {}
+            (QueueOrStackOp::Empty, NEVER) => {}
             (op, NEVER) => {
                 let class = *self.classes.entry(op).or_insert(self.crashed.len());
                 self.crashed.resize(self.classes.len(), Vec::new());
                 self.crashed[class].push(span);
             }
-            (BufferOp::Put(_), _) => self.puts.push(span),
-            (BufferOp::Take(_) | BufferOp::Empty, _) => self.takes.push(span),
-            (BufferOp::TakeUnknown, _) => {
-                return Err(Limit::NotApplicable(
+            (QueueOrStackOp::Put(_), _) => self.puts.push(span),
+            (QueueOrStackOp::Take(_) | QueueOrStackOp::Empty, _) => self.takes.push(span),
+            (QueueOrStackOp::TakeUnknown, _) => {
+                return Err(BudgetLimit::NotApplicable(
                     "a completed operation does not record which value it removed",
                 ));
             }
@@ -106,11 +106,11 @@ impl Queue {
 }
 
 impl SearchHeuristic for Queue {
-    fn contradiction(&self, _: &BudgetTracker) -> Result<Option<u64>, Limit> {
+    fn contradiction(&self, _: &BudgetTracker) -> Result<Option<u64>, BudgetLimit> {
         Ok(counting::contradiction(self).map(|time| self.event(time)))
     }
 
-    fn search(&self, effort: &StepCounter<'_>) -> Result<HeuristicResult, Limit> {
+    fn search(&self, effort: &StepCounter<'_>) -> Result<HeuristicResult, BudgetLimit> {
         beam::search(self, effort)
     }
 }

@@ -11,7 +11,7 @@
 use std::rc::Rc;
 
 use super::{NEVER, Queue, Span};
-use crate::models::BufferOp;
+use crate::models::QueueOrStackOp;
 
 /// A call of a pair.
 #[derive(Clone, Copy, Debug)]
@@ -117,7 +117,7 @@ impl Prefix {
 
     fn place_empties(&mut self, queue: &Queue, placed: &mut dyn FnMut(&Span)) {
         let deadline = self.puts.deadline(&queue.puts);
-        let fits = |(_, take): &(u32, &Span)| take.op == BufferOp::Empty && take.from <= deadline;
+        let fits = |(_, take): &(u32, &Span)| take.op == QueueOrStackOp::Empty && take.from <= deadline;
         while self.latest_take <= deadline {
             let Some(at) = self.takes.spans(&queue.takes).find(fits).map(|(at, _)| at) else { break };
             placed(&queue.takes[at as usize]);
@@ -173,7 +173,7 @@ impl<'a> Successors<'a> {
     pub(super) fn new(queue: &'a Queue) -> Self {
         let mut next_empty = vec![NEVER; queue.takes.len() + 1];
         for (at, take) in queue.takes.iter().enumerate().rev() {
-            next_empty[at] = if take.op == BufferOp::Empty { take.from } else { next_empty[at + 1] };
+            next_empty[at] = if take.op == QueueOrStackOp::Empty { take.from } else { next_empty[at + 1] };
         }
         Self { queue, next_empty, choices: vec![Choice::default(); queue.values] }
     }
@@ -186,11 +186,14 @@ impl<'a> Successors<'a> {
             self.choice(put).put.get_or_insert(at);
         }
         self.with_completed_takes(prefix, found);
-        let unknown = self.crashed(prefix, BufferOp::TakeUnknown, deadline);
+        let unknown = self.crashed(prefix, QueueOrStackOp::TakeUnknown, deadline);
         for (at, put) in puts() {
             let choice = std::mem::take(self.choice(put));
-            if let (BufferOp::Put(value), true) = (put.op, choice.put.is_some() && choice.tried != Some(0)) {
-                let takes = self.crashed(prefix, BufferOp::Take(value), deadline).into_iter().chain(unknown);
+            if let (QueueOrStackOp::Put(value), true) =
+                (put.op, choice.put.is_some() && choice.tried != Some(0))
+            {
+                let takes =
+                    self.crashed(prefix, QueueOrStackOp::Take(value), deadline).into_iter().chain(unknown);
                 for take in takes {
                     found(Pair { put: Part::Completed(at), take });
                 }
@@ -204,11 +207,11 @@ impl<'a> Successors<'a> {
     fn with_completed_takes(&mut self, prefix: &Prefix, found: &mut dyn FnMut(Pair)) {
         let queue = self.queue;
         let put_deadline = prefix.puts.deadline(&self.queue.puts);
-        let empties = prefix.takes.spans(&queue.takes).filter(|(_, take)| take.op == BufferOp::Empty);
+        let empties = prefix.takes.spans(&queue.takes).filter(|(_, take)| take.op == QueueOrStackOp::Empty);
         let next_empty =
             empties.fold(self.next_empty[prefix.takes.next as usize], |first, empty| first.min(empty.1.from));
         for (at, take) in prefix.takes.spans(&queue.takes) {
-            let BufferOp::Take(value) = take.op else { continue };
+            let QueueOrStackOp::Take(value) = take.op else { continue };
             let choice = self.choice(take);
             if choice.tried.is_some_and(|tried| tried <= take.from) {
                 continue;
@@ -217,7 +220,9 @@ impl<'a> Successors<'a> {
             choice.tried = Some(if is_harmless { 0 } else { take.from });
             let completed = choice.put.map(Part::Completed);
             let deadline = put_deadline.min(prefix.deadline(queue));
-            if let Some(put) = completed.or_else(|| self.crashed(prefix, BufferOp::Put(value), deadline)) {
+            if let Some(put) =
+                completed.or_else(|| self.crashed(prefix, QueueOrStackOp::Put(value), deadline))
+            {
                 found(Pair { put, take: Part::Completed(at) });
             }
         }
@@ -228,7 +233,7 @@ impl<'a> Successors<'a> {
     }
 
     /// An unused crashed call with this operation that was invoked by the deadline.
-    fn crashed(&self, prefix: &Prefix, op: BufferOp, deadline: u64) -> Option<Part> {
+    fn crashed(&self, prefix: &Prefix, op: QueueOrStackOp, deadline: u64) -> Option<Part> {
         let class = *self.queue.classes.get(&op)?;
         let call = self.queue.crashed[class].get(prefix.used[class] as usize)?;
         (call.from <= deadline).then_some(Part::Crashed(class as u32))

@@ -28,18 +28,18 @@ use super::floors::{Floors, Shown};
 use crate::linearizable::BudgetTracker;
 use crate::properties::watch;
 use crate::wording::wrong;
-use crate::{Budget, Checker, CheckerInputs, Findings, HistoryView, Judgement, message};
+use crate::{Budget, Checker, CheckerInputs, FindingCollector, HistoryView, Judgement, message};
 
 /// Checks the requests in an etcd robustness test report.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct EtcdRequests;
+pub struct EtcdRobustnessChecker;
 
-impl EtcdRequests {
+impl EtcdRobustnessChecker {
     /// The name of the checker.
     pub const NAME: &str = "etcd-requests";
 }
 
-impl Checker for EtcdRequests {
+impl Checker for EtcdRobustnessChecker {
     fn name(&self) -> &str {
         Self::NAME
     }
@@ -49,7 +49,8 @@ impl Checker for EtcdRequests {
     }
 
     fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
-        let mut findings = Findings::new(&["stale-revision", "wrong-response", "unexplained-revision"]);
+        let mut findings =
+            FindingCollector::new(&["stale-revision", "wrong-response", "unexplained-revision"]);
         // A request that cannot be read may have changed anything, so no other finding would be certain.
         let requests = match Requests::read(&seen.operations) {
             Ok(requests) => requests,
@@ -87,7 +88,7 @@ impl Checker for EtcdRequests {
 }
 
 /// A response must have at least the revision of all that came before its request, and a change a higher one.
-fn check_real_time(answered: &Answered<'_>, floors: &Floors<'_>, findings: &mut Findings) {
+fn check_real_time(answered: &Answered<'_>, floors: &Floors<'_>, findings: &mut FindingCollector) {
     let Some(floor) = floors.before(answered.operation) else {
         return;
     };

@@ -12,10 +12,10 @@ use super::messages::{Content, KeyValue};
 use super::requests::{Answered, Request, Requests};
 use super::store::Store;
 use super::watches::{Change, Violation, Watch};
-use crate::linearizable::{BudgetTracker, Limit};
+use crate::linearizable::{BudgetLimit, BudgetTracker};
 use crate::properties::revisions::floors::Floors;
 use crate::wording::{describe, wrong};
-use crate::{Findings, Message, message};
+use crate::{FindingCollector, Message, message};
 
 /// One possibility for the store.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -31,8 +31,8 @@ enum Stop {
     Unknown(&'static str, Message),
 }
 
-impl From<Limit> for Stop {
-    fn from(limit: Limit) -> Self {
+impl From<BudgetLimit> for Stop {
+    fn from(limit: BudgetLimit) -> Self {
         Self::Unknown(
             "limit",
             message!("too many indeterminate requests may have changed the store: {limit}"),
@@ -57,7 +57,7 @@ pub(super) fn check(
     requests: &Requests<'_>,
     floors: &Floors<'_>,
     tracker: &BudgetTracker,
-    findings: &mut Findings,
+    findings: &mut FindingCollector,
 ) {
     match Replay::new(requests, floors, tracker).run() {
         Ok(()) => {}
@@ -152,7 +152,7 @@ impl<'a> Replay<'a> {
 
     /// Replaces the states by all that a request can make at the current revision, if no response says that it has done so.
     /// Returns how a watch contradicts one of the other candidates, if any does.
-    fn guess_change(&mut self, group: &[&'a Answered<'a>]) -> Result<Option<Violation>, Limit> {
+    fn guess_change(&mut self, group: &[&'a Answered<'a>]) -> Result<Option<Violation>, BudgetLimit> {
         let deadline = self.deadlines.range(self.revision..).next().map_or(0, |(_, deadline)| *deadline);
         let watches = self.covering_watches();
         let mut reservation = self.tracker.reservation();

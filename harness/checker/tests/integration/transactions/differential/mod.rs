@@ -11,7 +11,7 @@ mod predicates;
 use std::collections::BTreeSet;
 
 use histories::{Txn, events, mutate, random, stamp};
-use ordalia_checker::transactions::{Analysis, Builder, Certificate, Level};
+use ordalia_checker::transactions::{Analysis, Certificate, Level, TransactionHistoryBuilder};
 use ordalia_history::Event;
 use ordalia_history::verdict::{Budget, Verdict};
 use ordalia_tiers::second_tier;
@@ -33,7 +33,7 @@ fn text(events: &[Event]) -> String {
 
 /// Checks that exactly these levels hold.
 fn expect(events: &[Event], holding: &[Level]) {
-    let history = Builder::from_events(events).unwrap();
+    let history = TransactionHistoryBuilder::from_events(events).unwrap();
     let analysis = Analysis::new(&history, Level::STRICT, &Budget::default());
     for (name, level) in Level::ALL {
         let expected = if holding.contains(&level) { Verdict::Valid } else { Verdict::Invalid };
@@ -49,7 +49,7 @@ fn expect(events: &[Event], holding: &[Level]) {
 
 /// Checks the certificate and the minimal history of one level.
 fn prove(events: &[Event], level: Level) -> Option<Certificate> {
-    let history = Builder::from_events(events).unwrap();
+    let history = TransactionHistoryBuilder::from_events(events).unwrap();
     let analysis = Analysis::new(&history, level, &Budget::default());
     let verdict = analysis.judgement().valid;
     let certificate = analysis.certificate();
@@ -61,7 +61,12 @@ fn prove(events: &[Event], level: Level) -> Option<Certificate> {
     );
     if let Some(minimal) = analysis.minimal() {
         assert_eq!(
-            Analysis::new(&Builder::from_events(&minimal).unwrap(), level, &Budget::default()).verdict(level),
+            Analysis::new(
+                &TransactionHistoryBuilder::from_events(&minimal).unwrap(),
+                level,
+                &Budget::default()
+            )
+            .verdict(level),
             Verdict::Invalid,
             "{level}:\n{}",
             text(events)
@@ -81,7 +86,8 @@ fn exhaust(count: u32, keys: [u64; 2]) {
 
 /// The certificate of a similar history is a good forgery.
 fn forge(certificate: Option<Certificate>, events: &[Event], level: Level, holding: &[Level]) {
-    let proved = certificate.and_then(|old| old.verify(&Builder::from_events(events).unwrap(), level).ok());
+    let proved = certificate
+        .and_then(|old| old.verify(&TransactionHistoryBuilder::from_events(events).unwrap(), level).ok());
     let is_right = |verdict| (verdict == Verdict::Valid) == holding.contains(&level);
     assert!(proved.is_none_or(is_right), "{level}:\n{}", text(events));
 }

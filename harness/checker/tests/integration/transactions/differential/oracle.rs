@@ -3,7 +3,7 @@
 //! Sources: Cerone, Bernardi and Gotsman 2015 for snapshots; Biswas and Enea 2019 for visibility; Adya 1999 for cursor
 //! stability and repeatable read.
 
-use ordalia_checker::transactions::{BaseLevel, Level, OrderConstraint};
+use ordalia_checker::transactions::{BaseIsolationLevel, Level, OrderConstraint};
 use ordalia_history::EventType;
 
 use crate::transactions::differential::histories::{Op, Txn, is_list};
@@ -39,7 +39,8 @@ pub fn holding(all: &[Txn]) -> Vec<Level> {
             if execution.follows_lists() {
                 let is_committed = execution.reads_committed();
                 open.retain(|level| {
-                    !((is_committed || level.0 == BaseLevel::ReadUncommitted) && execution.satisfies(*level))
+                    !((is_committed || level.0 == BaseIsolationLevel::ReadUncommitted)
+                        && execution.satisfies(*level))
                 });
             }
         });
@@ -191,14 +192,14 @@ impl Execution<'_> {
             let items = || self.reads(txn).into_iter().filter(|read| read.row.is_none_or(|(_, is_returned)| is_returned));
             let (_, sees_own, foresees) = self.external(txn);
             match base {
-                _ if !misses_none(position) || !sees_own || foresees && base > BaseLevel::ReadUncommitted => false,
-                BaseLevel::ReadUncommitted | BaseLevel::ReadCommitted => true,
-                BaseLevel::CursorStability => {
+                _ if !misses_none(position) || !sees_own || foresees && base > BaseIsolationLevel::ReadUncommitted => false,
+                BaseIsolationLevel::ReadUncommitted | BaseIsolationLevel::ReadCommitted => true,
+                BaseIsolationLevel::CursorStability => {
                     items().all(|read| self.all[txn].written(read.key).next().is_none() || is_read(position, &read))
                 }
-                BaseLevel::RepeatableRead => items().all(|read| is_read(position, &read)),
-                BaseLevel::Serializable => is_snapshot(position),
-                BaseLevel::SnapshotIsolation => (0..=position).any(is_snapshot),
+                BaseIsolationLevel::RepeatableRead => items().all(|read| is_read(position, &read)),
+                BaseIsolationLevel::Serializable => is_snapshot(position),
+                BaseIsolationLevel::SnapshotIsolation => (0..=position).any(is_snapshot),
                 _ => self.reads_newest(txn, Level(base, order)),
             }
         })
@@ -210,10 +211,10 @@ impl Execution<'_> {
             let is_earlier =
                 |read: &Read| read.row.is_none() || read.row.map(|row| row.0) != row.map(|row| row.0);
             let is_visible = |other: usize| match base {
-                BaseLevel::MonotonicAtomicView => {
+                BaseIsolationLevel::MonotonicAtomicView => {
                     reads[..at].iter().any(|read| read.from == Some(other) && is_earlier(read))
                 }
-                BaseLevel::ReadAtomic => {
+                BaseIsolationLevel::ReadAtomic => {
                     reads.iter().any(|read| read.from == Some(other)) || self.precedes(other, txn, order)
                 }
                 _ => self.happened_before(other, txn),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_checker::transactions::{Builder, Certificate, Level};
+use ordalia_checker::transactions::{Certificate, Level, TransactionHistoryBuilder};
 use ordalia_history::{Event, EventType, Process, Value};
 use rand::seq::IndexedRandom;
 use rand::{Rng, RngExt, SeedableRng};
@@ -224,7 +224,8 @@ fn a_certificate_cannot_explain_an_absent_row_by_a_version_that_matches() {
     let steps = [json!(["w", 0, 1]), json!(["delete", 0]), json!(["w", 0, 2]), json!(["rp", "true", {}])];
     let event =
         |(at, step)| Event::new(at, at, Process::Client(0), EventType::Ok, "txn".into(), json!([step]));
-    let history = Builder::from_events(&(0..).zip(steps).map(event).collect::<Vec<_>>()).unwrap();
+    let history =
+        TransactionHistoryBuilder::from_events(&(0..).zip(steps).map(event).collect::<Vec<_>>()).unwrap();
     let is_accepted = |version: u32, execution: [u32; 8]| {
         let certificate = json!({"level": "serializable", "proof": {"chosen": [[version], execution]}});
         let certificate: Certificate = serde_json::from_value(certificate).unwrap();

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ordalia_host::testing::{Event, TestHost};
-use ordalia_node::{Body, HttpCallError, NodeId, Status, Ticket};
+use ordalia_node::{Body, HttpCallError, NodeId, RequestHandle, Status};
 
 use crate::conformance::{
     BOOT, Request, SYNC, Script, ScriptMessage, ScriptedNode, Setup, TestDriver, config_of, durable,
@@ -127,7 +127,7 @@ impl TestDriver for HostDriver {
         self.at(node).busy_until > now
     }
 
-    fn request(&mut self, node: NodeId, script: Script) -> Option<Ticket> {
+    fn request(&mut self, node: NodeId, script: Script) -> Option<RequestHandle> {
         let request = self.requests;
         self.requests += 1;
         let ticket = self.at(node).host.request(request, Body::new(&Request::Play { name: request, script }));

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ordalia_nemesis::Schedule;
-use ordalia_node::{Body, HttpCallError, NodeId, Status, Ticket};
+use ordalia_node::{Body, HttpCallError, NodeId, RequestHandle, Status};
 use ordalia_sim::testing::{Event, SimulatedCluster};
 use ordalia_sim::{Environment, Latency, SimSettings};
 use ordalia_store::plan::Concurrency;
@@ -67,7 +67,7 @@ impl TestDriver for SimDriver {
         self.cluster.is_writing(node)
     }
 
-    fn request(&mut self, node: NodeId, script: Script) -> Option<Ticket> {
+    fn request(&mut self, node: NodeId, script: Script) -> Option<RequestHandle> {
         let request = self.requests;
         self.requests += 1;
         self.cluster.request(node, request, &Body::new(&Request::Play { name: request, script }))
