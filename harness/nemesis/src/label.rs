@@ -193,11 +193,11 @@ mod tests {
         assert_eq!(clock(7, 0), "clock of n2 jumps 7 ms ahead");
         let disk = |fault| Fault::from(Disk { targets: Targets::Role(Role::Leader), fault });
         let slow = disk(DiskFault::Slow { delay_ms: 40 });
-        assert_eq!(slow.label(None), "disk of leader takes 40 ms longer per write");
+        assert_eq!(slow.label(None), "disk of leader takes 40 ms more for each write");
         let resolved = slow.resolve(&roles(node(3)), &NodeId::all(3));
-        assert_eq!(slow.label(resolved.as_ref()), "disk of leader (n3) takes 40 ms longer per write");
+        assert_eq!(slow.label(resolved.as_ref()), "disk of leader (n3) takes 40 ms more for each write");
         let restart = disk(DiskFault::Restart { delay_ms: 40 });
-        assert_eq!(restart.label(None), "disk of leader takes 40 ms longer per write after a restart");
+        assert_eq!(restart.label(None), "disk of leader takes 40 ms more for each write after a restart");
         assert_eq!(disk(DiskFault::Full).label(None), "disk of leader is full");
         assert_eq!(disk(DiskFault::Flip).label(None), "disk of leader has a bit flipped");
     }

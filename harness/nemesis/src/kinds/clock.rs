@@ -98,7 +98,7 @@ impl Definition for Clock {
         let way = if self.jump_ms > 0 { "ahead" } else { "back" };
         let jumps = match self.strobe_ms {
             0 => format!("jumps {jump_ms} ms {way}"),
-            strobe_ms => format!("jumps {jump_ms} ms back and forth every {strobe_ms} ms"),
+            strobe_ms => format!("jumps {jump_ms} ms to and fro every {strobe_ms} ms"),
         };
         let what = match (self.jump_ms, self.drift_ppm) {
             (0, _) => format!("runs {percent}% {rate}"),

@@ -133,9 +133,9 @@ impl Definition for Disk {
 
     fn label(&self, resolved: Option<&Injection>) -> String {
         let what = match self.fault {
-            DiskFault::Slow { delay_ms } => format!("takes {delay_ms} ms longer per write"),
+            DiskFault::Slow { delay_ms } => format!("takes {delay_ms} ms more for each write"),
             DiskFault::Restart { delay_ms } => {
-                format!("takes {delay_ms} ms longer per write after a restart")
+                format!("takes {delay_ms} ms more for each write after a restart")
             }
             DiskFault::Full => "is full".to_owned(),
             DiskFault::WriteError => "fails to write".to_owned(),
