@@ -175,7 +175,7 @@ impl<B: Bug> PlantedBugs<B> {
 /// Declares the bugs that can be planted in a target, or in a core that targets embed. Each has a name for the command
 /// line, a description, and the options that are needed to find it, if the defaults do not suffice.
 ///
-/// The macro generates a `Bug` enum, a `PlantedBugs` set type, and an `INFO` list for
+/// The macro generates a `Bug` enum, a `Bugs` set type, and an `INFO` list for
 /// [`NodeInfo::bugs`](crate::NodeInfo::bugs).
 ///
 /// ```

@@ -194,7 +194,7 @@ fn a_one_shot_watch_fires_once_and_a_persistent_one_each_time() {
     write(&mut tree, remove("/a")).unwrap();
     let path = || "/a".to_owned();
     assert_eq!(events(&tree, once), [(1, path(), WatchEventType::Created)]);
-    use Change::{Changed, Children, Created, Removed};
+    use WatchEventType::{Changed, Children, Created, Removed};
     let all: Vec<WatchEventType> = events(&tree, always).into_iter().map(|(.., what)| what).collect();
     assert_eq!(all, [Created, Changed, Children, Children, Removed]);
     apply(&mut tree, Action::Acknowledge(always, 3)).unwrap();
