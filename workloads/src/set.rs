@@ -293,7 +293,7 @@ fn lost_group(writes: &[(&Operation, &Operation)]) -> Message {
         at(first.invoked_ns),
         missed
     );
-    message!("{number} of them went to {node}, the last at {until}. The first: {}", example)
+    message!("{number} of them went to {node}, the last at {until}. First occurrence: {}", example)
         .with([expected(&first.input)])
 }
 

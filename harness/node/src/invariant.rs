@@ -37,7 +37,7 @@ impl InvariantInfo {
     /// Describes the invariant in one sentence: what always holds, its source, and what breaks otherwise.
     pub fn rule(&self) -> String {
         let Self { source, about, otherwise, .. } = self;
-        format!("{about} ({source}), otherwise {otherwise}")
+        format!("{about} ({source}); otherwise, {otherwise}")
     }
 
     /// Fails with a violation of this invariant. `facts` is a sentence with the two facts that contradict each other.

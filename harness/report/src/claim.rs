@@ -40,7 +40,7 @@ pub(crate) fn weaker(claims: &WeakerClaimVerdicts) -> String {
         [name] => format!("The strongest weaker claim that holds is {name}; --claim {name} tests it."),
         names => {
             format!(
-                "The strongest weaker claims that hold are {}; --claim tests one of them.",
+                "The strongest weaker claims that hold are {}; use --claim to test one.",
                 names.join(", ")
             )
         }

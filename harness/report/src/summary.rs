@@ -33,7 +33,7 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     lines.extend(loaded.verdict.as_ref().map(tested).unwrap_or_default());
     if let Some(determinism) = loaded.info.as_ref().and_then(|info| info.determinism.as_ref()) {
         lines.push(format!("engine      {}", one_line(&determinism.to_string())));
-        lines.push(format!("            it does not model {}", DeterministicRunInfo::LIMITS));
+        lines.push(format!("            the engine does not model {}", DeterministicRunInfo::LIMITS));
     }
     lines.extend(loaded.info.as_ref().and_then(groups));
     // What a workload measures says more than its operations, of which it may have only a few.
@@ -89,7 +89,9 @@ fn headline(loaded: &Loaded, explanation: Option<&Explanation<'_>>) -> String {
     match (&loaded.verdict, explanation) {
         (None, _) => "none: the run was not judged".to_owned(),
         // An invariant has only this kind of finding.
-        (_, Some(told)) if told.finding.kind == "broken" => format!("INVALID: violation of {}", told.checker),
+        (_, Some(told)) if told.finding.kind == verdict::Finding::GENERIC_KIND => {
+            format!("INVALID: violation of {}", told.checker)
+        }
         (_, Some(told)) => format!("INVALID: {} ({})", told.finding.kind, told.checker),
         (Some(verdict), _) if verdict.valid == verdict::Verdict::Valid => {
             format!("VALID: {}", what_held(loaded, verdict))
@@ -333,7 +335,7 @@ fn recovery(loaded: &Loaded) -> Option<String> {
         parts.push(format!("{} without recovery before the next fault", format::many(overlapped, "fault")));
     }
     if let failed @ 1.. = recoveries.len() - measured - overlapped {
-        parts.push(format!("none after {}", format::many(failed, "fault")));
+        parts.push(format!("not observed after {}", format::many(failed, "fault")));
     }
     Some(format!("recovery    {}", parts.join("; ")))
 }

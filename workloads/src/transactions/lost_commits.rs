@@ -131,7 +131,7 @@ impl Checker for LostCommits {
             let key = &step[1];
             let element = &step[2];
             let why = message!(
-                "the writes of at least {commits} were lost. The first: {} at {} appended {element} to \
+                "the writes of at least {commits} were lost. First occurrence: {} at {} appended {element} to \
                  key {key}, but the element was missing after all faults were healed, even in {}, \
                  which appended to the same key",
                 describe(txn),

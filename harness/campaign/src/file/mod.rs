@@ -95,7 +95,7 @@ fn parse_document(source: Source<'_>) -> Result<Spanned<DeTable<'_>>, FileError>
     }
     DeTable::parse(source.text).map_err(|error| {
         let line = error.span().map_or(1, |span| source.line(span.start));
-        source.wrong(line, format!("expected TOML: {}", error.message().replace('\n', ", ")))
+        source.wrong(line, format!("invalid TOML: {}", error.message().replace('\n', ", ")))
     })
 }
 

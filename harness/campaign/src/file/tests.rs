@@ -213,7 +213,7 @@ fn invalid_values_are_refused_with_what_is_expected() {
     );
     refused("[matrix]\ntarget = \"kv\"\nseeds = \"0..18446744073709551615\"", 3, &["at most 1000000"]);
     refused("[matrix]\ntarget = \"kv\"\nseeds = -1", 3, &["found -1"]);
-    refused("[matrix\n", 1, &["expected TOML"]);
+    refused("[matrix\n", 1, &["invalid TOML"]);
     refused("[defaults]\nnodes = [3, 5]\n", 2, &["[defaults] nodes: expected one value"]);
 }
 

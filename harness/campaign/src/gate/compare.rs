@@ -222,7 +222,7 @@ impl<'a> Comparison<'a> {
         }
 
         self.report.compared += 1;
-        self.confirm(&format!("{} got worse", metric.name()), runs, |seed, run| {
+        self.confirm(&format!("{} regressed", metric.name()), runs, |seed, run| {
             let is_busier = is_busier(seed, run);
             let conditions =
                 if is_same_machine && !is_busier { Conditions::Same } else { Conditions::Different };

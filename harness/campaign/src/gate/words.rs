@@ -1,7 +1,7 @@
 //! The text of concerns.
 
-use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::{many, shorten};
+use ordalia_history::verdict::{self, Verdict};
 
 use crate::gate::concern::GateIssue;
 use crate::gate::metric::Metric;
@@ -58,7 +58,10 @@ impl Words {
     fn new_finding(finding: &Finding, kind: Option<&str>, runs: u64) -> Self {
         let what = if finding.verdict == Verdict::Invalid { "found a violation" } else { "could not decide" };
         let diagnosis = finding.first.diagnosis.as_deref();
-        let label = diagnosis.map(|found| format!(": {}", found.kind)).unwrap_or_default();
+        let label = diagnosis
+            .filter(|found| found.kind != verdict::Finding::GENERIC_KIND)
+            .map(|found| format!(": {}", found.kind))
+            .unwrap_or_default();
         let fault = diagnosis
             .and_then(|found| Some(format!("; suspected fault: {}", found.fault.as_ref()?)))
             .unwrap_or_default();
@@ -80,7 +83,7 @@ impl Words {
         let reproduce = Some(finding.first.reproduce.clone());
         if is_significant {
             return Self {
-                title: format!("{name} got worse"),
+                title: format!("{name} regressed"),
                 why: format!("{rates}. {example}"),
                 reproduce,
             };
@@ -121,7 +124,7 @@ impl Words {
             difference(metric, worsening.allowed)
         );
         if !may_be_load {
-            return Self::plain(format!("{} got worse", metric.name()), why);
+            return Self::plain(format!("{} regressed", metric.name()), why);
         }
         let why = format!(
             "{why}. However, the machine was busier than when the baseline was recorded, so rerun the \

@@ -265,7 +265,7 @@ fn errors_in_the_file_are_reported_with_line_and_suggestion() {
     refused("", &["toml:1", "the matrix is empty"]);
     refused(&format!("{good}target = []"), &["toml:3", "the matrix is empty"]);
     refused("[matrix]\nseeds = \"5..5\"\ntarget = \"raft-kv\"", &["toml:2", "is empty"]);
-    refused("[matrix\n", &["toml:1", "expected TOML"]);
+    refused("[matrix\n", &["toml:1", "invalid TOML"]);
     assert!(!directory.path().join("campaigns").exists(), "a campaign was started");
     let missing = ordalia_with(&["campaign", "/no/such.toml"]);
     assert_eq!(status(&missing), 254);

@@ -53,7 +53,7 @@ fn the_gate_passes_without_a_change_and_reports_a_planted_bug() {
     let broken = gate(&baseline, &[&["--bug", "ack-before-commit"][..], &outputs].concat());
     assert_eq!(status(&broken), 1, "{}{}", said(&broken), stderr_of(&broken));
     let summary = fs::read_to_string(&summary).unwrap();
-    assert!(summary.contains("found a violation: broken** in `sim raft-kv"), "{summary}");
+    assert!(summary.contains("found a violation** in `sim raft-kv"), "{summary}");
     let is_command =
         |line: &str| line.starts_with("ordalia sim ") && line.contains("--bug ack-before-commit");
     assert!(summary.lines().any(is_command) && summary.len() < 8000, "{summary}");

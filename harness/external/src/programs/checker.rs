@@ -76,7 +76,7 @@ fn finding(reported: &Reported, history: &[Operation]) -> Result<Finding, String
             let descriptions =
                 others.iter().map(|operation| wording::describe(operation)).chain([wording::wrong(last)]);
             message!(
-                "{}{}: see {}",
+                "{}{}; see {}",
                 wording::key_prefix(last.key.as_ref()),
                 text,
                 wording::listed(descriptions)

@@ -94,7 +94,7 @@ impl Judgement {
                 reasons.push(if is_first { finding.to_string() } else { sentence });
             }
             if finding.omitted > 0 {
-                reasons.push(format!("{} more of this kind: {}", finding.omitted, finding.kind));
+                reasons.push(format!("{} more of kind `{}`", finding.omitted, finding.kind));
             }
         }
         reasons

@@ -126,7 +126,7 @@ fn add_failovers(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<Coverage
     }
     let main_failover = Requirement::Failover { group: None, cause: None };
     if declares_no_failover(info) {
-        let advice = "the target declares none".to_owned();
+        let advice = "the target declares that it does not fail over".to_owned();
         entries
             .push(CoverageEntry { advice, ..CoverageEntry::new(main_failover, RequirementScope::Optional) });
         return;

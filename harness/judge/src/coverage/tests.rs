@@ -353,7 +353,10 @@ fn a_declaration_waives_the_failover() {
     let mut declared = leader_kill(&[(1, 1)]);
     declared.info.plan.failover_time = Some(FailoverExpectation::Never);
     assert_eq!(declared.unmet(), NONE);
-    assert_eq!(declared.coverage().not_tested()[0], "a failover, because the target declares none");
+    assert_eq!(
+        declared.coverage().not_tested()[0],
+        "a failover, because the target declares that it does not fail over"
+    );
 
     // A side of a comparison has the timing of the slowest side.
     let mut side = leader_kill(&[(1, 1)]);

@@ -73,6 +73,7 @@ pub(super) fn tested(entries: &[CoverageEntry], totals: Option<(u64, u64)>) -> V
     let faults = faults.join(", ");
     match totals {
         _ if faults.is_empty() => {}
+        Some((1, length_ns)) => phrases.push(format!("1 fault ({faults}), lasting {}", duration(length_ns))),
         Some((total, longest_ns)) => {
             phrases.push(format!(
                 "{} ({faults}), the longest lasting {}",

@@ -101,7 +101,7 @@ fn judge_final_reads(final_phase: &FinalPhase, judgement: &mut Judgement) {
     let times = many(*times, "attempt");
     let error = last.error.as_ref().map_or("no response", |error| &error.kind);
     let why = message!(
-        "{}a final read failed in {times}, so the data may be lost; the last was {}: {error}",
+        "{}a final read failed in {times}, so the data may be lost; the last attempt was the {}: {error}",
         key,
         describe(last)
     );
@@ -150,7 +150,7 @@ fn not_answered(waited_ms: u64, last: Option<&Operation>) -> Message {
         && let Some(error) = &last.error
     {
         let error = shorten(&one_line(&error.to_string()), ERROR_LENGTH);
-        why.push(message!("; the last was {} ({error})", describe(last)));
+        why.push(message!("; the last attempt was the {} ({error})", describe(last)));
     }
     why
 }

@@ -270,8 +270,7 @@ mod tests {
             verdict.checkers["linearizable"].reasons()[0].clone()
         };
         assert_eq!(judged(Vec::new()), "n2 read an old value");
-        let expected =
-            "expected, because the faults (clock) are outside the target's assumptions: n2 read an old value";
+        let expected = "outside the target's assumptions (clock): n2 read an old value";
         assert_eq!(judged(vec!["clock".to_owned()]), expected);
     }
 }

@@ -154,7 +154,7 @@ impl<'a> Explanation<'a> {
         let now = self.leader_at(self.end_ns)?;
         (then != now).then(|| {
             format!(
-                " Since that fault started, leadership had passed {}to {}.",
+                " After that fault started, leadership passed {}to {}.",
                 if then.0 == now.0 { "back " } else { "" },
                 now.0
             )
@@ -210,7 +210,8 @@ impl<'a> Explanation<'a> {
                 format!("{lasting}for the first part of {}", self.short(operation))
             }
             (_, Some(operation), _) if start < operation.invoked_ns => {
-                format!("{lasting}during {}", self.short(operation))
+                let still_down = if stays_down { "and was still down " } else { "" };
+                format!("{still_down}during {}", self.short(operation))
             }
             (_, Some(operation), _) => format!("during {}", self.short(operation)),
             (Some(before), None, Some(after)) if before.f == after.f => {

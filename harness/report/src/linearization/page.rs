@@ -66,8 +66,13 @@ fn origin(page: &LinearizationPage<'_>) -> String {
         NumberingScheme::Line => "their line number in the file",
         NumberingScheme::Position => "their zero-based position in the file",
     };
-    let times = numbering.describe_times().map(|times| format!(", and {times}"));
-    format!("Events are numbered by {by}{}.", times.unwrap_or_default())
+    let times = numbering.describe_times().map(|mut times| {
+        if let Some(first) = times.get_mut(..1) {
+            first.make_ascii_uppercase();
+        }
+        format!(" {times}.")
+    });
+    format!("Events are numbered by {by}.{}", times.unwrap_or_default())
 }
 
 /// The heading with the verdict.

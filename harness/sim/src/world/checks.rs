@@ -109,8 +109,10 @@ impl World<'_> {
 
     /// Ends the run because an invariant is violated. `node` took the step that violated it.
     fn end_violated(&mut self, invariant: &str, facts: &str, rule: Option<&str>, node: Option<NodeId>) {
-        let finding =
-            Finding { rule: rule.map(str::to_owned), ..self.finding(invariant, "broken", facts, node) };
+        let finding = Finding {
+            rule: rule.map(str::to_owned),
+            ..self.finding(invariant, Finding::GENERIC_KIND, facts, node)
+        };
         self.end_with(finding, format!("invariant {invariant} was violated"));
     }
 

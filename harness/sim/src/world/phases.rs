@@ -150,7 +150,7 @@ impl World<'_> {
             let Some(status) = node.status() else { return format!("{} is not responding", node.id) };
             let term = status.term.map_or(String::new(), |term| format!(" in term {term}"));
             let leader = status.leader.map_or("no leader".to_owned(), |leader| format!("{leader} as leader"));
-            format!("{} is {}{term} and reports {leader}", node.id, status.role)
+            format!("{} has role {}{term} and reports {leader}", node.id, status.role)
         };
         let nodes: Vec<String> = self.nodes.iter().map(describe).collect();
         let progress = match self.queue.next_at() {

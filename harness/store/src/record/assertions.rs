@@ -96,7 +96,7 @@ impl AssertionFile<'_> {
         let finding = match invariant {
             Some((facts, rule)) => Finding {
                 rule: rule.map(str::to_owned),
-                ..Finding::violation(&report.message, "broken", located(facts))
+                ..Finding::violation(&report.message, Finding::GENERIC_KIND, located(facts))
             },
             None => {
                 let origin = if self.is_of_client() { " (in a client program)" } else { "" };

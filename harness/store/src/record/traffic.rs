@@ -36,7 +36,7 @@ impl Traffic {
         };
         let metric = |name, title, value| Metric::cost(name, title, MetricUnit::PerOperation, value);
         vec![
-            metric("server_messages_per_op", "messages per operation, between servers", servers),
+            metric("server_messages_per_op", "inter-node messages per operation", servers),
             metric(
                 "all_messages_per_op",
                 "messages per operation, including client messages",

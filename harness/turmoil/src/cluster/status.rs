@@ -129,5 +129,5 @@ async fn ask<S: Service>(node: NodeId, kept: &mut Option<S::Client>) -> turmoil:
 fn describe(node: NodeId, status: &Status) -> String {
     let term = status.term.map_or(String::new(), |term| format!(" in term {term}"));
     let leader = status.leader.map_or("no leader".to_owned(), |leader| format!("{leader} as leader"));
-    format!("{node} is {}{term} and reports {leader}", status.role)
+    format!("{node} has role {}{term} and reports {leader}", status.role)
 }

@@ -380,9 +380,9 @@ fn one_coordinator(cluster: &dyn GlobalClusterState<Bully>, changed: NodeId) -> 
     let Some(known) = cluster.node(changed).and_then(Bully::coordinator) else { return Ok(()) };
     let mut others = cluster.nodes().filter_map(|(id, node)| Some((id, node.coordinator()?)));
     match others.find(|(_, coordinator)| *coordinator != known) {
-        Some((id, other)) => {
-            Err(format!("{changed} follows {known} as coordinator, but {id} follows {other}"))
-        }
+        Some((id, other)) => Err(format!(
+            "{changed} considers {known} the coordinator, but {id} considers {other} the coordinator"
+        )),
         None => Ok(()),
     }
 }
@@ -396,7 +396,7 @@ const HIGHER_LEADS: InvariantInfo = InvariantInfo {
 
 fn higher_leads(cluster: &dyn GlobalClusterState<Bully>, changed: NodeId) -> Result<(), String> {
     match cluster.node(changed).and_then(Bully::coordinator) {
-        Some(lower) if lower < changed => Err(format!("{changed} follows {lower} as coordinator")),
+        Some(lower) if lower < changed => Err(format!("{changed} considers {lower} the coordinator")),
         _ => Ok(()),
     }
 }

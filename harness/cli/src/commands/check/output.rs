@@ -129,13 +129,12 @@ fn concurrent(around: &NonlinearizablePointContext) -> String {
 /// How many operations and values a line names.
 const LISTED: usize = 4;
 
-/// `312 operations before it have a legal order (520 completed on this key)`
+/// `312 earlier operations can be linearized (520 completed on this key)`
 fn linearized(failure: &FirstNonlinearizablePoint, around: &NonlinearizablePointContext) -> String {
     let ordered = failure.prefix_length;
     let total = around.key_operations;
     let scope = if failure.key.is_some() { " on this key" } else { "" };
-    let verb = if ordered == 1 { "has" } else { "have" };
-    format!("{} before it {verb} a legal order ({total} completed{scope})", many(ordered, "operation"))
+    format!("{} can be linearized ({total} completed{scope})", many(ordered, "earlier operation"))
 }
 
 /// `write 5 by process 2 (events 320–322)`
@@ -292,7 +291,7 @@ mod tests {
              \x20 expected     read 5\n\
              \x20 state        5, since write 5 by process 2 (events 1–2)\n\
              \x20 concurrent   write 4 by process 1 (event 4, never completed); and 2 more\n\
-             \x20 linearized   2 operations before it have a legal order (20 completed on this key)\n\n\
+             \x20 linearized   2 earlier operations can be linearized (20 completed on this key)\n\n\
              \x20 also not linearizable: key y\n\
              checked in 0.500 s, 0.1 k operations/s, algorithm: wgl (2 keys)\n\
              try this\n"

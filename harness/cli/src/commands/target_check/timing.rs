@@ -72,7 +72,7 @@ pub(super) fn print(catalog: &Catalog, test: &RealTest) -> Result<Checked, Error
     if test.settings().plan.failover_time == Some(FailoverExpectation::Never) {
         calibration.timing.failover_time = Some(FailoverExpectation::Never);
     }
-    line("timing", "add these lines to the target file to avoid measuring them again:");
+    line("timing", "add these lines to the target file to skip calibration in future tests:");
     line("", "[defaults]");
     for text in lines(&calibration.timing) {
         line("", text);

@@ -139,7 +139,7 @@ fn transactions_are_judged_as_the_test_demands() {
         (MAELSTROM, "", 1, "does not specify an isolation level"),
         (&committed, "", 0, "isolation level read-committed, from :consistency-models in jepsen.log"),
         (&committed, "--level strict-serializable", 1, "G-single-realtime"),
-        (&format!("{committed}\n :availability :total"), "", 1, "2 of 3 operations were ok"),
+        (&format!("{committed}\n :availability :total"), "", 1, "2 of 3 operations succeeded"),
         (&format!("{committed}\n :availability 0.5"), "", 0, "valid"),
         (" :consistency-models [:prefix]", "", 2, "isolation level prefix is not supported"),
     ] {

@@ -49,7 +49,7 @@ impl Passed {
 fn pass<const N: usize>(challenges: [&str; N]) -> [Passed; N] {
     let run = |challenge| {
         let directory = results();
-        expect_in(directory.path(), &command(challenge), 0, "messages per operation, between servers");
+        expect_in(directory.path(), &command(challenge), 0, "inter-node messages per operation");
         Passed(json(&directory.path().join("results/latest/verdict.json")))
     };
     std::thread::scope(|scope| {

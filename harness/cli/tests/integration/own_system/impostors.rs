@@ -83,7 +83,7 @@ fn a_cluster_that_is_read_only_after_a_restart_has_not_recovered() {
     let flags = "-w txn-list-append --schedule kill.json";
     let text = "Writing txn operations no longer succeed";
     let said = run(&directory(ALL), "read-only-after-restart", flags, 1, text);
-    assert!(said.contains("none after 1 fault"), "{said}");
+    assert!(said.contains("not observed after 1 fault"), "{said}");
 }
 
 #[needs("python3")]

@@ -281,7 +281,7 @@ fn the_shard_of_a_gate_repeats_real_runs_whose_metrics_are_worse() {
     fs::write(here.join("ci.json"), baseline.to_string()).unwrap();
     expect_in(here, "gate --baseline ci.json --shard 1/2", 0, "(round 5)");
     expect_in(here, "gate --baseline ci.json --shard 2/2", 0, "0 of 0 runs");
-    expect_in(here, "results merge results", 1, "response rate got worse");
+    expect_in(here, "results merge results", 1, "response rate regressed");
 }
 
 #[second_tier]

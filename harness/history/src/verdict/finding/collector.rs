@@ -135,7 +135,7 @@ mod tests {
         let judgement = findings.conclude();
         assert_eq!(judgement.valid, Verdict::Invalid);
         assert_eq!(judgement.reasons().len(), MAX_DESCRIBED + 2);
-        assert_eq!(judgement.reasons()[MAX_DESCRIBED], "4 more of this kind: lost");
+        assert_eq!(judgement.reasons()[MAX_DESCRIBED], "4 more of kind `lost`");
         assert_eq!(judgement.details["lost_count"], 9);
         let mut late = FindingCollector::new(&[]);
         late.unknown("unread", || "nothing was read".to_owned());

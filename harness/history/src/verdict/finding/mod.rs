@@ -65,6 +65,10 @@ fn is_zero(number: &usize) -> bool {
 }
 
 impl Finding {
+    /// The kind used by properties that can be violated in only one way, such as invariants. Headlines omit it,
+    /// because it adds nothing to the property's name.
+    pub const GENERIC_KIND: &'static str = "broken";
+
     /// Creates a finding with the evidence cited in its message.
     pub fn new(valid: Verdict, kind: &str, message: impl Into<Message>) -> Self {
         let Message { parts, facts } = message.into();
@@ -140,7 +144,7 @@ impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if !self.beyond_assumptions.is_empty() {
             let faults = self.beyond_assumptions.join(", ");
-            write!(f, "expected, because the faults ({faults}) are outside the target's assumptions: ")?;
+            write!(f, "outside the target's assumptions ({faults}): ")?;
         }
         f.write_str(&self.sentence())?;
         self.rule.iter().try_for_each(|rule| write!(f, "; expected that {rule}"))

@@ -111,7 +111,7 @@ impl RecoveryTimeChecker {
         judgement: &mut Judgement,
     ) {
         if let Some(fault) = faults.iter().find(|fault| fault.end_ns.is_none()) {
-            judgement.unknown("never-healed", format!("the fault {} was never healed", name(fault)));
+            judgement.unknown("never-healed", format!("the fault \"{}\" was never healed", name(fault)));
             return;
         }
         let Some(last) = faults.iter().max_by_key(|fault| fault.end_ns) else { return };
@@ -131,7 +131,7 @@ impl RecoveryTimeChecker {
             let bound = duration(nanos(self.bound));
             let reason = format!(
                 "no operation received a response after {fault} was healed, but clients tried for only \
-                 {tried}; expected {bound}"
+                 {tried} of the required {bound}"
             );
             judgement.unknown("not-tried", reason);
         }

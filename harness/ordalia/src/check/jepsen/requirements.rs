@@ -35,7 +35,7 @@ impl Requirements {
             stats.unknown(
                 "too-few",
                 format!(
-                    "0 of {total} were ok, so the test is inconclusive; Jepsen's stats checker would fail it"
+                    "0 of {total} succeeded, so the test is inconclusive; Jepsen's stats checker would fail it"
                 ),
             );
         }
@@ -52,7 +52,7 @@ impl Requirements {
             let mut availability = Judgement::new(Verdict::Valid);
             availability.broken(
                 "unavailable",
-                format!("{ok} of {total} were ok, but :availability in jepsen.log requires {share}"),
+                format!("{ok} of {total} succeeded, but :availability in jepsen.log requires {share}"),
             );
             verdict.add("availability", availability);
         }

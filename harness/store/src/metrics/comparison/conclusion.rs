@@ -51,7 +51,12 @@ impl Comparison {
         let runs = many(self.conditions.seeds.len(), "run");
         let mut clauses = Vec::new();
         for side in self.sides.iter().filter(|side| side.verdict == Verdict::Invalid) {
-            clauses.push(format!("{} is INVALID in {} of {runs}", side.name, side.invalid));
+            let share = if self.conditions.seeds.len() == 1 {
+                "its only run".to_owned()
+            } else {
+                format!("{} of {runs}", side.invalid)
+            };
+            clauses.push(format!("{} is INVALID in {share}", side.name));
         }
         for (verdict, word) in [(Verdict::Unknown, "UNKNOWN"), (Verdict::Valid, "VALID")] {
             let sides = self.sides.iter().filter(|side| side.verdict == verdict);
