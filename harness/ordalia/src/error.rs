@@ -15,10 +15,10 @@ use ordalia_store::plan::{PlanError, TestPlan};
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// A setting or an input file is invalid, or two settings conflict.
+    /// A setting or a target file is invalid, or two settings conflict.
     #[error(transparent)]
     Usage(#[from] PlanError),
-    /// The harness itself failed, for example because it could not write a file.
+    /// The harness could not do its work, for example because it could not read a history or write a report.
     #[error(transparent)]
     Harness(HarnessError),
     /// Calibration found a violation before the test started. The builder reports this as an invalid verdict.

@@ -109,7 +109,8 @@ pub use {
 /// Test settings as typed values, for use with [`Test::plan`].
 pub mod plan {
     pub use ordalia_store::plan::{
-        Concurrency, FailoverExpectation, Mode, PlanError, PreloadSize, Rate, Seeds, TestPlan, ValueSize,
+        Concurrency, FailoverExpectation, Mode, PlanError, PreloadSize, Rate, Seeds, TestPlan, ValueError,
+        ValueSize,
     };
 }
 

@@ -96,6 +96,7 @@ pub fn explain(catalog: &Catalog, name: &str) -> Outcome {
         let known = entries()
             .map(|(title, _)| title)
             .chain(Level::NAMES)
+            .chain(ordalia_store::plan::SETTINGS.iter().map(|setting| setting.spec.name))
             .chain(catalog.infos().map(|target| target.name.as_str()))
             .chain(listed.iter().map(|(_, name, _)| name.as_str()));
         let why = unknown("name", name, known);

@@ -298,3 +298,18 @@ fn a_former_flag_suggests_its_current_name() {
     refused(&["run", "--repeat", "results/latest"], 254, &["--replay"]);
     refused(&["run", "--draw"], 254, &["--randomize"]);
 }
+
+#[test]
+fn a_replay_rejects_a_plan_that_it_cannot_honour() {
+    let directory = results();
+    expect_in(directory.path(), "sim raft-kv -n 3 -r 50 -t 3s --faults none --seed 1", 0, "VALID");
+    let stored = crate::support::json(&directory.path().join("results/latest/sim.json"));
+    for (key, value, expected) in
+        [("invariant", "nope", "unknown invariant"), ("faults", "kill", "cannot override")]
+    {
+        let mut edited = stored.clone();
+        edited["settings"]["plan"][key] = value.into();
+        fs::write(directory.path().join("edited.json"), edited.to_string()).unwrap();
+        expect_in(directory.path(), "sim --replay edited.json", 254, expected);
+    }
+}

@@ -96,7 +96,7 @@ impl<Engine> Test<Engine> {
         self.plan(|plan| plan.bugs.push(name.to_owned()))
     }
 
-    /// Sets any setting by its command-line name: `set("client-timeout", "300ms")`, `set("targeted-reads", true)`.
+    /// Sets a [`TestPlan`] setting by its command-line name: `set("client-timeout", "300ms")`, `set("targeted-reads", true)`.
     ///
     /// An unknown name or an invalid value is reported as [`Error::Usage`] when the test runs.
     pub fn set(mut self, name: &str, value: impl std::fmt::Display) -> Self {
@@ -106,7 +106,9 @@ impl<Engine> Test<Engine> {
         self
     }
 
-    /// Modifies the [`TestPlan`] directly. The plan's `mode` and `seeds` fields are ignored.
+    /// Modifies the [`TestPlan`] directly, as in `plan(|plan| plan.rate = Some(Rate(Some(100.0))))`.
+    ///
+    /// The plan's `mode` and `seeds` fields are ignored.
     pub fn plan(mut self, change: impl FnOnce(&mut TestPlan)) -> Self {
         change(&mut self.plan);
         self

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use ordalia_history::verdict::text::printable;
 use ordalia_history::verdict::{Finding, TestVerdict, Verdict};
+use ordalia_judge::LIVENESS;
 
 /// The result of a [`Test`](super::Test) across all of its seeds.
 ///
@@ -31,7 +32,7 @@ pub struct FailedRun {
     pub seed: u64,
     /// The findings of all checkers, violations first. A simulated violation is shrunk before they are collected.
     pub findings: Vec<Finding>,
-    /// The run directory, with the history and `report/index.html`. `None` if the determinism check failed, which stores nothing.
+    /// The run directory, with the history and `report/index.html`. `None` if a simulated run was not deterministic.
     pub directory: Option<PathBuf>,
     /// The shell command that runs the test again with only this seed.
     pub command: String,
@@ -81,6 +82,7 @@ pub(super) fn findings(verdict: &TestVerdict) -> Vec<Finding> {
     for judgement in verdict.checkers.values() {
         findings.extend_from_slice(&judgement.findings);
     }
-    findings.sort_by_key(|finding| finding.valid != Verdict::Invalid);
+    // A liveness violation is usually the consequence of another one, such as a crash.
+    findings.sort_by_key(|finding| (finding.valid != Verdict::Invalid, finding.property == LIVENESS));
     findings
 }

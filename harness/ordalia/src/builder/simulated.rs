@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use ordalia_campaign::pool::catch_panic;
 use ordalia_history::verdict::text::many;
 use ordalia_history::verdict::{Finding, Verdict};
 use ordalia_node::Node;
@@ -75,7 +76,8 @@ impl Test<SimulatorEngine> {
                 "`run` must be the last test in its function; move the later tests to another function",
             ));
         }
-        self.sweep()
+        // The simulator reports a panic in `start` or `step` as a finding, but other user code can panic too.
+        catch_panic(|| self.sweep()).map_err(Error::harness)?
     }
 
     fn sweep(&self) -> Result<TestReport, Error> {
@@ -136,10 +138,15 @@ impl Test<SimulatorEngine> {
         }
         test.command = Some(run.command.clone());
         let kept = keep(&self.catalog, &test, &std::path::absolute(&self.results)?, &budget, &|_| {})?;
-        run.directory = Some(kept.directory.root().to_owned());
-        if kept.verdict.valid >= run.findings[0].valid {
-            run.findings = findings(&kept.verdict);
+        if kept.verdict.valid < run.findings[0].valid {
+            return Ok(
+                "The failure did not recur when the seed ran again, so the node is not deterministic. Use \
+                       `check_determinism` to find the cause.\n\n"
+                    .to_owned(),
+            );
         }
+        run.directory = Some(kept.directory.root().to_owned());
+        run.findings = findings(&kept.verdict);
 
         let title = if violated.is_some() { "shrunk to" } else { "ran" };
         let faults = fault_lines(&test.settings);

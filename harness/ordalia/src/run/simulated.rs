@@ -11,7 +11,7 @@ use ordalia_judge::RunVerdict;
 use ordalia_nemesis::{FaultKind, Profile, Schedule, TimedFault};
 use ordalia_sim::{RecordingOptions, SimRun, SimSettings, SimStats, Swarm, first_difference};
 use ordalia_store::metrics::{Metrics, RunRecord, metrics};
-use ordalia_store::plan::{Mode, Rate, TestPlan, unknown};
+use ordalia_store::plan::{Mode, Rate, Seeds, TestPlan, unknown};
 use ordalia_store::record::{ConfinedPath, RunInfo, read_json, write_json};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -60,6 +60,17 @@ impl SimFile {
         let sim_file: Self = read_json(file, EXPECTED)?;
         // The file is not damaged, but such a test cannot be run: that is wrong usage.
         sim_file.settings.check().map_err(|why| Error::usage(format!("{shown}: {why}")))?;
+        // Other members of the file replace these parts of the plan, so editing them would silently have no effect.
+        let plan = &sim_file.settings.plan;
+        let has_other_workload = plan.workload.as_ref().is_some_and(|name| *name != sim_file.workload);
+        if has_other_workload
+            || plan.seeds != Seeds::default()
+            || *plan != plan.without_conflicts_of("schedule")
+        {
+            return Err(Error::usage(format!(
+                "{shown}: `plan` cannot override `workload`, `seed` or `schedule`; edit those members instead"
+            )));
+        }
         Ok(sim_file)
     }
 }
@@ -91,6 +102,7 @@ impl SimTest {
         let TestPlan { target, options, bugs, claim, .. } = settings.plan.clone();
         let plan = TestPlan { target, options, bugs, claim, workload, nodes, ..TestPlan::default() };
         let (target, Resolved { workload, .. }) = resolve_simulated(catalog, &plan)?;
+        check_target_supports(&target, &settings.plan)?;
         // The test may be beyond the assumptions of the target, but not beyond the abilities of its simulator.
         if !target.has_real_nodes {
             let scope = simulated_scope(&target, &TestPlan { beyond_assumptions: true, ..plan });
@@ -267,15 +279,7 @@ impl SimTests {
         }
 
         // Check that the target has what the plan asks for: the invariant, a leader, and the faults of the schedule.
-        let invariants: Vec<&str> = (target.topology.invariants)().iter().map(|info| info.name).collect();
-        if let Some(name) = plan.invariant.as_deref().filter(|name| !invariants.contains(name)) {
-            return Err(Error::usage(unknown("invariant", name, invariants)));
-        }
-        if plan.rotate_leaders && (target.topology.fault_model)(&plan.options).election_timeout.is_none() {
-            let why =
-                format!("rotate-leaders: expected a target that elects a leader, found {}", plan.target);
-            return Err(Error::setting("rotate-leaders", why));
-        }
+        check_target_supports(&target, &plan)?;
         let scope = simulated_scope(&target, &plan);
         if let Some(schedule) = &schedule {
             check_schedule(&scope, schedule)?;
@@ -412,6 +416,19 @@ fn limit_rate(settings: &mut SimSettings, max_rate: f64) {
     settings.plan.rate = Some(Rate(Some(rate)));
 }
 
+/// Checks that the target has the plan's invariant, and a leader if the plan rotates leaders.
+fn check_target_supports(target: &TargetEntry, plan: &TestPlan) -> Result<(), Error> {
+    let invariants: Vec<&str> = (target.topology.invariants)().iter().map(|info| info.name).collect();
+    if let Some(name) = plan.invariant.as_deref().filter(|name| !invariants.contains(name)) {
+        return Err(Error::usage(unknown("invariant", name, invariants)));
+    }
+    if plan.rotate_leaders && (target.topology.fault_model)(&plan.options).election_timeout.is_none() {
+        let why = format!("rotate-leaders: expected a target that elects a leader, found {}", plan.target);
+        return Err(Error::setting("rotate-leaders", why));
+    }
+    Ok(())
+}
+
 /// Checks that the requested faults are possible: there are not too many, and one of a few seeds has some.
 fn check_faults(swarm: &Swarm) -> Result<(), Error> {
     // Estimate the schedule size for the largest cluster that a seed can generate.
@@ -423,6 +440,16 @@ fn check_faults(swarm: &Swarm) -> Result<(), Error> {
             Profile::default()
         };
         check_length(&swarm.plan, nodes.into(), &swarm.profile.clone().unwrap_or(default_profile))?;
+    }
+
+    // Setting the fault timing asks for faults, even if the seeds choose their kinds.
+    let has_fault_timing = swarm.plan.fault_duration.is_some() || swarm.plan.fault_interval.is_some();
+    let is_too_long = swarm.plan.fault_duration >= Some(swarm.plan.time_limit());
+    if swarm.profile.is_none() && has_fault_timing && (is_too_long || !has_faults(swarm)) {
+        return Err(Error::usage(
+            "no fault fits in the load phase; use a longer --time-limit, a shorter --fault-duration or \
+             --fault-interval, or --faults none",
+        ));
     }
 
     let Some(profile) = swarm.profile.as_ref().filter(|profile| !profile.is_none()) else { return Ok(()) };
@@ -469,6 +496,12 @@ fn sizes(
     options: &BTreeMap<String, String>,
 ) -> Result<Vec<u16>, Error> {
     let default_sizes = (entry.topology.sizes)();
+    if default_sizes.is_empty() {
+        return Err(Error::usage(format!(
+            "{}: expected at least one cluster size in `sizes`",
+            entry.info.name
+        )));
+    }
     if let Some(nodes) = nodes {
         entry.check_size(nodes, options)?;
         return Ok(default_sizes.to_vec());

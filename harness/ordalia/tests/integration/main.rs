@@ -75,6 +75,13 @@ fn a_usage_error_keeps_its_source() {
     assert!(anyhow::Chain::new(&error).any(|cause| cause.is::<std::io::Error>()), "{error:?}");
 }
 
+#[test]
+fn a_panic_outside_a_node_is_an_error() {
+    let workload = WorkloadEntry { make: Box::new(|_| panic!("broken workload")), ..register().into() };
+    let error = ordalia::sim::<Store>().workload(workload).run().unwrap_err();
+    assert!(error.to_string().contains("broken workload"), "{error}");
+}
+
 #[tokio::test]
 async fn a_real_test_inside_an_async_runtime_is_an_error() {
     let error = ordalia::system("kv.toml").run().unwrap_err();
@@ -132,6 +139,7 @@ fn wrong_settings_do_not_pass() {
     let test = || ordalia::sim::<Store>().workload(register());
     for (test, expected) in [
         (test().seeds(3..3), "expected at least one seed"),
+        (test().seeds(0..1).set("time-limit", "2s").set("fault-duration", "2s"), "no fault fits"),
         (test().bug("forgets"), "forgets-writes"),
         (test().workload_named("echo"), "does not support echo"),
         (ordalia::sim::<Store>(), "expected a workload"),
