@@ -66,7 +66,7 @@ pub(crate) fn operation_within(operation: &Operation, max_characters: usize) -> 
         (f, Value::Null) if operation.output.is_null() => f.to_owned(),
         (f, Value::Null) => format!("{f} {}", operand(&operation.output)),
         ("txn", _) if operation.outcome == Outcome::Ok => operand(&operation.output),
-        // Step results echo their arguments.
+        // Step results repeat their arguments.
         (_, input) if has_result && input[0][0].is_string() => operand(&operation.output),
         (f, input) if has_result => format!("{f} {} → {}", operand(input), operand(&operation.output)),
         (f, input) => format!("{f} {}", operand(input)),

@@ -154,7 +154,7 @@ fn agent(authorities: Option<String>) -> Result<Agent, String> {
     Ok(config.timeout_connect(timeout).timeout_per_read(timeout).timeout_per_write(timeout).build().into())
 }
 
-/// Describes a server error and suggests a fix. The rest of the body is omitted because it may echo the
+/// Describes a server error and suggests a fix. The rest of the body is omitted because it may quote the
 /// credentials.
 fn refusal(status: StatusCode, body: &[u8]) -> String {
     let body = String::from_utf8_lossy(body);

@@ -71,7 +71,7 @@ impl<'a> Operations<'a> {
 
     /// Returns the first successful operation that has one of the given names, returns something other than
     /// its argument, and satisfies the predicate. For a packed history, this returns immediately if all
-    /// candidates just echo their argument.
+    /// candidates just repeat their argument.
     pub fn find_result(self, names: &[&str], test: &dyn Fn(&Operation) -> bool) -> Option<&'a Operation> {
         if matches!(self, Self::Packed(history) if names.iter().all(|name| history.echoes(name))) {
             return None;

@@ -2,7 +2,7 @@
 //! [reserved](crate::placement::reserve_port) port.
 //!
 //! # These programs use a block of ports
-//! The ports lie below the ephemeral range, and an abstract socket locks them against other runs. A program
+//! The ports lie below the dynamic range, and an abstract socket locks them against other runs. A program
 //! with fixed ports is assigned a dedicated address instead: 127.HIGH.LOW.1, derived from a reserved port
 //! number.
 

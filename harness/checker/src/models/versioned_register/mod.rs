@@ -101,7 +101,7 @@ impl VersionedRegister {
 fn returned(operation: &Operation) -> Result<Option<u64>, ()> {
     match (&operation.output, operation.outcome) {
         (_, Outcome::Info | Outcome::Fail) | (Value::Null, _) => Ok(None),
-        // Many tools echo the argument if there is no result.
+        // Many tools repeat the argument if there is no result.
         (output, _) if *output == operation.input && !output.is_number() => Ok(None),
         (output, _) => output.as_u64().or_else(|| output.get("version")?.as_u64()).map(Some).ok_or(()),
     }

@@ -51,7 +51,7 @@ fn a_run_is_judged_by_the_claim_of_its_file_also_when_that_is_gone() {
 fn a_stronger_claim_fails_and_names_the_one_that_holds() {
     let directory = directory(BROKER);
     let said = expect_in(directory.path(), "run broker.toml --claim fifo", 1, "that holds is at-least-once");
-    assert!(said.contains("expected    The claim fifo: "), "{said}");
+    assert!(said.contains("expected    The fifo claim: "), "{said}");
 }
 
 #[needs("python3")]
