@@ -75,7 +75,7 @@ impl crate::InvariantInfo {
 
 /// A metric's theoretically predicted value. `ordalia compare --by` plots it alongside the measured value.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct PredictedMetric {
+pub struct TheoreticalCost {
     /// The name of the metric: `messages_per_op`.
     pub metric: &'static str,
     /// The formula as text, such as `2(n−1)`.

@@ -51,7 +51,7 @@ pub use assumptions::{
     ByzantineTolerance, CrashLimit, CrashModel, FailureMode, LinkModel, SystemAssumptions, TimingModel,
 };
 pub use body::{Body, BodyError};
-pub use claim::{Claim, ExpectedFailure, MessagePurpose, PredictedMetric};
+pub use claim::{Claim, ExpectedFailure, MessagePurpose, TheoreticalCost};
 pub use declared::{Bug, PlantedBugs, concat};
 pub use draw::{OptionDistribution, OptionDistributionError};
 pub use effects::{Effect, EffectTypes, Effects};

@@ -10,7 +10,7 @@ use thiserror::Error;
 use crate::byzantine::Behaviour;
 use crate::{
     Body, BodyError, Claim, Effects, Env, ExternalService, FaultModel, HttpCallError, Invariant,
-    MessagePurpose, NodeGroup, NodeId, NodeInfo, PredictedMetric, ReplicaDump, Status,
+    MessagePurpose, NodeGroup, NodeId, NodeInfo, ReplicaDump, Status, TheoreticalCost,
 };
 
 /// A program under test, written as a state machine.
@@ -170,7 +170,7 @@ pub trait Node: Sized + Debug + 'static {
     }
 
     /// Returns the theoretically predicted metrics for a cluster of `n` nodes with these options.
-    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<TheoreticalCost> {
         let _ = (n, options);
         Vec::new()
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{
     ClusterSizeError, ExternalService, FaultModel, InvariantInfo, Node, NodeConfig, NodeGroup, NodeId,
-    PredictedMetric,
+    TheoreticalCost,
 };
 
 /// A function that creates a cluster's external service from options, bugs and a seed.
@@ -30,7 +30,7 @@ pub struct Topology {
     /// Lists the cluster sizes that sweeps sample from; see [`Node::sizes`].
     pub sizes: fn() -> &'static [u16],
     /// Returns the predicted metrics; see [`Node::theory`].
-    pub theory: fn(f64, &BTreeMap<String, String>) -> Vec<PredictedMetric>,
+    pub theory: fn(f64, &BTreeMap<String, String>) -> Vec<TheoreticalCost>,
     /// The descriptions of [`Node::invariants`].
     pub invariants: fn() -> Vec<InvariantInfo>,
     /// False if [`Node::Record`] is `()`. Such a node stores no records.

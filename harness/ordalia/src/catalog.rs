@@ -2,7 +2,7 @@
 //!
 //! # A catalog owns its names
 //! Compiled nodes and workloads describe themselves with constants (`NodeInfo`, `WorkloadInfo`). The catalog
-//! converts them to a `TargetDeclaration` and a `WorkloadEntry`, which can also be created at run time, for example
+//! converts them to a `TargetDeclaration` and a `WorkloadDescriptor`, which can also be created at run time, for example
 //! from a target file.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,7 +36,7 @@ use simulator::NodeSimulator;
 pub use simulator::{Simulator, SimulatorCapabilities};
 #[cfg(feature = "real")]
 pub use startable::{RunnableTarget, is_required};
-pub use workload::{WorkloadEntry, WorkloadFactory};
+pub use workload::{WorkloadDescriptor, WorkloadFactory};
 
 /// The targets and workloads available in a binary. Names are unique, and the first target is the default.
 #[derive(Clone, Debug, Default)]
@@ -50,7 +50,7 @@ pub struct Catalog {
     files: Option<TargetFileSupport>,
     #[cfg(feature = "real")]
     mixed: Vec<ExternalEnsembleEntry>,
-    workloads: Vec<Arc<WorkloadEntry>>,
+    workloads: Vec<Arc<WorkloadDescriptor>>,
     sections: Vec<Section>,
     program: Option<String>,
     /// The targets that this build lacks, each with the cargo feature that adds it.
@@ -149,7 +149,7 @@ impl Catalog {
 
     /// Adds a workload: a constant `WorkloadInfo`, or an entry that was made at run time.
     #[must_use]
-    pub fn workload(mut self, entry: impl Into<WorkloadEntry>) -> Self {
+    pub fn workload(mut self, entry: impl Into<WorkloadDescriptor>) -> Self {
         self.workloads.push(Arc::new(entry.into()));
         self
     }
@@ -195,7 +195,7 @@ impl Catalog {
     }
 
     /// Adds a workload in place of any other of the same name.
-    pub(crate) fn preferring(mut self, info: WorkloadEntry) -> Self {
+    pub(crate) fn preferring(mut self, info: WorkloadDescriptor) -> Self {
         self.workloads.retain(|other| other.name != info.name);
         self.workload(info)
     }
@@ -224,7 +224,7 @@ impl Catalog {
     }
 
     /// Returns all workloads in insertion order.
-    pub fn workloads(&self) -> &[Arc<WorkloadEntry>] {
+    pub fn workloads(&self) -> &[Arc<WorkloadDescriptor>] {
         &self.workloads
     }
 
@@ -272,10 +272,10 @@ impl Catalog {
     ///
     /// # Errors
     /// Fails if there is no such workload. The message lists all workloads.
-    pub fn find_workload(&self, name: &str) -> Result<Arc<WorkloadEntry>, Error> {
+    pub fn find_workload(&self, name: &str) -> Result<Arc<WorkloadDescriptor>, Error> {
         #[cfg(feature = "real")]
         if name == Programs::WORKLOAD {
-            return Ok(Arc::new(WorkloadEntry::own()));
+            return Ok(Arc::new(WorkloadDescriptor::own()));
         }
         let names = || self.workloads.iter().map(|workload| workload.name.as_str());
         let found = self.workloads.iter().find(|workload| workload.name == name);

@@ -92,7 +92,7 @@ pub use builder::{FailedRun, SimulatorEngine, Test, TestReport, sim};
 #[cfg(feature = "real")]
 pub use builder::{RealProcessEngine, real, system};
 #[doc(inline)]
-pub use catalog::{Catalog, WorkloadEntry, WorkloadFactory};
+pub use catalog::{Catalog, WorkloadDescriptor, WorkloadFactory};
 #[doc(hidden)]
 pub use error::InvalidCalibration;
 pub use error::{Error, HarnessError};

@@ -16,7 +16,7 @@ use ordalia_store::plan::TestPlan;
 
 use crate::Catalog;
 use crate::Error;
-use crate::catalog::{TargetEntry, WorkloadEntry};
+use crate::catalog::{TargetEntry, WorkloadDescriptor};
 use crate::run::SimTests;
 
 /// The length of each recorded test.
@@ -41,7 +41,7 @@ pub struct RequestType {
 /// # Errors
 /// Fails if a workload cannot be simulated.
 pub fn request_types(catalog: &Catalog) -> Result<Vec<RequestType>, Error> {
-    let mut recorded: Vec<(&WorkloadEntry, BTreeSet<String>)> = Vec::new();
+    let mut recorded: Vec<(&WorkloadDescriptor, BTreeSet<String>)> = Vec::new();
     for workload in catalog.workloads() {
         // One that only external programs can run is taken at its word.
         let declared = || Ok(workload.requires.iter().cloned().collect());
@@ -53,7 +53,7 @@ pub fn request_types(catalog: &Catalog) -> Result<Vec<RequestType>, Error> {
     }
     let mut types = Vec::new();
     for info in catalog.infos() {
-        let fits = |workload: &WorkloadEntry| unsupported(&workload.requires, &info.supports).is_none();
+        let fits = |workload: &WorkloadDescriptor| unsupported(&workload.requires, &info.supports).is_none();
         for name in &info.supports {
             let making = recorded.iter().filter(|(workload, made)| made.contains(name) && fits(workload));
             let made_by = making.map(|(workload, _)| workload.name.clone()).collect();
@@ -64,7 +64,7 @@ pub fn request_types(catalog: &Catalog) -> Result<Vec<RequestType>, Error> {
 }
 
 /// The target for the recorded tests of a workload: one that lists it, or else one that supports it.
-fn target_for<'a>(catalog: &'a Catalog, workload: &WorkloadEntry) -> Option<&'a TargetEntry> {
+fn target_for<'a>(catalog: &'a Catalog, workload: &WorkloadDescriptor) -> Option<&'a TargetEntry> {
     let lists = |target: &&TargetEntry| target.workloads.contains(&workload.name.as_str());
     let supports = |target: &&TargetEntry| unsupported(&workload.requires, target.info.supports).is_none();
     let targets = catalog.targets();
@@ -75,7 +75,7 @@ fn target_for<'a>(catalog: &'a Catalog, workload: &WorkloadEntry) -> Option<&'a 
 fn record(
     catalog: &Catalog,
     target: &TargetEntry,
-    workload: &WorkloadEntry,
+    workload: &WorkloadDescriptor,
 ) -> Result<BTreeSet<String>, Error> {
     if !target.simulator.abilities().is_in_process {
         // The requests are made in another process, so the workload's declaration stands for them.

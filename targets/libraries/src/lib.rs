@@ -18,7 +18,7 @@ use std::time::Duration;
 use ordalia_algorithms::state_machine::{AGREEMENT, Clients, Command, Machine, REQUESTS, agreement};
 use ordalia_node::{
     Claim, ClusterSizeError, Effects, Env, FaultModel, Input, Invariant, Node, NodeConfig, NodeId, NodeInfo,
-    OptionInfo, PredictedMetric, RecoveredState, StartError, Status,
+    OptionInfo, RecoveredState, StartError, Status, TheoreticalCost,
 };
 use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use serde::de::DeserializeOwned;
@@ -177,8 +177,8 @@ impl<L: Library> Node for LibraryNode<L> {
         FaultModel { election_timeout: Some(TICK * 12), ..FaultModel::default() }
     }
 
-    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
-        vec![PredictedMetric { metric: "messages_per_op", formula: "2(n−1)", value: 2.0 * (n - 1.0) }]
+    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<TheoreticalCost> {
+        vec![TheoreticalCost { metric: "messages_per_op", formula: "2(n−1)", value: 2.0 * (n - 1.0) }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

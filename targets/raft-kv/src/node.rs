@@ -5,8 +5,8 @@ use std::convert::identity;
 
 use ordalia_node::{
     Body, BodyError, Claim, Effects, Env, ErrorCode, ErrorReply, FaultModel, Input, Invariant,
-    MessagePurpose, Node, NodeConfig, NodeInfo, PredictedMetric, RecoveredState, ReplicaDump, RequestHandle,
-    StartError, Status, joined,
+    MessagePurpose, Node, NodeConfig, NodeInfo, RecoveredState, ReplicaDump, RequestHandle, StartError,
+    Status, TheoreticalCost, joined,
 };
 use ordalia_raft::message::{Message, Op, Outcome};
 use ordalia_raft::{Cx, Event, MAX_COMMAND_BYTES, Raft, Record, StateMachine, Timer, bugs, options};
@@ -143,10 +143,10 @@ impl Node for RaftKv {
         message.purpose()
     }
 
-    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
+    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<TheoreticalCost> {
         vec![
-            PredictedMetric { metric: "messages_per_op", formula: "2(n−1)", value: 2.0 * (n - 1.0) },
-            PredictedMetric {
+            TheoreticalCost { metric: "messages_per_op", formula: "2(n−1)", value: 2.0 * (n - 1.0) },
+            TheoreticalCost {
                 metric: "messages_per_election",
                 formula: "4(n−1), with pre-vote",
                 value: 4.0 * (n - 1.0),

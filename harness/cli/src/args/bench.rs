@@ -27,7 +27,7 @@ pub struct BenchBugsArgs {
     /// Planted bug to search for (may be repeated) [default: all of the target's bugs]
     #[arg(long = "bug", value_name = "NAME", help_heading = "Search")]
     pub bugs: Vec<String>,
-    /// Range of seeds for the first round (B is exclusive). A bug is reported as missed if none of these
+    /// Range of seeds to try for each bug (B is exclusive). A bug is reported as missed if none of these
     /// seeds finds it
     #[arg(long, value_name = "A..B", default_value = "0..1000", value_parser = Seeds::parse_range, help_heading = "Search")]
     pub seeds: Range<u64>,

@@ -19,7 +19,7 @@ pub use real::{RealProcessEngine, real, system};
 pub use report::{FailedRun, TestReport};
 pub use simulated::{SimulatorEngine, sim};
 
-use crate::catalog::WorkloadEntry;
+use crate::catalog::WorkloadDescriptor;
 use crate::{Catalog, Error};
 
 /// The environment variable that replaces the seeds of every test by one seed.
@@ -50,8 +50,8 @@ impl<Engine> Test<Engine> {
     }
 
     /// Sets the workload: one of [`workloads`](crate::workloads), or your own. Defaults to the target's workloads.
-    pub fn workload(mut self, workload: impl Into<WorkloadEntry>) -> Self {
-        let workload: WorkloadEntry = workload.into();
+    pub fn workload(mut self, workload: impl Into<WorkloadDescriptor>) -> Self {
+        let workload: WorkloadDescriptor = workload.into();
         self.plan.workload = Some(workload.name.clone());
         Self { catalog: self.catalog.preferring(workload), ..self }
     }

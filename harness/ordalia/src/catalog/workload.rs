@@ -15,7 +15,7 @@ pub type WorkloadFactory = Box<dyn Fn(&WorkloadSettings) -> Box<dyn Workload> + 
 
 /// A workload in a catalog. Unlike a [`WorkloadInfo`], it can be created at run time, for example from a
 /// file.
-pub struct WorkloadEntry {
+pub struct WorkloadDescriptor {
     /// The name of the workload on the command line.
     pub name: String,
     /// What the workload tests, in one line.
@@ -29,7 +29,7 @@ pub struct WorkloadEntry {
 }
 
 #[doc(hidden)]
-impl WorkloadEntry {
+impl WorkloadDescriptor {
     /// Instantiates the workload for a small cluster, in order to query properties that do not depend on
     /// settings, such as its claims.
     pub fn example(&self) -> Box<dyn Workload> {
@@ -39,7 +39,7 @@ impl WorkloadEntry {
 
 #[cfg(feature = "real")]
 #[doc(hidden)]
-impl WorkloadEntry {
+impl WorkloadDescriptor {
     /// The workload whose operations come from a program. Only [`with_programs`](Self::with_programs) knows which one.
     pub(super) fn own() -> Self {
         Self {
@@ -62,14 +62,14 @@ impl WorkloadEntry {
     }
 }
 
-impl From<WorkloadInfo> for WorkloadEntry {
+impl From<WorkloadInfo> for WorkloadDescriptor {
     fn from(WorkloadInfo { name, about, make, requires, checkers }: WorkloadInfo) -> Self {
         let requires = requires.iter().map(ToString::to_string).collect();
         Self { name: name.into(), about: about.into(), make: Box::new(make), requires, checkers }
     }
 }
 
-impl fmt::Debug for WorkloadEntry {
+impl fmt::Debug for WorkloadDescriptor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.name)
     }

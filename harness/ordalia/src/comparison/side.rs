@@ -1,7 +1,7 @@
 //! The sides of a comparison.
 
 use ordalia_nemesis::{AllowedFaults, ClusterUnderTest};
-use ordalia_node::{FaultModel, NodeGroup, PredictedMetric};
+use ordalia_node::{FaultModel, NodeGroup, TheoreticalCost};
 use ordalia_runner::target::Target;
 use ordalia_store::plan::{Mode, TestPlan};
 
@@ -85,7 +85,7 @@ impl Side {
     }
 
     /// What theory predicts for a cluster of this size.
-    pub fn theory(&self, nodes: u16) -> Vec<PredictedMetric> {
+    pub fn theory(&self, nodes: u16) -> Vec<TheoreticalCost> {
         match &self.entry {
             RunnableTarget::Own(entry) => (entry.topology.theory)(nodes.into(), &self.own.options),
             _ => Vec::new(),

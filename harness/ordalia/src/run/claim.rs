@@ -7,7 +7,7 @@ use ordalia_generator::{DEFAULT_CLAIM, Workload};
 use ordalia_runner::target::TargetInfo;
 use ordalia_store::plan::unknown;
 
-use crate::catalog::WorkloadEntry;
+use crate::catalog::WorkloadDescriptor;
 use crate::{Catalog, Error};
 
 /// Whether a workload has a claim of this name.
@@ -44,7 +44,7 @@ pub(super) fn check(
 }
 
 /// The workloads that have a claim of this name.
-fn workloads_with<'a>(catalog: &'a Catalog, claim: &str) -> Vec<&'a WorkloadEntry> {
+fn workloads_with<'a>(catalog: &'a Catalog, claim: &str) -> Vec<&'a WorkloadDescriptor> {
     let mut found = Vec::new();
     for entry in catalog.workloads() {
         if fits(entry.example().as_ref(), claim) {

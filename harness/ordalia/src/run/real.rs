@@ -21,7 +21,7 @@ use super::runner::{as_usage, block_on};
 use super::{Resolved, check_schedule, claim, real_scope, resolve, with_default_rate};
 use crate::Catalog;
 use crate::Error;
-use crate::catalog::{RunnableTarget, WorkloadEntry};
+use crate::catalog::{RunnableTarget, WorkloadDescriptor};
 use crate::deterministic::{self, OriginalRun};
 use crate::script::Script;
 
@@ -30,7 +30,7 @@ pub struct RealTest {
     target: Box<dyn Target>,
     workload: Box<dyn Workload>,
     /// The entries from which those two were made. Each of them serves only one run.
-    entries: (RunnableTarget, Arc<WorkloadEntry>),
+    entries: (RunnableTarget, Arc<WorkloadDescriptor>),
     settings: TestSettings,
     note: Option<String>,
     profile: Option<Chosen>,
@@ -416,7 +416,7 @@ fn default_nodes(entry: &RunnableTarget, plan: &TestPlan) -> u16 {
 fn choose_claim(
     catalog: &Catalog,
     target: &dyn Target,
-    workload: &WorkloadEntry,
+    workload: &WorkloadDescriptor,
     plan: &mut TestPlan,
 ) -> Result<(), Error> {
     let info = target.info();

@@ -15,12 +15,12 @@ use ordalia_store::record::{RecordError, TargetSettings, read_text};
 
 #[cfg(feature = "real")]
 use crate::catalog::RunnableTarget;
-use crate::catalog::{TargetEntry, WorkloadEntry, check_bugs};
+use crate::catalog::{TargetEntry, WorkloadDescriptor, check_bugs};
 use crate::{Catalog, Error};
 
 /// The settings of a plan whose names were looked up, apart from its target.
 pub(crate) struct Resolved {
-    pub workload: Arc<WorkloadEntry>,
+    pub workload: Arc<WorkloadDescriptor>,
     /// The recorded schedule, if the plan names one.
     pub schedule: Option<Schedule>,
     /// The number of nodes, if the plan or its schedule has one.

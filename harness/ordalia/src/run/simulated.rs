@@ -22,7 +22,7 @@ use super::{
 };
 use crate::Catalog;
 use crate::Error;
-use crate::catalog::{TargetEntry, WorkloadEntry};
+use crate::catalog::{TargetEntry, WorkloadDescriptor};
 
 /// The contents of `sim.json`: everything needed to replay a simulated test exactly.
 #[derive(Debug, Serialize, Deserialize)]
@@ -79,7 +79,7 @@ impl SimFile {
 #[derive(Clone, Debug)]
 pub struct SimTest {
     target: TargetEntry,
-    workload: Arc<WorkloadEntry>,
+    workload: Arc<WorkloadDescriptor>,
     /// The seed, cluster, load, faults and environment of the test.
     pub settings: SimSettings,
     /// The command that reproduces the test from its seed, if possible.
@@ -252,9 +252,9 @@ pub struct SimTests {
     program: String,
     target: TargetEntry,
     /// The workloads with which the seeds take turns; at least one.
-    workloads: Vec<Arc<WorkloadEntry>>,
+    workloads: Vec<Arc<WorkloadDescriptor>>,
     /// Further workloads, which one seed in [`RARE`] has instead.
-    rare: Vec<Arc<WorkloadEntry>>,
+    rare: Vec<Arc<WorkloadDescriptor>>,
     swarm: Swarm,
 }
 
@@ -339,7 +339,8 @@ impl SimTests {
             tests.rare = rare;
             if let Some(claim) = &plan.claim {
                 // The default workload has the claim, so at least one stays.
-                let fits = |entry: &Arc<WorkloadEntry>| super::claim::fits(entry.example().as_ref(), claim);
+                let fits =
+                    |entry: &Arc<WorkloadDescriptor>| super::claim::fits(entry.example().as_ref(), claim);
                 tests.workloads.retain(fits);
                 tests.rare.retain(fits);
             }

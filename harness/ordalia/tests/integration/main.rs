@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use ordalia::workloads::register;
-use ordalia::{Error, Verdict, WorkloadEntry, WorkloadFactory};
+use ordalia::{Error, Verdict, WorkloadDescriptor, WorkloadFactory};
 use ordalia_tiers::second_tier;
 use store::Store;
 
@@ -77,7 +77,7 @@ fn a_usage_error_keeps_its_source() {
 
 #[test]
 fn a_panic_outside_a_node_is_an_error() {
-    let workload = WorkloadEntry { make: Box::new(|_| panic!("broken workload")), ..register().into() };
+    let workload = WorkloadDescriptor { make: Box::new(|_| panic!("broken workload")), ..register().into() };
     let error = ordalia::sim::<Store>().workload(workload).run().unwrap_err();
     assert!(error.to_string().contains("broken workload"), "{error}");
 }
@@ -124,7 +124,7 @@ fn a_workload_can_be_made_at_run_time() {
         });
         let name = format!("needs-{request}");
         let requires = vec![request.to_owned()];
-        let entry = WorkloadEntry { name, about: String::new(), make, requires, checkers: &[] };
+        let entry = WorkloadDescriptor { name, about: String::new(), make, requires, checkers: &[] };
         ordalia::sim::<Store>().workload(entry).faults("none").seeds(0..1).results(results.path())
     };
     let message = failure(|| test("echo").assert_valid());

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_node::{Env, NodeEvent, NodeEventKind, PredictedMetric, StartError};
+use ordalia_node::{Env, NodeEvent, NodeEventKind, StartError, TheoreticalCost};
 use ordalia_vocabulary::ledger::RACE;
 
 use crate::chain::{ATTACKER, DEFICIT, INTERVAL, Out, Timer, exponential};
@@ -36,8 +36,8 @@ impl Attacker {
         }))
     }
 
-    pub fn theory(&self) -> PredictedMetric {
-        PredictedMetric {
+    pub fn theory(&self) -> TheoreticalCost {
+        TheoreticalCost {
             metric: "caught_up",
             formula: "(q/p)^z",
             value: self.odds.min(1.0).powi(self.deficit as i32),

@@ -39,7 +39,7 @@ use ledger::{GENESIS, Ledger};
 use ordalia_node::{
     Claim, ClusterSizeError, CrashLimit, CrashModel, Effects, Env, FaultModel, Input, Invariant,
     MessagePurpose, Node, NodeConfig, NodeEvent, NodeEventKind, NodeGroup, NodeId, NodeInfo, OptionInfo,
-    PredictedMetric, RecoveredState, StartError, Status, SystemAssumptions,
+    RecoveredState, StartError, Status, SystemAssumptions, TheoreticalCost,
 };
 use ordalia_vocabulary::ledger::{LedgerRequest, LedgerResponse, REORGANISE};
 use rand::RngExt;
@@ -257,8 +257,8 @@ impl Node for Chain {
         }
     }
 
-    fn theory(_: f64, options: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
-        let growth = PredictedMetric {
+    fn theory(_: f64, options: &BTreeMap<String, String>) -> Vec<TheoreticalCost> {
+        let growth = TheoreticalCost {
             metric: "growth",
             formula: "1 / interval",
             value: 1.0 / INTERVAL.as_secs_f64(),

@@ -34,8 +34,8 @@ use std::time::Duration;
 use circle::Circle;
 use ordalia_node::{
     Claim, ClusterSizeError, CrashLimit, CrashModel, Effects, Env, FaultModel, Input, Invariant,
-    MessagePurpose, Node, NodeConfig, NodeGroup, NodeId, NodeInfo, OptionInfo, PredictedMetric,
-    RecoveredState, StartError, Status, SystemAssumptions, Time,
+    MessagePurpose, Node, NodeConfig, NodeGroup, NodeId, NodeInfo, OptionInfo, RecoveredState, StartError,
+    Status, SystemAssumptions, TheoreticalCost, Time,
 };
 use ordalia_vocabulary::lookup::{LookupRequest, LookupResponse, REPAIR_MS};
 pub use replication::ReplicationMessage;
@@ -201,12 +201,12 @@ impl Node for Dht {
     }
 
     /// The paper counts the hops to the predecessor of the owner.
-    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<TheoreticalCost> {
         let routing = match ROUTING.text(options) {
-            "flood" => PredictedMetric { metric: "messages_per_request", formula: "4n", value: 4.0 * n },
-            _ => PredictedMetric { metric: "hops", formula: "½ log₂ n + 1", value: n.log2() / 2.0 + 1.0 },
+            "flood" => TheoreticalCost { metric: "messages_per_request", formula: "4n", value: 4.0 * n },
+            _ => TheoreticalCost { metric: "hops", formula: "½ log₂ n + 1", value: n.log2() / 2.0 + 1.0 },
         };
-        vec![routing, PredictedMetric { metric: "moved", formula: "1/n", value: 1.0 / n }]
+        vec![routing, TheoreticalCost { metric: "moved", formula: "1/n", value: 1.0 / n }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

@@ -62,8 +62,8 @@ use std::time::Duration;
 
 use ordalia_node::{
     Claim, Effects, Env, FaultModel, FaultTrigger, GlobalClusterState, Input, Invariant, InvariantInfo,
-    MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, PredictedMetric, RecoveredState, StartError, Status,
-    SystemAssumptions,
+    MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, RecoveredState, StartError, Status,
+    SystemAssumptions, TheoreticalCost,
 };
 use ordalia_vocabulary::leader::{LeaderRequest, LeaderResponse};
 use serde::{Deserialize, Serialize};
@@ -223,8 +223,8 @@ impl Node for Bully {
     }
 
     /// The mean of two elections: (n−1)² + 3(n−2) when the coordinator crashes, and 3(n−1) when it comes back.
-    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
-        vec![PredictedMetric {
+    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<TheoreticalCost> {
+        vec![TheoreticalCost {
             metric: "messages_per_election",
             formula: "n²/2 + 2n − 4",
             value: n * n / 2.0 + 2.0 * n - 4.0,

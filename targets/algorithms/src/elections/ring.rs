@@ -43,8 +43,8 @@ use std::time::Duration;
 
 use ordalia_node::{
     Claim, ClusterSizeError, Effects, Env, FaultModel, GlobalClusterState, Input, Invariant, InvariantInfo,
-    MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState,
-    StartError, Status, SystemAssumptions,
+    MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, OptionInfo, RecoveredState, StartError, Status,
+    SystemAssumptions, TheoreticalCost,
 };
 use ordalia_vocabulary::leader::{LeaderRequest, LeaderResponse};
 use serde::{Deserialize, Serialize};
@@ -220,13 +220,13 @@ impl Node for Ring {
         }
     }
 
-    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<TheoreticalCost> {
         let (formula, value) = match (ALGORITHM.text(options), RING.text(options)) {
             ("le-lann", _) => ("n² + n", n * n + n),
             (_, "ascending") => ("at most 3n − 1", 3.0 * n - 1.0),
             _ => ("at most n(n+1)/2 + n", n * (n + 1.0) / 2.0 + n),
         };
-        vec![PredictedMetric { metric: "messages_per_election", formula, value }]
+        vec![TheoreticalCost { metric: "messages_per_election", formula, value }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

@@ -27,8 +27,8 @@ use std::time::Duration;
 
 use ordalia_node::{
     Claim, ClusterSizeError, Effects, Env, ErrorCode, FaultModel, Input, Invariant, MessagePurpose, Node,
-    NodeConfig, NodeGroup, NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState, StartError, Status,
-    SystemAssumptions, Time, TimingModel,
+    NodeConfig, NodeGroup, NodeId, NodeInfo, OptionInfo, RecoveredState, StartError, Status,
+    SystemAssumptions, TheoreticalCost, Time, TimingModel,
 };
 use ordalia_vocabulary::detection::{FailureDetectorRequest, FailureDetectorResponse, NODES};
 use phi::Arrivals;
@@ -227,13 +227,13 @@ impl Node for FailureDetector {
         MessagePurpose::Maintenance
     }
 
-    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<TheoreticalCost> {
         let (formula, messages) = if DETECTOR.text(options) == "swim" {
             ("2 per period without faults", 2.0)
         } else {
             ("n−1 a period", n - 1.0)
         };
-        vec![PredictedMetric { metric: "messages_per_node", formula, value: messages / PERIOD.as_secs_f64() }]
+        vec![TheoreticalCost { metric: "messages_per_node", formula, value: messages / PERIOD.as_secs_f64() }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

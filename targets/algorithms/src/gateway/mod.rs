@@ -32,7 +32,7 @@ use balancer::BALANCE;
 pub use bugs::{Bug, Bugs, INFO};
 use ordalia_node::{
     Claim, ClusterSizeError, Effects, Env, FaultModel, FaultTrigger, Input, Invariant, Key, MessagePurpose,
-    Node, NodeConfig, NodeGroup, NodeId, NodeInfo, PredictedMetric, RecoveredState, StartError, Status,
+    Node, NodeConfig, NodeGroup, NodeId, NodeInfo, RecoveredState, StartError, Status, TheoreticalCost,
 };
 use ordalia_vocabulary::kv::{KvRequest, ResponseWithGuarantee};
 use replica::Replica;
@@ -165,7 +165,7 @@ impl Node for Gateway {
     }
 
     /// The predicted load factor and share of moved keys, for m followers with v points each.
-    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<TheoreticalCost> {
         let m = n - f64::from(GATEWAYS) - 1.0;
         let [load, moved] = match BALANCE.text(options) {
             "consistent-hashing" => [
@@ -175,7 +175,7 @@ impl Node for Gateway {
             _ => [("1", 1.0), ("1 − 1/m", 1.0 - 1.0 / m)],
         };
         [("load_factor", load), ("moved", moved)]
-            .map(|(metric, (formula, value))| PredictedMetric { metric, formula, value })
+            .map(|(metric, (formula, value))| TheoreticalCost { metric, formula, value })
             .into()
     }
 

@@ -32,7 +32,7 @@ use std::time::Duration;
 use acceptor::Acceptor;
 use ordalia_node::{
     Claim, Effects, Env, FaultModel, FaultTrigger, Input, Invariant, MessagePurpose, Node, NodeConfig,
-    NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState, StartError, Status,
+    NodeId, NodeInfo, OptionInfo, RecoveredState, StartError, Status, TheoreticalCost,
 };
 use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use proposer::Proposer;
@@ -266,10 +266,10 @@ impl Node for Paxos {
         }
     }
 
-    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<TheoreticalCost> {
         let (formula, value) =
             if PREPARE.text(options) == "always" { ("4n", 4.0 * n) } else { ("2(n−1)", 2.0 * (n - 1.0)) };
-        vec![PredictedMetric { metric: "messages_per_op", formula, value }]
+        vec![TheoreticalCost { metric: "messages_per_op", formula, value }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

@@ -44,8 +44,8 @@ use log::{Checkpoints, Slot};
 use ordalia_node::byzantine::Behaviour;
 use ordalia_node::{
     ByzantineTolerance, Claim, ClusterSizeError, Effects, Env, FaultModel, FaultTrigger, Input, Invariant,
-    MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState,
-    StartError, Status, SystemAssumptions,
+    MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, OptionInfo, RecoveredState, StartError, Status,
+    SystemAssumptions, TheoreticalCost,
 };
 use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 pub use retransmission::Progress;
@@ -262,8 +262,8 @@ impl Node for Pbft {
         }
     }
 
-    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
-        vec![PredictedMetric {
+    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<TheoreticalCost> {
+        vec![TheoreticalCost {
             metric: "messages_per_op",
             formula: "2n² − n + 1",
             value: 2.0 * n * n - n + 1.0,

@@ -35,7 +35,7 @@ use std::time::Duration;
 
 use ordalia_node::{
     Claim, ClusterSizeError, Effects, Env, ErrorCode, FaultModel, Input, Invariant, MessagePurpose, Node,
-    NodeConfig, NodeGroup, NodeId, NodeInfo, OptionInfo, PredictedMetric, RecoveredState, StartError, Status,
+    NodeConfig, NodeGroup, NodeId, NodeInfo, OptionInfo, RecoveredState, StartError, Status, TheoreticalCost,
 };
 use ordalia_vocabulary::kv::{KvRequest, ResponseWithGuarantee};
 use replica::Replica;
@@ -223,9 +223,9 @@ impl Node for PrimaryBackup {
     }
 
     /// Synchronous replication takes two messages per operation for each backup.
-    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<TheoreticalCost> {
         let theory =
-            PredictedMetric { metric: "messages_per_op", formula: "2(n−2)", value: 2.0 * (n - 2.0) };
+            TheoreticalCost { metric: "messages_per_op", formula: "2(n−2)", value: 2.0 * (n - 2.0) };
         (REPLICATION.text(options) == "sync").then_some(theory).into_iter().collect()
     }
 

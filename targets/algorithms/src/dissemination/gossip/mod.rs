@@ -32,8 +32,8 @@ use crdt::Replica;
 pub use crdt::Update;
 use ordalia_node::{
     Claim, ClusterSizeError, CrashModel, Effects, Env, FaultModel, GlobalClusterState, Input, Invariant,
-    InvariantInfo, Node, NodeConfig, NodeGroup, NodeId, NodeInfo, OptionInfo, PredictedMetric,
-    RecoveredState, StartError, Status, SystemAssumptions,
+    InvariantInfo, Node, NodeConfig, NodeGroup, NodeId, NodeInfo, OptionInfo, RecoveredState, StartError,
+    Status, SystemAssumptions, TheoreticalCost,
 };
 use ordalia_vocabulary::replicated::{AddPayload, ReplicaRequest, ReplicaResponse};
 use rand::RngExt;
@@ -193,14 +193,14 @@ impl Node for Gossip {
     }
 
     /// For anti-entropy alone, in rounds that begin together: Pittel 1987, and Karp et al. 2000.
-    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<TheoreticalCost> {
         let (formula, value) = match EXCHANGE.text(options) {
             _ if RUMOURS.text(options) != "0" => return Vec::new(),
             "push" => ("log₂ n + ln n", n.log2() + n.ln()),
             "pull" => ("log₂ n + log₂ ln n", n.log2() + n.ln().log2()),
             _ => ("log₃ n + log₂ ln n", n.log(3.0) + n.ln().log2()),
         };
-        vec![PredictedMetric { metric: "rounds", formula, value }]
+        vec![TheoreticalCost { metric: "rounds", formula, value }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

@@ -37,8 +37,8 @@ use std::time::Duration;
 use coordinator::Coordinator;
 use ordalia_node::{
     Claim, Effects, Env, ErrorCode, FaultModel, GlobalClusterState, Input, Invariant, InvariantInfo, Key,
-    MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, PredictedMetric, RecoveredState, RequestHandle,
-    StartError, Status,
+    MessagePurpose, Node, NodeConfig, NodeId, NodeInfo, RecoveredState, RequestHandle, StartError, Status,
+    TheoreticalCost,
 };
 use ordalia_vocabulary::lock::{LockRequest, LockResponse};
 use serde::{Deserialize, Serialize};
@@ -215,8 +215,8 @@ impl Node for CentralMutex {
         }
     }
 
-    fn theory(_: f64, _: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
-        vec![PredictedMetric { metric: "messages_per_entry", formula: "3", value: 3.0 }]
+    fn theory(_: f64, _: &BTreeMap<String, String>) -> Vec<TheoreticalCost> {
+        vec![TheoreticalCost { metric: "messages_per_entry", formula: "3", value: 3.0 }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

@@ -38,8 +38,8 @@ use std::time::Duration;
 pub use deadlock::Probe;
 use ordalia_node::{
     Claim, ClusterSizeError, CrashModel, Effects, Env, ErrorCode, FaultModel, GlobalClusterState, Input,
-    Invariant, InvariantInfo, Key, LinkModel, Node, NodeConfig, NodeGroup, NodeId, NodeInfo, PredictedMetric,
-    RecoveredState, RequestHandle, StartError, Status, SystemAssumptions,
+    Invariant, InvariantInfo, Key, LinkModel, Node, NodeConfig, NodeGroup, NodeId, NodeInfo, RecoveredState,
+    RequestHandle, StartError, Status, SystemAssumptions, TheoreticalCost,
 };
 use ordalia_vocabulary::lock::{LockRequest, LockResponse};
 use serde::{Deserialize, Serialize};
@@ -217,8 +217,8 @@ impl Node for RicartAgrawala {
         .into()
     }
 
-    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<PredictedMetric> {
-        vec![PredictedMetric { metric: "messages_per_entry", formula: "2(n−1)", value: 2.0 * (n - 1.0) }]
+    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<TheoreticalCost> {
+        vec![TheoreticalCost { metric: "messages_per_entry", formula: "2(n−1)", value: 2.0 * (n - 1.0) }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {
