@@ -289,7 +289,10 @@ x-ordalia: {nodes: [db], port: 2379, client: {protocol: etcd}}
     for (command, status) in [("run", 254), ("search", 254), ("target check", 254), ("run --dry-run", 0)] {
         let command = format!("{command} compose.yaml");
         let output = expect_in(directory.path(), &command, status, "init service has `network_mode: host`");
-        assert!(output.contains("db can use the sockets or devices at /var/run/docker.sock"), "{output}");
+        assert!(
+            output.contains("db service can use the sockets or devices at /var/run/docker.sock"),
+            "{output}"
+        );
     }
 }
 

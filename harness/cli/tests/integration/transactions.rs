@@ -187,7 +187,8 @@ fn the_example_of_each_form_has_a_read_of_7_that_nobody_wrote() {
     for name in
         fs::read_dir(&directory).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap())
     {
-        let said = expect_in(&directory, &format!("check {name}"), 1, "never written");
+        let said = expect_in(&directory, &format!("check {name}"), 1, "invalid");
+        assert!(said.contains("never written") || said.contains("ever wrote"), "{name}: {said}");
         assert!(said.contains(" 7") && page.contains(&format!("forms/{name})")), "{name}: {said}");
     }
 }

@@ -414,7 +414,7 @@ fn the_terminal_and_the_page_cite_the_lines_and_names_of_the_file() {
             "read by process carol (event 2)",
             "by process carol, event 2",
             "write 2 by process bob",
-            "times are relative to the earliest timestamp in the file, 100.5",
+            "are relative to the earliest timestamp in the file, 100.5",
         ] {
             assert!(text.contains(cited), "{cited}: {text}");
         }
