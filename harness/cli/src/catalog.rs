@@ -85,8 +85,12 @@ pub fn catalog() -> Catalog {
     let targets = targets.target::<ordalia_libraries::RaftRs>().target::<ordalia_libraries::OmniPaxos>();
     #[cfg(not(feature = "libraries"))]
     let targets = targets.not_built("raft-rs", "libraries").not_built("omnipaxos", "libraries");
+    #[cfg(feature = "grpc")]
+    let targets =
+        targets.target_with_transport::<Gateway>(ordalia_gateway_grpc::run, ordalia_gateway_grpc::TRANSPORT);
+    #[cfg(not(feature = "grpc"))]
+    let targets = targets.target::<Gateway>();
     let targets = targets
-        .target_with_transport::<Gateway>(ordalia_gateway_grpc::run, ordalia_gateway_grpc::TRANSPORT)
         .target::<BlockStore>()
         .target::<Chain>()
         .target::<MapReduce>()

@@ -18,6 +18,7 @@ mod elsewhere;
 mod end_to_end;
 mod errors;
 mod gate;
+#[cfg(feature = "grpc")]
 mod grpc;
 mod impostors;
 mod isolation;
