@@ -78,6 +78,7 @@ fn the_sensor_barrier_is_valid_under_a_kill_and_a_partition() {
     );
 }
 
+#[ordalia_tiers::second_tier]
 #[test]
 fn sensors_that_count_without_a_version_check_lose_passes() {
     let directory = results();
@@ -108,6 +109,7 @@ fn a_campaign_of_real_runs_is_valid_and_has_a_page() {
     assert!(directory.path().join("results/campaigns/short/latest/index.html").is_file());
 }
 
+#[ordalia_tiers::second_tier]
 #[test]
 fn a_comparison_names_the_side_that_loses_writes() {
     let directory = directory_with_schedule(3, KILL_ALL);
@@ -117,6 +119,7 @@ fn a_comparison_names_the_side_that_loses_writes() {
     assert!(output.contains("raft-kv is VALID"), "{output}");
 }
 
+#[ordalia_tiers::second_tier]
 #[test]
 fn the_gate_fails_if_a_real_run_has_a_new_finding() {
     let directory = directory_with_schedule(3, KILL_ALL);
