@@ -5,7 +5,7 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use ordalia_generator::{
-    ConvergenceReads, FinalReadRound, LivenessProbe, MAX_COPIES, SuspendedLoad, TargetedReads, Workload,
+    ConvergenceReads, FinalReadRound, LivenessProbe, MAX_COPIES, StaleReadProbes, SuspendedLoad, Workload,
     generators,
 };
 use ordalia_history::nanos;
@@ -111,7 +111,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
         self.engine.interpreter().begin(self.workload.load(), now_ns);
         if self.engine.info().plan.targeted_reads {
             let reads =
-                TargetedReads::new(NodeGroup::for_clients(&self.groups), self.engine.last_known_leader());
+                StaleReadProbes::new(NodeGroup::for_clients(&self.groups), self.engine.last_known_leader());
             self.engine.interpreter().add_targeted_reads(reads);
         }
         self.engine.run_load().await?;

@@ -12,7 +12,7 @@ use ordalia_node::NodeId;
 
 use crate::{
     Completion, Context, ConvergenceReads, FinalReadRound, Generator, LivenessProbe, NextOp, Op,
-    TargetedReads, Thread,
+    StaleReadProbes, Thread,
 };
 
 /// The driver's next action.
@@ -98,7 +98,7 @@ pub struct Interpreter<'g> {
     /// The generator of the current phase.
     source: Option<Source<'g>>,
     /// Reads that come before the operations of the source.
-    aim: Option<TargetedReads>,
+    aim: Option<StaleReadProbes>,
     /// The keys that were read. `None` unless [`Interpreter::track_reads`] was called.
     reads: Option<FinalReadRound>,
     /// True if the phase invokes no more operations. Its generator still gets the completions.
@@ -166,13 +166,13 @@ impl<'g> Interpreter<'g> {
     }
 
     /// Adds targeted reads to the current phase.
-    pub fn add_targeted_reads(&mut self, reads: TargetedReads) {
+    pub fn add_targeted_reads(&mut self, reads: StaleReadProbes) {
         self.aim = Some(reads);
     }
 
     /// Returns the current phase's targeted reads, if any. The driver notifies them of every request and
     /// acknowledged write.
-    pub fn targeted_reads(&mut self) -> Option<&mut TargetedReads> {
+    pub fn targeted_reads(&mut self) -> Option<&mut StaleReadProbes> {
         self.aim.as_mut()
     }
 
@@ -394,7 +394,7 @@ mod tests {
         let new = NodeId::new(1);
         let mut interpreter = Interpreter::new(2);
         interpreter.begin(Box::new(Writes(0)), 0);
-        interpreter.add_targeted_reads(TargetedReads::new(NodeId::all(2), Some(old)));
+        interpreter.add_targeted_reads(StaleReadProbes::new(NodeId::all(2), Some(old)));
         let read = Op { f: "read", key: None, value: Value::Null };
         interpreter.targeted_reads().unwrap().note_write(0, &read, Some(new));
         let InterpreterAction::Invoke(first) = interpreter.poll(0) else { panic!("expected an invocation") };

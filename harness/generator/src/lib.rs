@@ -29,7 +29,7 @@ pub use interpreter::{Interpreter, InterpreterAction, Invocation, SuspendedLoad}
 pub use probe::LivenessProbe;
 pub use routing::ClientRouting;
 pub use shape::{Bursts, LoadShape, LoadShapeError, MAX_KEYS, MAX_TXN_LENGTH, MAX_WRITES_PER_KEY};
-pub use targeted_reads::TargetedReads;
+pub use targeted_reads::StaleReadProbes;
 pub use workload::{
     Completion, DEFAULT_CLAIM, FinalReadBacklog, ReplicaAgreement, Reply, Workload, WorkloadInfo,
     WorkloadSettings, unsupported,

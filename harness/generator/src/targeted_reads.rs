@@ -21,7 +21,7 @@ const WRITES: u32 = 3;
 /// Schedules reads on nodes that may be stale, based only on client requests and replies and on which node
 /// claims to be the leader.
 #[derive(Clone, Debug)]
-pub struct TargetedReads {
+pub struct StaleReadProbes {
     nodes: Vec<NodeId>,
     leader: Option<NodeId>,
     old_leader: Option<NodeId>,
@@ -42,7 +42,7 @@ struct Request {
     is_aimed: bool,
 }
 
-impl TargetedReads {
+impl StaleReadProbes {
     /// Creates targeted reads for the given nodes and initial leader.
     pub fn new(nodes: Vec<NodeId>, leader: Option<NodeId>) -> Self {
         let (due, open) = Default::default();
@@ -110,7 +110,7 @@ mod tests {
     const READER: Thread = 9;
 
     /// The numbers of the nodes that are asked after a write at n1 under this leader. The last of them does not answer.
-    fn asked(aim: &mut TargetedReads, leader: Option<u16>) -> Vec<usize> {
+    fn asked(aim: &mut StaleReadProbes, leader: Option<u16>) -> Vec<usize> {
         aim.note_request(WRITER, NodeId::new(1));
         aim.note_write(WRITER, &Op { f: "read", key: None, value: Value::Null }, leader.map(NodeId::new));
         aim.note_end(WRITER);
@@ -119,7 +119,7 @@ mod tests {
 
     #[test]
     fn the_first_writes_under_a_new_leader_are_read_from_the_old_one_first() {
-        let mut aim = TargetedReads::new(NodeId::all(3), Some(NodeId::new(3)));
+        let mut aim = StaleReadProbes::new(NodeId::all(3), Some(NodeId::new(3)));
         assert!(asked(&mut aim, Some(3)).is_empty() && asked(&mut aim, None).is_empty());
         for _ in 0..WRITES {
             assert_eq!(asked(&mut aim, Some(2)), [3, 1, 2]);
@@ -130,7 +130,7 @@ mod tests {
 
     #[test]
     fn a_node_whose_request_was_overtaken_gets_one_read_at_a_time() {
-        let mut aim = TargetedReads::new(NodeId::all(3), None);
+        let mut aim = StaleReadProbes::new(NodeId::all(3), None);
         aim.note_request(1, NodeId::new(1));
         aim.note_request(2, NodeId::new(3));
         assert_eq!(asked(&mut aim, None), [3]);
@@ -144,7 +144,7 @@ mod tests {
 
     #[test]
     fn a_later_request_is_not_overtaken() {
-        let mut aim = TargetedReads::new(NodeId::all(3), None);
+        let mut aim = StaleReadProbes::new(NodeId::all(3), None);
         aim.note_request(WRITER, NodeId::new(1));
         aim.note_request(1, NodeId::new(2));
         assert!(asked(&mut aim, None).is_empty());

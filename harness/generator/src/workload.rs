@@ -267,7 +267,7 @@ pub trait Workload: Send + Sync {
     }
 
     /// Returns a read that observes this operation's effect, if it is a write and the checkers allow extra
-    /// reads at any time. [`TargetedReads`](crate::TargetedReads) require this method.
+    /// reads at any time. [`StaleReadProbes`](crate::StaleReadProbes) require this method.
     fn read_back(&self, op: &Op) -> Option<Op> {
         let _ = op;
         None

@@ -54,7 +54,7 @@ pub use decision_procedures::{
 pub use effort::{StepBudget, StepCounter};
 pub use frontier::FrontierSearch;
 pub use guides::{HeuristicResult, SearchHeuristic};
-pub use model::{Model, ParsedOp, ShrinkDependency};
+pub use model::{Model, OperationDependency, ParsedOp};
 pub use model_info::{CheckerFactory, HistoryOperationNames, ModelError, ModelInfo};
 pub use ordalia_history::verdict::{
     CheckProgress, FailingSubhistory, KeyLinearizabilityAnalysis, KeyVisualization, LinearizabilityAnalysis,

@@ -72,9 +72,9 @@ pub trait Model: Send + Sync {
 
     /// Returns the operation's dependencies. Shrinking uses them to determine which operations can be removed
     /// from a history without invalidating the proof of failure.
-    fn dependency(&self, op: &Self::Op) -> ShrinkDependency {
+    fn dependency(&self, op: &Self::Op) -> OperationDependency {
         let _ = op;
-        ShrinkDependency::All
+        OperationDependency::All
     }
 
     /// Returns this model's polynomial-time algorithms, fastest first. Each decides some histories and
@@ -170,10 +170,10 @@ pub trait Model: Send + Sync {
 ///
 /// A model must uphold the following contract. Partition the operations of a legal order so that any two that
 /// share a value are in the same group. Removing entire groups must leave a legal order, provided that no
-/// remaining operation is [`ShrinkDependency::All`] or [`ShrinkDependency::AllValues`], and no removed operation is
-/// [`ShrinkDependency::Kept`].
+/// remaining operation is [`OperationDependency::All`] or [`OperationDependency::AllValues`], and no removed operation is
+/// [`OperationDependency::Kept`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ShrinkDependency {
+pub enum OperationDependency {
     /// The operation depends on all other operations. While it is kept, only observations can be removed.
     All,
     /// The operation observes all values, like a rejected cas or a read of an entire set. It must be removed

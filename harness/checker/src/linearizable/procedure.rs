@@ -13,7 +13,7 @@ pub enum DecisionProcedureResult {
     },
     /// The history is not linearizable.
     Illegal {
-        /// A small set of calls with no legal order. Under the [`ShrinkDependency`](super::ShrinkDependency) rules, all
+        /// A small set of calls with no legal order. Under the [`OperationDependency`](super::OperationDependency) rules, all
         /// other calls can be removed.
         core: Vec<usize>,
     },

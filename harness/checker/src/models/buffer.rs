@@ -16,8 +16,8 @@ use ordalia_history::{Operation, Outcome, Value};
 use super::value_set::EverHeld;
 use super::words::{ParseContext, brief, returned_false};
 use crate::linearizable::{
-    BudgetLimit, Call, DecisionProcedure, MemoryReservation, Model, ObjectHistory, ParsedOp,
-    ReachableResults, SearchHeuristic, ShrinkDependency, UnsupportedOperation, ValueId, ValueInterner,
+    BudgetLimit, Call, DecisionProcedure, MemoryReservation, Model, ObjectHistory, OperationDependency,
+    ParsedOp, ReachableResults, SearchHeuristic, UnsupportedOperation, ValueId, ValueInterner,
 };
 
 /// A queue or a stack, depending on its discipline.
@@ -197,16 +197,18 @@ impl<D: QueueDiscipline> Model for QueueOrStack<D> {
         }))
     }
 
-    fn dependency(&self, op: &QueueOrStackOp) -> ShrinkDependency {
+    fn dependency(&self, op: &QueueOrStackOp) -> OperationDependency {
         match *op {
             // Without the operation that takes it, an initial value would be in the way of others.
-            _ if !self.initial.is_empty() => ShrinkDependency::All,
-            QueueOrStackOp::Put(value) | QueueOrStackOp::Take(value) => ShrinkDependency::Values(vec![value]),
+            _ if !self.initial.is_empty() => OperationDependency::All,
+            QueueOrStackOp::Put(value) | QueueOrStackOp::Take(value) => {
+                OperationDependency::Values(vec![value])
+            }
             // A buffer that is empty stays empty without a value that was put in and taken out.
-            QueueOrStackOp::Empty => ShrinkDependency::Values(Vec::new()),
+            QueueOrStackOp::Empty => OperationDependency::Values(Vec::new()),
             // If its value is left out, the crashed take need not have taken effect. But without the take,
             // its value would still be in the buffer.
-            QueueOrStackOp::TakeUnknown => ShrinkDependency::Kept,
+            QueueOrStackOp::TakeUnknown => OperationDependency::Kept,
         }
     }
 

@@ -14,7 +14,7 @@ use crate::Checker;
 use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
 use crate::linearizable::{
     BudgetLimit, CounterDecisionProcedure, DecisionProcedure, Linearizable, MemoryReservation, Model,
-    ObjectHistory, ParsedOp, ReachableResults, SearchHeuristic, ShrinkDependency, UnsupportedOperation,
+    ObjectHistory, OperationDependency, ParsedOp, ReachableResults, SearchHeuristic, UnsupportedOperation,
     ValueInterner, guides,
 };
 
@@ -188,10 +188,10 @@ impl Model for Counter {
         Some(Box::new(Range { low: *init, high: *init }))
     }
 
-    fn dependency(&self, op: &CounterOp) -> ShrinkDependency {
+    fn dependency(&self, op: &CounterOp) -> OperationDependency {
         // Every value depends on all earlier changes.
         let _ = op;
-        ShrinkDependency::All
+        OperationDependency::All
     }
 
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {

@@ -12,7 +12,7 @@ use super::value_set::EverHeld;
 use super::words::{ParseContext, found_held};
 use crate::linearizable::model_info::{HistoryOperationNames, ModelError, ModelInfo, checker};
 use crate::linearizable::{
-    DecisionProcedure, FencedLockDecisionProcedure, Model, ParsedOp, ReachableResults, ShrinkDependency,
+    DecisionProcedure, FencedLockDecisionProcedure, Model, OperationDependency, ParsedOp, ReachableResults,
     UnsupportedOperation, ValueId, ValueInterner,
 };
 
@@ -216,15 +216,15 @@ impl Model for FencedLock {
         }))
     }
 
-    fn dependency(&self, op: &FencedLockOp) -> ShrinkDependency {
+    fn dependency(&self, op: &FencedLockOp) -> OperationDependency {
         match *op {
             FencedLockOp::Acquire(_, token) | FencedLockOp::Release(_, Some(token)) => {
-                ShrinkDependency::Values(vec![token.value])
+                OperationDependency::Values(vec![token.value])
             }
-            FencedLockOp::CrashedAcquire => ShrinkDependency::Values(Vec::new()),
+            FencedLockOp::CrashedAcquire => OperationDependency::Values(Vec::new()),
             // It does not name its acquire.
-            FencedLockOp::Release(_, None) => ShrinkDependency::All,
-            FencedLockOp::Held | FencedLockOp::NotHeld(_) => ShrinkDependency::AllValues,
+            FencedLockOp::Release(_, None) => OperationDependency::All,
+            FencedLockOp::Held | FencedLockOp::NotHeld(_) => OperationDependency::AllValues,
         }
     }
 

@@ -18,7 +18,7 @@ use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, checker, nothing};
 use crate::linearizable::{
     BudgetLimit, BudgetTracker, DecisionProcedure, DecisionProcedureResult, Linearizable, Model,
-    ObjectHistory, ParsedOp, ShrinkDependency, UnsupportedOperation, ValueId, ValueInterner,
+    ObjectHistory, OperationDependency, ParsedOp, UnsupportedOperation, ValueId, ValueInterner,
 };
 
 /// The entry of the model `leader` in the list of models.
@@ -135,8 +135,8 @@ impl Model for Leader {
         true
     }
 
-    fn dependency(&self, op: &LeaderObservation) -> ShrinkDependency {
-        ShrinkDependency::Values(vec![op.term])
+    fn dependency(&self, op: &LeaderObservation) -> OperationDependency {
+        OperationDependency::Values(vec![op.term])
     }
 
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {

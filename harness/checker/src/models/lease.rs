@@ -14,7 +14,7 @@ use super::FencingToken;
 use super::words::{ParseContext, found_held};
 use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
 use crate::linearizable::{
-    DecisionProcedure, LeaseDecisionProcedure, Model, ParsedOp, ShrinkDependency, UnsupportedOperation,
+    DecisionProcedure, LeaseDecisionProcedure, Model, OperationDependency, ParsedOp, UnsupportedOperation,
     ValueId, ValueInterner,
 };
 
@@ -157,16 +157,16 @@ impl Model for Lease {
         !matches!(op, LeaseOp::Expired(_) | LeaseOp::Acquire(_, None))
     }
 
-    fn dependency(&self, op: &LeaseOp) -> ShrinkDependency {
+    fn dependency(&self, op: &LeaseOp) -> OperationDependency {
         use LeaseOp::{Acquire, Expired, Held, Release, Renew};
         match *op {
-            Acquire(_, token) => ShrinkDependency::Values(token.iter().map(|token| token.value).collect()),
+            Acquire(_, token) => OperationDependency::Values(token.iter().map(|token| token.value).collect()),
             Renew(LeaseRef::Token(token))
             | Release(LeaseRef::Token(token))
-            | Expired(LeaseRef::Token(token)) => ShrinkDependency::Values(vec![token.value]),
+            | Expired(LeaseRef::Token(token)) => OperationDependency::Values(vec![token.value]),
             // It does not name its acquire.
-            Renew(_) | Release(_) | Expired(_) => ShrinkDependency::All,
-            Held => ShrinkDependency::AllValues,
+            Renew(_) | Release(_) | Expired(_) => OperationDependency::All,
+            Held => OperationDependency::AllValues,
         }
     }
 

@@ -15,8 +15,8 @@ use serde_json::Map;
 use super::value_set::ValueSet;
 use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
 use crate::linearizable::{
-    BudgetLimit, MemoryReservation, Model, ObjectHistory, ParsedOp, ReachableResults, SearchHeuristic,
-    ShrinkDependency, UnsupportedOperation, ValueId, ValueInterner, guides,
+    BudgetLimit, MemoryReservation, Model, ObjectHistory, OperationDependency, ParsedOp, ReachableResults,
+    SearchHeuristic, UnsupportedOperation, ValueId, ValueInterner, guides,
 };
 
 /// The entry of the model `multi-register` in the list of models.
@@ -258,8 +258,8 @@ impl Model for MultiRegister {
 
     /// Here a value is a pair of register and value: a read depends only on the last write to its register,
     /// so whole groups of such pairs can be left out.
-    fn dependency(&self, op: &MultiRegisterTxn) -> ShrinkDependency {
-        ShrinkDependency::Values(op.iter().map(|step| step.pair).collect())
+    fn dependency(&self, op: &MultiRegisterTxn) -> OperationDependency {
+        OperationDependency::Values(op.iter().map(|step| step.pair).collect())
     }
 
     fn guide(

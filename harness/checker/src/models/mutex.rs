@@ -10,7 +10,7 @@ use ordalia_history::{Operation, Value};
 use super::fenced_lock::gives_tokens;
 use super::words::{ParseContext, found_held};
 use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
-use crate::linearizable::{Model, ParsedOp, ShrinkDependency, UnsupportedOperation, ValueInterner};
+use crate::linearizable::{Model, OperationDependency, ParsedOp, UnsupportedOperation, ValueInterner};
 
 /// The entry of the model `mutex` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
@@ -96,11 +96,11 @@ impl Model for Mutex {
         true
     }
 
-    fn dependency(&self, op: &MutexOp) -> ShrinkDependency {
+    fn dependency(&self, op: &MutexOp) -> OperationDependency {
         match op {
             // Each acquire can follow any release.
-            MutexOp::Acquire | MutexOp::Release => ShrinkDependency::All,
-            MutexOp::Refused => ShrinkDependency::AllValues,
+            MutexOp::Acquire | MutexOp::Release => OperationDependency::All,
+            MutexOp::Refused => OperationDependency::AllValues,
         }
     }
 

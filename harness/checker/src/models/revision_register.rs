@@ -18,8 +18,8 @@ use super::value_set::EverHeld;
 use super::words::{ParseContext, returned_false};
 use crate::linearizable::model_info::{ModelInfo, any, checker};
 use crate::linearizable::{
-    DecisionProcedure, Model, ParsedOp, ReachableResults, RevisionRegisterDecisionProcedure,
-    ShrinkDependency, UnsupportedOperation, ValueId, ValueInterner,
+    DecisionProcedure, Model, OperationDependency, ParsedOp, ReachableResults,
+    RevisionRegisterDecisionProcedure, UnsupportedOperation, ValueId, ValueInterner,
 };
 
 /// The entry of the model `revision-register` in the list of models.
@@ -234,15 +234,15 @@ impl Model for RevisionRegister {
         }))
     }
 
-    fn dependency(&self, op: &RevisionOp) -> ShrinkDependency {
+    fn dependency(&self, op: &RevisionOp) -> OperationDependency {
         match *op {
-            RevisionOp::Read(None) => ShrinkDependency::Values(Vec::new()),
+            RevisionOp::Read(None) => OperationDependency::Values(Vec::new()),
             RevisionOp::Read(Some((value, _))) | RevisionOp::Write(value, _) => {
-                ShrinkDependency::Values(vec![value])
+                OperationDependency::Values(vec![value])
             }
             // Any write with an unknown revision may have made the one that it replaces.
-            RevisionOp::Cas(..) => ShrinkDependency::All,
-            RevisionOp::Refused(_) => ShrinkDependency::AllValues,
+            RevisionOp::Cas(..) => OperationDependency::All,
+            RevisionOp::Refused(_) => OperationDependency::AllValues,
         }
     }
 

@@ -18,9 +18,9 @@ use super::words::{ParseContext, brief};
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, checker, list};
 use crate::linearizable::{
-    BudgetLimit, Call, DecisionProcedure, Linearizable, MemoryReservation, Model, ObjectHistory, ParsedOp,
-    ReachableResults, SearchHeuristic, SetDecisionProcedure, ShrinkDependency, UnsupportedOperation, ValueId,
-    ValueInterner, guides,
+    BudgetLimit, Call, DecisionProcedure, Linearizable, MemoryReservation, Model, ObjectHistory,
+    OperationDependency, ParsedOp, ReachableResults, SearchHeuristic, SetDecisionProcedure,
+    UnsupportedOperation, ValueId, ValueInterner, guides,
 };
 
 /// The entry of the model `set` in the list of models.
@@ -214,12 +214,12 @@ impl Model for Set {
         }))
     }
 
-    fn dependency(&self, op: &SetOp) -> ShrinkDependency {
+    fn dependency(&self, op: &SetOp) -> OperationDependency {
         match op {
             SetOp::Add(element) | SetOp::Remove(element) | SetOp::Contains(element, _) => {
-                ShrinkDependency::Values(vec![*element])
+                OperationDependency::Values(vec![*element])
             }
-            SetOp::Read(_) => ShrinkDependency::AllValues,
+            SetOp::Read(_) => OperationDependency::AllValues,
         }
     }
 

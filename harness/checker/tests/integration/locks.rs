@@ -8,7 +8,7 @@ use std::time::Duration;
 use ordalia_checker::Budget;
 use ordalia_checker::linearizable::{
     BudgetTracker, Call, DecisionProcedure, DecisionProcedureResult, FencedLockDecisionProcedure,
-    LinearizationResult, Model, ObjectHistory, ShrinkDependency, ValueId, ValueInterner, Wgl,
+    LinearizationResult, Model, ObjectHistory, OperationDependency, ValueId, ValueInterner, Wgl,
 };
 use ordalia_checker::models::{FencedLock, FencedLockOp, FencedLockState, FencingToken, Mutex, MutexOp};
 use ordalia_tiers::second_tier;
@@ -96,12 +96,12 @@ fn check_core(calls: &[Call<FencedLockOp>], core: &[usize]) {
         .filter(|at| !core.contains(at) && !FencedLock.is_observation(&calls[*at].op))
         .collect();
     assert!(
-        left.is_empty() || (0..calls.len()).all(|at| dependency(&at) != ShrinkDependency::All),
+        left.is_empty() || (0..calls.len()).all(|at| dependency(&at) != OperationDependency::All),
         "{calls:#?} {core:?}"
     );
     for outside in &left {
-        let ShrinkDependency::Values(named) = dependency(outside) else { panic!("{calls:#?} {core:?}") };
-        let shared = |at: &usize| matches!(dependency(at), ShrinkDependency::Values(all) if all.iter().any(|value| named.contains(value)));
+        let OperationDependency::Values(named) = dependency(outside) else { panic!("{calls:#?} {core:?}") };
+        let shared = |at: &usize| matches!(dependency(at), OperationDependency::Values(all) if all.iter().any(|value| named.contains(value)));
         assert!(!core.iter().any(shared), "{outside} is tied to the core {core:?}: {calls:#?}");
     }
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use ordalia_checker::certificate::{KeyLinearization, VerificationError, VerifiedVerdict, Violation};
 use ordalia_checker::linearizable::{
     Call, FailingSubhistory, LinearizabilityAnalysis, LinearizabilityChecker, Linearizable, Model,
-    ObjectHistory, ParsedOp, ShrinkDependency, ShrunkHistory, ValueId, ValueInterner,
+    ObjectHistory, OperationDependency, ParsedOp, ShrunkHistory, ValueId, ValueInterner,
 };
 use ordalia_checker::models::{
     Counter, FencedLock, FifoQueue, Kv, Leader, Lease, MultiRegister, Mutex, OrderedMap, Register,
@@ -267,15 +267,15 @@ fn reduced<M: Model>(rng: &mut ChaCha8Rng, model: &M, mut pieces: Vec<Piece<M>>)
 fn ungrouped<M: Model>(rng: &mut ChaCha8Rng, model: &M, pieces: Vec<Piece<M>>) -> Option<Vec<Piece<M>>> {
     let mutators: Vec<usize> =
         (0..pieces.len()).filter(|at| !model.is_observation(&pieces[*at].call.op)).collect();
-    let dependencies: Vec<ShrinkDependency> =
+    let dependencies: Vec<OperationDependency> =
         pieces.iter().map(|piece| model.dependency(&piece.call.op)).collect();
     let mut gone = vec![*mutators.choose(rng)?];
     let mut values: Vec<ValueId> = Vec::new();
     while let Some(at) = gone.last().copied() {
-        let ShrinkDependency::Values(named) = &dependencies[at] else { return None };
+        let OperationDependency::Values(named) = &dependencies[at] else { return None };
         values.extend(named);
         let hangs = |other: &&usize| {
-            let ShrinkDependency::Values(named) = &dependencies[**other] else { return false };
+            let OperationDependency::Values(named) = &dependencies[**other] else { return false };
             !gone.contains(other) && named.iter().any(|value| values.contains(value))
         };
         match mutators.iter().find(hangs) {
@@ -287,7 +287,7 @@ fn ungrouped<M: Model>(rng: &mut ChaCha8Rng, model: &M, pieces: Vec<Piece<M>>) -
     let mut fixed = false;
     for (at, piece) in pieces.into_iter().enumerate().filter(|(at, _)| !gone.contains(at)) {
         match &dependencies[at] {
-            ShrinkDependency::Values(named) if named.iter().all(|value| !values.contains(value)) => {
+            OperationDependency::Values(named) if named.iter().all(|value| !values.contains(value)) => {
                 kept.push(piece)
             }
             _ => fixed |= !model.is_observation(&piece.call.op),

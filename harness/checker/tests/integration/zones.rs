@@ -9,7 +9,7 @@ use std::time::Duration;
 use ordalia_checker::Budget;
 use ordalia_checker::linearizable::{
     Algorithm, BudgetTracker, Call, DecisionProcedure, DecisionProcedureResult, LinearizationResult, Model,
-    ObjectHistory, RegisterDecisionProcedure, ShrinkDependency, ValueId, ValueInterner, Wgl,
+    ObjectHistory, OperationDependency, RegisterDecisionProcedure, ValueId, ValueInterner, Wgl,
 };
 use ordalia_checker::models::{Register, RegisterOp};
 use rand::{RngExt, SeedableRng};
@@ -76,7 +76,7 @@ fn check_core(calls: &Calls, core: &[usize]) {
     let finding = search(&Wgl, &model(), &alone);
     assert!(matches!(finding, LinearizationResult::NotLinearizable(_)), "{calls:#?} {core:?}");
     let named = |call: &Call<RegisterOp>| match model().dependency(&call.op) {
-        ShrinkDependency::Values(values) => values,
+        OperationDependency::Values(values) => values,
         other => panic!("{other:?}: {calls:#?} {core:?}"),
     };
     let inside: HashSet<ValueId> = core.iter().flat_map(|call| named(&calls[*call])).collect();

@@ -96,7 +96,7 @@ pub struct GcArgs {
     /// Remove valid runs older than this age, such as 12h or 30d
     #[arg(long, value_name = "AGE", value_parser = span::parse_age)]
     pub older_than: Option<Duration>,
-    /// Remove all but the N most recent valid runs for each target and workload
+    /// Remove older valid runs, keeping the latest N for each target and workload
     #[arg(long, value_name = "N")]
     pub keep: Option<usize>,
     /// Actually compress and remove runs instead of performing a dry run

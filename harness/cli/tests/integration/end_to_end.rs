@@ -1,6 +1,6 @@
 //! The main uses of the program, each once with real processes.
 //!
-//! These tests are in the first tier, so they need no other program and must pass on a busy machine. Their loads are light,
+//! Most of these tests are in the first tier, so they need no other program and must pass on a busy machine. Their loads are light,
 //! and their schedules force each planted bug to show.
 
 use std::fs;

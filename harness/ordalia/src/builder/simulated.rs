@@ -141,7 +141,7 @@ impl Test<SimulatorEngine> {
         if kept.verdict.valid < run.findings[0].valid {
             return Ok(
                 "The failure did not recur when the seed ran again, so the node is not deterministic. Use \
-                       `check_determinism` to find the cause.\n\n"
+                 `check_determinism` to find the cause.\n\n"
                     .to_owned(),
             );
         }

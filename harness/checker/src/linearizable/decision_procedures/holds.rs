@@ -8,7 +8,7 @@
 
 use super::super::{
     BudgetLimit, BudgetTracker, Call, DecisionProcedure, DecisionProcedureResult, MemoryReservation,
-    ObjectHistory, ShrinkDependency, ValueId,
+    ObjectHistory, OperationDependency, ValueId,
 };
 use crate::linearizable::Model;
 use crate::models::{FencedLock, FencedLockOp, FencedLockState, FencingToken};
@@ -237,11 +237,11 @@ fn core(
     reservation: &mut MemoryReservation<'_>,
 ) -> Result<Vec<usize>, BudgetLimit> {
     let token = |call: &u32| match model.dependency(&calls[*call as usize].op) {
-        ShrinkDependency::Values(tokens) => tokens.first().copied(),
-        ShrinkDependency::All | ShrinkDependency::AllValues | ShrinkDependency::Kept => None,
+        OperationDependency::Values(tokens) => tokens.first().copied(),
+        OperationDependency::All | OperationDependency::AllValues | OperationDependency::Kept => None,
     };
     let tokens: Vec<ValueId> = failing.iter().filter_map(token).collect();
-    let whole = calls.iter().any(|call| model.dependency(&call.op) == ShrinkDependency::All);
+    let whole = calls.iter().any(|call| model.dependency(&call.op) == OperationDependency::All);
     let mut core = Vec::new();
     for (at, call) in calls.iter().enumerate() {
         let named = match call.op {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use super::super::{Model, ShrinkDependency, ValueId};
+use super::super::{Model, OperationDependency, ValueId};
 use super::{Trial, minimal};
 
 /// The pieces that remain after all unnecessary groups are left out.
@@ -31,7 +31,7 @@ pub(super) fn without_groups<M: Model>(trial: &Trial<'_, M>, stuck: usize) -> Ve
 
 /// What grouping needs of a piece. It is the same for all models, so grouping is compiled once.
 struct Link<'a> {
-    dependency: &'a ShrinkDependency,
+    dependency: &'a OperationDependency,
     observation: bool,
     /// The number of events between the piece and the failure.
     distance: u64,
@@ -52,11 +52,11 @@ impl Groups {
     fn from_links(links: &[Link<'_>], suspects: &dyn Fn() -> Vec<usize>) -> Option<Self> {
         let mutators = (0..links.len()).filter(|at| !links[*at].observation);
         let (always, mutators): (Vec<usize>, Vec<usize>) =
-            mutators.partition(|at| *links[*at].dependency == ShrinkDependency::Kept);
+            mutators.partition(|at| *links[*at].dependency == OperationDependency::Kept);
         let mut joined = UnionFind((0..mutators.len()).collect());
         let mut first: HashMap<ValueId, usize> = HashMap::new();
         for (number, at) in mutators.iter().enumerate() {
-            let ShrinkDependency::Values(values) = links[*at].dependency else { return None };
+            let OperationDependency::Values(values) = links[*at].dependency else { return None };
             for value in values {
                 joined.join(number, *first.entry(*value).or_insert(number));
             }
@@ -98,7 +98,7 @@ impl Groups {
         let stays = |value: &ValueId| self.of_value.get(value).is_none_or(|group| stays[*group]);
         let observes = |at: &usize| {
             links[*at].observation
-                && matches!(links[*at].dependency, ShrinkDependency::Values(values) if values.iter().all(stays))
+                && matches!(links[*at].dependency, OperationDependency::Values(values) if values.iter().all(stays))
         };
         let mut kept: Vec<usize> = (0..links.len()).filter(observes).collect();
         kept.extend(few.iter().flat_map(|group| &self.members[*group]));
@@ -109,10 +109,10 @@ impl Groups {
 }
 
 /// The values that a dependency names.
-fn named(dependency: &ShrinkDependency) -> &[ValueId] {
+fn named(dependency: &OperationDependency) -> &[ValueId] {
     match dependency {
-        ShrinkDependency::Values(values) => values,
-        ShrinkDependency::All | ShrinkDependency::AllValues | ShrinkDependency::Kept => &[],
+        OperationDependency::Values(values) => values,
+        OperationDependency::All | OperationDependency::AllValues | OperationDependency::Kept => &[],
     }
 }
 

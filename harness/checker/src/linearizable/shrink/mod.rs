@@ -6,7 +6,7 @@
 //!    later are pending. In a legal order no operation that is invoked later comes before one that has
 //!    completed.
 //! 2. Observations: they change nothing.
-//! 3. Whole groups of operations that share values, as the model's [`ShrinkDependency`](super::ShrinkDependency)s allow.
+//! 3. Whole groups of operations that share values, as the model's [`OperationDependency`](super::OperationDependency)s allow.
 //! 4. Results: an operation whose completion is ignored is treated as crashed.
 //!
 //! Leaving out operations only makes a history easier to order: if a part fails, every larger part fails too.

@@ -4,7 +4,7 @@ use ordalia_history::{Operation, Outcome, Value};
 
 use super::super::partition::sorted_by;
 use super::super::{
-    Call, Model, ObjectHistory, ParsedOp, ShrinkDependency, UnsupportedOperation, ValueInterner,
+    Call, Model, ObjectHistory, OperationDependency, ParsedOp, UnsupportedOperation, ValueInterner,
 };
 use crate::clients;
 
@@ -24,7 +24,7 @@ pub(super) struct Piece<Op> {
     /// The parsed operation and its interval.
     pub(super) call: Call<Op>,
     /// Which other operations this one depends on.
-    pub(super) dependency: ShrinkDependency,
+    pub(super) dependency: OperationDependency,
     /// Whether the operation never changes the state.
     pub(super) observation: bool,
     /// The parsed operation if its completion were unknown; `None` if the model ignores it then.

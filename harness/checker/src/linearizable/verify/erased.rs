@@ -7,7 +7,7 @@ use std::rc::Rc;
 use ordalia_history::Operation;
 
 use crate::linearizable::{
-    Model, ParsedOp, ReachableResults, ShrinkDependency, UnsupportedOperation, ValueInterner,
+    Model, OperationDependency, ParsedOp, ReachableResults, UnsupportedOperation, ValueInterner,
 };
 
 /// A state or an operation of some model. Only the model that created the value can use it.
@@ -67,7 +67,7 @@ pub(super) trait ErasedModel {
     fn heap_bytes(&self, state: &Opaque) -> usize;
     fn is_observation(&self, op: &Opaque) -> bool;
     fn depends_on_state(&self, op: &Opaque) -> bool;
-    fn dependency(&self, op: &Opaque) -> ShrinkDependency;
+    fn dependency(&self, op: &Opaque) -> OperationDependency;
     fn reachable(&self, init: &Opaque) -> Option<Box<dyn ReachableResults<Opaque>>>;
     fn show(&self, op: &Opaque, values: &ValueInterner) -> String;
     fn show_state(&self, state: &Opaque, values: &ValueInterner) -> String;
@@ -110,7 +110,7 @@ impl<M: Model> ErasedModel for M {
         Model::depends_on_state(self, op.get())
     }
 
-    fn dependency(&self, op: &Opaque) -> ShrinkDependency {
+    fn dependency(&self, op: &Opaque) -> OperationDependency {
         Model::dependency(self, op.get())
     }
 

@@ -10,7 +10,7 @@
 //!
 //! Other proofs may leave out operations, if the rest of a linearizable history would still be linearizable.
 //! These are: operations that began after the last event of the proof; observations; and operations that
-//! share no value with any that stays (see [`ShrinkDependency`]). A proof may also ignore a completion, if the same
+//! share no value with any that stays (see [`OperationDependency`]). A proof may also ignore a completion, if the same
 //! process has no later operation in the proof: a client that releases a lock has certainly acquired it.
 
 mod erased;
@@ -20,7 +20,7 @@ use std::collections::{HashMap, HashSet};
 use erased::{ErasedModel, Opaque};
 use ordalia_history::{Operation, Outcome, Process, Value};
 
-use super::{Model, ParsedOp, ShrinkDependency, ValueId, ValueInterner};
+use super::{Model, OperationDependency, ParsedOp, ValueId, ValueInterner};
 use crate::certificate::{Certificate, HistoryFingerprint, VerificationError, VerifiedVerdict, Violation};
 use crate::{History, clients};
 
@@ -249,12 +249,12 @@ fn unexplained(
 /// Checks that the operations that are left out (`goes`) share no value with the operations that are kept (`stays`).
 /// `goes` has no observations. Each operation is given as the event of its invocation and its dependency.
 fn apart(
-    stays: &[(u64, ShrinkDependency)],
-    goes: &[(u64, ShrinkDependency)],
+    stays: &[(u64, OperationDependency)],
+    goes: &[(u64, OperationDependency)],
 ) -> Result<(), VerificationError> {
     let mut gone: HashMap<ValueId, u64> = HashMap::new();
     for (event, dependency) in goes {
-        let ShrinkDependency::Values(values) = dependency else {
+        let OperationDependency::Values(values) = dependency else {
             return refuted(format!("the operation at event {event} cannot be omitted"));
         };
         gone.extend(values.iter().map(|value| (*value, *event)));
@@ -264,9 +264,9 @@ fn apart(
     }
     for (event, dependency) in stays {
         let values = match dependency {
-            ShrinkDependency::Values(values) => values,
-            ShrinkDependency::Kept => continue,
-            ShrinkDependency::All | ShrinkDependency::AllValues => {
+            OperationDependency::Values(values) => values,
+            OperationDependency::Kept => continue,
+            OperationDependency::All | OperationDependency::AllValues => {
                 return refuted(format!(
                     "if event {event} is in the proof, only observations can be omitted"
                 ));

@@ -30,8 +30,8 @@ use super::words::{is_contradicted, returned_false};
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, any, checker};
 use crate::linearizable::{
-    BudgetLimit, Linearizable, MemoryReservation, Model, ObjectHistory, ParsedOp, ReachableResults,
-    SearchHeuristic, ShrinkDependency, UnsupportedOperation, ValueId, ValueInterner, guides,
+    BudgetLimit, Linearizable, MemoryReservation, Model, ObjectHistory, OperationDependency, ParsedOp,
+    ReachableResults, SearchHeuristic, UnsupportedOperation, ValueId, ValueInterner, guides,
 };
 
 /// `kv` for the command line and for lists.
@@ -235,16 +235,16 @@ impl Model for Kv {
         Some(Box::new(EverHeld::from(init)))
     }
 
-    fn dependency(&self, op: &KvOp) -> ShrinkDependency {
+    fn dependency(&self, op: &KvOp) -> OperationDependency {
         match op {
             KvOp::Get(value) | KvOp::Put(value) | KvOp::Delete(value) | KvOp::Missing(value) => {
-                ShrinkDependency::Values(vec![value.id])
+                OperationDependency::Values(vec![value.id])
             }
-            KvOp::Cas(from, to) => ShrinkDependency::Values(vec![from.id, to.id]),
+            KvOp::Cas(from, to) => OperationDependency::Values(vec![from.id, to.id]),
             // Without some group of operations, the key might have held exactly this value.
-            KvOp::Refused(..) => ShrinkDependency::AllValues,
+            KvOp::Refused(..) => OperationDependency::AllValues,
             // Its effect depends on all earlier operations.
-            KvOp::Append(_) => ShrinkDependency::All,
+            KvOp::Append(_) => OperationDependency::All,
         }
     }
 

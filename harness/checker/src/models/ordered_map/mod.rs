@@ -34,8 +34,8 @@ use serde_json::Map;
 use crate::Checker;
 use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
 use crate::linearizable::{
-    BudgetLimit, Call, Linearizable, MemoryReservation, Model, ObjectHistory, ParsedOp, ReachableResults,
-    SearchHeuristic, ShrinkDependency, UnsupportedOperation, ValueId, ValueInterner, guides,
+    BudgetLimit, Call, Linearizable, MemoryReservation, Model, ObjectHistory, OperationDependency, ParsedOp,
+    ReachableResults, SearchHeuristic, UnsupportedOperation, ValueId, ValueInterner, guides,
 };
 
 /// The entry of the model `ordered-map` in the list of models.
@@ -184,13 +184,13 @@ impl Model for OrderedMap {
 
     /// A result depends on the puts of its values, and on the deletes of the keys that it lacks. It does not name these keys,
     /// so all deletes stay. Without some puts, no further key exists.
-    fn dependency(&self, op: &MapOp) -> ShrinkDependency {
+    fn dependency(&self, op: &MapOp) -> OperationDependency {
         match op {
-            MapOp::Put((_, ValueId::NIL)) => ShrinkDependency::Kept,
-            MapOp::Get((_, ValueId::NIL)) => ShrinkDependency::Values(Vec::new()),
-            MapOp::Put((_, value)) | MapOp::Get((_, value)) => ShrinkDependency::Values(vec![*value]),
+            MapOp::Put((_, ValueId::NIL)) => OperationDependency::Kept,
+            MapOp::Get((_, ValueId::NIL)) => OperationDependency::Values(Vec::new()),
+            MapOp::Put((_, value)) | MapOp::Get((_, value)) => OperationDependency::Values(vec![*value]),
             MapOp::Scan(scan) => {
-                ShrinkDependency::Values(scan.rows.iter().map(|(_, value)| *value).collect())
+                OperationDependency::Values(scan.rows.iter().map(|(_, value)| *value).collect())
             }
         }
     }

@@ -14,9 +14,9 @@ use super::words::{is_contradicted, returned_false};
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, any, checker};
 use crate::linearizable::{
-    BudgetLimit, DecisionProcedure, Linearizable, MemoryReservation, Model, ObjectHistory, ParsedOp,
-    ReachableResults, RegisterDecisionProcedure, SearchHeuristic, ShrinkDependency, UnsupportedOperation,
-    ValueId, ValueInterner, guides,
+    BudgetLimit, DecisionProcedure, Linearizable, MemoryReservation, Model, ObjectHistory,
+    OperationDependency, ParsedOp, ReachableResults, RegisterDecisionProcedure, SearchHeuristic,
+    UnsupportedOperation, ValueId, ValueInterner, guides,
 };
 
 /// `register` for the command line and for lists.
@@ -173,12 +173,12 @@ impl Model for Register {
         }))
     }
 
-    fn dependency(&self, op: &RegisterOp) -> ShrinkDependency {
+    fn dependency(&self, op: &RegisterOp) -> OperationDependency {
         match *op {
-            RegisterOp::Read(value) | RegisterOp::Write(value) => ShrinkDependency::Values(vec![value]),
-            RegisterOp::Cas(from, to) => ShrinkDependency::Values(vec![from, to]),
+            RegisterOp::Read(value) | RegisterOp::Write(value) => OperationDependency::Values(vec![value]),
+            RegisterOp::Cas(from, to) => OperationDependency::Values(vec![from, to]),
             // Without some group of operations, the register might have held exactly this value.
-            RegisterOp::Refused(..) => ShrinkDependency::AllValues,
+            RegisterOp::Refused(..) => OperationDependency::AllValues,
         }
     }
 

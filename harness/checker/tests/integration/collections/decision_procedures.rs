@@ -5,7 +5,7 @@ use std::collections::HashSet;
 
 use ordalia_checker::Budget;
 use ordalia_checker::linearizable::{
-    BudgetTracker, Call, DecisionProcedureResult, Model, ObjectHistory, ShrinkDependency, ValueId,
+    BudgetTracker, Call, DecisionProcedureResult, Model, ObjectHistory, OperationDependency, ValueId,
     ValueInterner,
 };
 use ordalia_checker::models::{
@@ -70,14 +70,14 @@ fn confirm_core<M: Model>(model: &M, task: &ObjectHistory<M>, core: &[usize]) {
     let mut tied = false;
     for call in core {
         match dependency(*call) {
-            ShrinkDependency::Values(values) => kept.extend(values),
-            ShrinkDependency::Kept => {}
-            ShrinkDependency::AllValues | ShrinkDependency::All => tied = true,
+            OperationDependency::Values(values) => kept.extend(values),
+            OperationDependency::Kept => {}
+            OperationDependency::AllValues | OperationDependency::All => tied = true,
         }
     }
     for call in (0..task.calls.len()).filter(left_out) {
         assert!(!tied, "{call} may not be left out of {core:?}: {:#?}", task.calls);
-        let ShrinkDependency::Values(values) = dependency(call) else {
+        let OperationDependency::Values(values) = dependency(call) else {
             panic!("{call} is tied to all: {:#?}", task.calls)
         };
         assert!(values.iter().all(|value| !kept.contains(value)), "{call} {core:?}: {:#?}", task.calls);

@@ -46,7 +46,7 @@ impl Conflict {
 }
 
 /// The calls of a failure, and all writes of their values. Values that are linked by cas stay together, as
-/// [`ShrinkDependency`](crate::linearizable::ShrinkDependency) requires. Only the reads that matter are kept.
+/// [`OperationDependency`](crate::linearizable::OperationDependency) requires. Only the reads that matter are kept.
 pub(super) fn core(
     calls: &[Call<RegisterOp>],
     clock: Clock,
