@@ -31,6 +31,8 @@ const ALLOWED: &[(&str, &str, &str)] = &[
     ("coordination", "external/src/clients/etcd/watch_logs.rs", "its vocabulary has the requests of `watch`"),
     ("etcd", "external/", "target files can name its protocol"),
     ("zookeeper", "external/", "target files can name its protocol"),
+    ("znode", "external/src/clients/zookeeper/", "ZooKeeper's API uses this term"),
+    ("echo", "ordalia/src/check/writes.rs", "the ordinary verb"),
     ("redis", "external/", "target files can name its protocol"),
     ("nats", "external/", "target files can name its protocol"),
     ("postgres", "external/", "target files can name its protocol"),
@@ -116,6 +118,8 @@ fn the_harness_names_no_target_and_no_term_of_a_workload() {
     files.retain(|file| !file.starts_with(harness.join("tools/mutate/benchmark")));
     // The subjects of the black-box benchmark are systems under test.
     files.retain(|file| !file.starts_with(harness.join("tools/blackbox")));
+    // The CI scripts run tests of specific targets.
+    files.retain(|file| !file.starts_with(harness.join("tools/checks")));
     assert!(files.len() > 200, "{}", files.len());
     let mut found = Vec::new();
     for file in &files {
