@@ -13,7 +13,6 @@
 //!
 //! This crate is independent of processes, networks, checkers and targets.
 
-mod answer;
 mod detect;
 mod digits;
 pub mod edn;
@@ -40,6 +39,7 @@ mod process;
 mod read_error;
 mod reading;
 mod recorded;
+mod response;
 pub mod sessions;
 #[cfg(feature = "compression")]
 mod sink;

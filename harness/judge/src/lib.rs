@@ -13,7 +13,7 @@
 //! | no fault injector failed | unknown | `run/faults.rs` |
 //! | the run finished, and no node exited unexpectedly | unknown or invalid | `run/completion.rs` |
 //! | the system recovered, and every node serves every operation type | invalid | `run/liveness.rs`, `run/probe.rs` |
-//! | responses were well-formed, and no client assertion failed | invalid | `run/answers.rs`, `run/clients.rs` |
+//! | responses were well-formed, and no client assertion failed | invalid | `run/responses.rs`, `run/clients.rs` |
 //! | the terms and states that the nodes report are consistent | invalid | `run/status.rs` |
 //!
 //! Two more rules guard against false positives: `run/blame/` withdraws findings that are explained by an

@@ -3,7 +3,7 @@
 use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
 
-use crate::draw::Draw;
+use crate::sampler::Draw;
 use crate::{Fault, Injection, Role, Roles};
 
 /// The common properties of all faults of one kind.

@@ -23,7 +23,7 @@ mod body;
 pub mod byzantine;
 mod claim;
 mod declared;
-mod draw;
+mod distribution;
 mod effects;
 mod env;
 mod error;
@@ -53,7 +53,7 @@ pub use assumptions::{
 pub use body::{Body, BodyError};
 pub use claim::{Claim, ExpectedFailure, MessagePurpose, TheoreticalCost};
 pub use declared::{Bug, PlantedBugs, concat};
-pub use draw::{OptionDistribution, OptionDistributionError};
+pub use distribution::{OptionDistribution, OptionDistributionError};
 pub use effects::{Effect, EffectTypes, Effects};
 pub use env::{Env, Time};
 pub use error::{BoxError, ErrorCode, ErrorReply};

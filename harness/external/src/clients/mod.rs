@@ -6,7 +6,6 @@
 //! without their connection pools. The NATS and ZooKeeper clients are implemented here, because the existing
 //! libraries reconnect automatically.
 
-mod answer;
 mod call;
 mod equal_values;
 pub(crate) mod etcd;
@@ -16,6 +15,7 @@ pub(crate) mod nats;
 mod own_keys;
 pub(crate) mod prober;
 mod redis;
+mod response;
 mod rows;
 #[cfg(any(feature = "postgres", feature = "mysql"))]
 mod sql;
@@ -27,7 +27,6 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub(crate) use answer::{Answer, contains, plain};
 use call::{Call, Connection, Outcome, refused};
 pub(crate) use equal_values::{EqualValues, Spellings};
 pub(crate) use http::Http;
@@ -37,6 +36,7 @@ use ordalia_history::OpError;
 use ordalia_node::{Body, ErrorCode, ErrorReply, NodeId};
 use ordalia_runner::target::{BoxedFuture, Client};
 pub(crate) use own_keys::OwnKeys;
+pub(crate) use response::{Answer, contains, plain};
 use tokio::time::timeout;
 
 pub(crate) use self::redis::Redis;

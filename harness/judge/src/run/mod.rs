@@ -4,7 +4,6 @@
 //! files of a directory ([`judge_directory`]). A verdict depends on the record of the run only, so the runner must record
 //! everything that matters for it.
 
-mod answers;
 mod blame;
 mod capacity;
 mod clients;
@@ -20,6 +19,7 @@ mod online;
 mod preload;
 mod probe;
 mod recorded;
+mod responses;
 mod status;
 mod suspects;
 mod weaker;
@@ -129,7 +129,7 @@ fn judge_properties(
     let mut verdict = TestVerdict::compose(judgements);
 
     // A long history is read from its file for each pass, so one pass collects what three judgements need.
-    let mut malformed = answers::Malformed::default();
+    let mut malformed = responses::Malformed::default();
     let mut final_phase = FinalPhase::new(run.info);
     let mut client_errors = clients::ClientErrors::default();
     run.history.each(&mut |operation| {

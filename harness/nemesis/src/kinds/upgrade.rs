@@ -7,8 +7,8 @@ use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::definition::{Definition, KindInfo, Trait, Variant, weighted};
-use crate::draw::Draw;
 use crate::label::targets_label;
+use crate::sampler::Draw;
 use crate::{Injection, Roles, Targets};
 
 /// Restarts nodes one at a time, at even intervals over the fault's duration. The last restart happens when

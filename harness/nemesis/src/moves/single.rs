@@ -3,8 +3,8 @@
 use super::Span;
 use crate::aim::{hit, retarget};
 use crate::definition::Weighted;
-use crate::draw::Draw;
 use crate::rng::Rng;
+use crate::sampler::Draw;
 use crate::table::FaultTable;
 use crate::{ClusterUnderTest, Fault, FaultKind, Profile, Targets, TimedFault};
 

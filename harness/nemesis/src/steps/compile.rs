@@ -4,8 +4,8 @@ use ordalia_node::{NodeGroup, NodeId};
 
 use super::{ScriptStep, StepError, StepStart};
 use crate::aim::{hit, retarget};
-use crate::draw::Draw;
 use crate::rng::Rng;
+use crate::sampler::Draw;
 use crate::{
     ClusterUnderTest, CustomKind, CutMode, Fault, FaultKind, NodeSelection, Schedule, SystemTiming, Targets,
     TimedFault, UnsyncedDataLoss, WaitCondition,

@@ -21,7 +21,7 @@ mod environment;
 mod guest;
 mod job;
 mod record;
-mod repeat;
+mod replay;
 mod secrets;
 mod session;
 mod timeline;
@@ -29,7 +29,7 @@ mod timeline;
 pub use guest::serve_guest;
 pub use ordalia_deterministic::serve as serve_engine;
 pub(crate) use record::{prove, record};
-pub use repeat::{OriginalRun, ReplayStopPoint, StoppedReplay};
+pub use replay::{OriginalRun, ReplayStopPoint, StoppedReplay};
 pub use session::probe;
 
 /// The hidden commands with which a program starts the engine, and the engine starts the program. They must call [`serve_engine`]

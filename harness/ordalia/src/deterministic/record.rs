@@ -11,7 +11,7 @@ use ordalia_store::record::{
 use tokio::sync::watch;
 
 use super::job::{Job, engine_directory};
-use super::repeat::OriginalRun;
+use super::replay::OriginalRun;
 use super::session::Session;
 use super::{environment, timeline};
 use crate::Error;

@@ -7,8 +7,6 @@ mod claim;
 #[cfg(feature = "real")]
 mod cross_check;
 #[cfg(feature = "real")]
-mod drawn;
-#[cfg(feature = "real")]
 pub(crate) mod fitting;
 #[cfg(feature = "real")]
 mod generator;
@@ -19,6 +17,8 @@ mod real;
 mod resolve;
 #[cfg(feature = "real")]
 mod runner;
+#[cfg(feature = "real")]
+mod sampling;
 mod scope;
 mod shrinking;
 mod simulated;

@@ -14,10 +14,10 @@ use ordalia_store::plan::{Command, Concurrency, FailoverExpectation, TestPlan};
 use ordalia_store::record::{JudgeError, RunDirectory};
 use tokio::sync::watch;
 
-use super::drawn::{Chosen, sample_plan};
 use super::fitting;
 use super::generator::Generator;
 use super::runner::{as_usage, block_on};
+use super::sampling::{Chosen, sample_plan};
 use super::{Resolved, check_schedule, claim, real_scope, resolve, with_default_rate};
 use crate::Catalog;
 use crate::Error;

@@ -3,10 +3,10 @@
 //! The terminology follows ZooKeeper (Hunt, Konar, Junqueira and Reed, *ZooKeeper: Wait-free coordination for
 //! Internet-scale systems*, USENIX ATC 2010, §2), and the wire format follows Maelstrom.
 
-mod answers;
+mod responses;
 
-pub use answers::{CoordinationResponse, Event, Stat, WatchEventType};
 use ordalia_node::Value;
+pub use responses::{CoordinationResponse, Event, Stat, WatchEventType};
 use serde::{Deserialize, Serialize};
 
 /// The sequence number of a change to the tree, which is the same on every member of the ensemble.

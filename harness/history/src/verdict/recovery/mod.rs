@@ -1,12 +1,12 @@
 //! `recovery`: measures how soon the system responded after a fault was healed.
 
-mod answers;
 mod quiet;
+mod responses;
 
 use std::time::Duration;
 
-pub use answers::ResponsesAfterFaults;
 use quiet::QuietTimes;
+pub use responses::ResponsesAfterFaults;
 use serde::{Deserialize, Serialize};
 
 use crate::verdict::details::Details;
