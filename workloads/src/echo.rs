@@ -28,7 +28,7 @@ struct Echo<'a> {
 
 #[derive(Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-enum Answer {
+enum EchoResponse {
     EchoOk { echo: Value },
 }
 
@@ -54,7 +54,7 @@ impl Workload for Echoes {
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
         match reply.response() {
-            Some(Answer::EchoOk { echo }) => Completion::ok(echo),
+            Some(EchoResponse::EchoOk { echo }) => Completion::ok(echo),
             None => Completion::unread(op, reply),
         }
     }

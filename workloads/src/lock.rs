@@ -13,7 +13,7 @@ use ordalia_node::Body;
 use ordalia_vocabulary::lock::{LockRequest, LockResponse};
 
 use crate::shared::claims;
-use crate::shared::keys::{Draws, Keys, keyed, owner};
+use crate::shared::keys::{Keys, OperationSampler, keyed, owner};
 use crate::shared::settings::{MIN_TIMEOUT, is_gone, lenient_stats, request_key, with_general};
 
 /// The types of request that a target must support.
@@ -34,7 +34,7 @@ impl Lock {
 }
 
 /// Generates the operations of one thread.
-struct Client(Draws);
+struct Client(OperationSampler);
 
 /// The release that must follow an operation: after a successful acquire, and after a failed release if the lock is
 /// still held.

@@ -15,7 +15,7 @@ use ordalia_vocabulary::scan::{Scan, ScanOk, listed};
 use rand::RngExt;
 use serde_json::json;
 
-use crate::shared::keys::{Draws, Keys, key};
+use crate::shared::keys::{Keys, OperationSampler, key};
 use crate::shared::ranges::{GROUP_KEYS, Group};
 use crate::shared::settings::{has_elements, with_general};
 
@@ -59,7 +59,7 @@ fn key_in(value: &Value) -> Key {
 }
 
 /// Generates the operations of one thread.
-struct Client(Draws);
+struct Client(OperationSampler);
 
 impl ClientGenerator for Client {
     fn next(&mut self, _: Option<&Event>) -> Option<Op> {

@@ -17,7 +17,7 @@ use ordalia_vocabulary::kv::{KvRequest, KvResponse};
 use rand::RngExt;
 use serde_json::json;
 
-use crate::shared::keys::{Draws, Keys, key};
+use crate::shared::keys::{Keys, OperationSampler, key};
 use crate::shared::settings::{read_of_changed_key, reads_value, request_key, with_general};
 use crate::shared::translated::{Translated, Translation};
 
@@ -49,7 +49,7 @@ impl Store {
 
 /// Generates the operations of one thread.
 struct Client {
-    draws: Draws,
+    draws: OperationSampler,
     /// The last value seen of each key; null if it was deleted.
     seen: BTreeMap<String, Value>,
     /// The number of nodes to which the leadership can be transferred; `None` without transfers.

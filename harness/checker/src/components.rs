@@ -56,7 +56,7 @@ pub(crate) fn strongly_connected(
 }
 
 /// Returns the component of each vertex of a graph given as adjacency lists. `target` returns `None` to ignore an edge.
-pub(crate) fn of_adjacency_lists<E>(edges: &[Vec<E>], target: impl Fn(&E) -> Option<usize>) -> Vec<usize> {
+pub(crate) fn from_adjacency_lists<E>(edges: &[Vec<E>], target: impl Fn(&E) -> Option<usize>) -> Vec<usize> {
     let components = strongly_connected(edges.len(), 0..edges.len() as u32, |vertex, cursor| {
         for edge in &edges[vertex as usize][*cursor as usize..] {
             *cursor += 1;
@@ -76,6 +76,6 @@ mod tests {
     #[test]
     fn cycles_share_a_component_and_edges_lead_to_lower_numbers() {
         let edges = [vec![1], vec![2], vec![3, 0], vec![4], vec![3], vec![4]];
-        assert_eq!(of_adjacency_lists(&edges, |to| Some(*to)), [1, 1, 1, 0, 0, 2]);
+        assert_eq!(from_adjacency_lists(&edges, |to| Some(*to)), [1, 1, 1, 0, 0, 2]);
     }
 }

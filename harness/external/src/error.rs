@@ -2,7 +2,7 @@
 
 use std::io::{self, ErrorKind};
 
-use ordalia_store::record::{ACCESS_DENIED, CLIENT_ENDED, MALFORMED_ANSWER};
+use ordalia_store::record::{ACCESS_DENIED, CLIENT_ENDED, MALFORMED_RESPONSE};
 use thiserror::Error;
 
 /// Why a request has no reply, although the network works. It is carried inside an [`io::Error`].
@@ -34,7 +34,7 @@ impl ProtocolError {
         match self {
             Self::Impossible(_) => "impossible-request",
             Self::Denied(_) | Self::Tls(_) => ACCESS_DENIED,
-            Self::Malformed(_) => MALFORMED_ANSWER,
+            Self::Malformed(_) => MALFORMED_RESPONSE,
             Self::ClientEnded => CLIENT_ENDED,
         }
     }

@@ -12,7 +12,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use crate::clients::{Answer, Http, Redis, contains, plain, prober};
+use crate::clients::{Http, RawResponse, Redis, contains, plain, prober};
 use crate::deployment::{Deployment, Member};
 use crate::error::ProtocolError;
 use crate::excerpt;
@@ -114,7 +114,7 @@ impl Deployment {
             }
         })?;
         let answer = answer.inspect_err(|error| self.note(member, &"a probe", error));
-        let Answer { text, is_error, .. } = answer.map_err(|error| ProbeError::Io(address, error))?;
+        let RawResponse { text, is_error, .. } = answer.map_err(|error| ProbeError::Io(address, error))?;
         let part = probe
             .pointer
             .as_ref()
@@ -155,7 +155,7 @@ impl Deployment {
         member: &Member,
         probe: &Probe,
         address: SocketAddr,
-    ) -> io::Result<Answer> {
+    ) -> io::Result<RawResponse> {
         // Another address may belong to another program, which must not get the credentials.
         let access = if probe.tcp.is_none() { Arc::clone(&member.access) } else { Arc::default() };
         if let Some(path) = &probe.http {
@@ -163,7 +163,7 @@ impl Deployment {
             let mut http = Http::reuse(kept.take(), address, &access).await?;
             let answer = http.send("GET", &member.render(path), &headers, None).await?;
             *kept = Some(http);
-            return Ok(if answer.is_error { Answer::error(answer.to_string()) } else { answer });
+            return Ok(if answer.is_error { RawResponse::error(answer.to_string()) } else { answer });
         }
         if let Some(command) = &probe.redis {
             return Redis::connect(address, &access).await?.send(&command.render(&member.values)).await;
@@ -178,7 +178,7 @@ impl Deployment {
         if let Some(command) = &probe.command {
             // The caller has the shorter time limit, so that it can tell a timeout from a failure.
             let output = self.run(member, command, 2 * COMMAND_LIMIT).await;
-            return Ok(output.map_or_else(|error| Answer::error(error.to_string()), Answer::text));
+            return Ok(output.map_or_else(|error| RawResponse::error(error.to_string()), RawResponse::text));
         }
         let mut bytes = Vec::new();
         if let Some(wanted) = probe.log.as_ref().map(|wanted| member.render(wanted)) {
@@ -189,9 +189,12 @@ impl Deployment {
                 .rev()
                 .take_while(|line| !line.starts_with(RESTART_MARK))
                 .find(|line| line.contains(&wanted));
-            let absent =
-                || Answer::error(format!("{wanted:?} is not in the log; does the program flush its output?"));
-            return Ok(line.map(str::to_owned).map_or_else(absent, Answer::text));
+            let absent = || {
+                RawResponse::error(format!(
+                    "{wanted:?} is not in the log; does the program flush its output?"
+                ))
+            };
+            return Ok(line.map(str::to_owned).map_or_else(absent, RawResponse::text));
         }
         let mut stream = TcpStream::connect(address).await?;
         if let Some(text) = &probe.send {
@@ -201,6 +204,6 @@ impl Deployment {
             stream.read_buf(&mut bytes).await?;
             while let Ok(Ok(1..)) = timeout(Duration::from_millis(100), stream.read_buf(&mut bytes)).await {}
         }
-        Ok(Answer::text(String::from_utf8_lossy(&bytes).into_owned()))
+        Ok(RawResponse::text(String::from_utf8_lossy(&bytes).into_owned()))
     }
 }

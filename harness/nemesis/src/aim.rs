@@ -8,7 +8,7 @@ use std::fmt;
 use ordalia_node::{NodeGroup, NodeId};
 
 use crate::links::both_ways;
-use crate::sampler::Draw;
+use crate::sampler::FaultSampler;
 use crate::{Fault, FaultKind, NodeSelection, PartitionShape, Role, Targets, UnsupportedFaultError};
 
 /// The kinds that choose their nodes by rules of their own.
@@ -114,7 +114,12 @@ impl fmt::Display for GroupFault {
 }
 
 /// Replaces a generated fault's nodes or links with a selection from a group.
-pub(crate) fn retarget(fault: &mut Fault, group: &NodeGroup, selection: NodeSelection, draw: &mut Draw) {
+pub(crate) fn retarget(
+    fault: &mut Fault,
+    group: &NodeGroup,
+    selection: NodeSelection,
+    draw: &mut FaultSampler,
+) {
     let targets = match selection {
         NodeSelection::Leader => Targets::Role(Role::Leader),
         _ => Targets::Nodes(draw.select(&group.nodes, selection, usize::MAX)),

@@ -3,7 +3,7 @@
 use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
 
-use crate::sampler::Draw;
+use crate::sampler::FaultSampler;
 use crate::{Fault, Injection, Role, Roles};
 
 /// The common properties of all faults of one kind.
@@ -25,7 +25,7 @@ pub(crate) struct KindInfo {
     /// The weight and the duration of each variant.
     pub table: &'static [Weighted],
     /// Generates a fault of this variant.
-    pub draw: fn(&str, &mut Draw) -> Fault,
+    pub draw: fn(&str, &mut FaultSampler) -> Fault,
 }
 
 /// A property that only some kinds have.

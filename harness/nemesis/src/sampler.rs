@@ -16,7 +16,7 @@ const LARGE: usize = 5;
 const FEW: usize = 3;
 
 /// The random choices for a fault.
-pub(crate) struct Draw {
+pub(crate) struct FaultSampler {
     pub(crate) rng: Rng,
     /// All nodes, in order.
     pub(crate) nodes: Vec<NodeId>,
@@ -36,7 +36,7 @@ pub(crate) struct Draw {
     pub(crate) custom: VecDeque<CustomKind>,
 }
 
-impl Draw {
+impl FaultSampler {
     pub(crate) fn new(subject: &ClusterUnderTest, rng: Rng) -> Self {
         let groups = subject.members();
         let mut nodes = groups.concat();

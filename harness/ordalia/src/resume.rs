@@ -103,7 +103,7 @@ pub(crate) fn plan_fingerprint<'a>(plans: impl IntoIterator<Item = &'a TestPlan>
         paths.extend(plan.executable.as_deref());
         paths.extend(plan.schedule.as_deref());
     }
-    let mut fingerprint = Fingerprint::of_this_build();
+    let mut fingerprint = Fingerprint::current_build();
     for path in paths {
         fingerprint.add_file(&path.to_string_lossy(), path, Portability::Portable);
     }

@@ -27,7 +27,7 @@ pub(crate) fn chosen(loaded: &Loaded) -> Option<String> {
 }
 
 /// The claim of the run, if this checker is one of those that judge it.
-pub(crate) fn of_checker<'a>(loaded: &'a Loaded, checker: &str) -> Option<&'a CheckedClaim> {
+pub(crate) fn for_checker<'a>(loaded: &'a Loaded, checker: &str) -> Option<&'a CheckedClaim> {
     let claim = loaded.verdict.as_ref()?.claim.as_ref()?;
     claim.checkers.iter().any(|name| name == checker).then_some(claim)
 }

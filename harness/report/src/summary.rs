@@ -107,7 +107,7 @@ pub(crate) fn what_held(loaded: &Loaded, verdict: &TestVerdict) -> String {
     for name in verdict.checkers.keys() {
         let is_general = general.iter().chain(&ordalia_judge::JUDGEMENTS).any(|(known, _)| known == name);
         let is_invariant = loaded.info.as_ref().is_some_and(|info| info.invariants.contains(name));
-        if !is_general && !is_invariant && crate::claim::of_checker(loaded, name).is_none() {
+        if !is_general && !is_invariant && crate::claim::for_checker(loaded, name).is_none() {
             parts.push(name.clone());
         }
     }

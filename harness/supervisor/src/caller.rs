@@ -161,7 +161,7 @@ impl Caller {
     /// The parts of files that are mapped at these addresses: the number of each inode, and the offsets in it.
     pub(crate) fn mapped_at(self, addresses: &Range<u64>) -> io::Result<Vec<(u64, Range<u64>)>> {
         let mut parts = Vec::new();
-        for mapping in Mapping::of_process(self.0)? {
+        for mapping in Mapping::for_process(self.0)? {
             if let Some(offsets) = mapping.offsets_at(addresses) {
                 parts.push((mapping.inode, offsets));
             }

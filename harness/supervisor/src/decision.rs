@@ -14,7 +14,7 @@ use crate::clock::{FileTimes, Patch, Progress, Reading, Skew, Stat, Wait, true_t
 use crate::crash_points::{CrashCountdown, CrashPointFilter, Step, Steps};
 use crate::data::path_of;
 use crate::interruptions::Interruptions;
-use crate::seccomp::{Answer, Notification};
+use crate::seccomp::{Notification, SyscallResponse};
 use crate::unsynced::Unsynced;
 use crate::write::Write;
 use crate::{AioOperation, AioRequest, DataDirectory, InterceptOptions, SupervisorError};
@@ -70,12 +70,12 @@ impl InForce {
 }
 
 pub(crate) enum Decision {
-    Answer(Answer),
+    SyscallResponse(SyscallResponse),
     /// The call is decided again at this time, or when a fault ends.
     Wait(Instant),
 }
 
-const CONTINUE: Decision = Decision::Answer(Answer::Continue);
+const CONTINUE: Decision = Decision::SyscallResponse(SyscallResponse::Continue);
 
 /// How long a call of a stopped node is held before it is decided again.
 const HOLD: Duration = Duration::from_secs(3600);
@@ -289,7 +289,7 @@ impl State {
                 AioOperation::Sync => (self.sync(caller, request.descriptor, since)?, true),
                 AioOperation::Other => continue,
             };
-            if !matches!(decision, Decision::Answer(Answer::Continue)) {
+            if !matches!(decision, Decision::SyscallResponse(SyscallResponse::Continue)) {
                 return Ok(decision);
             }
             if syncs {
@@ -393,7 +393,7 @@ impl State {
     /// What the faults do with a sync of the inodes with these numbers; `None` if it takes place now.
     fn disturb_sync(&mut self, inodes: &[u64], since: Option<Instant>) -> Option<Decision> {
         let decision = self.disturb(Access::Sync, since)?;
-        if let Decision::Answer(Answer::Fail(_)) = decision {
+        if let Decision::SyscallResponse(SyscallResponse::Fail(_)) = decision {
             self.unsynced.note_failed_sync(inodes);
         }
         Some(decision)
@@ -417,7 +417,7 @@ impl State {
                 _ => continue,
             };
             fault.effect.calls += 1;
-            return Some(Decision::Answer(Answer::Fail(errno)));
+            return Some(Decision::SyscallResponse(SyscallResponse::Fail(errno)));
         }
         let now = Instant::now();
         since.unwrap_or(now).checked_add(delay).filter(|until| *until > now).map(Decision::Wait)
@@ -445,7 +445,7 @@ impl State {
         // On error, defer to the kernel so that an invalid address fails as usual.
         let Ok((read_ns, result)) = reading.answer(caller, ahead_ns) else { return CONTINUE };
         self.note_wrong_time(read_ns, ahead_ns);
-        Decision::Answer(Answer::Return(result))
+        Decision::SyscallResponse(SyscallResponse::Return(result))
     }
 
     /// A wait is held even while the clock is right, because it may jump before the deadline.
@@ -456,9 +456,9 @@ impl State {
         match wait.progress(caller, now_ns, waited) {
             Ok(Progress::Due(answer)) => {
                 self.note_wrong_time(now_ns, ahead_ns);
-                Decision::Answer(answer)
+                Decision::SyscallResponse(answer)
             }
-            Ok(Progress::Ended(answer)) => Decision::Answer(answer),
+            Ok(Progress::Ended(answer)) => Decision::SyscallResponse(answer),
             Ok(Progress::Waiting(interval)) => Decision::Wait(Instant::now() + interval),
             // Defer to the kernel so that an invalid address fails as usual.
             Err(_) => CONTINUE,
@@ -468,7 +468,7 @@ impl State {
     fn stat(&self, caller: Caller, stat: Stat) -> Decision {
         // On error, defer to the kernel so that a missing file is reported as usual.
         if self.file_times.has_periods() && stat.answer(caller, &self.file_times).unwrap_or(false) {
-            return Decision::Answer(Answer::Return(0));
+            return Decision::SyscallResponse(SyscallResponse::Return(0));
         }
         CONTINUE
     }

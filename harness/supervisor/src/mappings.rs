@@ -31,7 +31,7 @@ impl Mapping {
     ///
     /// # Errors
     /// Fails if the thread has exited or belongs to another user.
-    pub fn of_process(pid: i32) -> io::Result<Vec<Self>> {
+    pub fn for_process(pid: i32) -> io::Result<Vec<Self>> {
         let maps = fs::read(format!("/proc/{pid}/maps"))?;
         Ok(String::from_utf8_lossy(&maps).lines().filter_map(Self::parse).collect())
     }

@@ -115,7 +115,7 @@ impl Service<'_> {
             Err(_) => return Ok(()),
         };
         match decision {
-            Decision::Answer(answer) => listener.answer(&call, answer),
+            Decision::SyscallResponse(answer) => listener.answer(&call, answer),
             Decision::Wait(until) => {
                 let listener = Rc::clone(listener);
                 let since = since.unwrap_or_else(Instant::now);

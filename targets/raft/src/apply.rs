@@ -13,7 +13,7 @@ use crate::session::Sessions;
 use crate::{Cx, Raft, StateMachine};
 
 /// Responses grouped by node and incarnation, so that each node receives one message.
-type AnswersByNode<R> = BTreeMap<(NodeId, u64), Vec<(u64, Outcome<R>)>>;
+type ResponsesByNode<R> = BTreeMap<(NodeId, u64), Vec<(u64, Outcome<R>)>>;
 
 impl<S: StateMachine> Raft<S> {
     /// Applies entries up to the commit index. The leader responds to the nodes that forwarded the commands.
@@ -58,7 +58,7 @@ impl<S: StateMachine> Raft<S> {
         &mut self,
         entry: &Entry<S::Command>,
         response: S::Response,
-        answers: &mut AnswersByNode<S::Response>,
+        answers: &mut ResponsesByNode<S::Response>,
         cx: &mut Cx<'_, S>,
     ) {
         let Some(proposal) = &entry.proposal else { return };

@@ -9,7 +9,7 @@ use ordalia_node::Body;
 use ordalia_vocabulary::recipes::{RecipeRequest, RecipeResponse};
 
 use crate::shared::claims;
-use crate::shared::keys::{Draws, Keys, keyed};
+use crate::shared::keys::{Keys, OperationSampler, keyed};
 use crate::shared::settings::{request_key, with_general};
 
 /// The percentage of reads.
@@ -29,7 +29,7 @@ impl Counter {
 }
 
 /// Generates the operations of one thread.
-struct Client(Draws);
+struct Client(OperationSampler);
 
 impl ClientGenerator for Client {
     fn next(&mut self, _: Option<&Event>) -> Option<Op> {

@@ -15,7 +15,7 @@ use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, CreateMode, WriteOp};
 use serde_json::json;
 
-use crate::shared::keys::{Draws, Keys, key};
+use crate::shared::keys::{Keys, OperationSampler, key};
 use crate::shared::settings::{SESSION_TIMEOUT_MS, key_text, reads_value, with_general};
 use crate::shared::translated::{Translated, Translation};
 
@@ -34,7 +34,7 @@ impl Nodes {
 
 /// Generates the operations of one thread.
 struct Client {
-    draws: Draws,
+    draws: OperationSampler,
     /// An open session without a node.
     session: Option<u64>,
     /// The operations that close the other sessions. Each has created one node.

@@ -13,7 +13,7 @@ use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, CreateMode};
 
-use crate::shared::keys::{Draws, Keys, keyed};
+use crate::shared::keys::{Keys, OperationSampler, keyed};
 use crate::shared::settings::{has_elements, key_text, with_general};
 use crate::shared::translated::{Translated, Translation};
 
@@ -34,7 +34,7 @@ impl Sequence {
 
 /// Generates the operations of one thread.
 struct Client {
-    draws: Draws,
+    draws: OperationSampler,
     /// The operation that creates a missing parent.
     parent: Option<Op>,
     /// The operations that remove the nodes of this thread, the newest last.

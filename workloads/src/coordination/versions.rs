@@ -16,7 +16,7 @@ use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, WriteOp};
 use serde_json::json;
 
-use crate::shared::keys::{Draws, Keys, key};
+use crate::shared::keys::{Keys, OperationSampler, key};
 use crate::shared::settings::{key_text, reads_value, with_general};
 
 /// The percentages of reads and writes; the others are cas.
@@ -38,7 +38,7 @@ impl Versions {
 
 /// Generates the operations of one thread.
 struct Client {
-    draws: Draws,
+    draws: OperationSampler,
     shape: LoadShape,
     /// The last version seen of each object.
     seen: BTreeMap<String, u64>,

@@ -50,7 +50,7 @@ type Messages = BTreeMap<String, Vec<(i64, Value)>>;
 
 #[derive(Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
-enum Answer {
+enum KafkaResponse {
     SendOk { offset: i64 },
     // Go writes an empty list as null.
     PollOk { msgs: BTreeMap<String, Option<Vec<(i64, Value)>>> },
@@ -198,15 +198,15 @@ impl Workload for Kafka {
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
         match (op.f, reply.response()) {
-            ("send", Some(Answer::SendOk { offset })) => {
+            ("send", Some(KafkaResponse::SendOk { offset })) => {
                 self.acknowledged().entry(key_text(op)).or_default().insert(offset);
                 Completion::ok(offset.into())
             }
-            ("poll", Some(Answer::PollOk { msgs })) => Completion::ok(
+            ("poll", Some(KafkaResponse::PollOk { msgs })) => Completion::ok(
                 msgs.into_iter().map(|(key, pairs)| (key, json!(pairs.unwrap_or_default()))).collect(),
             ),
-            (COMMIT, Some(Answer::CommitOffsetsOk)) => Completion::ok(op.value.clone()),
-            (LIST, Some(Answer::ListCommittedOffsetsOk { offsets })) => Completion::ok(json!(offsets)),
+            (COMMIT, Some(KafkaResponse::CommitOffsetsOk)) => Completion::ok(op.value.clone()),
+            (LIST, Some(KafkaResponse::ListCommittedOffsetsOk { offsets })) => Completion::ok(json!(offsets)),
             ("poll" | LIST, _) => Completion::unread(op, reply),
             _ => Completion::without_response(op, reply),
         }

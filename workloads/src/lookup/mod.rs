@@ -88,7 +88,7 @@ impl Workload for Lookup {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        let stats = Stats { min_answered: 3, ..Stats::default() }
+        let stats = Stats { min_responses: 3, ..Stats::default() }
             .expecting(REQUIRES.iter().copied())
             .observing(&["insert"], |operation| {
                 operation.f == "lookup" && !operation.output["value"].is_null()

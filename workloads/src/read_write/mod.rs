@@ -88,7 +88,7 @@ impl Workload for ReadWrite {
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let checkers: Vec<_> = CHECKERS.iter().map(|info| (info.make)(&Value::Null)).collect();
-        let stats = Stats { min_answered: 3, ..Stats::default() }
+        let stats = Stats { min_responses: 3, ..Stats::default() }
             .expecting(REQUIRES.iter().copied())
             .observing(&["write"], |operation| operation.f == "read" && !operation.output[0].is_null());
         with_general(checkers, stats)

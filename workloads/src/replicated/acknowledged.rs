@@ -26,7 +26,7 @@ impl Acknowledged {
     }
 
     /// Counts the acknowledged elements that a read of a set lacks.
-    pub(super) fn of_set(&self, result: &Value) -> FinalReadBacklog {
+    pub(super) fn set_backlog(&self, result: &Value) -> FinalReadBacklog {
         let shown: BTreeSet<i64> =
             result.as_array().into_iter().flatten().filter_map(Value::as_i64).collect();
         FinalReadBacklog::missing(
@@ -35,7 +35,7 @@ impl Acknowledged {
     }
 
     /// Measures how far a read of a counter is from the nearest sum that the additions can give.
-    pub(super) fn of_counter(&self, result: &Value) -> FinalReadBacklog {
+    pub(super) fn counter_backlog(&self, result: &Value) -> FinalReadBacklog {
         let sums = possible_sums(self.certain.iter().copied(), self.uncertain.iter().copied());
         let Some((value, sums)) = counted(result).zip(sums) else { return FinalReadBacklog::default() };
         let distance = sums.iter().map(|sum| sum.abs_diff(value)).min().unwrap_or(0);
@@ -55,11 +55,11 @@ mod tests {
 
     #[test]
     fn a_set_lacks_only_acknowledged_elements() {
-        assert_eq!([json!([2, 1]), json!([2, 10])].map(|read| updates().of_set(&read).missing), [0, 1]);
+        assert_eq!([json!([2, 1]), json!([2, 10])].map(|read| updates().set_backlog(&read).missing), [0, 1]);
     }
 
     #[test]
     fn a_counter_may_include_an_addition_with_an_unknown_outcome() {
-        assert_eq!([3, 13, 1, 12].map(|read| updates().of_counter(&read.into()).missing), [0, 0, 2, 1]);
+        assert_eq!([3, 13, 1, 12].map(|read| updates().counter_backlog(&read.into()).missing), [0, 0, 2, 1]);
     }
 }

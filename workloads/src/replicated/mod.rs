@@ -185,7 +185,11 @@ impl Workload for Replicated {
 
     fn backlog(&self, _: &Op, result: &Value) -> FinalReadBacklog {
         let acknowledged = self.acknowledged();
-        if self.data.is_counter() { acknowledged.of_counter(result) } else { acknowledged.of_set(result) }
+        if self.data.is_counter() {
+            acknowledged.counter_backlog(result)
+        } else {
+            acknowledged.set_backlog(result)
+        }
     }
 
     /// `final-sum` also requires that all nodes count the same additions with an unknown outcome.

@@ -109,7 +109,7 @@ impl Workload for Sensors {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        let stats = Stats { min_answered: 1, min_ok: 1, ..Stats::default() };
+        let stats = Stats { min_responses: 1, min_ok: 1, ..Stats::default() };
         with_general(
             vec![
                 Box::new(checkers::BarrierSafety),

@@ -75,16 +75,16 @@ impl Keys {
     pub(crate) fn clients<C, F>(self, seed: u64, client: F) -> impl Generator
     where
         C: ClientGenerator + 'static,
-        F: Fn(Draws) -> C + Send + 'static,
+        F: Fn(OperationSampler) -> C + Send + 'static,
     {
         generators::per_client(move |thread| {
-            client(Draws { rng: rng(seed, thread), keys: self.clone(), thread, done: 0 })
+            client(OperationSampler { rng: rng(seed, thread), keys: self.clone(), thread, done: 0 })
         })
     }
 }
 
 /// The random choices of one thread.
-pub(crate) struct Draws {
+pub(crate) struct OperationSampler {
     pub rng: ChaCha8Rng,
     keys: Keys,
     thread: Thread,
@@ -92,7 +92,7 @@ pub(crate) struct Draws {
     pub done: u64,
 }
 
-impl Draws {
+impl OperationSampler {
     /// Chooses one of the objects that are in use now.
     pub(crate) fn object(&mut self) -> u64 {
         self.keys.sample(self.done, &mut self.rng)

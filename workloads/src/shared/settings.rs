@@ -60,7 +60,7 @@ pub(crate) fn has_elements(value: &Value) -> bool {
 /// Statistics that require only a few ok operations: a client that waits for a lock often times out, and that is
 /// correct.
 pub(crate) fn lenient_stats() -> Stats {
-    Stats { min_answered: 2, min_ok: 1, ..Stats::default() }
+    Stats { min_responses: 2, min_ok: 1, ..Stats::default() }
 }
 
 /// Returns a workload's own checkers and statistics, plus the availability and recovery checkers common to

@@ -234,7 +234,7 @@ impl CellBaseline {
         let known = self.find(&finding.checker)?;
         let has_new_kind = ran.kinds(finding).keys().any(|kind| !known.kinds.contains_key(kind));
         let is_new_seed = |same: &[u64]| {
-            !known.seeds.contains_key(&same[0]) && ran.of_seed(same[0]).count() == same.len() as u64
+            !known.seeds.contains_key(&same[0]) && ran.for_seed(same[0]).count() == same.len() as u64
         };
         let has_spread = !ran.has_virtual_time() && finding.seeds.chunk_by(u64::eq).any(is_new_seed);
         let rise = self.largest_rise(known, ran, RateTest::new(known.kinds.len()));

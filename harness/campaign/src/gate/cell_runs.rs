@@ -62,9 +62,9 @@ impl<'a> CellRuns<'a> {
     /// [thin](JobResult::is_thin).
     pub fn decided(&self) -> Self {
         let mut runs = self.runs.clone();
-        runs.retain(|_, of_seed| {
-            of_seed.retain(|run| run.verdict != Verdict::Unknown || run.is_thin());
-            !of_seed.is_empty()
+        runs.retain(|_, for_seed| {
+            for_seed.retain(|run| run.verdict != Verdict::Unknown || run.is_thin());
+            !for_seed.is_empty()
         });
         Self { runs, ..*self }
     }
@@ -90,14 +90,14 @@ impl<'a> CellRuns<'a> {
     /// The same cell with equally many runs of each seed. Seeds are rerun because of their results, which would bias a rate.
     pub(super) fn balanced(mut self) -> Self {
         let rounds = self.runs.values().map(Vec::len).min().unwrap_or(0);
-        for of_seed in self.runs.values_mut() {
-            of_seed.truncate(rounds);
+        for for_seed in self.runs.values_mut() {
+            for_seed.truncate(rounds);
         }
         self
     }
 
     /// The same cell with only the runs of one seed.
-    pub(super) fn of_seed(&self, seed: u64) -> Self {
+    pub(super) fn for_seed(&self, seed: u64) -> Self {
         let runs = self.runs.get(&seed).map(|runs| (seed, runs.clone()));
         Self { runs: runs.into_iter().collect(), ..*self }
     }
@@ -154,7 +154,7 @@ impl<'a> CellRuns<'a> {
 
     /// Returns a metric's values, keyed by seed.
     pub fn metric(&self, metric: Metric) -> ValuesBySeed {
-        let value = |run: &&JobResult| metric.of_run(run);
+        let value = |run: &&JobResult| metric.measure(run);
         let values = |runs: &Vec<&JobResult>| runs.iter().filter_map(value).collect::<Vec<f64>>();
         let by_seed = self.runs.iter().map(|(seed, runs)| (*seed, values(runs)));
         by_seed.filter(|(_, values)| !values.is_empty()).collect()

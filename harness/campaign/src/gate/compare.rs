@@ -179,7 +179,7 @@ impl<'a> Comparison<'a> {
         let ran = self.ran;
         let baseline = self.baseline;
         let concern = |seed, checked: &CheckerVerdict| {
-            let first = ran.of_seed(seed).finding(&checked.checker, Verdict::Unknown, None)?.first;
+            let first = ran.for_seed(seed).finding(&checked.checker, Verdict::Unknown, None)?.first;
             let in_all_seeds = ran.finding(&checked.checker, Verdict::Unknown, None)?;
             Some(Self::new_finding(ran, Finding { first, ..in_all_seeds }, None))
         };
@@ -203,8 +203,8 @@ impl<'a> Comparison<'a> {
             return;
         }
         let mut runs = self.ran.decided().runs;
-        for of_seed in runs.values_mut() {
-            of_seed.retain(|run| metric.of_run(run).is_some());
+        for for_seed in runs.values_mut() {
+            for_seed.retain(|run| metric.measure(run).is_some());
         }
         let cell = self.cell();
         let baseline = self.baseline;
@@ -226,7 +226,7 @@ impl<'a> Comparison<'a> {
             let is_busier = is_busier(seed, run);
             let conditions =
                 if is_same_machine && !is_busier { Conditions::Same } else { Conditions::Different };
-            let worsening = limits.exceeded(seed, metric.of_run(run)?, conditions)?;
+            let worsening = limits.exceeded(seed, metric.measure(run)?, conditions)?;
             // A busy machine can make a system arbitrarily slow, but only an overloaded one makes it lose many more requests.
             let may_be_load =
                 noise::is_overloaded(baseline, seed, run) || (is_busier && metric != Metric::ResponseRate);

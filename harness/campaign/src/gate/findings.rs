@@ -72,7 +72,7 @@ impl Comparison<'_> {
             if !has_violation(run, known) {
                 return None;
             }
-            let finding = ran.of_seed(seed).finding(&known.checker, Verdict::Invalid, None)?;
+            let finding = ran.for_seed(seed).finding(&known.checker, Verdict::Invalid, None)?;
             Some(GateIssue::Spread { cell: ran.name().to_owned(), finding })
         });
     }

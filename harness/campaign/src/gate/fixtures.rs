@@ -52,7 +52,7 @@ pub fn coverage(observed: u64) -> Coverage {
     Coverage { is_thin: !responses.is_met(), requirements: vec![responses], ..Coverage::default() }
 }
 
-/// A run with this share of response_rate operations and, if given, a checker that did not find it valid.
+/// A run with this response rate and, if given, a checker that did not find it valid.
 pub fn run(cell: &str, seed: u64, response_rate: f64, checked: Option<(&str, Verdict)>) -> Run {
     let not_valid: Vec<CheckerVerdict> = checked
         .map(|(checker, verdict)| CheckerVerdict {

@@ -37,7 +37,7 @@ impl Metric {
     pub(crate) const OF_SYSTEM: [Self; 3] = [Self::ResponseRate, Self::RecoveryMs, Self::P99Ms];
 
     /// Returns this metric's value for a run, or `None` if it was not measured.
-    pub fn of_run(self, run: &JobResult) -> Option<f64> {
+    pub fn measure(self, run: &JobResult) -> Option<f64> {
         let metrics = run.metrics.as_ref()?;
         match self {
             Self::ResponseRate => {

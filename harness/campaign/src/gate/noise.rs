@@ -103,7 +103,7 @@ fn is_delayed(baseline: &CellBaseline, seed: u64, run: &JobResult, conditions: C
     let metric = Metric::ControllerDelayMs;
     let repetitions = baseline.metrics.get(&metric).and_then(|by_seed| by_seed.get(&seed));
     let before = repetitions.and_then(|delays| delays.iter().copied().reduce(f64::min));
-    let (Some(before), Some(now)) = (before, metric.of_run(run)) else { return false };
+    let (Some(before), Some(now)) = (before, metric.measure(run)) else { return false };
     now - before > metric.min_change(before, conditions)
 }
 

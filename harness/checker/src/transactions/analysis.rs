@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use ordalia_history::verdict::{Budget, Verdict};
 
-use crate::transactions::cases::{Answer, Cases};
+use crate::transactions::cases::{Cases, LevelOutcome};
 use crate::transactions::edge_kind::Kind;
 use crate::transactions::facts::Facts;
 use crate::transactions::finding::{Evidence, Finding, Proof};
@@ -265,7 +265,7 @@ impl<'h> Analysis<'h> {
             return;
         }
         let answer = match self.decide_without_open_reads(level) {
-            Ok(Answer::Holds(_)) if self.facts.history.has_open_reads => {
+            Ok(LevelOutcome::Holds(_)) if self.facts.history.has_open_reads => {
                 self.has_searched = true;
                 Cases::new(self.facts.history, level).decide(&self.budget, level != self.level)
             }
@@ -274,17 +274,17 @@ impl<'h> Analysis<'h> {
         self.record(level, answer);
     }
 
-    fn record(&mut self, level: Level, answer: Result<Answer, &'static str>) {
+    fn record(&mut self, level: Level, answer: Result<LevelOutcome, &'static str>) {
         match answer {
-            Ok(Answer::Holds(versions)) => self.held.push((level, versions)),
-            Ok(Answer::Refuted(finding)) => self.facts.findings.push(finding),
+            Ok(LevelOutcome::Holds(versions)) => self.held.push((level, versions)),
+            Ok(LevelOutcome::Refuted(finding)) => self.facts.findings.push(finding),
             Err(why) if level == self.level => self.gave_up = Some(why),
             Err(_) => {}
         }
     }
 
     /// Decides a level that allows all cycles of the whole graph, as far as these were classified.
-    fn decide_without_open_reads(&mut self, level: Level) -> Result<Answer, &'static str> {
+    fn decide_without_open_reads(&mut self, level: Level) -> Result<LevelOutcome, &'static str> {
         let direct = match level.0 {
             BaseIsolationLevel::CursorStability => cursor::violation(&self.facts),
             BaseIsolationLevel::RepeatableRead => {
@@ -299,12 +299,12 @@ impl<'h> Analysis<'h> {
         let may_search = level.0 == BaseIsolationLevel::CursorStability
             || level.0 >= BaseIsolationLevel::SnapshotIsolation;
         if direct.is_some() || !may_search || !self.needs_search(level.0) {
-            return Ok(direct.map_or(Answer::Holds(Vec::new()), Answer::Refuted));
+            return Ok(direct.map_or(LevelOutcome::Holds(Vec::new()), LevelOutcome::Refuted));
         }
         self.has_searched = true;
         match self.search(level) {
-            Ok(_) => Ok(Answer::Holds(Vec::new())),
-            Err(Stop::Refuted(proof)) => Ok(Answer::Refuted(self.refuted(level, proof))),
+            Ok(_) => Ok(LevelOutcome::Holds(Vec::new())),
+            Err(Stop::Refuted(proof)) => Ok(LevelOutcome::Refuted(self.refuted(level, proof))),
             Err(Stop::GaveUp(why)) => Err(why),
         }
     }

@@ -34,7 +34,7 @@ struct Read {
 }
 
 /// Whether a level holds.
-pub(crate) enum Answer {
+pub(crate) enum LevelOutcome {
     /// It does with these versions for the open reads, in their order.
     Holds(Vec<Id>),
     Refuted(Finding),
@@ -91,12 +91,12 @@ impl Cases {
     }
 
     /// Decides the level. With `is_side`, nobody has asked for it, and the search gives up early.
-    pub(crate) fn decide(mut self, budget: &Budget, is_side: bool) -> Result<Answer, &'static str> {
+    pub(crate) fn decide(mut self, budget: &Budget, is_side: bool) -> Result<LevelOutcome, &'static str> {
         let mut allowance =
             Allowance { budget: *budget, begun: Instant::now(), work: is_side.then_some(SIDE_WORK) };
         Ok(match self.solve(0, &mut allowance)? {
-            Ok(versions) => Answer::Holds(versions),
-            Err(refutation) => Answer::Refuted(self.finding(refutation)),
+            Ok(versions) => LevelOutcome::Holds(versions),
+            Err(refutation) => LevelOutcome::Refuted(self.finding(refutation)),
         })
     }
 

@@ -23,7 +23,7 @@ fn property(name: &str, initial: &Value) -> Box<dyn Checker> {
 fn checker(golden: &Golden) -> Box<dyn Checker> {
     match golden.checker.split_whitespace().collect::<Vec<_>>()[..] {
         ["linearizable", model] => linearizability_checker(model, None, "auto").unwrap(),
-        ["stats"] => Box::new(Stats { min_answered: 2, min_ok: 1, ..Stats::default() }),
+        ["stats"] => Box::new(Stats { min_responses: 2, min_ok: 1, ..Stats::default() }),
         ["availability"] => Box::new(AvailabilityChecker::default()),
         ["recovery"] => Box::new(RecoveryTimeChecker::default()),
         [name] => property(name, &Value::Null),

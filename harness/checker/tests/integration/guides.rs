@@ -19,7 +19,7 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 
 use crate::support::objects::{
-    Answer, Cell, Elements, End, Entry, Line, Maker, Object, Pair, Table, flip, simulate, task,
+    Cell, Elements, End, Entry, Line, Maker, Object, OperationResult, Pair, Table, flip, simulate, task,
 };
 use crate::support::{oracle, replay, search};
 
@@ -32,7 +32,7 @@ impl Object for Words {
         (f, if f == "get" { Value::Null } else { json!(format!("<{}>", rng.random_range(0..domain))) })
     }
 
-    fn answer(&mut self, f: &str, input: &Value) -> Answer {
+    fn answer(&mut self, f: &str, input: &Value) -> OperationResult {
         self.0.answer(f, input)
     }
 }

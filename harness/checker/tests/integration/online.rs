@@ -19,8 +19,8 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::{Map, Value, json};
 
 use crate::support::objects::{
-    Answer, Cell, Elements, End, Entry, Line, Maker, Numbered, Object, Pair, Table, Tally, Terms, flip,
-    simulate,
+    Cell, Elements, End, Entry, Line, Maker, Numbered, Object, OperationResult, Pair, Table, Tally, Terms,
+    flip, simulate,
 };
 
 /// What the online checker made of a history.
@@ -153,7 +153,7 @@ impl Object for Lock {
         (if rng.random_bool(0.5) { "acquire" } else { "release" }, Value::Null)
     }
 
-    fn answer(&mut self, f: &str, _: &Value) -> Answer {
+    fn answer(&mut self, f: &str, _: &Value) -> OperationResult {
         self.token += 1;
         match (f, std::mem::replace(&mut self.is_held, f == "acquire")) {
             ("acquire", true) => Err("held"),

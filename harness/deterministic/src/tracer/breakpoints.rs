@@ -90,7 +90,7 @@ impl Tracer {
     pub(super) fn insert_breakpoints(&mut self, tid: i32, mapped: Range<u64>) -> Result<(), Failure> {
         self.process_of(tid)?.1.breakpoints.retain(|address, _| !mapped.contains(address));
         for mapping in
-            Mapping::of_process(tid).map_err(Failure::internal("read a guest's memory mappings"))?
+            Mapping::for_process(tid).map_err(Failure::internal("read a guest's memory mappings"))?
         {
             let is_code = mapping.is_executable && !mapping.is_shared && mapping.inode != 0;
             if !is_code || !mapped.contains(&mapping.addresses.start) {

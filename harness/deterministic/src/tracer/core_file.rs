@@ -50,7 +50,7 @@ impl Tracer {
 }
 
 fn write_core(file: &File, pid: i32, threads: &[i32]) -> io::Result<()> {
-    let mappings = Mapping::of_process(pid)?;
+    let mappings = Mapping::for_process(pid)?;
     let notes = notes(pid, threads, &mappings)?;
     let readable = Vec::from_iter(mappings.iter().filter(|mapping| mapping.is_readable));
     let segments = 1 + readable.len() as u64;

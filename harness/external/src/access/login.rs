@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use ordalia_generator::Reply;
 use ordalia_node::Body;
 use ordalia_runner::target::{Client, TargetError};
-use ordalia_store::record::MALFORMED_ANSWER;
+use ordalia_store::record::MALFORMED_RESPONSE;
 use serde_json::json;
 use tokio::time::sleep;
 
@@ -70,7 +70,7 @@ impl Deployment {
 }
 
 fn is_past_the_login(reply: &Reply) -> bool {
-    reply.is_handled() || matches!(reply, Reply::Lost(error) if error.kind == MALFORMED_ANSWER)
+    reply.is_handled() || matches!(reply, Reply::Lost(error) if error.kind == MALFORMED_RESPONSE)
 }
 
 /// Why a request has no reply; `None` if it has one.

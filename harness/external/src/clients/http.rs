@@ -13,7 +13,7 @@ use hyper_util::rt::TokioIo;
 use ordalia_runner::target::BoxedFuture;
 use tokio::task::JoinSet;
 
-use super::Answer;
+use super::RawResponse;
 use super::call::{Call, Connection, Outcome, still_open};
 use crate::access::Access;
 use crate::error::{denied, impossible, malformed};
@@ -109,12 +109,12 @@ impl Http {
         path: &str,
         headers: &Values,
         body: Option<String>,
-    ) -> io::Result<Answer> {
+    ) -> io::Result<RawResponse> {
         let (head, body) = self.begin(method, path, headers, body).await?.into_parts();
         let body = Limited::new(body, LONGEST).collect().await.map_err(io::Error::other)?.to_bytes();
         let text = String::from_utf8_lossy(&body).into_owned();
         let is_error = !head.status.is_success();
-        let answer = Answer {
+        let answer = RawResponse {
             number: Some(head.status.as_u16().into()),
             text: if is_error { self.access.hide(text) } else { self.access.hide_in_data(text) },
             is_error,

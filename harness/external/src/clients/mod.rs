@@ -36,7 +36,7 @@ use ordalia_history::OpError;
 use ordalia_node::{Body, ErrorCode, ErrorReply, NodeId};
 use ordalia_runner::target::{BoxedFuture, Client};
 pub(crate) use own_keys::OwnKeys;
-pub(crate) use response::{Answer, contains, plain};
+pub(crate) use response::{RawResponse, contains, plain};
 use tokio::time::timeout;
 
 pub(crate) use self::redis::Redis;

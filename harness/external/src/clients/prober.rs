@@ -13,7 +13,7 @@ use serde_json::json;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
-use super::Answer;
+use super::RawResponse;
 use super::json_lines::Exec;
 use crate::deployment::{ProbeRequest, ProbeSender};
 use crate::error::{ProtocolError, impossible};
@@ -29,11 +29,11 @@ pub(crate) fn start(program: LaunchSpec) -> ProbeSender {
 }
 
 /// Sends a request of this type. An error response means that the node is unreachable.
-pub(crate) async fn query(prober: &ProbeSender, kind: &str) -> io::Result<Answer> {
+pub(crate) async fn query(prober: &ProbeSender, kind: &str) -> io::Result<RawResponse> {
     let (sender, response) = oneshot::channel();
     prober.send((Body::new(&json!({"type": kind})), sender)).map_err(|_| ProtocolError::ClientEnded)?;
     match response.await.map_err(|_| ProtocolError::ClientEnded)?? {
-        Reply::Response(body) => Ok(Answer::text(body.to_string())),
+        Reply::Response(body) => Ok(RawResponse::text(body.to_string())),
         Reply::Refused(refusal) => Err(io::Error::other(refusal.text)),
         Reply::NotSent(error) | Reply::Lost(error) => Err(io::Error::other(error.to_string())),
     }

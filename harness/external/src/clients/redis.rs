@@ -16,7 +16,7 @@ use tokio::io::{AsyncRead, ReadBuf};
 use tokio::task::JoinSet;
 
 use super::call::{Call, Connection, Outcome, refused};
-use super::{Answer, plain};
+use super::{RawResponse, plain};
 use crate::access::Access;
 use crate::error::{denied, impossible, malformed};
 use crate::excerpt;
@@ -83,7 +83,7 @@ impl Redis {
     }
 
     /// Sends a command. Arrays and nil are rendered as JSON in the response text.
-    pub async fn send(&mut self, words: &[String]) -> io::Result<Answer> {
+    pub async fn send(&mut self, words: &[String]) -> io::Result<RawResponse> {
         self.received.store(0, Relaxed);
         let reply = self.connection.send_packed_command(Cmd::new().arg(words)).await;
         if self.received.load(Relaxed) > LONGEST {
@@ -93,11 +93,11 @@ impl Redis {
         let is_error = matches!(reply, redis::Value::ServerError(_));
         let value = to_json(reply)?;
         if !is_error {
-            return Ok(Answer { number: value.as_i64(), ..Answer::text(plain(&value)) });
+            return Ok(RawResponse { number: value.as_i64(), ..RawResponse::text(plain(&value)) });
         }
         let text = plain(&value);
         let is_denied = DENIED.iter().any(|start| text.starts_with(start));
-        let answer = Answer::error(self.access.hide(text));
+        let answer = RawResponse::error(self.access.hide(text));
         if is_denied { Err(denied(answer.to_string())) } else { Ok(answer) }
     }
 }

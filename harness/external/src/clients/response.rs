@@ -19,7 +19,7 @@ use crate::template::Values;
 
 /// A raw response.
 #[derive(Debug, Default)]
-pub(crate) struct Answer {
+pub(crate) struct RawResponse {
     /// The HTTP status code or Redis integer reply.
     pub number: Option<i64>,
     pub text: String,
@@ -42,7 +42,7 @@ pub(crate) fn plain(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
-impl fmt::Display for Answer {
+impl fmt::Display for RawResponse {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.number.filter(|number| number.to_string() != self.text) {
             Some(status) => f.write_str(&excerpt(&format!("HTTP {status} {}", self.text))),
@@ -51,7 +51,7 @@ impl fmt::Display for Answer {
     }
 }
 
-impl Answer {
+impl RawResponse {
     pub fn text(text: String) -> Self {
         Self { text, ..Self::default() }
     }
@@ -190,8 +190,11 @@ mod tests {
 
     fn meaning(kind: &str, status: i64, text: &str) -> String {
         let errors = "absent = [404]\nmismatch = ['\"ok\":false']\ndefinite = [503]\nunknown = ['timed out']\nredirect = [421]\nleader = '/leader'";
-        let answer =
-            Answer { number: Some(status), is_error: status != 200, ..Answer::text(text.to_owned()) };
+        let answer = RawResponse {
+            number: Some(status),
+            is_error: status != 200,
+            ..RawResponse::text(text.to_owned())
+        };
         let values = Values::from([("key".to_owned(), "v".to_owned())]);
         let spec = toml::from_str("value = '/{key}'").unwrap();
         match answer.outcome(kind, &spec, &toml::from_str(errors).unwrap(), &values) {

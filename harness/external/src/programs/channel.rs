@@ -15,7 +15,7 @@ use ordalia_history::Value;
 use ordalia_runner::target::TargetError;
 use ordalia_store::record::Program;
 
-use super::protocol::{Answer, Ready, Request, VERSION, check_version};
+use super::protocol::{Ready, Request, Response, VERSION, check_version};
 use crate::big_integers::wrap;
 use crate::{excerpt, lock};
 
@@ -60,7 +60,7 @@ impl Channel {
             check_version(&first["version"]).map_err(|why| channel.fail(&why))?;
         }
         let ready = channel.parse(&expected, |answer| match answer {
-            Answer::Ready(ready) => Some(ready),
+            Response::Ready(ready) => Some(ready),
             _ => None,
         })?;
         Ok((channel, ready))
@@ -93,7 +93,7 @@ impl Channel {
         &mut self,
         request: &Request<'_>,
         (expected, limit): (&str, Duration),
-        take: fn(Answer) -> Option<T>,
+        take: fn(Response) -> Option<T>,
     ) -> Result<T, TargetError> {
         let expected = format!("a response of type {expected:?}");
         let mut line = serde_json::to_vec(request).map_err(TargetError::other)?;
@@ -137,7 +137,7 @@ impl Channel {
         Ok(())
     }
 
-    fn parse<T>(&mut self, expected: &str, take: fn(Answer) -> Option<T>) -> Result<T, TargetError> {
+    fn parse<T>(&mut self, expected: &str, take: fn(Response) -> Option<T>) -> Result<T, TargetError> {
         let detail = match serde_json::from_str(&wrap(&self.line)).map(take) {
             Ok(Some(taken)) => return Ok(taken),
             Err(error) if error.is_data() => format!(" ({error})"),
@@ -220,7 +220,7 @@ mod tests {
             Program { words: ["sh", "-c", script].map(str::to_owned).into(), directory: ".".into() };
         let ask = |(mut channel, _): (Channel, Ready)| {
             channel.ask(&Request::Next { count: 1 }, ("next_ok", Duration::from_millis(300)), |answer| {
-                matches!(answer, Answer::NextOk { .. }).then_some(())
+                matches!(answer, Response::NextOk { .. }).then_some(())
             })
         };
         let error = Channel::start("workload", &program).and_then(ask).unwrap_err().to_string();

@@ -14,7 +14,7 @@ use ordalia_store::record::Program;
 
 use super::channel::Channel;
 use super::not_judged;
-use super::protocol::{Answer, CheckedOperation, Reported, Request};
+use super::protocol::{CheckedOperation, Reported, Request, Response};
 
 /// The maximum number of findings described per kind.
 const DESCRIBED: usize = 5;
@@ -44,7 +44,7 @@ impl CustomChecker {
             Request::Check { operations: history.iter().enumerate().map(CheckedOperation::new).collect() };
         let (observed, reported) =
             channel.ask(&request, ("check_ok", budget.time), |answer| match answer {
-                Answer::CheckOk { observed, findings } => Some((observed, findings)),
+                Response::CheckOk { observed, findings } => Some((observed, findings)),
                 _ => None,
             })?;
         let findings = reported.iter().map(|report| finding(report, history)).collect::<Result<Vec<_>, _>>();

@@ -129,7 +129,7 @@ pub(super) enum Field {
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "snake_case", deny_unknown_fields)]
-pub(super) enum Answer {
+pub(super) enum Response {
     /// The program has started.
     Ready(Ready),
     /// The workload has accepted its settings.
@@ -416,7 +416,7 @@ mod tests {
     #[expect(dead_code)]
     enum Line<'a> {
         Request(Request<'a>),
-        Answer(Answer),
+        Response(Response),
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::{ErrorCode, NodeId, Value};
-use ordalia_store::record::MALFORMED_ANSWER;
+use ordalia_store::record::MALFORMED_RESPONSE;
 use tokio::sync::oneshot;
 
 use super::switch::OWN_CLIENT;
@@ -95,7 +95,7 @@ impl Calls {
             // The runner decides whether the program has never understood this request, or has broken its own format.
             Err(why) if client != OWN_CLIENT => {
                 let text = format!("{why}, found {}", crate::excerpt(&body.to_string()));
-                Reply::Lost(OpError::with_text(MALFORMED_ANSWER, text))
+                Reply::Lost(OpError::with_text(MALFORMED_RESPONSE, text))
             }
             reply => reply?,
         };

@@ -24,7 +24,7 @@ use ordalia_history::{Name, Operation, Outcome};
 #[derive(Clone, Debug)]
 pub struct Stats {
     /// The minimum number of responses per operation type.
-    pub min_answered: u64,
+    pub min_responses: u64,
     /// The minimum number of successes per operation type.
     pub min_ok: u64,
     /// Operation types that must occur, in addition to those found in the history.
@@ -69,7 +69,7 @@ pub struct WriteCounts {
 impl Default for Stats {
     /// Requires ten responses, three of them ok.
     fn default() -> Self {
-        Self { min_answered: 10, min_ok: 3, expected: BTreeSet::new(), rare: BTreeSet::new(), writes: None }
+        Self { min_responses: 10, min_ok: 3, expected: BTreeSet::new(), rare: BTreeSet::new(), writes: None }
     }
 }
 
@@ -286,9 +286,9 @@ impl Stats {
 
         let mut responses =
             CoverageEntry::new(Requirement::Responses(kind.to_owned()), RequirementScope::Run);
-        responses.needed = self.min_answered;
+        responses.needed = self.min_responses;
         let responded = count.ok + count.refused;
-        responses.record(responded, || advise(responded, "received a response", self.min_answered));
+        responses.record(responded, || advise(responded, "received a response", self.min_responses));
 
         let mut successes =
             CoverageEntry::new(Requirement::Successes(kind.to_owned()), RequirementScope::Run);

@@ -5,7 +5,7 @@ use ordalia_history::verdict::wording::{key_prefix, wrong};
 use ordalia_history::verdict::{Judgement, Message, OperationSource, Verdict, message};
 use ordalia_history::{Operation, Outcome, Value};
 
-use ordalia_store::record::{MALFORMED_ANSWER, ParsedResponses};
+use ordalia_store::record::{MALFORMED_RESPONSE, ParsedResponses};
 
 /// The malformed responses in a history.
 #[derive(Default)]
@@ -17,7 +17,7 @@ pub(super) struct Malformed {
 impl Malformed {
     /// Adds the next operation, in order of invocation.
     pub fn add(&mut self, op: &Operation) {
-        if op.has_error(MALFORMED_ANSWER) {
+        if op.has_error(MALFORMED_RESPONSE) {
             self.first.get_or_insert_with(|| op.clone());
             self.count += 1;
         }
@@ -39,7 +39,7 @@ impl Malformed {
                     "the run had {malformed}, and {} to {f} operations",
                     many(fitted, "well-formed response")
                 );
-                judgement.broken(MALFORMED_ANSWER, message!("{}; {counts}", describe(&op)));
+                judgement.broken(MALFORMED_RESPONSE, message!("{}; {counts}", describe(&op)));
             }
             None => judgement.unknown(
                 "unrecognized-response",
@@ -59,7 +59,7 @@ fn first_without_doubt(history: &dyn OperationSource) -> Option<Operation> {
     let mut first = None;
     history.each(&mut |op| {
         let is_proven = || matched.doubt(&op.f, op.key.as_ref(), op.invoked_ns).is_none();
-        if first.is_none() && op.has_error(MALFORMED_ANSWER) && is_proven() {
+        if first.is_none() && op.has_error(MALFORMED_RESPONSE) && is_proven() {
             first = Some(op.clone());
         }
     });

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::definition::{Definition, KindInfo, Trait, Variant, weighted};
 use crate::label::targets_label;
-use crate::sampler::Draw;
+use crate::sampler::FaultSampler;
 use crate::{Injection, Roles, Targets};
 
 /// Restarts nodes one at a time, at even intervals over the fault's duration. The last restart happens when
@@ -73,7 +73,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
 };
 
 /// Samples some of the nodes not yet running this version, or all nodes for a restart.
-fn sample_nodes(to: Option<Version>, draw: &mut Draw) -> Vec<NodeId> {
+fn sample_nodes(to: Option<Version>, draw: &mut FaultSampler) -> Vec<NodeId> {
     let mut nodes = draw.rng.shuffled(&draw.nodes);
     let Some(to) = to else { return nodes };
     nodes.retain(|node| draw.upgraded.contains(node) == (to == Version::Old));

@@ -4,7 +4,7 @@ use super::Span;
 use crate::aim::{hit, retarget};
 use crate::definition::Weighted;
 use crate::rng::Rng;
-use crate::sampler::Draw;
+use crate::sampler::FaultSampler;
 use crate::table::FaultTable;
 use crate::{ClusterUnderTest, Fault, FaultKind, Profile, Targets, TimedFault};
 
@@ -13,14 +13,14 @@ pub(crate) struct SingleFaults<'a> {
     subject: &'a ClusterUnderTest,
     profile: &'a Profile,
     table: FaultTable,
-    draw: Draw,
+    draw: FaultSampler,
     /// How many more nodes may be taken down permanently.
     lasting_left: usize,
 }
 
 impl<'a> SingleFaults<'a> {
     pub fn new(subject: &'a ClusterUnderTest, profile: &'a Profile, rng: Rng) -> Self {
-        let mut draw = Draw::new(subject, rng);
+        let mut draw = FaultSampler::new(subject, rng);
         if let Some(nodes) = profile.damaged_nodes {
             draw.limit_damage(nodes);
         }

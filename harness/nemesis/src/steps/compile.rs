@@ -5,7 +5,7 @@ use ordalia_node::{NodeGroup, NodeId};
 use super::{ScriptStep, StepError, StepStart};
 use crate::aim::{hit, retarget};
 use crate::rng::Rng;
-use crate::sampler::Draw;
+use crate::sampler::FaultSampler;
 use crate::{
     ClusterUnderTest, CustomKind, CutMode, Fault, FaultKind, NodeSelection, Schedule, SystemTiming, Targets,
     TimedFault, UnsyncedDataLoss, WaitCondition,
@@ -33,7 +33,7 @@ impl Schedule {
         pace: &SystemTiming,
         seed: u64,
     ) -> Result<Self, StepError> {
-        let mut draw = Draw::new(subject, Rng::new(seed, 1));
+        let mut draw = FaultSampler::new(subject, Rng::new(seed, 1));
         let nodes = u16::try_from(draw.nodes.len()).unwrap_or(u16::MAX);
         let recovery = WaitCondition::Recovery { limit_ms: pace.wait_limit_ms() };
         let mut faults: Vec<TimedFault> = Vec::new();
@@ -121,7 +121,7 @@ impl<'a> Name<'a> {
 }
 
 /// Builds a step's fault. It starts from a random fault, so that every unspecified setting has a value.
-fn make_fault(step: &ScriptStep, name: &Name<'_>, draw: &mut Draw) -> Result<Fault, String> {
+fn make_fault(step: &ScriptStep, name: &Name<'_>, draw: &mut FaultSampler) -> Result<Fault, String> {
     require_one_target(step, name)?;
     let info = name.kind.info();
     let single_node = name.kind.variants().find(|variant| *variant == NodeSelection::One.name());
@@ -190,7 +190,7 @@ fn choose_nodes(
     fault: &mut Fault,
     step: &ScriptStep,
     name: &Name<'_>,
-    draw: &mut Draw,
+    draw: &mut FaultSampler,
 ) -> Result<(), String> {
     if !step.nodes.is_empty() {
         hit(fault, Targets::Nodes(step.nodes.clone()), &draw.nodes);

@@ -13,7 +13,7 @@ use crate::Error;
 
 /// The minimum load duration for a test with randomized faults and load. It leaves room for two faults that
 /// outlast a quick election.
-pub(crate) const DRAWN_TIME_LIMIT: Duration = Duration::from_secs(8);
+pub(crate) const RANDOMIZED_TIME_LIMIT: Duration = Duration::from_secs(8);
 /// A load with the sequences of a preset lasts so many election timeouts, so that one sequence fits.
 pub(crate) const PRESET_ELECTION_TIMEOUTS: u32 = 20;
 /// A load with a mix lasts this many election timeouts, so that each of its bouts occurs, but at most [`MAX_MIX_TIME`].
@@ -35,7 +35,7 @@ const DETERMINISTIC_SEARCH_RATE: f64 = 300.0;
 const MIN_RATE: f64 = 10.0;
 /// The load runs long enough for a slow system to serve this many operations. Fewer would be insufficient
 /// evidence.
-const MIN_ANSWERS: u64 = 300;
+const MIN_RESPONSES: u64 = 300;
 /// The lengths of values in a system that stores large ones.
 const VALUE_SIZE: ValueSize = ValueSize { min: Some(8), max: 1_000 };
 /// The highest default share of write-once keys, in percent of all operations.
@@ -82,7 +82,7 @@ pub(crate) fn time_limit(plan: &TestPlan, subject: &ClusterUnderTest, profile: &
     if plan.time_limit.is_some() || !is_fitted {
         return plan.time_limit();
     }
-    let shortest = if plan.randomize { DRAWN_TIME_LIMIT } else { plan.time_limit() };
+    let shortest = if plan.randomize { RANDOMIZED_TIME_LIMIT } else { plan.time_limit() };
     let pace = profile.pace.clone().unwrap_or_default();
     let needed = needed_ms(subject, profile);
     let mut needed_ms = needed.agenda_ms;
@@ -97,7 +97,7 @@ pub(crate) fn time_limit(plan: &TestPlan, subject: &ClusterUnderTest, profile: &
     }
     let mut limit = shortest.max(Duration::from_secs(needed_ms.div_ceil(1_000)));
     if let Some(sustained) = plan.sustained_rate {
-        limit = limit.max(Duration::from_secs(MIN_ANSWERS / sustained.max(2)));
+        limit = limit.max(Duration::from_secs(MIN_RESPONSES / sustained.max(2)));
     }
     if !profile.presets.is_empty() {
         limit =

@@ -47,9 +47,9 @@ pub(super) struct Chosen {
 /// The random choices of a seed. Each choice depends only on the seed and the name of its setting, so giving one setting
 /// explicitly does not shift the random numbers of the others.
 #[derive(Clone, Copy)]
-struct Draws(u64);
+struct SettingSampler(u64);
 
-impl Draws {
+impl SettingSampler {
     /// Returns the index below `choices` that the seed chooses for a setting, or 0 if there are no choices.
     fn index(self, setting: &str, choices: usize) -> usize {
         // SplitMix64's finalizer. A checksum alone is linear, so the choices of a seed would depend on each other.
@@ -80,7 +80,7 @@ pub(super) fn sample_plan(
     given: &TestPlan,
     seed: u64,
 ) -> Result<(TestPlan, Chosen), Error> {
-    let draws = Draws(seed);
+    let draws = SettingSampler(seed);
 
     // Choose the cluster first, because it determines which faults are possible.
     let mut plan = entry.with_defaults(given.clone());
@@ -147,7 +147,7 @@ pub(super) fn sample_plan(
 }
 
 /// Samples the clients and their keys. Settings that are already in the plan take precedence.
-fn sample_load(plan: &mut TestPlan, load: &LoadProfile, allowed: &Allowed<'_>, draws: Draws) {
+fn sample_load(plan: &mut TestPlan, load: &LoadProfile, allowed: &Allowed<'_>, draws: SettingSampler) {
     let info = allowed.target.info();
     let nodes = usize::from(plan.nodes.unwrap_or(allowed.nodes)).max(1);
     let max_clients =
@@ -178,7 +178,7 @@ fn with_cluster(catalog: &Catalog, own: &TargetEntry, plan: TestPlan, seed: u64)
     let Ok(tests) = SimTests::with_all_workloads(catalog, &simulated) else { return plan };
     let tests = tests.with_at_most(MAX_NODES);
 
-    let draws = Draws(seed);
+    let draws = SettingSampler(seed);
     let mut workloads = tests.workload_names();
     // Half of the tests leave out the workloads that only some bugs need.
     if draws.index("rare-workloads", 2) == 0 {
@@ -283,7 +283,7 @@ impl<'a> Allowed<'a> {
     }
 
     /// The list of faults of a test, as for `--faults`.
-    fn faults(&self, profile: &TestProfile, draws: Draws) -> String {
+    fn faults(&self, profile: &TestProfile, draws: SettingSampler) -> String {
         let expanded = profile
             .adds
             .iter()
@@ -311,7 +311,8 @@ mod tests {
 
     #[test]
     fn the_settings_of_a_seed_are_independent() {
-        let pairs = (0..64).map(|seed| (Draws(seed).index("kill", 2), Draws(seed).index("pause", 2)));
+        let pairs = (0..64)
+            .map(|seed| (SettingSampler(seed).index("kill", 2), SettingSampler(seed).index("pause", 2)));
         assert_eq!(std::collections::BTreeSet::from_iter(pairs).len(), 4);
     }
 }

@@ -10,7 +10,7 @@ mod source;
 mod summary;
 mod tested;
 
-use crate::run::fitting::{DRAWN_TIME_LIMIT, PRESET_ELECTION_TIMEOUTS};
+use crate::run::fitting::{PRESET_ELECTION_TIMEOUTS, RANDOMIZED_TIME_LIMIT};
 use ordalia_runner::Observer;
 use std::path::Path;
 use std::time::Duration;
@@ -89,7 +89,7 @@ impl<'a> Search<'a> {
             // Build the target without randomized options, so that the duration does not depend on the seed.
             let election_timeout = entry.make(&plan)?.info().fault_model.election_timeout.unwrap_or_default();
             plan.time_limit =
-                Some(DRAWN_TIME_LIMIT.max(election_timeout.saturating_mul(PRESET_ELECTION_TIMEOUTS)));
+                Some(RANDOMIZED_TIME_LIMIT.max(election_timeout.saturating_mul(PRESET_ELECTION_TIMEOUTS)));
             first = RealTest::new(catalog, &plan.with_seed(seed), results)?;
         }
         Ok(Self {

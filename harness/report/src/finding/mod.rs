@@ -111,7 +111,7 @@ impl<'a> Explanation<'a> {
     pub fn promise(&self, reporter: &Reporter<'_>) -> String {
         // A checker's name does not identify the claim: the linearizability checker handles both ordered and
         // unordered queues.
-        if let Some(claim) = claim::of_checker(self.loaded, self.checker)
+        if let Some(claim) = claim::for_checker(self.loaded, self.checker)
             && claim.name != self.checker
             && self.checker != IsolationChecker::NAME
         {
@@ -146,7 +146,7 @@ impl<'a> Explanation<'a> {
 
     /// What holds instead, as sentences. `None` unless the finding violates a claim that has weaker ones.
     pub fn weaker(&self) -> Option<String> {
-        claim::of_checker(self.loaded, self.checker)?.weaker.as_ref().map(claim::weaker)
+        claim::for_checker(self.loaded, self.checker)?.weaker.as_ref().map(claim::weaker)
     }
 
     /// What happened, as a sentence.

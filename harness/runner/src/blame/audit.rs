@@ -9,7 +9,7 @@ use ordalia_generator::Completion;
 use ordalia_history::verdict::text::shorten;
 use ordalia_history::{EventType, OpError, Value};
 use ordalia_store::record::{
-    ACCESS_DENIED, CLIENT_ENDED, MALFORMED_ANSWER, ParsedResponses, SuspectedConfigError,
+    ACCESS_DENIED, CLIENT_ENDED, MALFORMED_RESPONSE, ParsedResponses, SuspectedConfigError,
 };
 
 use crate::load::clients::Job;
@@ -65,10 +65,12 @@ impl<'a> Audit<'a> {
                 let text = format!(
                     "the response {answer} does not contain this request's result in the expected format"
                 );
-                *error = OpError::with_text(MALFORMED_ANSWER, text);
+                *error = OpError::with_text(MALFORMED_RESPONSE, text);
                 self.suspect(job, error);
             }
-            Some(error) if [MALFORMED_ANSWER, CLIENT_ENDED, ACCESS_DENIED].contains(&error.kind.as_str()) => {
+            Some(error)
+                if [MALFORMED_RESPONSE, CLIENT_ENDED, ACCESS_DENIED].contains(&error.kind.as_str()) =>
+            {
                 self.suspect(job, error);
             }
             _ => {}
@@ -99,7 +101,7 @@ impl<'a> Audit<'a> {
         let suspect = Suspect { job: job.clone(), error: error.clone() };
         let is_program =
             matches!(self.world.target.inspector().client_kind(job.node), ClientKind::Program { .. });
-        if is_program && error.kind == MALFORMED_ANSWER {
+        if is_program && error.kind == MALFORMED_RESPONSE {
             return self.abort(&suspect);
         }
         let mut suspects = std::mem::take(&mut self.suspects);
@@ -119,8 +121,8 @@ impl<'a> Audit<'a> {
 
     fn doubt(&self, Suspect { job, error }: &Suspect) -> Option<SuspectedConfigError> {
         match error.kind.as_str() {
-            MALFORMED_ANSWER => self.fits.doubt(job.op.f, job.op.key.as_ref(), job.invoked_ns),
-            _ => (!self.fits.was_answered(job.op.f)).then_some(SuspectedConfigError::NeverFitted),
+            MALFORMED_RESPONSE => self.fits.doubt(job.op.f, job.op.key.as_ref(), job.invoked_ns),
+            _ => (!self.fits.has_response(job.op.f)).then_some(SuspectedConfigError::NeverFitted),
         }
     }
 

@@ -25,7 +25,7 @@ const ENOUGH_TIME: Duration = GRACE.saturating_mul(3);
 
 /// Responses from a stopped node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Answers {
+struct ResponseCounts {
     /// Requests and probes that this node definitely responded to.
     own: u64,
     /// Requests for which a client program may have asked another node.
@@ -36,7 +36,7 @@ struct Answers {
 struct Stop {
     since: Instant,
     was_probed: bool,
-    answers: Answers,
+    answers: ResponseCounts,
 }
 
 /// The nodes of an external system whose processes are stopped now. Clones share their state.
@@ -62,7 +62,7 @@ impl Stopped {
     /// Call this when the signal has had its effect.
     pub(crate) fn begin(&self, node: NodeId) {
         if self.is_external {
-            let stop = Stop { since: Instant::now(), was_probed: false, answers: Answers::default() };
+            let stop = Stop { since: Instant::now(), was_probed: false, answers: ResponseCounts::default() };
             lock(&self.stops).entry(node).or_insert(stop);
         }
     }
@@ -97,7 +97,7 @@ impl Stopped {
         ENOUGH_TIME.checked_sub(now.saturating_duration_since(lock(&self.stops).get(&node)?.since))
     }
 
-    fn take(&self, node: NodeId) -> Answers {
+    fn take(&self, node: NodeId) -> ResponseCounts {
         lock(&self.stops).remove(&node).map(|stop| stop.answers).unwrap_or_default()
     }
 
@@ -137,7 +137,7 @@ impl World<'_> {
         {
             sleep(rest).await;
         }
-        let Answers { own, unattributed } = self.stopped.take(node);
+        let ResponseCounts { own, unattributed } = self.stopped.take(node);
         let is_its_own = unattributed > 0 && self.has_foreign_listener(node).await;
         own + if is_its_own { unattributed } else { 0 }
     }
@@ -171,9 +171,9 @@ mod tests {
         for (node, sent) in [(ONE, before), (TWO, later), (ONE, later)] {
             answer(&stopped, node, sent);
         }
-        assert_eq!(stopped.take(ONE), Answers { own: 1, unattributed: 0 });
+        assert_eq!(stopped.take(ONE), ResponseCounts { own: 1, unattributed: 0 });
         answer(&stopped, ONE, later);
-        assert_eq!(stopped.take(ONE), Answers::default(), "it runs again");
+        assert_eq!(stopped.take(ONE), ResponseCounts::default(), "it runs again");
     }
 
     #[test]
@@ -183,7 +183,7 @@ mod tests {
             stopped.begin(node);
             answer(&stopped, ONE, Instant::now() + GRACE);
         }
-        assert_eq!(stopped.take(ONE), Answers { own: 1, unattributed: 1 });
+        assert_eq!(stopped.take(ONE), ResponseCounts { own: 1, unattributed: 1 });
     }
 
     #[test]

@@ -54,7 +54,7 @@ pub struct Swarm {
 
 /// The settings sampled for a seed. The plan overrides them.
 #[derive(Clone)]
-struct Draws {
+struct SampledSettings {
     nodes: u16,
     clients_per_node: usize,
     rate: f64,
@@ -117,7 +117,7 @@ impl Swarm {
     }
 
     /// Samples each setting independently.
-    fn independent(&self, seed: u64) -> Draws {
+    fn independent(&self, seed: u64) -> SampledSettings {
         let mut rng = Rng::new(seed, Purpose::Swarm);
         let nodes = *rng.pick(&self.sizes);
         let clients_per_node = rng.between(1, 4) as usize;
@@ -128,7 +128,7 @@ impl Swarm {
         let environment = environment(&mut rng);
         let (clients_per_node, client_timeout) =
             self.enough_answers(clients_per_node, client_timeout, &environment);
-        Draws {
+        SampledSettings {
             nodes,
             clients_per_node,
             rate,
@@ -147,7 +147,13 @@ impl Swarm {
     }
 
     /// The faults of a seed, for a cluster of this size with these options.
-    fn schedule(&self, seed: u64, nodes: u16, options: &BTreeMap<String, String>, draws: &Draws) -> Schedule {
+    fn schedule(
+        &self,
+        seed: u64,
+        nodes: u16,
+        options: &BTreeMap<String, String>,
+        draws: &SampledSettings,
+    ) -> Schedule {
         let plan = &self.plan;
         let FaultModel { assumes, triggers, election_timeout, needs_all_disks, .. } =
             (self.fault_model)(options);

@@ -10,7 +10,7 @@ use ordalia_nemesis::{FaultKind, Preset};
 use ordalia_node::NodeGroup;
 use ordalia_store::plan::{LoadProfile, SIMULATED_SHARES, TestProfile};
 
-use super::{Draws, Swarm};
+use super::{SampledSettings, Swarm};
 use crate::rng::Rng;
 use crate::{Environment, Latency};
 
@@ -23,7 +23,7 @@ const LIGHT_RATE: f64 = 40.0;
 impl Swarm {
     /// Samples settings from a seed's profile. Returns `None` if it has no profile, or if the target or plan
     /// disallows it.
-    pub(super) fn correlated(&self, seed: u64, independent: &Draws) -> Option<Draws> {
+    pub(super) fn correlated(&self, seed: u64, independent: &SampledSettings) -> Option<SampledSettings> {
         let mut rng = Rng::for_setting(seed, "profile");
         let shares = Vec::from_iter(
             SIMULATED_SHARES.iter().flat_map(|&(name, weight)| std::iter::repeat_n(name, weight)),
@@ -41,7 +41,7 @@ impl Swarm {
         if !self.allows_profiles(nodes) {
             return None;
         }
-        let faults = Draws {
+        let faults = SampledSettings {
             nodes,
             // Other faults would disturb the steps of an exact sequence.
             kinds: if preset == Preset::Rounds { self.added_kinds(&mut rng) } else { BTreeSet::new() },
@@ -53,17 +53,17 @@ impl Swarm {
 
         // The loads and the exact sequences are made for a plain replica set. Other clusters only get the random moves.
         if NodeGroup::electing(&(self.groups)(nodes, &self.plan.options)).len() < usize::from(nodes) {
-            return (preset == Preset::Rounds).then_some(Draws { rate: LIGHT_RATE, ..faults });
+            return (preset == Preset::Rounds).then_some(SampledSettings { rate: LIGHT_RATE, ..faults });
         }
         Some(self.with_load(faults, load, &mut rng))
     }
 
-    fn with_load(&self, draws: Draws, load: &LoadProfile, rng: &mut Rng) -> Draws {
+    fn with_load(&self, draws: SampledSettings, load: &LoadProfile, rng: &mut Rng) -> SampledSettings {
         let burst_period = if load.burst_periods.is_empty() { 0 } else { *rng.pick(load.burst_periods) };
         let is_light = load.rotate_leaders.contains(&true);
         // Clients of a Byzantine protocol believe no single node.
         let trusts_single_nodes = !self.scope.tolerates_byzantine();
-        Draws {
+        SampledSettings {
             clients_per_node: *rng.pick(load.clients_per_node),
             rate: (*rng.pick(load.rates)).into(),
             client_timeout: Duration::from_millis(*rng.pick(load.client_timeouts_ms)),

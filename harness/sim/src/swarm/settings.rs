@@ -9,7 +9,7 @@ use ordalia_generator::Bursts;
 use ordalia_node::{OptionDistribution, OptionInfo};
 use ordalia_store::plan::{TestPlan, ValueSize, span};
 
-use super::{Draws, Swarm};
+use super::{SampledSettings, Swarm};
 use crate::rng::Rng;
 
 /// The probability that a seed randomizes none of these settings, so that the default configuration is still
@@ -71,7 +71,7 @@ impl Swarm {
     pub(super) fn bursts(
         &self,
         seed: u64,
-        draws: &Draws,
+        draws: &SampledSettings,
         election_timeout: Option<Duration>,
     ) -> Option<Bursts> {
         let mut bursts = None;
@@ -93,7 +93,7 @@ impl Swarm {
 }
 
 /// Samples the key and value settings that `plan` leaves unset.
-pub(super) fn randomize_data(plan: &mut TestPlan, seed: u64, draws: &Draws) {
+pub(super) fn randomize_data(plan: &mut TestPlan, seed: u64, draws: &SampledSettings) {
     let sample = |name, min, max| Some(setting_rng(seed, name)?.log_between(min, max));
     plan.keys = plan.keys.or(draws.keys).or_else(|| sample("keys", 4, 48));
     plan.max_writes_per_key = plan.max_writes_per_key.or(draws.writes_per_key);

@@ -61,7 +61,7 @@ fn describe_changes(names: &[String]) -> String {
 
 impl Fingerprint {
     /// Creates a fingerprint of the running executable, which contains the built-in targets and all checkers.
-    pub fn of_this_build() -> Self {
+    pub fn current_build() -> Self {
         let mut fingerprint = Self { build: binary_checksum(), ..Self::default() };
         if u32::from_str_radix(&fingerprint.build, 16).is_err() {
             fingerprint.mark_unverifiable("its own executable");
@@ -153,7 +153,7 @@ mod tests {
     use super::*;
 
     fn with_values(values: &[(&str, &str)]) -> Fingerprint {
-        let mut fingerprint = Fingerprint::of_this_build();
+        let mut fingerprint = Fingerprint::current_build();
         for (name, value) in values {
             fingerprint.add_value(name, value);
         }
@@ -170,7 +170,7 @@ mod tests {
 
     #[test]
     fn an_unverifiable_fingerprint_does_not_match_itself() {
-        let mut fingerprint = Fingerprint::of_this_build();
+        let mut fingerprint = Fingerprint::current_build();
         fingerprint.mark_unverifiable("a running system");
         assert_eq!(
             fingerprint.check(&fingerprint),

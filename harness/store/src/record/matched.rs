@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, HashMap};
 use ordalia_history::Value;
 
 /// The error kind for a response that does not match the protocol or the target file.
-pub const MALFORMED_ANSWER: &str = "malformed-response";
+pub const MALFORMED_RESPONSE: &str = "malformed-response";
 /// The error kind for an operation that the server rejected for lack of credentials.
 pub const ACCESS_DENIED: &str = "access-denied";
 /// The error kind for an operation during which the user's client program exited.
@@ -65,7 +65,7 @@ impl ParsedResponses {
     }
 
     /// Returns true if an operation of this kind has received a response.
-    pub fn was_answered(&self, f: &str) -> bool {
+    pub fn has_response(&self, f: &str) -> bool {
         self.by_kind.contains_key(f)
     }
 

@@ -83,7 +83,7 @@ pub use journal::{Journal, RestoredEntries, read_snapshot, write_snapshot};
 pub use latest::link_latest;
 pub use lock::DirectoryLock;
 pub use matched::{
-    ACCESS_DENIED, CLIENT_ASSERTION, CLIENT_CONNECTION, CLIENT_ENDED, CLIENT_EXCEPTION, MALFORMED_ANSWER,
+    ACCESS_DENIED, CLIENT_ASSERTION, CLIENT_CONNECTION, CLIENT_ENDED, CLIENT_EXCEPTION, MALFORMED_RESPONSE,
     ParsedResponses, SuspectedConfigError,
 };
 pub use node_events::{

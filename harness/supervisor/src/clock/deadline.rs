@@ -13,7 +13,7 @@ use nix::libc;
 use super::true_time::BILLION;
 use crate::call::Call;
 use crate::caller::Caller;
-use crate::seccomp::{Answer, Condition, Rule};
+use crate::seccomp::{Condition, Rule, SyscallResponse};
 
 /// The numbers of system calls on x86-64.
 const FUTEX: i64 = 202;
@@ -121,9 +121,9 @@ struct Futex {
 /// Where a [`Wait`] stands.
 pub(crate) enum Progress {
     /// The deadline has come.
-    Due(Answer),
+    Due(SyscallResponse),
     /// The wait ends for another reason.
-    Ended(Answer),
+    Ended(SyscallResponse),
     /// It must be looked at again after this time.
     Waiting(Duration),
 }
@@ -134,24 +134,27 @@ impl Wait {
         let [seconds, nanos] = caller.memory().read_words(self.deadline)?.map(|word| word as i64);
         if seconds < 0 || !(0..BILLION).contains(&nanos) {
             // The kernel refuses this deadline.
-            return Ok(Progress::Ended(Answer::Continue));
+            return Ok(Progress::Ended(SyscallResponse::Continue));
         }
         if let Some(Futex { address, expected }) = self.futex
             && caller.memory().read_u32(address)? != expected
         {
-            return Ok(Progress::Ended(Answer::Return(0)));
+            return Ok(Progress::Ended(SyscallResponse::Return(0)));
         }
         let rest_ns = seconds.saturating_mul(BILLION).saturating_add(nanos).saturating_sub(now_ns);
         if rest_ns <= 0 {
-            let answer =
-                if self.futex.is_some() { Answer::Fail(Errno::ETIMEDOUT) } else { Answer::Return(0) };
+            let answer = if self.futex.is_some() {
+                SyscallResponse::Fail(Errno::ETIMEDOUT)
+            } else {
+                SyscallResponse::Return(0)
+            };
             return Ok(Progress::Due(answer));
         }
         if !waited.is_zero() && caller.is_held_back_from_signal() {
-            return Ok(Progress::Ended(Answer::Return(INTERRUPTED)));
+            return Ok(Progress::Ended(SyscallResponse::Return(INTERRUPTED)));
         }
         if self.futex.is_some() && waited > MAX_FUTEX_WAIT {
-            return Ok(Progress::Ended(Answer::Return(0)));
+            return Ok(Progress::Ended(SyscallResponse::Return(0)));
         }
         let interval = (waited / INTERVAL_DIVISOR).clamp(Duration::from_micros(100), MAX_INTERVAL);
         Ok(Progress::Waiting(interval.min(Duration::from_nanos(rest_ns as u64))))

@@ -31,7 +31,7 @@ pub(crate) struct Notification {
 
 /// What becomes of a system call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Answer {
+pub(crate) enum SyscallResponse {
     /// The kernel carries it out.
     Continue,
     Fail(Errno),
@@ -122,11 +122,11 @@ impl Listener {
     }
 
     /// Responds to a call. It is not an error if a signal has already interrupted it.
-    pub(crate) fn answer(&self, call: &Notification, answer: Answer) -> io::Result<()> {
+    pub(crate) fn answer(&self, call: &Notification, answer: SyscallResponse) -> io::Result<()> {
         let (val, error, flags) = match answer {
-            Answer::Continue => (0, 0, libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE as u32),
-            Answer::Fail(errno) => (0, -(errno as i32), 0),
-            Answer::Return(value) => (value, 0, 0),
+            SyscallResponse::Continue => (0, 0, libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE as u32),
+            SyscallResponse::Fail(errno) => (0, -(errno as i32), 0),
+            SyscallResponse::Return(value) => (value, 0, 0),
         };
         let response = libc::seccomp_notif_resp { id: call.id, val, error, flags };
         loop {

@@ -7,5 +7,5 @@ mod listener;
 mod rule;
 
 pub use entrance::AttachHandle;
-pub(crate) use listener::{Answer, Listener, Notification};
+pub(crate) use listener::{Listener, Notification, SyscallResponse};
 pub(crate) use rule::{Condition, Rule};

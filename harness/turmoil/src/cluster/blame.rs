@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use ordalia::generator::Completion;
 use ordalia::history::{EventType, OpError, Value};
 use ordalia::node::{Body, NodeId};
-use ordalia_store::record::{MALFORMED_ANSWER, ParsedResponses, SuspectedConfigError};
+use ordalia_store::record::{MALFORMED_RESPONSE, ParsedResponses, SuspectedConfigError};
 
 use super::calls::{FAILED, TIMEOUT};
 use super::open::Open;
@@ -41,7 +41,7 @@ impl Blame {
             Some(Completion::UNEXPECTED_RESPONSE) => {
                 let text =
                     format!("the result of this request is missing or malformed in the response {text}");
-                completion.error = Some(OpError::with_text(MALFORMED_ANSWER, text.clone()));
+                completion.error = Some(OpError::with_text(MALFORMED_RESPONSE, text.clone()));
                 self.malformed.push((open, text));
             }
             Some(FAILED) => drop(self.failed.insert(f, (open, text))),

@@ -12,7 +12,7 @@ use super::{NOW, fail, place};
 const WAIT: Duration = Duration::from_millis(100);
 
 /// How long the thread has to find its place. It never does if it was interrupted while it held a lock of the allocator.
-const ANSWER_LIMIT: Duration = Duration::from_secs(30);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
 const BLOCKS: &str = "the service blocks the simulator thread";
 const ADVICE: &str = "Virtual time advances only when every task is waiting for a timer, a socket or another task. If \
@@ -51,7 +51,7 @@ pub(super) fn watch_this_thread(limit: Duration) -> Result<(), String> {
         }
         // SAFETY: The thread is not joined before it has called `stop`, and it has not moved for the whole limit.
         unsafe { libc::pthread_kill(watched, libc::SIGUSR2) };
-        thread::sleep(ANSWER_LIMIT);
+        thread::sleep(RESPONSE_TIMEOUT);
         fail(format!("{BLOCKS}. {ADVICE}"))
     };
     thread::Builder::new().spawn(watch).map(drop).map_err(|why| format!("cannot start a thread: {why}"))

@@ -20,7 +20,7 @@ use ordalia_vocabulary::recipes::{Leadership, RecipeRequest, RecipeResponse};
 use rand::RngExt;
 use serde_json::json;
 
-use crate::shared::keys::{Draws, Keys, key, owner};
+use crate::shared::keys::{Keys, OperationSampler, key, owner};
 use crate::shared::settings::{MIN_TIMEOUT, is_gone, lenient_stats, request_key, with_general};
 
 /// The checker of elections.
@@ -51,7 +51,7 @@ impl Election {
 
 /// Generates the operations of one thread.
 struct Client {
-    draws: Draws,
+    draws: OperationSampler,
     /// The election that the client won, if it still leads as far as it knows, and the epoch.
     leads: Option<(Value, Value)>,
 }

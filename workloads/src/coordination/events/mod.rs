@@ -20,7 +20,7 @@ use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, CreateMode, WatchMode};
 use serde_json::json;
 
-use crate::shared::keys::{Draws, Keys};
+use crate::shared::keys::{Keys, OperationSampler};
 use crate::shared::settings::{SESSION_TIMEOUT_MS, has_elements, key_text, with_general};
 
 /// The checker of watches on nodes that are created again.
@@ -61,7 +61,7 @@ impl Events {
 
 /// Generates the operations of one thread.
 struct Client {
-    draws: Draws,
+    draws: OperationSampler,
     session: Option<Session>,
 }
 

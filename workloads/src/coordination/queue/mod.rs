@@ -17,7 +17,7 @@ use ordalia_vocabulary::recipes::{RecipeRequest, RecipeResponse};
 use undelivered::Undelivered;
 
 use crate::shared::claims;
-use crate::shared::keys::{Draws, Keys, key, keyed};
+use crate::shared::keys::{Keys, OperationSampler, key, keyed};
 use crate::shared::settings::{request_key, with_general};
 
 /// The percentage of enqueues. It is below 50, so that queues stay short and are sometimes empty.
@@ -51,7 +51,7 @@ impl Queue {
 }
 
 /// Generates the operations of one thread.
-struct Client(Draws);
+struct Client(OperationSampler);
 
 impl ClientGenerator for Client {
     fn next(&mut self, _: Option<&Event>) -> Option<Op> {

@@ -19,7 +19,7 @@ use ordalia_vocabulary::recipes::{RecipeRequest, RecipeResponse};
 use serde_json::json;
 
 use crate::sensors::checkers::SessionExpiryChecker;
-use crate::shared::keys::{Draws, Keys, key, keyed, owner};
+use crate::shared::keys::{Keys, OperationSampler, key, keyed, owner};
 use crate::shared::settings::{has_elements, key_text, request_key, with_general};
 
 /// The checker of persistent watches.
@@ -80,7 +80,7 @@ impl Checker for AnySessionsKept {
 }
 
 /// Generates the operations of one thread.
-struct Client(Draws);
+struct Client(OperationSampler);
 
 impl ClientGenerator for Client {
     fn next(&mut self, _: Option<&Event>) -> Option<Op> {

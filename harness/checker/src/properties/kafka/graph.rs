@@ -69,7 +69,7 @@ impl Graph {
     /// For each strongly connected component of the edges of these kinds, a short cycle that begins with an edge of the first
     /// kind. The edges of a cycle connect transactions.
     pub fn cycles(&self, kinds: &[Kind]) -> Vec<Vec<Edge>> {
-        let components = components::of_adjacency_lists(&self.outgoing, |edge| {
+        let components = components::from_adjacency_lists(&self.outgoing, |edge| {
             kinds.contains(&edge.kind).then_some(edge.to)
         });
         let mut is_reported = vec![false; components.len()];

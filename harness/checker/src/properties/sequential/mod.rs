@@ -24,7 +24,7 @@ mod search;
 
 use ordalia_history::verdict::details::{CheckedModel, OperationCount};
 use ordalia_history::{Operation, Outcome, Value};
-use search::{Answer, Program, Search};
+use search::{Program, Search, SearchOutcome};
 
 use super::{SessionGuarantee, SessionGuaranteeKind};
 use crate::linearizable::{BudgetTracker, Model, ValueInterner};
@@ -142,8 +142,10 @@ impl<M: Model> Checker for Sequential<M> {
         }
         let mut search = Search::new(&self.model, &program, &tracker);
         match search.run() {
-            Ok(Answer::Order) => {}
-            Ok(Answer::NoOrder) => judgement.broken("no-order", self.explain(&program, &search, &values)),
+            Ok(SearchOutcome::Order) => {}
+            Ok(SearchOutcome::NoOrder) => {
+                judgement.broken("no-order", self.explain(&program, &search, &values))
+            }
             Err(limit) => {
                 let placed = search.deepest_placed();
                 let total = program.required;

@@ -40,16 +40,16 @@ impl<'a, M: Model> Program<'a, M> {
         operations: &'a [Operation],
         values: &mut ValueInterner,
     ) -> Result<Self, UnsupportedOperation> {
-        let mut of_process: HashMap<Process, usize> = HashMap::new();
+        let mut for_process: HashMap<Process, usize> = HashMap::new();
         let mut at_key: HashMap<Option<&Value>, usize> = HashMap::new();
         let mut program = Program { sessions: Vec::new(), initial: Vec::new(), required: 0, observed: 0 };
         for operation in operations {
-            let session = *of_process.entry(operation.process).or_insert(program.sessions.len());
+            let session = *for_process.entry(operation.process).or_insert(program.sessions.len());
             if session == program.sessions.len() {
                 program.sessions.push(Vec::new());
             }
             if operation.outcome == Outcome::Info {
-                of_process.remove(&operation.process);
+                for_process.remove(&operation.process);
             }
             let key = *at_key.entry(operation.key.as_ref()).or_insert(program.initial.len());
             if key == program.initial.len() {
@@ -70,7 +70,7 @@ impl<'a, M: Model> Program<'a, M> {
 }
 
 /// The result of the search.
-pub(super) enum Answer {
+pub(super) enum SearchOutcome {
     /// A sequentially consistent order exists.
     Order,
     /// No sequentially consistent order exists.
@@ -141,7 +141,7 @@ impl<'s, M: Model> Search<'s, M> {
     ///
     /// # Errors
     /// Fails if the budget of time or memory runs out.
-    pub(super) fn run(&mut self) -> Result<Answer, BudgetLimit> {
+    pub(super) fn run(&mut self) -> Result<SearchOutcome, BudgetLimit> {
         self.tracker.check_time()?;
         let mut path: Vec<Frame<M::State>> = Vec::new();
         let mut undo = Vec::new();
@@ -156,11 +156,11 @@ impl<'s, M: Model> Search<'s, M> {
                 self.deepest.1.clone_from(&self.now);
             }
             if self.required == self.program.required {
-                return Ok(Answer::Order);
+                return Ok(SearchOutcome::Order);
             }
             let untried = if self.dead_ends.contains(&self.now) { Vec::new() } else { self.choices() };
             path.push(Frame { undo: std::mem::take(&mut undo), untried });
-            let Some(session) = self.next_choice(&mut path)? else { return Ok(Answer::NoOrder) };
+            let Some(session) = self.next_choice(&mut path)? else { return Ok(SearchOutcome::NoOrder) };
             self.advance(session, &mut undo);
         }
     }

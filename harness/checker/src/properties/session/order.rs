@@ -18,7 +18,7 @@ pub(super) fn judge(
         for constraint in constraints.iter().filter(|constraint| constraint.own && constraint.to.is_none()) {
             findings.broken("broken", || order.before_the_first(constraint));
         }
-        let component = components::of_adjacency_lists(&order.successors(), |to| Some(*to));
+        let component = components::from_adjacency_lists(&order.successors(), |to| Some(*to));
         let within = |constraint: &Constraint<'_>| {
             constraint.to.is_some_and(|to| component[to] == component[constraint.from])
         };

@@ -8,7 +8,7 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::{Map, Value, json};
 
 use super::{judge, precedes};
-use crate::support::objects::{Answer, Object, flip, simulate};
+use crate::support::objects::{Object, OperationResult, flip, simulate};
 
 /// A store that keeps all its revisions. Each has the keys with their values, and their leases.
 #[derive(Clone)]
@@ -77,7 +77,7 @@ impl Object for Store {
         ("txn", json!({"Txn": txn}))
     }
 
-    fn answer(&mut self, f: &str, input: &Value) -> Answer {
+    fn answer(&mut self, f: &str, input: &Value) -> OperationResult {
         let mut keys = self.0.last().unwrap().clone();
         let mut response = json!({});
         match f {

@@ -9,14 +9,14 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 
 /// The result of an operation, or its error.
-pub type Answer = Result<Value, &'static str>;
+pub type OperationResult = Result<Value, &'static str>;
 
 /// An object that executes one operation after the other.
 pub trait Object {
     /// A random operation with its argument, for values below `domain`.
     fn request(&self, rng: &mut ChaCha8Rng, domain: i64) -> (&'static str, Value);
     /// Executes an operation.
-    fn answer(&mut self, f: &str, input: &Value) -> Answer;
+    fn answer(&mut self, f: &str, input: &Value) -> OperationResult;
 }
 
 /// Creates the object for a model.
@@ -31,7 +31,7 @@ fn pick<'a>(rng: &mut ChaCha8Rng, words: &[&'a str]) -> &'a str {
 }
 
 /// No result.
-const DONE: Answer = Ok(Value::Null);
+const DONE: OperationResult = Ok(Value::Null);
 
 /// An ordered map. Its keys are integers whose texts are in another order.
 #[derive(Clone, Default)]
@@ -52,7 +52,7 @@ impl Object for Table {
         }
     }
 
-    fn answer(&mut self, f: &str, input: &Value) -> Answer {
+    fn answer(&mut self, f: &str, input: &Value) -> OperationResult {
         match f {
             "get" => return Ok(self.0.get(&input.as_i64().unwrap()).cloned().unwrap_or_default()),
             "put" => drop(self.0.insert(input[0].as_i64().unwrap(), input[1].clone())),
@@ -86,7 +86,7 @@ impl Object for Cell {
         }
     }
 
-    fn answer(&mut self, f: &str, input: &Value) -> Answer {
+    fn answer(&mut self, f: &str, input: &Value) -> OperationResult {
         match f {
             "read" => return Ok(self.value.clone()),
             "write" => self.value = input.clone(),
@@ -114,7 +114,7 @@ impl Object for Numbered {
         }
     }
 
-    fn answer(&mut self, f: &str, input: &Value) -> Answer {
+    fn answer(&mut self, f: &str, input: &Value) -> OperationResult {
         let version = self.held.as_ref().map(|(_, version)| *version);
         let value = match f {
             "read" => {
@@ -161,7 +161,7 @@ impl Object for Entry {
         }
     }
 
-    fn answer(&mut self, f: &str, input: &Value) -> Answer {
+    fn answer(&mut self, f: &str, input: &Value) -> OperationResult {
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         match f {
             "get" => return Ok(self.read()),
@@ -190,7 +190,7 @@ impl Object for Pair {
         ("txn", (0..count).map(step).collect())
     }
 
-    fn answer(&mut self, _: &str, input: &Value) -> Answer {
+    fn answer(&mut self, _: &str, input: &Value) -> OperationResult {
         let mut steps = input.clone();
         for step in steps.as_array_mut().into_iter().flatten() {
             let name = step[1].as_str().unwrap_or_default().to_owned();
@@ -218,7 +218,7 @@ impl Object for Terms {
         }
     }
 
-    fn answer(&mut self, f: &str, input: &Value) -> Answer {
+    fn answer(&mut self, f: &str, input: &Value) -> OperationResult {
         if f == "elect" {
             self.leaders.push(input.clone());
         }
@@ -238,7 +238,7 @@ impl Object for Elements {
         (f, if f == "read" { Value::Null } else { number(rng, domain) })
     }
 
-    fn answer(&mut self, f: &str, input: &Value) -> Answer {
+    fn answer(&mut self, f: &str, input: &Value) -> OperationResult {
         let element = input.as_i64().unwrap_or_default();
         match f {
             "add" => drop(self.elements.insert(element)),
@@ -278,7 +278,7 @@ impl Object for Line {
         }
     }
 
-    fn answer(&mut self, f: &str, input: &Value) -> Answer {
+    fn answer(&mut self, f: &str, input: &Value) -> OperationResult {
         if f == "enqueue" {
             self.values.push_back(input.clone());
             return DONE;
@@ -308,7 +308,7 @@ impl Object for Tally {
         }
     }
 
-    fn answer(&mut self, f: &str, input: &Value) -> Answer {
+    fn answer(&mut self, f: &str, input: &Value) -> OperationResult {
         self.value += match f {
             "add" => input.as_i64().unwrap_or_default(),
             "increment" => 1,
@@ -330,7 +330,7 @@ pub fn simulate(
 ) -> Vec<Operation> {
     let mut operations: Vec<Operation> = Vec::new();
     // The pending operations, each with its result after it took effect.
-    let mut open: Vec<(usize, Option<Answer>)> = Vec::new();
+    let mut open: Vec<(usize, Option<OperationResult>)> = Vec::new();
     let mut now = 0;
     while operations.len() < count || !open.is_empty() {
         now += 1;
@@ -380,7 +380,7 @@ fn invoked(now: u64, f: &str, input: Value) -> Operation {
     }
 }
 
-fn complete(operation: &mut Operation, answer: Answer) {
+fn complete(operation: &mut Operation, answer: OperationResult) {
     (operation.outcome, operation.output, operation.error) = match answer {
         Ok(output) => (Outcome::Ok, output, None),
         Err(kind) => (Outcome::Fail, Value::Null, Some(OpError::new(kind))),

@@ -7,7 +7,7 @@ use ordalia_history::verdict::Verdict;
 use ordalia_node::{Body, ErrorCode, Value};
 use ordalia_runner::target::{ClientKind, ExpectedResponse, SampleRequest};
 use ordalia_store::record::{
-    ACCESS_DENIED, CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTION, MALFORMED_ANSWER,
+    ACCESS_DENIED, CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTION, MALFORMED_RESPONSE,
 };
 
 /// Why a reply is not the expected one.
@@ -36,7 +36,7 @@ impl Problem {
             Reply::Response(_) | Reply::Refused(_) => Self::Unexpected,
             Reply::NotSent(error) | Reply::Lost(error) => match error.kind.as_str() {
                 ACCESS_DENIED => Self::Denied,
-                MALFORMED_ANSWER | CLIENT_ENDED => Self::Unreadable,
+                MALFORMED_RESPONSE | CLIENT_ENDED => Self::Unreadable,
                 CLIENT_ASSERTION | CLIENT_EXCEPTION => Self::Exception,
                 _ if took >= timeout => Self::Timeout(timeout),
                 _ => Self::Connection,

@@ -17,7 +17,7 @@ use crate::time::MILLISECOND;
 use crate::tracer::Tracer;
 use crate::tracer::call::{Action, Call, CallError, Handled, require};
 use crate::tracer::schedule::Watched;
-use crate::tracer::state::{Answer, Key, Kind, Listener, Notification};
+use crate::tracer::state::{Key, Kind, Listener, Notification, SyscallResponse};
 use crate::tracer::sys::SharedPage;
 
 /// The sizes of a filter instruction and of a `struct sock_fprog`.
@@ -105,8 +105,8 @@ impl Tracer {
         listener.calls.remove(&id);
         call.is_watched = false;
         Ok(match answer {
-            Answer::Continue => None,
-            Answer::Return(result) => Some(Action::Return(result)),
+            SyscallResponse::Continue => None,
+            SyscallResponse::Return(result) => Some(Action::Return(result)),
         })
     }
 
@@ -181,12 +181,12 @@ fn encode(id: u64, call: &Call) -> Vec<u8> {
 }
 
 /// Decodes the ID and response from a `struct seccomp_notif_resp`.
-fn decode(response: [[u8; 8]; 3]) -> (u64, Answer) {
+fn decode(response: [[u8; 8]; 3]) -> (u64, SyscallResponse) {
     let [id, value, error_and_flags] = response.map(u64::from_ne_bytes);
     let answer = match error_and_flags as i32 {
-        _ if error_and_flags >> 32 & libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE != 0 => Answer::Continue,
-        0 => Answer::Return(value as i64),
-        error => Answer::Return(error.into()),
+        _ if error_and_flags >> 32 & libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE != 0 => SyscallResponse::Continue,
+        0 => SyscallResponse::Return(value as i64),
+        error => SyscallResponse::Return(error.into()),
     };
     (id, answer)
 }

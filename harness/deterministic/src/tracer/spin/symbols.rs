@@ -11,7 +11,7 @@ use crate::CodeLocation;
 /// Returns `None` for generated code.
 pub(super) fn locate(tid: i32, address: u64) -> Option<CodeLocation> {
     let mapping =
-        Mapping::of_process(tid).ok()?.into_iter().find(|mapping| mapping.addresses.contains(&address))?;
+        Mapping::for_process(tid).ok()?.into_iter().find(|mapping| mapping.addresses.contains(&address))?;
     let offset = mapping.offset + address - mapping.addresses.start;
     (mapping.inode != 0 && !mapping.is_shared).then(|| CodeLocation { file: mapping.path.into(), offset })
 }

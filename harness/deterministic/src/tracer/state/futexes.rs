@@ -35,7 +35,7 @@ impl Futex {
 
     /// The device, the inode and the offset of a futex in shared memory. It may be mapped at different addresses.
     fn place_in_file(self) -> Option<(String, u64, u64)> {
-        let mappings = Mapping::of_process(self.pid).ok()?;
+        let mappings = Mapping::for_process(self.pid).ok()?;
         let mapping = mappings
             .into_iter()
             .find(|mapping| mapping.is_shared && mapping.addresses.contains(&self.address))?;

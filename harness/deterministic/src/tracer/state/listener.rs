@@ -17,11 +17,11 @@ pub(in crate::tracer) struct Listener {
 #[derive(Debug)]
 pub(in crate::tracer) struct Notification {
     pub tid: i32,
-    pub answer: Option<Answer>,
+    pub answer: Option<SyscallResponse>,
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(in crate::tracer) enum Answer {
+pub(in crate::tracer) enum SyscallResponse {
     Continue,
     Return(i64),
 }

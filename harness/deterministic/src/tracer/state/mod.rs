@@ -12,7 +12,7 @@ mod vdso;
 pub(super) use descriptors::{Descriptor, Descriptors, Key, Kind, OpenFile};
 pub(super) use files::FileIdentities;
 pub(super) use futexes::{Futex, Waiter};
-pub(super) use listener::{Answer, Listener, Notification};
+pub(super) use listener::{Listener, Notification, SyscallResponse};
 pub(super) use processor::Processor;
 pub(super) use threads::{Process, Stop, Thread};
 pub(super) use timers::{Timer, TimerId, TimerSignal};

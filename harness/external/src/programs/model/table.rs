@@ -12,7 +12,7 @@ use ordalia_store::record::Program;
 
 use crate::excerpt;
 use crate::programs::channel::{Channel, indented};
-use crate::programs::protocol::{Answer, Ended, ModelOperation, Ready, Request, Transition};
+use crate::programs::protocol::{Ended, ModelOperation, Ready, Request, Response, Transition};
 
 /// The maximum number of steps per request.
 const BATCH: usize = 4_096;
@@ -266,7 +266,7 @@ impl Table {
             operations: operations.list.iter().map(|number| &*self.operations[*number as usize]).collect(),
         };
         let results = self.channel.ask(&request, ("step_ok", self.budget.time), |answer| match answer {
-            Answer::StepOk { results } => Some(results),
+            Response::StepOk { results } => Some(results),
             _ => None,
         });
         match results.map_err(|why| Stop::Failed(why.to_string()))? {

@@ -10,7 +10,7 @@ use ordalia_runner::target::TargetError;
 
 use crate::lock;
 use crate::programs::channel::Channel;
-use crate::programs::protocol::{Answer, Completed, Invocation, Request};
+use crate::programs::protocol::{Completed, Invocation, Request, Response};
 
 /// The time limit per response.
 const LIMIT: Duration = Duration::from_secs(10);
@@ -30,7 +30,7 @@ pub(super) fn start(channel: &mut Channel, settings: &WorkloadSettings) -> Resul
     let WorkloadSettings { seed, threads: clients, nodes, shape, .. } = *settings;
     let request = Request::Start { seed, clients, nodes, keys: shape.keys };
     channel.ask(&request, ("start_ok", LIMIT), |answer| match answer {
-        Answer::StartOk { scripts } => Some(scripts),
+        Response::StartOk { scripts } => Some(scripts),
         _ => None,
     })
 }
@@ -38,7 +38,7 @@ pub(super) fn start(channel: &mut Channel, settings: &WorkloadSettings) -> Resul
 /// Asks a workload without scripts for up to `count` operations. The result has at least one.
 pub(super) fn next(channel: &mut Channel, count: usize) -> Result<Vec<Op>, TargetError> {
     let invocations = channel.ask(&Request::Next { count }, ("next_ok", LIMIT), |answer| match answer {
-        Answer::NextOk { operations } => Some(operations),
+        Response::NextOk { operations } => Some(operations),
         _ => None,
     })?;
     if invocations.is_empty() {
@@ -57,8 +57,8 @@ pub(super) fn resume(
 ) -> Result<Step, TargetError> {
     let request = Request::Resume { client, completion };
     let step = channel.ask(&request, ("resume_ok", LIMIT), |answer| match answer {
-        Answer::ResumeOk { operation } => Some(Step::Invoke(operation)),
-        Answer::Wait { ms } => Some(Step::Wait { ms }),
+        Response::ResumeOk { operation } => Some(Step::Invoke(operation)),
+        Response::Wait { ms } => Some(Step::Wait { ms }),
         _ => None,
     })?;
     match step {
@@ -70,7 +70,7 @@ pub(super) fn resume(
 /// Asks for the operations that follow the heal. `keys` are those that the load has used.
 pub(super) fn final_operations(channel: &mut Channel, keys: &[Value]) -> Result<Vec<Op>, TargetError> {
     let invocations = channel.ask(&Request::Final { keys }, ("final_ok", LIMIT), |answer| match answer {
-        Answer::FinalOk { operations } => Some(operations),
+        Response::FinalOk { operations } => Some(operations),
         _ => None,
     })?;
     ops(channel, invocations)

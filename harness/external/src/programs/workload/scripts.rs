@@ -27,7 +27,7 @@ enum State {
 }
 
 impl State {
-    fn of_step(step: Step, now_ns: u64) -> Self {
+    fn from_step(step: Step, now_ns: u64) -> Self {
         match step {
             Step::Invoke(op) => Self::Ready { op, since_ns: now_ns },
             Step::Wait { ms } => {
@@ -58,7 +58,7 @@ impl Scripts {
         let mut states = Vec::new();
         for client in 0..clients {
             let step = requests::resume(&mut channel, client, None)?;
-            states.push(State::of_step(step, 0));
+            states.push(State::from_step(step, 0));
         }
         let worker = Worker::start(channel)?;
         let turns = Box::new(generators::idle());
@@ -87,7 +87,7 @@ impl Scripts {
             if let State::Asked(answer) = state
                 && let Ok(step) = answer.try_recv()
             {
-                *state = State::of_step(step, now_ns);
+                *state = State::from_step(step, now_ns);
             }
             if let State::Waiting { until_ns } = state
                 && *until_ns <= now_ns

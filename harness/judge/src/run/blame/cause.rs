@@ -104,7 +104,7 @@ impl<'a> Evidence<'a> {
         kinds
     }
 
-    fn was_answered(&self, f: &str) -> bool {
+    fn has_response(&self, f: &str) -> bool {
         self.answered_kinds.get_or_init(|| self.kinds(Operation::received_response)).contains(f)
     }
 
@@ -211,7 +211,7 @@ impl<'a> Evidence<'a> {
         // the timeout was ever long enough is an earlier response, either to this request type or to another
         // that now times out as well.
         let has_stopped =
-            self.was_answered(&op.f) || at_node().any(|retry| !retry.answered && self.was_answered(&retry.f));
+            self.has_response(&op.f) || at_node().any(|retry| !retry.answered && self.has_response(&retry.f));
         (is_slow || !has_stopped).then_some(Cause::ShortTimeout)
     }
 
@@ -315,7 +315,7 @@ impl<'a> Evidence<'a> {
                 timeout
             ),
             None => {
-                let kinds = retries.map(|retry| retry.f.as_str()).filter(|f| !self.was_answered(f));
+                let kinds = retries.map(|retry| retry.f.as_str()).filter(|f| !self.has_response(f));
                 let kinds = listed(kinds.collect::<BTreeSet<_>>());
                 message!(
                     "no {} ever received a response within {}; if the system is slow, raise \

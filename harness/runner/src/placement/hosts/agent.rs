@@ -23,7 +23,7 @@ use tokio::time::timeout;
 
 use super::LEASE;
 use super::mirror::Tails;
-use super::protocol::{Answer, Call, Chunk, Hello, HostDirectory, Process, Refusal, Request, Welcome};
+use super::protocol::{AgentResponse, Call, Chunk, Hello, HostDirectory, Process, Refusal, Request, Welcome};
 use crate::lock;
 use crate::network::filter::{Filter, FilterProcess};
 use crate::placement::{LocalPlacement, Placement, allow_many_files};
@@ -52,7 +52,7 @@ pub fn serve(directory: &Path, output: File) -> io::Result<()> {
 }
 
 /// Reads and writes in threads, so that a link that has stopped cannot keep the agent from ending.
-fn connect(mut output: File) -> io::Result<(UnboundedReceiver<Call>, UnboundedSender<Answer>)> {
+fn connect(mut output: File) -> io::Result<(UnboundedReceiver<Call>, UnboundedSender<AgentResponse>)> {
     let (called, calls) = unbounded_channel();
     let (answers, mut answered) = unbounded_channel();
     thread::Builder::new().spawn(move || {
@@ -77,7 +77,7 @@ struct Agent {
     door: Mutex<Option<TcpListener>>,
     filter: OnceLock<FilterProcess>,
     tails: Mutex<Tails>,
-    answers: UnboundedSender<Answer>,
+    answers: UnboundedSender<AgentResponse>,
 }
 
 impl Agent {
@@ -113,7 +113,7 @@ impl Agent {
         };
         let process = self.tenant.get().map(process).unwrap_or_default();
         // If it cannot be written, the input ends too.
-        let _ = self.answers.send(Answer { id, result, process, chunks });
+        let _ = self.answers.send(AgentResponse { id, result, process, chunks });
     }
 
     async fn carry_out(&self, request: Request, chunks: &mut Vec<Chunk>) -> Result<Value, Refusal> {

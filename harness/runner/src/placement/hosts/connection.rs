@@ -18,7 +18,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use super::mirror::Mirror;
-use super::protocol::{Answer, Call, Process, Refusal, Request};
+use super::protocol::{AgentResponse, Call, Process, Refusal, Request};
 use super::{LEASE, bootstrap};
 use crate::lock;
 use crate::network::filter::{self, Filter};
@@ -230,7 +230,7 @@ impl Shared {
     }
 
     fn take(&self, line: &str, mirror: &mut Mirror) -> io::Result<()> {
-        let Answer { id, result, process, chunks } = serde_json::from_str(line)?;
+        let AgentResponse { id, result, process, chunks } = serde_json::from_str(line)?;
         let before = std::mem::replace(&mut *lock(&self.process), process.clone());
         if process.pid.is_some() && process.pid != before.pid {
             mirror.note_start();

@@ -90,7 +90,7 @@ pub(super) struct Welcome {
 
 /// A message to the controller.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Answer {
+pub(super) struct AgentResponse {
     /// The number of the request.
     pub id: u64,
     /// The type of the value depends on the request.

@@ -9,7 +9,7 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 use super::Shape;
-use super::objects::{Answer, Object, Request, Sampler, new_object};
+use super::objects::{Object, OperationResult, Request, Sampler, new_object};
 
 /// The number of operations that are invoked between the end of the stale value and its read.
 const STALENESS: u64 = 200;
@@ -19,7 +19,7 @@ struct Pending {
     process: u64,
     request: Request,
     /// The result, once the operation has taken effect.
-    answer: Option<Answer>,
+    answer: Option<OperationResult>,
 }
 
 struct Clients<'a> {
@@ -81,7 +81,7 @@ impl Clients<'_> {
     fn invoke(&mut self, process: u64) -> io::Result<()> {
         let request = self.object.request(process, &mut self.sampler);
         self.invoked += 1;
-        self.event(process, "invoke", &request, &Answer::Done)?;
+        self.event(process, "invoke", &request, &OperationResult::Done)?;
         self.pending.push(Pending { process, request, answer: None });
         Ok(())
     }
@@ -98,7 +98,7 @@ impl Clients<'_> {
             if self.rng.random_bool(0.5) {
                 self.object.execute(process, &request);
             }
-            self.event(process, "info", &request, &Answer::Failed("timeout"))?;
+            self.event(process, "info", &request, &OperationResult::Failed("timeout"))?;
             return Ok(Some(self.new_process()));
         }
         let answer = self.object.execute(process, &request);
@@ -117,27 +117,43 @@ impl Clients<'_> {
         }
         self.run_until(self.invoked + STALENESS)?;
         match self.object.stale_read() {
-            Some((request, value)) => self.perform(process, &request, Some(Answer::Value(value))),
+            Some((request, value)) => self.perform(process, &request, Some(OperationResult::Value(value))),
             None => Ok(()),
         }
     }
 
     /// An operation that takes as long as the average one. It is not executed if its result is given.
-    fn perform(&mut self, process: u64, request: &Request, answer: Option<Answer>) -> io::Result<()> {
+    fn perform(
+        &mut self,
+        process: u64,
+        request: &Request,
+        answer: Option<OperationResult>,
+    ) -> io::Result<()> {
         let half = u64::from(self.shape.clients.div_ceil(2));
         self.invoked += 1;
-        self.event(process, "invoke", request, &Answer::Done)?;
+        self.event(process, "invoke", request, &OperationResult::Done)?;
         self.run_until(self.invoked + half)?;
         let answer = answer.unwrap_or_else(|| self.object.execute(process, request));
         self.run_until(self.invoked + half)?;
         self.complete(process, request, &answer)
     }
 
-    fn complete(&mut self, process: u64, request: &Request, answer: &Answer) -> io::Result<()> {
-        self.event(process, if matches!(answer, Answer::Failed(_)) { "fail" } else { "ok" }, request, answer)
+    fn complete(&mut self, process: u64, request: &Request, answer: &OperationResult) -> io::Result<()> {
+        self.event(
+            process,
+            if matches!(answer, OperationResult::Failed(_)) { "fail" } else { "ok" },
+            request,
+            answer,
+        )
     }
 
-    fn event(&mut self, process: u64, kind: &str, request: &Request, answer: &Answer) -> io::Result<()> {
+    fn event(
+        &mut self,
+        process: u64,
+        kind: &str,
+        request: &Request,
+        answer: &OperationResult,
+    ) -> io::Result<()> {
         let Request { f, key, argument } = request;
         let out = &mut self.out;
         let index = self.events;
@@ -148,9 +164,9 @@ impl Clients<'_> {
             write!(out, r#""key":"k{key}","#)?;
         }
         match answer {
-            Answer::Done => writeln!(out, r#""value":{argument}}}"#),
-            Answer::Value(value) => writeln!(out, r#""value":{value}}}"#),
-            Answer::Failed(error) => writeln!(out, r#""value":{argument},"error":"{error}"}}"#),
+            OperationResult::Done => writeln!(out, r#""value":{argument}}}"#),
+            OperationResult::Value(value) => writeln!(out, r#""value":{value}}}"#),
+            OperationResult::Failed(error) => writeln!(out, r#""value":{argument},"error":"{error}"}}"#),
         }
     }
 }

@@ -22,7 +22,7 @@ mod requests;
 mod store;
 mod watches;
 
-use requests::{Answered, Requests};
+use requests::{Exchange, Requests};
 
 use super::floors::{Floors, Shown};
 use crate::linearizable::BudgetTracker;
@@ -88,7 +88,7 @@ impl Checker for EtcdRobustnessChecker {
 }
 
 /// A response must have at least the revision of all that came before its request, and a change a higher one.
-fn check_real_time(answered: &Answered<'_>, floors: &Floors<'_>, findings: &mut FindingCollector) {
+fn check_real_time(answered: &Exchange<'_>, floors: &Floors<'_>, findings: &mut FindingCollector) {
     let Some(floor) = floors.before(answered.operation) else {
         return;
     };

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ordalia_history::Operation;
 
 use super::messages::{Content, KeyValue};
-use super::requests::{Answered, Request, Requests};
+use super::requests::{Exchange, Request, Requests};
 use super::store::Store;
 use super::watches::{Change, Violation, Watch};
 use crate::linearizable::{BudgetLimit, BudgetTracker};
@@ -91,9 +91,9 @@ impl<'a> Replay<'a> {
     }
 
     fn run(&mut self) -> Result<(), Stop> {
-        let mut order: Vec<&Answered<'_>> = self.requests.answered.iter().collect();
+        let mut order: Vec<&Exchange<'_>> = self.requests.answered.iter().collect();
         if let Some(early) = order.iter().find(|answered| answered.seen_revision > answered.revision) {
-            let Answered { operation, revision, seen_revision, .. } = early;
+            let Exchange { operation, revision, seen_revision, .. } = early;
             let why = message!(
                 "{} read revision {seen_revision}, but the store was at {revision}",
                 wrong(operation)
@@ -125,7 +125,7 @@ impl<'a> Replay<'a> {
         &mut self,
         last: u64,
         shown: (&Operation, u64),
-        group: &[&'a Answered<'a>],
+        group: &[&'a Exchange<'a>],
     ) -> Result<(), Stop> {
         let is_start =
             self.revision == 1 && self.requests.answered.iter().all(|request| request.seen_revision > 1);
@@ -152,7 +152,7 @@ impl<'a> Replay<'a> {
 
     /// Replaces the states by all that a request can make at the current revision, if no response says that it has done so.
     /// Returns how a watch contradicts one of the other candidates, if any does.
-    fn guess_change(&mut self, group: &[&'a Answered<'a>]) -> Result<Option<Violation>, BudgetLimit> {
+    fn guess_change(&mut self, group: &[&'a Exchange<'a>]) -> Result<Option<Violation>, BudgetLimit> {
         let deadline = self.deadlines.range(self.revision..).next().map_or(0, |(_, deadline)| *deadline);
         let watches = self.covering_watches();
         let mut reservation = self.tracker.reservation();
@@ -193,7 +193,7 @@ impl<'a> Replay<'a> {
     }
 
     /// Whether a request is a revocation that may have made the current revision.
-    fn may_have_revoked(&self, answered: &Answered<'_>) -> bool {
+    fn may_have_revoked(&self, answered: &Exchange<'_>) -> bool {
         matches!(answered.request, Request::Revoke(_))
             && answered.revision == self.revision
             && self.floors.before(answered.operation).is_none_or(|floor| floor.revision < self.revision)
@@ -211,7 +211,7 @@ impl<'a> Replay<'a> {
     ///
     /// The request is replayed at its `seen_revision`: the revision of its response, or the earlier one that a range asks for.
     /// Fails if no state remains, or if the request claims to have made a revision that the store has already.
-    fn apply(&mut self, answered: &'a Answered<'a>) -> Result<(), Stop> {
+    fn apply(&mut self, answered: &'a Exchange<'a>) -> Result<(), Stop> {
         let revision = answered.seen_revision;
         let violation = |what: Message| {
             Stop::Violation(
@@ -262,8 +262,8 @@ impl<'a> Replay<'a> {
     }
 
     /// Says that a change has taken a revision that the store had already.
-    fn describe_rival(&self, answered: &Answered<'_>) -> Message {
-        let is_rival = |other: &&Answered<'_>| {
+    fn describe_rival(&self, answered: &Exchange<'_>) -> Message {
+        let is_rival = |other: &&Exchange<'_>| {
             other.is_change
                 && other.revision == answered.revision
                 && !std::ptr::eq(other.operation, answered.operation)

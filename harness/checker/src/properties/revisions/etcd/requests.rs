@@ -18,7 +18,7 @@ pub(super) enum Request {
 }
 
 /// A request with its response.
-pub(super) struct Answered<'a> {
+pub(super) struct Exchange<'a> {
     pub operation: &'a Operation,
     pub request: Request,
     pub response: TxnResponse,
@@ -39,7 +39,7 @@ pub(super) struct Crashed {
 
 /// The requests that may have changed the store or have shown it.
 pub(super) struct Requests<'a> {
-    pub answered: Vec<Answered<'a>>,
+    pub answered: Vec<Exchange<'a>>,
     pub crashed: Vec<Crashed>,
     pub watches: Vec<Watch>,
 }
@@ -63,7 +63,7 @@ impl<'a> Requests<'a> {
                 continue;
             };
             match operation.outcome {
-                Outcome::Ok => answered.push(Answered::new(operation, request).map_err(unsupported)?),
+                Outcome::Ok => answered.push(Exchange::new(operation, request).map_err(unsupported)?),
                 Outcome::Info if operation.f == "txn" || matches!(request, Request::Revoke(_)) => {
                     unanswered.push((request, operation.invoke_index));
                 }
@@ -104,7 +104,7 @@ fn request(operation: &Operation) -> Result<Option<Request>, String> {
     Ok(Some(request))
 }
 
-impl<'a> Answered<'a> {
+impl<'a> Exchange<'a> {
     fn new(operation: &'a Operation, request: Request) -> Result<Self, String> {
         let output = &operation.output;
         let response = match operation.f.as_str() {
@@ -153,9 +153,9 @@ fn steps<'r>(request: &'r Request, response: &TxnResponse) -> &'r [Step] {
 }
 
 /// Groups the requests with an unknown outcome. Values that nobody has seen make no difference, so they are forgotten first.
-fn classes(unanswered: Vec<(Request, u64)>, answered: &[Answered<'_>], watches: &[Watch]) -> Vec<Crashed> {
+fn classes(unanswered: Vec<(Request, u64)>, answered: &[Exchange<'_>], watches: &[Watch]) -> Vec<Crashed> {
     let mut seen: BTreeSet<&Content> =
-        answered.iter().flat_map(Answered::found).filter_map(|found| found.1).collect();
+        answered.iter().flat_map(Exchange::found).filter_map(|found| found.1).collect();
     seen.extend(watches.iter().flat_map(Watch::values));
     let mut classes: Vec<Crashed> = Vec::new();
     for (mut request, invocation) in unanswered {

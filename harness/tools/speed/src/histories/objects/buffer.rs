@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use serde_json::Value;
 
-use super::{Answer, Kind, Object, Request, STALE, Sampler};
+use super::{Kind, Object, OperationResult, Request, STALE, Sampler};
 
 pub(super) struct Buffer {
     kind: Kind,
@@ -38,15 +38,17 @@ impl Object for Buffer {
         }
     }
 
-    fn execute(&mut self, _: u64, request: &Request) -> Answer {
+    fn execute(&mut self, _: u64, request: &Request) -> OperationResult {
         if request.f == "enqueue" {
             self.has_stale |= request.argument == STALE;
             self.values.push_back(request.argument.clone());
-            return Answer::Done;
+            return OperationResult::Done;
         }
-        let Some(value) = self.values.remove(self.next_position()) else { return Answer::Failed("empty") };
+        let Some(value) = self.values.remove(self.next_position()) else {
+            return OperationResult::Failed("empty");
+        };
         self.has_stale &= value != STALE;
-        Answer::Value(value)
+        OperationResult::Value(value)
     }
 
     fn before_stale_read(&self, _: &mut Sampler) -> Vec<Request> {

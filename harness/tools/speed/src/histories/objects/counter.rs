@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{Answer, Object, Request, Sampler};
+use super::{Object, OperationResult, Request, Sampler};
 
 #[derive(Default)]
 pub(super) struct Counter {
@@ -22,13 +22,13 @@ impl Object for Counter {
         }
     }
 
-    fn execute(&mut self, _: u64, request: &Request) -> Answer {
-        let Some(amount) = request.argument.as_u64() else { return Answer::Value(self.sum.into()) };
+    fn execute(&mut self, _: u64, request: &Request) -> OperationResult {
+        let Some(amount) = request.argument.as_u64() else { return OperationResult::Value(self.sum.into()) };
         if amount == MARKER {
             self.stale_sum = self.sum;
         }
         self.sum += amount;
-        Answer::Done
+        OperationResult::Done
     }
 
     fn before_stale_read(&self, _: &mut Sampler) -> Vec<Request> {

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Answer, Kind, Object, Request, STALE, Sampler};
+use super::{Kind, Object, OperationResult, Request, STALE, Sampler};
 
 /// The number of keys of the store, as in the test data of Porcupine.
 const KEYS: usize = 10;
@@ -40,17 +40,17 @@ impl Object for Kv {
         request.with_key(key)
     }
 
-    fn execute(&mut self, _: u64, request: &Request) -> Answer {
+    fn execute(&mut self, _: u64, request: &Request) -> OperationResult {
         let argument = &request.argument;
         match (request.f, &mut self.values[request.key.unwrap_or(0)]) {
-            ("get", value) => return Answer::Value(value.clone()),
+            ("get", value) => return OperationResult::Value(value.clone()),
             ("append", Value::String(text)) => *text += argument.as_str().unwrap_or_default(),
             ("cas", value) if *value == argument[0] => *value = argument[1].clone(),
-            ("cas", _) => return Answer::Failed("precondition-failed"),
+            ("cas", _) => return OperationResult::Failed("precondition-failed"),
             // The argument of a delete is null.
             (_, value) => *value = argument.clone(),
         }
-        Answer::Done
+        OperationResult::Done
     }
 
     fn before_stale_read(&self, sampler: &mut Sampler) -> Vec<Request> {

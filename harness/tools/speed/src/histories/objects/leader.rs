@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Answer, Object, Request, STALE, Sampler};
+use super::{Object, OperationResult, Request, STALE, Sampler};
 
 #[derive(Default)]
 pub(super) struct Leader {
@@ -20,7 +20,7 @@ impl Object for Leader {
         }
     }
 
-    fn execute(&mut self, _: u64, request: &Request) -> Answer {
+    fn execute(&mut self, _: u64, request: &Request) -> OperationResult {
         if request.f == "elect" {
             self.term += 1;
             self.leader = request.argument.clone();
@@ -28,7 +28,7 @@ impl Object for Leader {
         if request.argument == STALE {
             self.stale_term = Some(self.term);
         }
-        Answer::Value(json!([self.term, self.leader]))
+        OperationResult::Value(json!([self.term, self.leader]))
     }
 
     fn before_stale_read(&self, _: &mut Sampler) -> Vec<Request> {

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{Answer, Kind, Object, Request, STALE, Sampler};
+use super::{Kind, Object, OperationResult, Request, STALE, Sampler};
 
 /// A lock that its holder releases with its next operation.
 pub(super) struct Lock {
@@ -23,17 +23,17 @@ impl Object for Lock {
         Request::new(f, Value::Null)
     }
 
-    fn execute(&mut self, process: u64, request: &Request) -> Answer {
+    fn execute(&mut self, process: u64, request: &Request) -> OperationResult {
         if request.f == "release" {
             self.holder = None;
-            return Answer::Done;
+            return OperationResult::Done;
         }
         if self.holder.is_some() {
-            return Answer::Failed("held");
+            return OperationResult::Failed("held");
         }
         self.holder = Some(process);
         self.token += 1;
-        if self.has_tokens { Answer::Value(self.token.into()) } else { Answer::Done }
+        if self.has_tokens { OperationResult::Value(self.token.into()) } else { OperationResult::Done }
     }
 
     fn stale_read(&self) -> Option<(Request, Value)> {
@@ -65,21 +65,21 @@ impl Object for Lease {
         Request::new(f, self.token)
     }
 
-    fn execute(&mut self, process: u64, request: &Request) -> Answer {
+    fn execute(&mut self, process: u64, request: &Request) -> OperationResult {
         match request.f {
             "acquire" if self.holder.is_some() && self.refusals < LEASE_LENGTH => {
                 self.refusals += 1;
-                return Answer::Failed("held");
+                return OperationResult::Failed("held");
             }
             "acquire" => {
                 *self = Self { holder: Some(process), token: self.token + 1, refusals: 0 };
-                return Answer::Value(self.token.into());
+                return OperationResult::Value(self.token.into());
             }
-            _ if request.argument != self.token => return Answer::Failed("expired"),
+            _ if request.argument != self.token => return OperationResult::Failed("expired"),
             "renew" => self.refusals = 0,
             _ => self.holder = None,
         }
-        Answer::Done
+        OperationResult::Done
     }
 
     fn stale_read(&self) -> Option<(Request, Value)> {

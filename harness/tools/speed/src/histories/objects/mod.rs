@@ -39,7 +39,7 @@ impl Request {
 
 /// The result of an operation.
 #[derive(Clone, Debug)]
-pub(super) enum Answer {
+pub(super) enum OperationResult {
     /// It succeeded, and returned nothing.
     Done,
     /// It returned this value.
@@ -90,7 +90,7 @@ pub(super) trait Object {
     fn request(&self, process: u64, sampler: &mut Sampler) -> Request;
 
     /// Executes an operation.
-    fn execute(&mut self, process: u64, request: &Request) -> Answer;
+    fn execute(&mut self, process: u64, request: &Request) -> OperationResult;
 
     /// The operations that write the stale value, and take it away again unless other clients do that.
     fn before_stale_read(&self, _sampler: &mut Sampler) -> Vec<Request> {

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Answer, Object, Request, STALE, Sampler};
+use super::{Object, OperationResult, Request, STALE, Sampler};
 
 const REGISTERS: usize = 5;
 
@@ -25,7 +25,7 @@ impl Object for MultiRegister {
         Request::new("txn", steps)
     }
 
-    fn execute(&mut self, _: u64, request: &Request) -> Answer {
+    fn execute(&mut self, _: u64, request: &Request) -> OperationResult {
         let mut steps = request.argument.as_array().cloned().unwrap_or_default();
         for step in &mut steps {
             let value = &mut self.values[step[1].as_u64().unwrap_or(0) as usize];
@@ -35,7 +35,7 @@ impl Object for MultiRegister {
                 *value = step[2].clone();
             }
         }
-        Answer::Value(steps.into())
+        OperationResult::Value(steps.into())
     }
 
     fn before_stale_read(&self, sampler: &mut Sampler) -> Vec<Request> {

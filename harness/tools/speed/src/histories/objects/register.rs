@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Answer, Kind, Object, Request, STALE, Sampler};
+use super::{Kind, Object, OperationResult, Request, STALE, Sampler};
 
 pub(super) struct Register {
     has_cas: bool,
@@ -24,14 +24,14 @@ impl Object for Register {
         }
     }
 
-    fn execute(&mut self, _: u64, request: &Request) -> Answer {
+    fn execute(&mut self, _: u64, request: &Request) -> OperationResult {
         match request.f {
-            "read" => return Answer::Value(self.value.clone()),
+            "read" => return OperationResult::Value(self.value.clone()),
             "write" => self.value = request.argument.clone(),
             _ if self.value == request.argument[0] => self.value = request.argument[1].clone(),
-            _ => return Answer::Failed("precondition-failed"),
+            _ => return OperationResult::Failed("precondition-failed"),
         }
-        Answer::Done
+        OperationResult::Done
     }
 
     fn before_stale_read(&self, sampler: &mut Sampler) -> Vec<Request> {

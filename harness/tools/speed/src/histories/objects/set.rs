@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::{Answer, Object, Request, STALE, Sampler};
+use super::{Object, OperationResult, Request, STALE, Sampler};
 
 #[derive(Default)]
 pub(super) struct Set {
@@ -22,14 +22,16 @@ impl Object for Set {
         }
     }
 
-    fn execute(&mut self, _: u64, request: &Request) -> Answer {
-        let Some(element) = request.argument.as_u64() else { return Answer::Value(json!(self.elements)) };
+    fn execute(&mut self, _: u64, request: &Request) -> OperationResult {
+        let Some(element) = request.argument.as_u64() else {
+            return OperationResult::Value(json!(self.elements));
+        };
         match request.f {
             "add" => self.elements.insert(element),
             "remove" => self.elements.remove(&element),
-            _ => return Answer::Value(json!([element, self.elements.contains(&element)])),
+            _ => return OperationResult::Value(json!([element, self.elements.contains(&element)])),
         };
-        Answer::Done
+        OperationResult::Done
     }
 
     fn before_stale_read(&self, _: &mut Sampler) -> Vec<Request> {

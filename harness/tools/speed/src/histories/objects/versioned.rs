@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Answer, Kind, Object, Request, STALE, Sampler};
+use super::{Kind, Object, OperationResult, Request, STALE, Sampler};
 
 pub(super) struct Versioned {
     kind: Kind,
@@ -22,7 +22,7 @@ impl Versioned {
         self.state.as_ref().map(|(_, version)| *version)
     }
 
-    fn write(&mut self, value: &Value) -> Answer {
+    fn write(&mut self, value: &Value) -> OperationResult {
         let version = match self.version() {
             // Other keys use the revisions in between.
             Some(revision) if self.kind == Kind::RevisionRegister => revision + 1 + revision % 7 % 3,
@@ -33,7 +33,7 @@ impl Versioned {
             self.stale_version = Some(version);
         }
         self.state = Some((value.clone(), version));
-        Answer::Value(version.into())
+        OperationResult::Value(version.into())
     }
 }
 
@@ -48,12 +48,12 @@ impl Object for Versioned {
         }
     }
 
-    fn execute(&mut self, _: u64, request: &Request) -> Answer {
+    fn execute(&mut self, _: u64, request: &Request) -> OperationResult {
         match request.f {
-            "read" => Answer::Value(json!(self.state)),
+            "read" => OperationResult::Value(json!(self.state)),
             "write" => self.write(&request.argument),
             _ if self.version() == request.argument[0].as_u64() => self.write(&request.argument[1]),
-            _ => Answer::Failed("precondition-failed"),
+            _ => OperationResult::Failed("precondition-failed"),
         }
     }
 
