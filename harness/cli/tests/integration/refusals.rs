@@ -233,7 +233,7 @@ fn results_that_cannot_be_written_give_status_255() {
 fn the_error_for_a_node_that_does_not_start_has_the_end_of_its_log() {
     let results = results();
     let directory = results.path().to_str().unwrap();
-    // The node does not accept this time-out. The options of another build cannot be checked before it starts.
+    // The node does not accept this timeout. The options of another build cannot be checked before it starts.
     let other = ["run", "--executable", env!("CARGO_BIN_EXE_ordalia"), "--election-timeout-ms", "1"];
     let args = [&other[..], &["-n", "3", "-t", "1s", "--results", directory]].concat();
     refused(&args, 255, &["node n1 did not come up", "the last lines of its log", "election-timeout-ms"]);

@@ -17,7 +17,7 @@ pub struct Finding {
     pub sweep: String,
     /// The failing seed, or `None` if the program crashed or hung.
     pub seed: Option<u64>,
-    /// The checker or invariant; or `crash`, or `time-out`.
+    /// The checker or invariant; or `crash`, or `timeout`.
     pub by: String,
     /// The reason that the checker gave.
     pub why: String,

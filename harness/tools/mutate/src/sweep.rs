@@ -178,7 +178,7 @@ impl<'a> SweepRunner<'a> {
                 let last = errors.lines().rfind(|line| !line.is_empty()).unwrap_or_default();
                 Some(finding(None, "crash", format!("{status}: {last}")))
             }
-            End::TimedOut => Some(finding(None, "time-out", format!("seeds {seeds:?} timed out"))),
+            End::TimedOut => Some(finding(None, "timeout", format!("seeds {seeds:?} timed out"))),
             End::OutOfCpuTime => None,
         };
         Ok(found.map(|finding| Detection { finding, cpu_time }))

@@ -27,7 +27,7 @@ fn take_events(session: &mut Session) -> Vec<SessionEvent> {
     std::iter::from_fn(|| session.next_event()).collect()
 }
 
-/// An open session with number 7 and a time-out of 600 ms, opened at 1000 ms.
+/// An open session with number 7 and a timeout of 600 ms, opened at 1000 ms.
 fn open() -> Session {
     let settings = SessionSettings { timeout: Duration::from_millis(600), first_request: 100 };
     let mut session = Session::new(NodeId::new(4), NodeId::all(3), &settings);

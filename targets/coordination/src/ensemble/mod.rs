@@ -417,7 +417,7 @@ impl Ensemble {
     fn on_end(&mut self, ended: &EndedSession, out: &mut Effects<Self>) {
         self.tracker.ended(ended);
         self.remembered.remove(&ended.session);
-        let cause = if ended.is_expired { "its time-out expired" } else { "its client closed it" };
+        let cause = if ended.is_expired { "its timeout expired" } else { "its client closed it" };
         out.trace("session-end", format!("{}: {cause}", ended.session));
         if let Some(target) = self.push_targets.remove(&ended.session)
             && ended.is_expired
@@ -474,7 +474,7 @@ impl Ensemble {
             now.since(target.heartbeat) < Duration::from_millis(timeout_ms.saturating_mul(2))
         });
         for session in self.tracker.due(self.raft.machine()) {
-            out.trace("session-expire", format!("session {session}: no heartbeat within its time-out"));
+            out.trace("session-expire", format!("session {session}: no heartbeat within its timeout"));
             env.reachable("a leader expired a session");
             self.raft.machine_mut().set_closing(session);
             let leader_since = match self.bugs.has(Bug::EphemeralLeak) {

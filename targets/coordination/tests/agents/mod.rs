@@ -372,7 +372,7 @@ fn an_owner_can_join_through_one_agent_and_leave_through_another() {
 }
 
 /// Sends a request to an agent whose session is half a second old, so that the session is suspended before the
-/// request's time-out. Isolates the agent after `ms`. Returns whether the request took effect, and the client's result.
+/// request's timeout. Isolates the agent after `ms`. Returns whether the request took effect, and the client's result.
 fn isolated_after(
     ms: u64,
     earlier: &Ask,
@@ -406,7 +406,7 @@ fn isolated_after(
     (done, reply(&trial).unwrap())
 }
 
-/// An isolated agent notices that by a time-out or by the suspension of its session. In both cases the write may have
+/// An isolated agent notices that by a timeout or by the suspension of its session. In both cases the write may have
 /// been executed, so the error must be indefinite.
 #[second_tier]
 #[test]

@@ -7,8 +7,8 @@
 //! |---|---|
 //! | `ensemble 3 option=value bug=NAME` | starts the members and waits for a leader |
 //! | `lead n1` | transfers leadership to n1 |
-//! | `s1 opens 1000 at n1` | a client opens session s1, with a time-out of 1000 ms |
-//! | `s1 heartbeats at n1` | it sends a heartbeat now, and then at intervals of a third of the time-out |
+//! | `s1 opens 1000 at n1` | a client opens session s1, with a timeout of 1000 ms |
+//! | `s1 heartbeats at n1` | it sends a heartbeat now, and then at intervals of a third of the timeout |
 //! | `s1 stops heartbeats` | it sends no more heartbeats |
 //! | `s1 pauses`, `s1 resumes` | its client's process is paused, and continues |
 //! | `s1 closes at n1` | it closes its session |

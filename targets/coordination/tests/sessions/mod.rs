@@ -1,6 +1,6 @@
 //! The guarantees of sessions and watches, under random crashes, partitions, pauses and leader changes.
 //!
-//! - A session expires no earlier than its time-out after the last confirmed heartbeat was *sent*. Clients depend on
+//! - A session expires no earlier than its timeout after the last confirmed heartbeat was *sent*. Clients depend on
 //!   this: they stop to rely on a session after that time.
 //! - A session's events arrive in order and without gaps, and finally all of them arrive.
 //! - A persistent watch reports each version of the data.
@@ -152,7 +152,7 @@ impl Trial {
                 }
                 _ => {}
             },
-            Observation::Trace { event: "session-end", detail, .. } if detail.contains("time-out") => {
+            Observation::Trace { event: "session-end", detail, .. } if detail.contains("timeout") => {
                 let session = detail.split(':').next().unwrap().parse().unwrap();
                 self.sessions.entry(session).or_default().ended.get_or_insert(at);
             }

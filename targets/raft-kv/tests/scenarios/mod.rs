@@ -4,7 +4,7 @@
 //!
 //! | command | does |
 //! |---|---|
-//! | `tick n1` | waits until n1's election time-out and fires the timer |
+//! | `tick n1` | waits until n1's election timeout and fires the timer |
 //! | `heartbeat n1`, `retry n1` | waits 50 or 300 ms and fires n1's timer |
 //! | `write n1 x 1`, `cas n1 x 1 2`, `read n1 x`, `delete n1 x`, `transfer n1 n2` | a client sends the request to n1 |
 //! | `members n1 7 n1 n2` | asks n1 to make n1 and n2 the members, as change 7 |
