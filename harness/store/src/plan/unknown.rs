@@ -3,10 +3,11 @@
 /// The maximum length of a name for which a similar one is searched. The search takes quadratic time.
 const LONGEST_NAME: usize = 64;
 
-/// Former flags and keys, with their current names. They are rejected, and only used for suggestions.
-const FORMER_NAMES: [(&str, &str); 7] = [
+/// Former flags, keys and values, with their current names. They are rejected, and only used for suggestions.
+const FORMER_NAMES: [(&str, &str); 8] = [
     ("aimed-reads", "targeted-reads"),
     ("draw", "randomize"),
+    ("early-answer", "early-ack"),
     ("leaders-in-turn", "rotate-leaders"),
     ("patient-timeout", "long-timeout"),
     ("repeat", "replay"),
@@ -26,9 +27,11 @@ pub fn unknown<'a>(what: &str, name: &str, known: impl IntoIterator<Item = &'a s
     if known.is_empty() {
         return format!("unknown {what} {name:?}; none are available");
     }
-    let nearest =
-        most_similar(name, &known).map_or(String::new(), |near| format!("; did you mean {near:?}?"));
-    format!("unknown {what} {name:?}{nearest}; known: {}", known.join(", "))
+    let listed = known.join(", ");
+    match most_similar(name, &known) {
+        Some(near) => format!("unknown {what} {name:?}; did you mean {near:?}? (known: {listed})"),
+        None => format!("unknown {what} {name:?}; known: {listed}"),
+    }
 }
 
 /// The most similar known name, if it is similar enough.
