@@ -157,7 +157,7 @@ impl Test<RealProcessEngine> {
         let summary = format!("{title} is {}\n\n{}", verdict.valid, self.report(run, seed)?);
         let failed = FailedRun {
             seed,
-            findings: findings(verdict),
+            findings: findings(run, verdict),
             directory: Some(run.root().to_owned()),
             command: self.reproduce_command(seed),
         };

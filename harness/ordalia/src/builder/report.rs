@@ -5,7 +5,8 @@ use std::path::PathBuf;
 
 use ordalia_history::verdict::text::printable;
 use ordalia_history::verdict::{Finding, TestVerdict, Verdict};
-use ordalia_judge::LIVENESS;
+use ordalia_report::FindingSummary;
+use ordalia_store::record::{RunDirectory, read_json};
 
 /// The result of a [`Test`](super::Test) across all of its seeds.
 ///
@@ -30,7 +31,8 @@ pub struct TestReport {
 pub struct FailedRun {
     /// The seed that generated the run.
     pub seed: u64,
-    /// The findings of all checkers, violations first. A simulated violation is shrunk before they are collected.
+    /// The findings of all checkers, starting with the violation that the report explains. A simulated violation is shrunk
+    /// before they are collected.
     pub findings: Vec<Finding>,
     /// The run directory, with the history and `report/index.html`. `None` if a simulated run was not deterministic.
     pub directory: Option<PathBuf>,
@@ -76,13 +78,15 @@ impl fmt::Display for TestReport {
     }
 }
 
-/// Collects the findings of all checkers, violations first.
-pub(super) fn findings(verdict: &TestVerdict) -> Vec<Finding> {
+/// Collects the findings of all checkers, starting with the one that the run's report explains. The report must already exist.
+pub(super) fn findings(run: &RunDirectory, verdict: &TestVerdict) -> Vec<Finding> {
     let mut findings = Vec::new();
     for judgement in verdict.checkers.values() {
         findings.extend_from_slice(&judgement.findings);
     }
-    // A liveness violation is usually the consequence of another one, such as a crash.
-    findings.sort_by_key(|finding| (finding.valid != Verdict::Invalid, finding.property == LIVENESS));
+    // Only an invalid run has a summary.
+    let summary = read_json::<FindingSummary>(&run.file(FindingSummary::FILE), "a finding").ok();
+    let explained = summary.and_then(|summary| verdict.checkers.get(&summary.checker)?.main_finding());
+    findings.sort_by_key(|finding| (Some(finding) != explained, finding.valid != Verdict::Invalid));
     findings
 }

@@ -146,7 +146,6 @@ impl Test<SimulatorEngine> {
             );
         }
         run.directory = Some(kept.directory.root().to_owned());
-        run.findings = findings(&kept.verdict);
 
         let title = if violated.is_some() { "shrunk to" } else { "ran" };
         let faults = fault_lines(&test.settings);
@@ -157,6 +156,7 @@ impl Test<SimulatorEngine> {
         ];
         let schedule: String = faults.iter().flat_map(|fault| ["  ", fault, "\n"]).collect();
         let summary = self.report(&kept.directory, run.seed)?;
+        run.findings = findings(&kept.directory, &kept.verdict);
         let mut real = String::new();
         if !self.catalog.find_target(&self.plan.target)?.has_real_nodes {
             real = format!("real        {}\n", command_for_file(kept.directory.root())?);
