@@ -7,6 +7,7 @@
 use std::{env, process};
 
 use anyhow::Context;
+use ordalia_campaign::pool::catch_panic;
 use ordalia_checker::Verdict;
 use ordalia_host::{HostError, HostSettings};
 use ordalia_judge::{CoveragePool, RunVerdict};
@@ -100,8 +101,8 @@ impl Test<RealProcessEngine> {
     /// Runs the seeds sequentially, and stops at the first run that fails. Every run is stored.
     ///
     /// # Errors
-    /// Fails if the settings are invalid, the cluster cannot be started, or a run cannot be stored. A violation is not an
-    /// error: check [`TestReport::verdict`].
+    /// Fails if the settings are invalid, the cluster cannot be started, the workload panics, or a run cannot be stored. A
+    /// violation is not an error: check [`TestReport::verdict`].
     pub fn run(self) -> Result<TestReport, Error> {
         self.check_settings()?;
         if tokio::runtime::Handle::try_current().is_ok() {
@@ -114,6 +115,11 @@ impl Test<RealProcessEngine> {
                 "this process is a node: expected `real` to come first in the test function",
             ));
         }
+        // The user's workload and checkers run in this process.
+        catch_panic(|| self.run_seeds()).map_err(Error::harness)?
+    }
+
+    fn run_seeds(&self) -> Result<TestReport, Error> {
         let results = std::path::absolute(&self.results)?;
         let (_sender, never) = watch::channel(false);
         let mut pool = CoveragePool::default();

@@ -82,6 +82,13 @@ fn a_panic_outside_a_node_is_an_error() {
     assert!(error.to_string().contains("broken workload"), "{error}");
 }
 
+#[test]
+fn a_panic_in_the_workload_of_a_real_test_is_an_error() {
+    let workload = WorkloadDescriptor { make: Box::new(|_| panic!("broken workload")), ..register().into() };
+    let error = ordalia::real::<Store>().workload(workload).run().unwrap_err();
+    assert!(error.to_string().contains("broken workload"), "{error}");
+}
+
 #[tokio::test]
 async fn a_real_test_inside_an_async_runtime_is_an_error() {
     let error = ordalia::system("kv.toml").run().unwrap_err();
