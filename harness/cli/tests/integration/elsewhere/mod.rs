@@ -118,11 +118,13 @@ impl Lab {
         self.write("schedule.json", SCHEDULE);
         let run =
             format!("ordalia run {target} --schedule schedule.json -t 10s -r 200 -c 30 --seed 1 --plain");
-        for (reads, status, verdict) in [("linearizable", 0, "VALID"), ("serializable", 1, "linearizab")] {
-            self.expect(&format!("{run} --reads {reads}"), status, verdict);
-            assert_eq!(self.effective_faults(), 4, "{}", self.run("cat results/latest/faults.jsonl"));
-            self.assert_clean();
-        }
+        self.expect(&format!("{run} --reads linearizable"), 0, "VALID");
+        assert_eq!(self.effective_faults(), 4, "{}", self.run("cat results/latest/faults.jsonl"));
+        self.assert_clean();
+
+        // This run stops at the first stale read, so it may not reach the later faults.
+        self.expect(&format!("{run} --reads serializable"), 1, "linearizab");
+        self.assert_clean();
     }
 }
 
