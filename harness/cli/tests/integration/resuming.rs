@@ -132,7 +132,8 @@ fn a_search_for_planted_bugs_resumes() {
 fn a_gate_resumes() {
     let directory = results();
     let here = directory.path();
-    fs::write(here.join("trial.toml"), CAMPAIGN).unwrap();
+    // The planted bug ends most runs at their first read, so its cell could not show the failover that faults would require.
+    fs::write(here.join("trial.toml"), format!("{CAMPAIGN}faults = 'none'")).unwrap();
     let command = "gate --baseline trial.json";
     expect_in(here, &format!("{command} --update --accept planted"), 0, "");
     let totals = || {

@@ -85,7 +85,7 @@ fn a_description_that_selects_nothing_does_not_pass_in_silence() {
     let run =
         |change, status, text| expect_in(senate(change, "").path(), &format!("{RUN} -t 1s"), status, text);
     run(("/commit", "/comit"), 2, "no node reported its commit index");
-    run(("hash=(", "sum=("), 0, "replica states were not compared");
+    run(("hash=(", "sum=("), 2, "not tested: a comparison of two replicas");
     run(
         ("[defaults]", "start_timeout = '5s'\nwhen.flaw.none.leader.term = '/trem'\n[defaults]"),
         254,
