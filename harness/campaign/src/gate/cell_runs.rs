@@ -62,9 +62,9 @@ impl<'a> CellRuns<'a> {
     /// [thin](JobResult::is_thin).
     pub fn decided(&self) -> Self {
         let mut runs = self.runs.clone();
-        runs.retain(|_, for_seed| {
-            for_seed.retain(|run| run.verdict != Verdict::Unknown || run.is_thin());
-            !for_seed.is_empty()
+        runs.retain(|_, seed_runs| {
+            seed_runs.retain(|run| run.verdict != Verdict::Unknown || run.is_thin());
+            !seed_runs.is_empty()
         });
         Self { runs, ..*self }
     }
@@ -90,8 +90,8 @@ impl<'a> CellRuns<'a> {
     /// The same cell with equally many runs of each seed. Seeds are rerun because of their results, which would bias a rate.
     pub(super) fn balanced(mut self) -> Self {
         let rounds = self.runs.values().map(Vec::len).min().unwrap_or(0);
-        for for_seed in self.runs.values_mut() {
-            for_seed.truncate(rounds);
+        for seed_runs in self.runs.values_mut() {
+            seed_runs.truncate(rounds);
         }
         self
     }

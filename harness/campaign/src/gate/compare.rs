@@ -203,8 +203,8 @@ impl<'a> Comparison<'a> {
             return;
         }
         let mut runs = self.ran.decided().runs;
-        for for_seed in runs.values_mut() {
-            for_seed.retain(|run| metric.measure(run).is_some());
+        for seed_runs in runs.values_mut() {
+            seed_runs.retain(|run| metric.measure(run).is_some());
         }
         let cell = self.cell();
         let baseline = self.baseline;

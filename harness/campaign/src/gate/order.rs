@@ -12,11 +12,11 @@ pub fn order(plan: &Plan, baseline: &Baseline) -> Vec<Job> {
     let mut jobs: Vec<(Mode, bool, Reverse<u64>, usize, Job)> = Vec::new();
     for (at, cell) in plan.cells.iter().enumerate() {
         let frequency = frequency(baseline, &cell.name);
-        let for_seed = |(turn, seed): (usize, u64)| {
+        let job_for_seed = |(turn, seed): (usize, u64)| {
             let job = Job { cell: at, seed };
             (cell.plan.mode, turn > 0, Reverse(frequency), turn, job)
         };
-        jobs.extend(cell.plan.seeds.iter().enumerate().map(for_seed));
+        jobs.extend(cell.plan.seeds.iter().enumerate().map(job_for_seed));
     }
     jobs.sort();
     jobs.into_iter().map(|(.., job)| job).collect()

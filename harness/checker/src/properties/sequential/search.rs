@@ -40,16 +40,16 @@ impl<'a, M: Model> Program<'a, M> {
         operations: &'a [Operation],
         values: &mut ValueInterner,
     ) -> Result<Self, UnsupportedOperation> {
-        let mut for_process: HashMap<Process, usize> = HashMap::new();
+        let mut session_by_process: HashMap<Process, usize> = HashMap::new();
         let mut at_key: HashMap<Option<&Value>, usize> = HashMap::new();
         let mut program = Program { sessions: Vec::new(), initial: Vec::new(), required: 0, observed: 0 };
         for operation in operations {
-            let session = *for_process.entry(operation.process).or_insert(program.sessions.len());
+            let session = *session_by_process.entry(operation.process).or_insert(program.sessions.len());
             if session == program.sessions.len() {
                 program.sessions.push(Vec::new());
             }
             if operation.outcome == Outcome::Info {
-                for_process.remove(&operation.process);
+                session_by_process.remove(&operation.process);
             }
             let key = *at_key.entry(operation.key.as_ref()).or_insert(program.initial.len());
             if key == program.initial.len() {

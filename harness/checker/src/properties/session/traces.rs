@@ -88,7 +88,7 @@ impl<'a> Traces<'a> {
     /// Splits the history into keys and sessions.
     fn sort(&mut self, operations: &'a [Operation], findings: &mut FindingCollector) -> Recorded<'a> {
         let mut at_key: HashMap<Option<&Value>, usize> = HashMap::new();
-        let mut for_process: HashMap<Process, usize> = HashMap::new();
+        let mut session_by_process: HashMap<Process, usize> = HashMap::new();
         let mut recorded = Recorded::default();
         for operation in operations {
             let name = operation.key.as_ref();
@@ -98,14 +98,14 @@ impl<'a> Traces<'a> {
                 let versions = HashMap::new();
                 self.keys.push(Key { name, writes, versions, ambiguous: false });
             }
-            let session = *for_process.entry(operation.process).or_insert_with(|| {
+            let session = *session_by_process.entry(operation.process).or_insert_with(|| {
                 recorded.session_count += 1;
                 recorded.session_count - 1
             });
 
             // An operation with unknown outcome ends its session. Later operations of the process begin a new session.
             if operation.outcome == Outcome::Info {
-                for_process.remove(&operation.process);
+                session_by_process.remove(&operation.process);
             }
 
             // Record the reads and writes of the operation. With an unknown outcome, only its write is recorded.
