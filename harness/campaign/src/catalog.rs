@@ -4,9 +4,9 @@ use ordalia_store::plan::{PlanError, TestPlan};
 
 /// The available targets, workloads and faults.
 pub trait PlanCatalog {
-    /// Returns a target's defaults, including its workload. All settings are unspecified if the target does
-    /// not exist.
-    fn defaults(&self, target: &str) -> TestPlan;
+    /// Returns the defaults of a plan's target with its options, including the workload. All settings are unspecified if the
+    /// target does not exist.
+    fn defaults(&self, plan: &TestPlan) -> TestPlan;
 
     /// Checks that a plan's targets, workloads and faults exist and are compatible.
     ///

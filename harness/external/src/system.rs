@@ -54,8 +54,8 @@ pub(crate) struct Described {
     /// that replaces `directory`.
     pub beside: &'static [(&'static str, &'static str)],
     pub info: TargetDeclaration,
-    /// The description with the default value of each option.
-    default_description: Description,
+    /// The description with the default value of each option, unless [`System::with_options`] selected another.
+    description: Description,
     defaults: TestPlan,
 }
 
@@ -88,7 +88,7 @@ pub fn load(path: &Path) -> Result<Arc<dyn System>, TargetError> {
         .or(directory.file_name());
     let name = name.unwrap_or_default().to_string_lossy().into_owned();
     let system = Described::new(source, &name, directory)?;
-    for (name, option) in &system.default_description.options {
+    for (name, option) in &system.description.options {
         for value in &option.values {
             system.source.read(&[(name.clone(), value.clone())].into())?;
         }
@@ -98,28 +98,28 @@ pub fn load(path: &Path) -> Result<Arc<dyn System>, TargetError> {
 
 impl Described {
     fn new(source: Source, name: &str, directory: PathBuf) -> Result<Self, TargetError> {
-        let default_description = source.read(&Values::new())?;
-        let directory = default_description.directory.iter().fold(directory, |own, other| own.join(other));
+        let description = source.read(&Values::new())?;
+        let directory = description.directory.iter().fold(directory, |own, other| own.join(other));
         let option = |(name, option): (&String, &OptionSpec)| DeclaredOption {
             name: name.clone(),
             values: option.values.clone(),
             default: option.usual().cloned().unwrap_or_default(),
             about: option.about.clone(),
         };
-        let supports = default_description.operations();
-        let site_option = match (&default_description.compose, &default_description.running) {
+        let supports = description.operations();
+        let site_option = match (&description.compose, &description.running) {
             (None, None) => Some(NETWORK.into()),
             (compose, _) => compose.as_ref().map(|_| ENGINE.into()),
         };
         let info = TargetDeclaration {
-            name: default_description.name.as_deref().unwrap_or(name).to_owned(),
-            about: default_description.about.clone().unwrap_or_default(),
+            name: description.name.as_deref().unwrap_or(name).to_owned(),
+            about: description.about.clone().unwrap_or_default(),
             supports,
-            options: default_description.options.iter().map(option).chain(site_option).collect(),
+            options: description.options.iter().map(option).chain(site_option).collect(),
             bugs: &[],
         };
-        let defaults = defaults(&default_description, &info, &directory);
-        Ok(Self { source, directory, beside: &[], defaults, info, default_description })
+        let defaults = defaults(&description, &info, &directory);
+        Ok(Self { source, directory, beside: &[], defaults, info, description })
     }
 }
 
@@ -148,8 +148,21 @@ impl System for Described {
         &self.defaults
     }
 
+    fn with_options(&self, options: &Values) -> Result<Option<Arc<dyn System>>, TargetError> {
+        let description = self.source.read(options)?;
+        let info = TargetDeclaration { supports: description.operations(), ..self.info.clone() };
+        Ok(Some(Arc::new(Self {
+            source: self.source.clone(),
+            directory: self.directory.clone(),
+            beside: self.beside,
+            defaults: defaults(&description, &info, &self.directory),
+            info,
+            description,
+        })))
+    }
+
     fn is_resizable(&self) -> bool {
-        let file = &self.default_description;
+        let file = &self.description;
         let lists_peers =
             file.given_to_nodes.iter().any(|name| name == "peers" || file.lists.contains_key(name));
         lists_peers
@@ -159,7 +172,7 @@ impl System for Described {
     }
 
     fn missing(&self) -> Option<String> {
-        if let Some(why) = self.default_description.client.missing_feature() {
+        if let Some(why) = self.description.client.missing_feature() {
             return Some(why);
         }
         let is_there = |name: &str| {
@@ -169,9 +182,9 @@ impl System for Described {
                 installed_program(name).is_some()
             }
         };
-        let absent = self.default_description.requires.iter().find(|name| !is_there(name))?;
+        let absent = self.description.requires.iter().find(|name| !is_there(name))?;
         let remedy = self
-            .default_description
+            .description
             .install
             .as_ref()
             .map_or(String::new(), |command| format!("; install it with: {command}"));
@@ -179,14 +192,12 @@ impl System for Described {
     }
 
     fn check_size(&self, nodes: u16) -> Result<(), ClusterSizeError> {
-        if let Some(listed) =
-            self.default_description.listed_nodes().filter(|listed| *listed != usize::from(nodes))
-        {
+        if let Some(listed) = self.description.listed_nodes().filter(|listed| *listed != usize::from(nodes)) {
             return Err(ClusterSizeError::Unsupported(format!(
                 "expected a node count of {listed}, found {nodes}"
             )));
         }
-        match self.default_description.counted() {
+        match self.description.counted() {
             _ if nodes > 99 => {
                 Err(ClusterSizeError::Unsupported(format!("expected at most 99 nodes, found {nodes}")))
             }
@@ -211,7 +222,7 @@ impl System for Described {
 
     fn samples(&self) -> SampleRequests {
         crate::samples::requests(
-            &self.default_description,
+            &self.description,
             &self.info.supports.iter().map(String::as_str).collect::<Vec<_>>(),
         )
     }

@@ -88,7 +88,7 @@ fn make(
         return Err(missing("seeds", "seeds = \"0..20\""));
     }
     // The name of a cell has its workload, and a budget is divided by the time limits. Other defaults apply when a test runs.
-    let of_target = reader.catalog.defaults(&plan.target);
+    let of_target = reader.catalog.defaults(&plan);
     plan.workload = plan.workload.or(of_target.workload);
     plan.time_limit = plan.time_limit.or(of_target.time_limit);
     plan.time_limit = Some(plan.time_limit());

@@ -11,8 +11,8 @@ use ordalia_store::plan::{Mode, PlanError, TestPlan, unknown};
 struct Fake;
 
 impl PlanCatalog for Fake {
-    fn defaults(&self, target: &str) -> TestPlan {
-        let workload = if target == "kv" { "register" } else { "rounds" };
+    fn defaults(&self, plan: &TestPlan) -> TestPlan {
+        let workload = if plan.target == "kv" { "register" } else { "rounds" };
         TestPlan { workload: Some(workload.to_owned()), ..TestPlan::default() }
     }
 

@@ -220,7 +220,7 @@ mod tests {
     fn each_setting_is_a_key_of_a_campaign() {
         struct Anything;
         impl PlanCatalog for Anything {
-            fn defaults(&self, _: &str) -> TestPlan {
+            fn defaults(&self, _: &TestPlan) -> TestPlan {
                 TestPlan::default()
             }
 

@@ -10,8 +10,8 @@ use crate::Error;
 use crate::run::{RealTest, SimTests};
 
 impl ordalia_campaign::PlanCatalog for Catalog {
-    fn defaults(&self, target: &str) -> TestPlan {
-        let Ok(entry) = self.startable(target) else { return TestPlan::default() };
+    fn defaults(&self, plan: &TestPlan) -> TestPlan {
+        let Ok(entry) = self.startable_with(&plan.target, &plan.options) else { return TestPlan::default() };
         entry.with_defaults(TestPlan { workload: Some(entry.workload().to_owned()), ..TestPlan::default() })
     }
 

@@ -227,13 +227,20 @@ impl Catalog {
         }
     }
 
-    /// Looks up a target to run as real processes, using an external ensemble if the options select one.
+    /// Looks up a target to run as real processes, as configured by these options. They may select an external ensemble.
     pub fn startable_with(
         &self,
         name: &str,
         options: &BTreeMap<String, String>,
     ) -> Result<RunnableTarget, Error> {
         let found = self.startable(name)?;
+        if let RunnableTarget::System(system) = &found
+            && !options.is_empty()
+        {
+            let configured =
+                system.with_options(options).map_err(|why| Error::setting_from("options", why))?;
+            return Ok(configured.map_or(found, RunnableTarget::System));
+        }
         let RunnableTarget::Own(entry) = found else { return Ok(found) };
         let requested = options.get(ENSEMBLE);
         let is_requested = |mixed: &&ExternalEnsembleEntry| {

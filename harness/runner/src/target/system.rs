@@ -1,6 +1,8 @@
 //! External systems, which are not compiled into Ordalia.
 
+use std::collections::BTreeMap;
 use std::fmt::Debug;
+use std::sync::Arc;
 
 use ordalia_node::{Body, ClusterSizeError, ErrorCode, TargetDeclaration};
 use ordalia_store::plan::TestPlan;
@@ -16,6 +18,18 @@ pub trait System: Debug + Send + Sync {
     /// Returns the system's default settings. They always include a node count, and include a workload if a
     /// standard one matches the system's requests.
     fn defaults(&self) -> &TestPlan;
+
+    /// Returns the system as configured by these options, which can change its defaults, roles and requests. Returns `None` if
+    /// `self` already describes that configuration.
+    ///
+    /// # Errors
+    /// Fails if the description is invalid with this combination of options.
+    fn with_options(
+        &self,
+        _options: &BTreeMap<String, String>,
+    ) -> Result<Option<Arc<dyn System>>, TargetError> {
+        Ok(None)
+    }
 
     /// Returns whether a search may vary the node count, which requires that the description sets no count
     /// and passes each node its peers.

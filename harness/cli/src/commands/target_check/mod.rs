@@ -43,11 +43,11 @@ const SHOWN: usize = 160;
 
 /// Checks a target. A problem of its description is wrong usage, and one of the system itself has a verdict.
 pub fn check(catalog: &Catalog, args: &TargetArgs, load: &LoadArgs, hosts: &HostArgs, yes: bool) -> Outcome {
-    let RunnableTarget::System(system) = catalog.startable(&args.target)? else {
-        return Err(Error::usage(format!("{} is built in; expected a file such as my-kv.toml", args.target)));
-    };
     let plan =
         TestPlan { hosts: hosts.all(), faults: Some("none".to_owned()), ..args.plan(&load.0, Mode::Real) };
+    let RunnableTarget::System(system) = catalog.startable_with(&args.target, &plan.options)? else {
+        return Err(Error::usage(format!("{} is built in; expected a file such as my-kv.toml", args.target)));
+    };
     let files = std::env::temp_dir().join(format!("ordalia-check-{:08x}", rand::random::<u32>()));
     let mut test = RealTest::new(catalog, &plan, &files)?.with_native_execution();
     consent::ask_about_hazards(&mut test, yes)?;

@@ -37,6 +37,15 @@ fn a_file_that_is_named_without_its_extension_is_suggested() {
 }
 
 #[test]
+fn an_option_overrides_the_defaults() {
+    let directory = results();
+    let option =
+        "[options.sync]\nvalues = ['off', 'on']\nabout = 'x'\n[when.sync.on]\ndefaults.faults = 'pause'";
+    fs::write(directory.path().join("kv.toml"), format!("{FILE}{option}")).unwrap();
+    expect_in(directory.path(), "run kv.toml --sync on --failover-time 1s --dry-run", 0, "--faults pause");
+}
+
+#[test]
 fn a_mistake_is_shown_with_its_line_and_a_suggestion() {
     refused(("command", "comand"), 254, r#"kv.toml:3: unknown key "comand"; did you mean "command"?"#);
     refused(("[client]", "election_timeout = '1s'\n[client]"), 254, "move it to the top of the file");
