@@ -82,7 +82,8 @@ impl CompareArgs {
         let sides: Vec<_> = self
             .sides
             .iter()
-            .filter_map(|side| catalog.startable(&TestPlan::default().with_target(side).ok()?.target).ok())
+            .filter_map(|side| TestPlan::default().with_target(side).ok())
+            .filter_map(|side| catalog.startable_with(&side.target, &side.options).ok())
             .collect();
         let mut plan = sides.iter().fold(self.test.plan(Mode::Real), |plan, side| side.with_defaults(plan));
         let workload = plan.workload.as_deref().or(sides.first().map(|side| side.workload()));

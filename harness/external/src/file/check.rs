@@ -27,6 +27,10 @@ struct Check<'a> {
 
 /// Checks a description, and notes which placeholders its nodes are given.
 pub(super) fn all(file: &mut Description, root: &DeTable<'_>) -> Result<(), Mistake> {
+    if let Some(defaults) = root.get("defaults") {
+        file.defaults.0.check_conflicts().map_err(|error| (defaults.span().start, error.why))?;
+    }
+
     let mut entries = Vec::new();
     for (key, value) in root {
         gather(&[key.get_ref()], value, &mut entries);

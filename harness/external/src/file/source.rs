@@ -1,13 +1,16 @@
 //! Parses a target file. Every error includes the file name and line number.
 
 use ordalia_runner::target::TargetError;
-use ordalia_store::plan::unknown;
+use ordalia_store::plan::{Setting, unknown};
 use serde::Deserialize;
 use toml::de::{DeTable, DeValue, Deserializer};
 
 use super::Description;
 use super::check::{self, Mistake};
 use crate::template::Values;
+
+/// The keys that are needed before the options are known.
+const FIXED_KEYS: [&str; 3] = ["name", "directory", "options"];
 
 /// The text of a file.
 #[derive(Clone, Debug)]
@@ -61,8 +64,11 @@ impl Source {
                         ),
                     ));
                 }
+                let changes = table(changes)?;
+                check_overridable(changes)?;
                 if given.get(name).or(option.usual()) == Some(&value) {
-                    merge(root.get_mut(), table(changes)?);
+                    remove_overridden_defaults(root.get_mut(), changes);
+                    merge(root.get_mut(), changes);
                 }
             }
         }
@@ -78,6 +84,32 @@ fn table<'a, 'i>(value: &'a toml::Spanned<DeValue<'i>>) -> Result<&'a DeTable<'i
         .get_ref()
         .as_table()
         .ok_or_else(|| (value.span().start, "expected a table such as [when.OPTION.VALUE]".to_owned()))
+}
+
+fn check_overridable(changes: &DeTable<'_>) -> Result<(), Mistake> {
+    for key in FIXED_KEYS {
+        if let Some(value) = changes.get(key) {
+            return Err((
+                value.span().start,
+                format!("`{key}` cannot depend on an option; set it outside [when]"),
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// Removes the defaults that `changes` replaces, as a flag would: the same setting in either spelling, and conflicting ones.
+fn remove_overridden_defaults(root: &mut DeTable<'_>, changes: &DeTable<'_>) {
+    let Some(DeValue::Table(defaults)) = root.get_mut("defaults").map(toml::Spanned::get_mut) else { return };
+    let Some(DeValue::Table(overrides)) = changes.get("defaults").map(toml::Spanned::get_ref) else { return };
+    for new in overrides.keys().filter_map(|key| Setting::find(key.get_ref())) {
+        let is_replaced = |old: &Setting| old.spec.name == new.spec.name || old.conflicts_with(new);
+        for (key, value) in std::mem::take(defaults) {
+            if !Setting::find(key.get_ref()).is_some_and(is_replaced) {
+                defaults.insert(key, value);
+            }
+        }
+    }
 }
 
 fn merge<'i>(into: &mut DeTable<'i>, changes: &DeTable<'i>) {

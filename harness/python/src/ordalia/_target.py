@@ -52,6 +52,9 @@ def with_settings(keys: dict[str, Any], flags: Mapping[str, Any]) -> dict[str, A
             options[name] = {**options[name], "default": str(value)}
         else:
             defaults[name] = value
+            # As on the command line, these settings replace the target's schedule.
+            if name in ("faults", "fault-interval", "fault-duration"):
+                defaults.pop("schedule", None)
     return {**keys, "defaults": defaults, "options": options}
 
 
