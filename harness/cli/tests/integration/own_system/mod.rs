@@ -15,6 +15,7 @@ mod gossip_glomers;
 mod impostors;
 mod maelstrom;
 mod operations;
+mod overrides;
 mod programs;
 mod roles;
 mod searching;
