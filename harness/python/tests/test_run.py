@@ -115,6 +115,11 @@ def test_a_script_uses_its_results_and_has_a_final_phase_and_a_probe(ordalia_run
     assert json.loads((result.directory / "run.json").read_text())["probe"]["kinds"] == ["add", "add-digit"]
 
 
+def test_fault_settings_replace_the_default_schedule():
+    target = _target.with_settings({"defaults": {"schedule": "faults.json"}}, {"faults": "kill"})
+    assert target["defaults"] == {"faults": "kill"}
+
+
 def test_target_check_sends_each_kind_of_operation_of_a_script(tmp_path):
     parts = _target.Parts("digits", tmp_path, **TEST | dict(workload=Digits), checkers=[])
     file = parts.write_target(_target.describe(server("counts"), Path(__file__)))

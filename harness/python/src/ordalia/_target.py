@@ -20,7 +20,7 @@ from ._serve import names
 
 ROLES: dict[str, type] = {"client": Client, "workload": Workload, "model": Model}
 
-# The flags of `ordalia run` that say where and how a test is run, and that are not its settings. A search draws its own schedules.
+# The flags of `ordalia run` that control where and how a test runs, as opposed to its settings. A search generates its own schedules.
 NOT_SETTINGS = {"seeds", "yes", "dry-run", "json", "plain", "hosts", "hosts-file", "network", "engine", "bug", "executable", "schedule"}
 
 
@@ -53,7 +53,7 @@ def with_settings(keys: dict[str, Any], flags: Mapping[str, Any]) -> dict[str, A
         else:
             defaults[name] = value
             # As on the command line, these settings replace the target's schedule.
-            if name in ("faults", "fault-interval", "fault-duration"):
+            if name in ("faults", "fault-interval", "fault-duration", "byzantine-nodes"):
                 defaults.pop("schedule", None)
     return {**keys, "defaults": defaults, "options": options}
 
