@@ -15,16 +15,16 @@ func call(request object) object {
 	method := map[any]string{"read": "GET", "write": "PUT"}[request["type"]]
 	body, _ := json.Marshal(object{"value": request["value"]})
 	message, _ := http.NewRequest(method, fmt.Sprintf("http://%s/kv/%v", os.Args[1], request["key"]), bytes.NewReader(body))
-	answer, err := http.DefaultClient.Do(message)
+	response, err := http.DefaultClient.Do(message)
 	if err != nil {
 		return object{"type": "error", "code": 13, "text": err.Error()} // The outcome is unknown.
 	}
-	defer answer.Body.Close()
+	defer response.Body.Close()
 	reply := object{"type": fmt.Sprint(request["type"], "_ok")}
-	if answer.StatusCode == 404 {
+	if response.StatusCode == 404 {
 		return object{"type": "error", "code": 20, "text": "no such key"}
-	} else if answer.StatusCode != 200 || json.NewDecoder(answer.Body).Decode(&reply) != nil {
-		return object{"type": "error", "code": 13, "text": answer.Status}
+	} else if response.StatusCode != 200 || json.NewDecoder(response.Body).Decode(&reply) != nil {
+		return object{"type": "error", "code": 13, "text": response.Status}
 	}
 	return reply
 }

@@ -1,10 +1,10 @@
 // A client for protocol = "exec". Replace `call` with calls to your own library. Usage: ADDRESS
 async function call({ type, key, value }) {
   const options = type === "read" ? {} : { method: "PUT", body: JSON.stringify({ value }) };
-  const answer = await fetch(`http://${process.argv[2]}/kv/${key}`, options);
-  if (answer.status === 404) return { type: "error", code: 20, text: "no such key" };
-  if (!answer.ok) throw new Error(`HTTP ${answer.status}`);
-  return { type: `${type}_ok`, value: (await answer.json()).value };
+  const response = await fetch(`http://${process.argv[2]}/kv/${key}`, options);
+  if (response.status === 404) return { type: "error", code: 20, text: "no such key" };
+  if (!response.ok) throw new Error(`HTTP ${response.status}`);
+  return { type: `${type}_ok`, value: (await response.json()).value };
 }
 
 // Code 11 is a definite error (nothing was sent); code 13 is indeterminate.

@@ -11,12 +11,12 @@ def call(request):
         server.request("GET", f"/kv/{request['key']}")
     else:
         server.request("PUT", f"/kv/{request['key']}", json.dumps({"value": request["value"]}))
-    answer = server.getresponse()
-    if answer.status == 404:
+    response = server.getresponse()
+    if response.status == 404:
         return {"type": "error", "code": 20, "text": "no such key"}
-    if answer.status != 200:
-        raise OSError(f"HTTP {answer.status}")
-    return {"type": request["type"] + "_ok", "value": json.load(answer)["value"]}
+    if response.status != 200:
+        raise OSError(f"HTTP {response.status}")
+    return {"type": request["type"] + "_ok", "value": json.load(response)["value"]}
 
 print('{"type": "ready"}', flush=True)
 for line in sys.stdin:

@@ -22,5 +22,5 @@ async function serve({ op, key, from, to }) {
 const server = require("node:http").createServer((request, response) =>
   json(request)
     .then((body) => (last = last.catch(() => {}).then(() => serve(body)))) // One request at a time.
-    .then((answer) => response.end(JSON.stringify(answer)), () => response.writeHead(500).end()));
+    .then((result) => response.end(JSON.stringify(result)), () => response.writeHead(500).end()));
 server.listen(port, () => console.log("listening"));

@@ -21,5 +21,5 @@ async function serve({ op, key, from, to }) {
 const server = require("node:http").createServer((request, response) =>
   json(request)
     .then(serve)
-    .then((answer) => response.end(JSON.stringify(answer)), () => response.writeHead(500).end()));
+    .then((result) => response.end(JSON.stringify(result)), () => response.writeHead(500).end()));
 server.listen(port, () => console.log("listening"));

@@ -53,7 +53,7 @@ func release(key, token string) (int, string) {
 	return 200, "released"
 }
 
-func serve(answer http.ResponseWriter, request *http.Request) {
+func serve(response http.ResponseWriter, request *http.Request) {
 	mutex.Lock()
 	status, body := 404, "expected /acquire/KEY or /release/KEY/TOKEN"
 	if parts := strings.Split(request.URL.Path, "/"); len(parts) == 3 && parts[1] == "acquire" {
@@ -62,8 +62,8 @@ func serve(answer http.ResponseWriter, request *http.Request) {
 		status, body = release(parts[2], parts[3])
 	}
 	mutex.Unlock()
-	answer.WriteHeader(status)
-	fmt.Fprint(answer, body)
+	response.WriteHeader(status)
+	fmt.Fprint(response, body)
 }
 
 func main() {

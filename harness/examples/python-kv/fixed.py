@@ -17,10 +17,10 @@ def forward(method, path, body):
     try:
         primary = http.client.HTTPConnection(peers["n1"], timeout=0.3)
         primary.request(method, path, body)
-        answer = primary.getresponse()
-        return answer.status, answer.read()
+        response = primary.getresponse()
+        return response.status, response.read()
     except (OSError, http.client.HTTPException):
-        return 504, b"n1 does not answer"
+        return 504, b"n1 did not respond"
 
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):

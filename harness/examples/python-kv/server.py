@@ -17,13 +17,13 @@ def forward(method, path, body):
     try:
         primary = http.client.HTTPConnection(peers["n1"], timeout=0.3)
         primary.request(method, path, body)
-        answer = primary.getresponse()
-        cache[path] = result = answer.status, answer.read()
+        response = primary.getresponse()
+        cache[path] = result = response.status, response.read()
         return result
     except (OSError, http.client.HTTPException):
         if method == "GET" and path in cache:
             return cache[path]  # Fall back to the cached value.
-        return 504, b"n1 does not answer"
+        return 504, b"n1 did not respond"
 
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):

@@ -58,15 +58,15 @@ impl Peer {
             Some(connection) => connection,
             None => Connection::open(&self.address).await.map_err(CallError::NotSent)?,
         };
-        let answer = connection.ask(call).await;
+        let response = connection.ask(call).await;
         let mut idle = self.idle.lock().expect("no task panics with the lock");
         // If one connection is broken, the peer has probably restarted, which breaks them all.
-        if answer.is_ok() {
+        if response.is_ok() {
             idle.push(connection)
         } else {
             idle.clear()
         }
-        answer.map_err(CallError::Lost)
+        response.map_err(CallError::Lost)
     }
 
     async fn raft<A, E>(&self, call: Call) -> Result<A, RPCError<u64, EmptyNode, E>>
@@ -75,7 +75,7 @@ impl Peer {
         E: DeserializeOwned + std::error::Error,
     {
         match self.call::<Result<A, E>>(&call).await {
-            Ok(answer) => answer.map_err(|error| RemoteError::new(self.id, error).into()),
+            Ok(response) => response.map_err(|error| RemoteError::new(self.id, error).into()),
             Err(CallError::NotSent(error)) => Err(Unreachable::new(&error).into()),
             Err(CallError::Lost(error)) => Err(NetworkError::new(&error).into()),
         }

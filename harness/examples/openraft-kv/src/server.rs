@@ -81,9 +81,9 @@ pub async fn run(settings: Settings) -> Result<(), Box<dyn Error>> {
     let of_peers = Arc::clone(&server);
     let mut metrics = raft.metrics();
     let for_peers =
-        serve(TcpListener::bind(listen).await?, move |call| Arc::clone(&of_peers).answer_peer(call));
+        serve(TcpListener::bind(listen).await?, move |call| Arc::clone(&of_peers).handle_peer(call));
     let for_clients =
-        serve(TcpListener::bind(client).await?, move |message| Arc::clone(&server).answer_client(message));
+        serve(TcpListener::bind(client).await?, move |message| Arc::clone(&server).handle_client(message));
     // The listeners run in separate tasks, so that metrics updates do not poll them.
     let for_peers = tokio::spawn(for_peers);
     let for_clients = tokio::spawn(for_clients);
@@ -108,7 +108,7 @@ fn config() -> Config {
 }
 
 impl Server {
-    async fn answer_peer(self: Arc<Self>, call: Call) -> Response {
+    async fn handle_peer(self: Arc<Self>, call: Call) -> Response {
         match call {
             Call::Append(request) => Response::Append(self.raft.append_entries(request).await),
             Call::Vote(request) => Response::Vote(self.raft.vote(request).await),
@@ -117,7 +117,7 @@ impl Server {
         }
     }
 
-    async fn answer_client(self: Arc<Self>, Message { src, dest, body }: Message<Request>) -> Message<Reply> {
+    async fn handle_client(self: Arc<Self>, Message { src, dest, body }: Message<Request>) -> Message<Reply> {
         let content = self.execute(body.content, true).await;
         Message { src: dest, dest: src, body: Body { msg_id: None, in_reply_to: body.msg_id, content } }
     }

@@ -44,7 +44,7 @@ impl Connection {
 /// Serves each connection's requests in a separate task.
 pub async fn serve<R, A, F>(
     listener: TcpListener,
-    answer: impl Fn(R) -> F + Clone + Send + 'static,
+    handle: impl Fn(R) -> F + Clone + Send + 'static,
 ) -> Result<()>
 where
     R: DeserializeOwned + Send,
@@ -53,12 +53,12 @@ where
 {
     loop {
         let stream = listener.accept().await?.0;
-        let answer = answer.clone();
+        let handle = handle.clone();
         tokio::spawn(async move {
             let mut connection = Connection::new(stream).ok()?;
             while let Ok(request) = connection.receive().await {
-                let answering = answer(request);
-                connection.send(&answering.await).await.ok()?;
+                let response = handle(request);
+                connection.send(&response.await).await.ok()?;
             }
             Some(())
         });

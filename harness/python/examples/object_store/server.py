@@ -11,7 +11,7 @@ lock = threading.Lock()
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
-    def answer(self, status, body=b""):
+    def respond(self, status, body=b""):
         self.wfile.write(b"HTTP/1.1 %d -\r\nContent-Length: %d\r\n\r\n%s" % (status, len(body), body))
 
     def file(self):
@@ -24,7 +24,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         return "If-None-Match" not in self.headers and self.headers.get("If-Match", etag) == etag
 
     def do_GET(self):
-        self.answer(200, self.file().read_bytes()) if self.file().exists() else self.answer(404)
+        self.respond(200, self.file().read_bytes()) if self.file().exists() else self.respond(404)
 
     def do_PUT(self):
         was_met = self.is_met()
@@ -35,7 +35,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             if is_met:
                 pathlib.Path(data, "new").write_bytes(body)
                 pathlib.Path(data, "new").rename(self.file())
-        self.answer(200 if is_met else 412)
+        self.respond(200 if is_met else 412)
 
 
 host, port = listen.split(":")

@@ -25,8 +25,8 @@ class S3(ordalia.Client):
 
     def request(self, method, key, body=None, headers={}):
         self.server.request(method, f"/bucket/{key}", body, headers)
-        answer = self.server.getresponse()
-        return answer.status, answer.read().decode()
+        response = self.server.getresponse()
+        return response.status, response.read().decode()
 
 
 class Writers(ordalia.Workload):

@@ -17,10 +17,10 @@ class Limiter(ordalia.Client):
         except OSError as error:
             raise ordalia.DefiniteError(error)  # Nothing was sent.
         self.server.request("POST", f"/{op.f}/{op.key}")
-        answer = self.server.getresponse()
-        if answer.status != 200:
-            raise ordalia.IndefiniteError(f"HTTP {answer.status}")  # n1 may have got the request.
-        return json.load(answer)
+        response = self.server.getresponse()
+        if response.status != 200:
+            raise ordalia.IndefiniteError(f"HTTP {response.status}")  # n1 may have got the request.
+        return json.load(response)
 
 
 def requests(rng):

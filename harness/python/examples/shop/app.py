@@ -27,18 +27,18 @@ class InProgress(Exception):
 
 
 def redis(*words):
-    """Sends one command to the cache. Returns its answer as a text, or None."""
+    """Sends one command to the cache. Returns its response as a string, or None."""
     host, port = cache.split(":")
-    with socket.create_connection((host, int(port)), timeout=1) as connection, connection.makefile() as answers:
+    with socket.create_connection((host, int(port)), timeout=1) as connection, connection.makefile() as responses:
         connection.sendall(" ".join(map(str, words)).encode() + b"\r\n")
-        line = answers.readline().strip()
+        line = responses.readline().strip()
         if line == "$-1":
             return None
         if line.startswith("$"):
-            return answers.readline().strip()
+            return responses.readline().strip()
         if line.startswith("+"):
             return line[1:]
-        raise ConnectionError(f"the cache has answered {line!r}")
+        raise ConnectionError(f"the cache responded with {line!r}")
 
 
 class Handler(http.server.BaseHTTPRequestHandler):

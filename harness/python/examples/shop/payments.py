@@ -32,14 +32,14 @@ class Shop(ordalia.Client):
             self.server.request("POST", f"/pay/{op.key}", headers={"Idempotency-Key": op.value})
         else:
             self.server.request("GET", f"/charges/{op.key}")
-        answer = self.server.getresponse()
-        result = json.load(answer)
-        if answer.status == 200:
+        response = self.server.getresponse()
+        result = json.load(response)
+        if response.status == 200:
             return result
         # With 409 and 503 this request has done nothing, whatever an earlier one with the same key has done.
-        if answer.status in (409, 503):
-            raise ordalia.DefiniteError(f"HTTP {answer.status}: {result}")
-        raise ordalia.IndefiniteError(f"HTTP {answer.status}: {result}")
+        if response.status in (409, 503):
+            raise ordalia.DefiniteError(f"HTTP {response.status}: {result}")
+        raise ordalia.IndefiniteError(f"HTTP {response.status}: {result}")
 
 
 class Payments(ordalia.Workload):
@@ -94,7 +94,7 @@ class ChargedOnce(ordalia.Checker):
             yield ordalia.Finding("no-final-read", f"the charges of {account} were never read", unknown=True)
 
     def check_payment(self, payment, attempts, final_read):
-        """`final_read` is None if the charges of the account could not be read. The answers may still show a double charge."""
+        """`final_read` is None if the charges of the account could not be read. The responses may still show a double charge."""
         acknowledged = [op for op in attempts if op.outcome == "ok"]
         for op in acknowledged:
             first = acknowledged[0]

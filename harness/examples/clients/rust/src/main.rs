@@ -14,12 +14,12 @@ fn call(address: &str, request: &Value) -> io::Result<Value> {
     let key = request["key"].as_str().unwrap_or_default();
     let body = json!({"value": request["value"]}).to_string();
     write!(server, "{method} /kv/{key} HTTP/1.0\r\nContent-Length: {}\r\n\r\n{body}", body.len())?;
-    let answer = io::read_to_string(server)?;
-    let (head, body) = answer.split_once("\r\n\r\n").unwrap_or_default();
+    let response = io::read_to_string(server)?;
+    let (head, body) = response.split_once("\r\n\r\n").unwrap_or_default();
     match head.split(' ').nth(1) {
         Some("200") => Ok(json!({"type": done, "value": serde_json::from_str::<Value>(body)?["value"]})),
         Some("404") => Ok(json!({"type": "error", "code": 20, "text": "no such key"})),
-        _ => Err(io::Error::other(answer)),
+        _ => Err(io::Error::other(response)),
     }
 }
 
