@@ -59,16 +59,16 @@ impl Checker for EtcdRobustnessChecker {
                 return findings.conclude();
             }
         };
-        if !requests.answered.iter().any(|answered| answered.revision > 1) {
+        if !requests.completed.iter().any(|exchange| exchange.revision > 1) {
             findings.unknown("nothing", || "no response shows a change to the store");
         }
         let shown = requests
-            .answered
+            .completed
             .iter()
             .map(|request| Shown { revision: request.revision, by: request.operation });
         let floors = Floors::new(shown.collect());
-        for answered in &requests.answered {
-            check_real_time(answered, &floors, &mut findings);
+        for exchange in &requests.completed {
+            check_real_time(exchange, &floors, &mut findings);
         }
         for watch in &requests.watches {
             findings = watch::check_responses(&watch.operation, findings);
@@ -81,22 +81,22 @@ impl Checker for EtcdRobustnessChecker {
         if findings.count("stale-revision") == 0 {
             replay::check(&requests, &floors, &BudgetTracker::new(budget), &mut findings);
         }
-        findings.detail("responses", requests.answered.len());
+        findings.detail("responses", requests.completed.len());
         findings.detail("watches", requests.watches.len());
         findings.conclude()
     }
 }
 
 /// A response must have at least the revision of all that came before its request, and a change a higher one.
-fn check_real_time(answered: &Exchange<'_>, floors: &Floors<'_>, findings: &mut FindingCollector) {
-    let Some(floor) = floors.before(answered.operation) else {
+fn check_real_time(exchange: &Exchange<'_>, floors: &Floors<'_>, findings: &mut FindingCollector) {
+    let Some(floor) = floors.before(exchange.operation) else {
         return;
     };
-    let revision = answered.revision;
-    if revision < floor.revision || answered.is_change && revision == floor.revision {
+    let revision = exchange.revision;
+    if revision < floor.revision || exchange.is_change && revision == floor.revision {
         findings.broken("stale-revision", || {
-            let verb = if answered.is_change { "changed" } else { "saw" };
-            let operation = wrong(answered.operation);
+            let verb = if exchange.is_change { "changed" } else { "saw" };
+            let operation = wrong(exchange.operation);
             message!("{} {verb} the store at revision {revision}, but {}", operation, floor.before_it())
         });
     }

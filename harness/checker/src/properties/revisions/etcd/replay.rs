@@ -70,12 +70,12 @@ impl<'a> Replay<'a> {
     fn new(requests: &'a Requests<'a>, floors: &'a Floors<'a>, tracker: &'a BudgetTracker) -> Self {
         let mut changes: BTreeMap<u64, Vec<_>> = BTreeMap::new();
         let mut deadlines = BTreeMap::new();
-        for answered in &requests.answered {
-            for found in answered.found() {
+        for exchange in &requests.completed {
+            for found in exchange.found() {
                 changes.entry(found.0.mod_revision).or_default().push(found);
             }
         }
-        let responses = requests.answered.iter().map(|answered| (answered.revision, answered.operation));
+        let responses = requests.completed.iter().map(|exchange| (exchange.revision, exchange.operation));
         let watches = requests.watches.iter().map(|watch| (watch.last, &watch.operation));
         for (revision, operation) in responses.chain(watches) {
             let completion = operation.complete_index.unwrap_or(u64::MAX);
@@ -91,8 +91,8 @@ impl<'a> Replay<'a> {
     }
 
     fn run(&mut self) -> Result<(), Stop> {
-        let mut order: Vec<&Exchange<'_>> = self.requests.answered.iter().collect();
-        if let Some(early) = order.iter().find(|answered| answered.seen_revision > answered.revision) {
+        let mut order: Vec<&Exchange<'_>> = self.requests.completed.iter().collect();
+        if let Some(early) = order.iter().find(|exchange| exchange.seen_revision > exchange.revision) {
             let Exchange { operation, revision, seen_revision, .. } = early;
             let why = message!(
                 "{} read revision {seen_revision}, but the store was at {revision}",
@@ -100,15 +100,15 @@ impl<'a> Replay<'a> {
             );
             return Err(Stop::Violation("wrong-response", why));
         }
-        order.sort_by_key(|answered| (answered.seen_revision, !answered.is_change));
+        order.sort_by_key(|exchange| (exchange.seen_revision, !exchange.is_change));
         for group in order.chunk_by(|request, next| request.seen_revision == next.seen_revision) {
             self.tracker.check_time()?;
             // A change comes first in its group, and makes its own revision.
             let first = group[0];
             let unclaimed = first.seen_revision - u64::from(first.is_change);
             self.advance_to(unclaimed, (first.operation, first.seen_revision), group)?;
-            for answered in group {
-                self.apply(answered)?;
+            for exchange in group {
+                self.apply(exchange)?;
             }
         }
 
@@ -128,7 +128,7 @@ impl<'a> Replay<'a> {
         group: &[&'a Exchange<'a>],
     ) -> Result<(), Stop> {
         let is_start =
-            self.revision == 1 && self.requests.answered.iter().all(|request| request.seen_revision > 1);
+            self.revision == 1 && self.requests.completed.iter().all(|request| request.seen_revision > 1);
         while self.revision < last {
             self.revision += 1;
             let contradiction = self.guess_change(group)?;
@@ -161,8 +161,8 @@ impl<'a> Replay<'a> {
         for state in &self.states {
             self.tracker.check_time()?;
             let mut successors = Vec::new();
-            for answered in group.iter().filter(|answered| self.may_have_revoked(answered)) {
-                successors.extend(self.after(state, &answered.request));
+            for exchange in group.iter().filter(|exchange| self.may_have_revoked(exchange)) {
+                successors.extend(self.after(state, &exchange.request));
             }
             for (class, crashed) in self.requests.crashed.iter().enumerate() {
                 let used = state.used.get(&class).copied().unwrap_or(0);
@@ -193,10 +193,10 @@ impl<'a> Replay<'a> {
     }
 
     /// Whether a request is a revocation that may have made the current revision.
-    fn may_have_revoked(&self, answered: &Exchange<'_>) -> bool {
-        matches!(answered.request, Request::Revoke(_))
-            && answered.revision == self.revision
-            && self.floors.before(answered.operation).is_none_or(|floor| floor.revision < self.revision)
+    fn may_have_revoked(&self, exchange: &Exchange<'_>) -> bool {
+        matches!(exchange.request, Request::Revoke(_))
+            && exchange.revision == self.revision
+            && self.floors.before(exchange.operation).is_none_or(|floor| floor.revision < self.revision)
     }
 
     /// The state after a request, if that changes the store as the responses show it for the current revision.
@@ -211,30 +211,30 @@ impl<'a> Replay<'a> {
     ///
     /// The request is replayed at its `seen_revision`: the revision of its response, or the earlier one that a range asks for.
     /// Fails if no state remains, or if the request claims to have made a revision that the store has already.
-    fn apply(&mut self, answered: &'a Exchange<'a>) -> Result<(), Stop> {
-        let revision = answered.seen_revision;
+    fn apply(&mut self, exchange: &'a Exchange<'a>) -> Result<(), Stop> {
+        let revision = exchange.seen_revision;
         let violation = |what: Message| {
             Stop::Violation(
                 "wrong-response",
-                message!("at revision {revision}, {} {}", wrong(answered.operation), what),
+                message!("at revision {revision}, {} {}", wrong(exchange.operation), what),
             )
         };
         // `advance_to` leaves it to a change to make its own revision. If the store is there already, the revision is taken.
-        if answered.is_change && revision == self.revision {
-            return Err(violation(self.describe_rival(answered)));
+        if exchange.is_change && revision == self.revision {
+            return Err(violation(self.describe_rival(exchange)));
         }
         self.revision = revision;
 
-        let watches = if answered.is_change { self.covering_watches() } else { Vec::new() };
+        let watches = if exchange.is_change { self.covering_watches() } else { Vec::new() };
         if let Some(watch) = watches
             .iter()
-            .find(|watch| watch.operation.complete_index < Some(answered.operation.invoke_index))
+            .find(|watch| watch.operation.complete_index < Some(exchange.operation.invoke_index))
         {
             let why = message!(
                 "unexpected: {} reached revision {revision} before the start of {}, which created that \
                  revision",
                 wrong(&watch.operation),
-                describe(answered.operation)
+                describe(exchange.operation)
             );
             return Err(Stop::Violation("unexpected", why));
         }
@@ -243,7 +243,7 @@ impl<'a> Replay<'a> {
         let mut contradiction = None;
         self.states.retain_mut(|state| {
             let before = if watches.is_empty() { Store::default() } else { state.store.clone() };
-            if let Err(why) = state.store.replay(&answered.request, &answered.response, revision) {
+            if let Err(why) = state.store.replay(&exchange.request, &exchange.response, revision) {
                 difference = Some(why);
                 return false;
             }
@@ -262,13 +262,13 @@ impl<'a> Replay<'a> {
     }
 
     /// Says that a change has taken a revision that the store had already.
-    fn describe_rival(&self, answered: &Exchange<'_>) -> Message {
+    fn describe_rival(&self, exchange: &Exchange<'_>) -> Message {
         let is_rival = |other: &&Exchange<'_>| {
             other.is_change
-                && other.revision == answered.revision
-                && !std::ptr::eq(other.operation, answered.operation)
+                && other.revision == exchange.revision
+                && !std::ptr::eq(other.operation, exchange.operation)
         };
-        match self.requests.answered.iter().find(is_rival) {
+        match self.requests.completed.iter().find(is_rival) {
             Some(rival) => message!("changed the store, but so did {}", describe(rival.operation)),
             None => message!("changed the store, but that is the initial revision of an empty store"),
         }

@@ -39,7 +39,7 @@ pub(super) struct Crashed {
 
 /// The requests that may have changed the store or have shown it.
 pub(super) struct Requests<'a> {
-    pub answered: Vec<Exchange<'a>>,
+    pub completed: Vec<Exchange<'a>>,
     pub crashed: Vec<Crashed>,
     pub watches: Vec<Watch>,
 }
@@ -48,8 +48,8 @@ impl<'a> Requests<'a> {
     /// # Errors
     /// Fails at the first operation that is not understood. The message names its event.
     pub fn read(operations: &'a [Operation]) -> Result<Self, Message> {
-        let mut answered = Vec::new();
-        let mut unanswered = Vec::new();
+        let mut completed = Vec::new();
+        let mut indeterminate = Vec::new();
         let mut watches = Vec::new();
         for operation in operations {
             let unsupported = |why: String| {
@@ -63,15 +63,15 @@ impl<'a> Requests<'a> {
                 continue;
             };
             match operation.outcome {
-                Outcome::Ok => answered.push(Exchange::new(operation, request).map_err(unsupported)?),
+                Outcome::Ok => completed.push(Exchange::new(operation, request).map_err(unsupported)?),
                 Outcome::Info if operation.f == "txn" || matches!(request, Request::Revoke(_)) => {
-                    unanswered.push((request, operation.invoke_index));
+                    indeterminate.push((request, operation.invoke_index));
                 }
                 Outcome::Info | Outcome::Fail => {}
             }
         }
-        let crashed = classes(unanswered, &answered, &watches);
-        Ok(Self { answered, crashed, watches })
+        let crashed = classes(indeterminate, &completed, &watches);
+        Ok(Self { completed, crashed, watches })
     }
 }
 
@@ -153,12 +153,16 @@ fn steps<'r>(request: &'r Request, response: &TxnResponse) -> &'r [Step] {
 }
 
 /// Groups the requests with an unknown outcome. Values that nobody has seen make no difference, so they are forgotten first.
-fn classes(unanswered: Vec<(Request, u64)>, answered: &[Exchange<'_>], watches: &[Watch]) -> Vec<Crashed> {
+fn classes(
+    indeterminate: Vec<(Request, u64)>,
+    completed: &[Exchange<'_>],
+    watches: &[Watch],
+) -> Vec<Crashed> {
     let mut seen: BTreeSet<&Content> =
-        answered.iter().flat_map(Exchange::found).filter_map(|found| found.1).collect();
+        completed.iter().flat_map(Exchange::found).filter_map(|found| found.1).collect();
     seen.extend(watches.iter().flat_map(Watch::values));
     let mut classes: Vec<Crashed> = Vec::new();
-    for (mut request, invocation) in unanswered {
+    for (mut request, invocation) in indeterminate {
         if let Request::Txn(txn) = &mut request {
             for step in txn.on_success.iter_mut().chain(&mut txn.on_failure) {
                 step.put.value.take_if(|value| !seen.contains(&*value));
