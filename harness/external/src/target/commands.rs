@@ -45,13 +45,13 @@ impl External {
     pub(super) async fn look(&self, node: NodeId, probe: &Probe) -> Result<FaultProbeResult, TargetError> {
         let member = &self.deployment().members[&node];
         let is_of_value = probe.pointer.is_some() && probe.contains.is_none();
-        let (passes, answer) = match self.deployment().probe(member, probe, PROBE_TIMEOUT).await {
+        let (passes, response) = match self.deployment().probe(member, probe, PROBE_TIMEOUT).await {
             Ok(Probed { text, is_found, .. }) if is_of_value => (is_found && text != "false", text),
             Ok(Probed { passes, text, .. }) => (passes, text),
             Err(error @ ProbeError::Io(..)) => (false, error.to_string()),
             Err(error) => return Err(error.into()),
         };
-        Ok(FaultProbeResult { passes, answer: member.access.hide(answer.trim().to_owned()) })
+        Ok(FaultProbeResult { passes, response: member.access.hide(response.trim().to_owned()) })
     }
 }
 

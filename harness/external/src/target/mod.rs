@@ -358,7 +358,7 @@ impl Probes for External {
         Box::pin(async move {
             let looked = self.look(node, self.file.upgrade.as_ref()?.version.as_ref()?).await;
             let version = |proof: FaultProbeResult| {
-                let text = crate::excerpt(&proof.answer);
+                let text = crate::excerpt(&proof.response);
                 if proof.passes { Ok(text) } else { Err(TargetError::Protocol(text)) }
             };
             Some(looked.and_then(version))

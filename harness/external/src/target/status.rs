@@ -105,7 +105,7 @@ impl External {
         status.fields.remove(Status::COMMIT_INDEX);
         let commit_index = probe.commit_index.as_ref().and_then(|index| index.number(&whole, &member.values));
         status.fields.extend(commit_index.map(|index| (Status::COMMIT_INDEX.to_owned(), index.into())));
-        Ok(if probe.pointer.is_some() { status.with("answer", excerpt(&text)) } else { status })
+        Ok(if probe.pointer.is_some() { status.with("response", excerpt(&text)) } else { status })
     }
 
     /// Checks that exactly one node passes the leader probe in each replica set that has such a probe.
@@ -138,8 +138,9 @@ impl External {
             let node = member.place.node;
             match self.status_of(member, PROBE_TIMEOUT).await {
                 Ok(status) if status.is_leader() => leaders.push((node.to_string(), status.term)),
-                Ok(status) => others
-                    .extend(status.fields.get("answer").map(|text| format!("{node} responded with {text}"))),
+                Ok(status) => others.extend(
+                    status.fields.get("response").map(|text| format!("{node} responded with {text}")),
+                ),
                 Err(why) => others.push(format!("{node}: {why}")),
             }
         }
@@ -173,10 +174,12 @@ impl External {
         let hash = probe.hash.as_ref().and_then(|hash| hash.text(&whole, values));
         match index.zip(hash).filter(|(_, hash)| passes && !hash.is_empty()) {
             Some((index, hash)) => Ok(StateHash { node, index, hash }),
-            None => Err(TargetError::Protocol(format!(
-                "[state] of {node}: expected an index and a hash, found {}",
-                excerpt(&whole)
-            ))),
+            None => {
+                let found = if whole.trim().is_empty() { "an empty response" } else { &excerpt(&whole) };
+                Err(TargetError::Protocol(format!(
+                    "[state] of {node}: expected an index and a hash, found {found}"
+                )))
+            }
         }
     }
 }

@@ -178,8 +178,8 @@ impl Instance<'_> {
             let after = self.prove().await;
             match after {
                 Ok(after) if after.passes && after != before && (started.is_ok() || !before.passes) => {
-                    let before = shorten(&before.answer, SHOWN);
-                    let after = shorten(&after.answer, SHOWN);
+                    let before = shorten(&before.response, SHOWN);
+                    let after = shorten(&after.response, SHOWN);
                     return Ok(shown(self.node, true, &json!({"before": before, "after": after})));
                 }
                 _ if started.is_ok() && begun.elapsed() < limit => sleep(PERIOD).await,
@@ -187,7 +187,7 @@ impl Instance<'_> {
                     started.map_err(|why| TargetError::caused(format!("start: {why}"), why))?;
                     return Err(TargetError::Command(format!(
                         "the proof shows no effect; its response was {:?}",
-                        shorten(&after?.answer, SHOWN)
+                        shorten(&after?.response, SHOWN)
                     )));
                 }
             }

@@ -173,7 +173,7 @@ pub struct FaultProbeResult {
     /// Whether the response shows that the fault took effect.
     pub passes: bool,
     /// The node's response.
-    pub answer: String,
+    pub response: String,
 }
 
 /// Monitors the protocol of nodes that are built separately from their clients.
