@@ -27,7 +27,7 @@ impl ListArgs {
 #[derive(Debug, Default, PartialEq, Eq, Args)]
 #[command(next_help_heading = "Claims")]
 pub struct ClaimsArgs {
-    /// Print a Markdown document that includes a command to reproduce each failure
+    /// Print the claims as Markdown, with a command to reproduce each violation
     #[arg(long)]
     pub markdown: bool,
     /// Directory containing the claims.json results file [default: results]
