@@ -90,3 +90,30 @@ pub(super) fn findings(run: &RunDirectory, verdict: &TestVerdict) -> Vec<Finding
     findings.sort_by_key(|finding| (Some(finding) != explained, finding.valid != Verdict::Invalid));
     findings
 }
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use ordalia_history::verdict::Judgement;
+    use ordalia_store::record::write_json;
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_finding_that_the_report_explains_comes_first() {
+        let mut judgement = Judgement::new(Verdict::Valid);
+        judgement.broken("lost", "a write was lost");
+        let checkers = ["first", "second"].map(|name| (name.to_owned(), judgement.clone()));
+        let verdict = TestVerdict::compose(BTreeMap::from(checkers));
+
+        let results = tempfile::tempdir().unwrap();
+        let run = RunDirectory::create(results.path(), "test", "now", 1).unwrap();
+        std::fs::create_dir(run.report().path()).unwrap();
+        let summary = json!({"checker": "second", "promised": "", "happened": "", "fault": ""});
+        write_json(&run.file(FindingSummary::FILE), &summary).unwrap();
+
+        assert_eq!(findings(&run, &verdict)[0].property, "second");
+    }
+}
