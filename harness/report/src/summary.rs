@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use ordalia_checker::transactions::{IsolationChecker, IsolationDetails};
 use ordalia_history::verdict::FaultRecoverySummary;
-use ordalia_history::verdict::details::{LevelVerdicts, VerdictCaveat};
+use ordalia_history::verdict::details::{ConsistencyLevelVerdicts, VerdictCaveat};
 use ordalia_history::verdict::{self, Judgement, TestVerdict};
 use ordalia_judge::{
     CLIENTS, ClientExceptions, Coverage, FailingOperationTypes, FaultLimitations, LIVENESS, STATUS, Stats,
@@ -376,7 +376,7 @@ pub(crate) fn recoveries(verdict: &TestVerdict) -> Vec<Recovery> {
 fn isolation(loaded: &Loaded) -> Option<String> {
     let verdict = loaded.verdict.as_ref()?;
     let IsolationDetails { level, .. } = verdict.get(IsolationChecker::NAME)?;
-    let LevelVerdicts { strongest, .. } = verdict.get(IsolationChecker::NAME)?;
+    let ConsistencyLevelVerdicts { strongest, .. } = verdict.get(IsolationChecker::NAME)?;
     let holds = if strongest.is_empty() { "no level".to_owned() } else { strongest.join(", ") };
     Some(format!("isolation   required: {level}; holds: {holds}"))
 }

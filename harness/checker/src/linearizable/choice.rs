@@ -22,7 +22,7 @@ pub const ALGORITHMS: [(&str, &str); 3] = [
 /// The error returned when a model has no algorithm with the requested name.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("unknown algorithm {name:?} for the {model} model; expected one of {known}")]
-pub struct UnknownAlgorithm {
+pub struct UnknownAlgorithmError {
     /// The requested name.
     pub name: String,
     /// The name of the model.
@@ -38,7 +38,7 @@ pub struct UnknownAlgorithm {
 pub fn algorithm<M: Model + 'static>(
     model: &M,
     name: &str,
-) -> Result<Box<dyn Algorithm<M>>, UnknownAlgorithm> {
+) -> Result<Box<dyn Algorithm<M>>, UnknownAlgorithmError> {
     match name {
         "auto" => return Ok(Box::new(AutoAlgorithm)),
         "frontier" => return Ok(Box::new(FrontierSearch)),
@@ -52,7 +52,7 @@ pub fn algorithm<M: Model + 'static>(
         }
         known.push(procedure.name());
     }
-    Err(UnknownAlgorithm { name: name.to_owned(), model: model.name(), known: known.join(", ") })
+    Err(UnknownAlgorithmError { name: name.to_owned(), model: model.name(), known: known.join(", ") })
 }
 
 /// One polynomial algorithm alone: if it abstains, the result is unknown.

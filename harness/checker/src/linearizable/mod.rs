@@ -45,7 +45,7 @@ mod wgl;
 pub use algorithm::{Algorithm, Counterexample, LinearizationResult, SearchStopPosition};
 pub use barrier::BarrierModel;
 pub use checker::Linearizable;
-pub use choice::{ALGORITHMS, UnknownAlgorithm, algorithm};
+pub use choice::{ALGORITHMS, UnknownAlgorithmError, algorithm};
 pub use decision_procedures::{
     CounterDecisionProcedure, FencedLockDecisionProcedure, LeaseDecisionProcedure, QueueDecisionProcedure,
     RegisterDecisionProcedure, RevisionRegisterDecisionProcedure, SetDecisionProcedure,

@@ -6,7 +6,7 @@ use ordalia_history::{Operation, Operations, Outcome, Value};
 use thiserror::Error;
 
 use super::checker::Linearizable;
-use super::{LinearizabilityChecker, Model, UnknownAlgorithm, algorithm};
+use super::{LinearizabilityChecker, Model, UnknownAlgorithmError, algorithm};
 
 /// A registry entry that lets a model be listed and selected on the command line.
 #[derive(Clone, Copy, Debug)]
@@ -74,7 +74,7 @@ pub enum ModelError {
     },
     /// The model has no such algorithm.
     #[error(transparent)]
-    Algorithm(#[from] UnknownAlgorithm),
+    Algorithm(#[from] UnknownAlgorithmError),
     /// The initial value is not valid for this model.
     #[error("invalid initial value for the {model} model: expected {expected}, found {found}")]
     Initial {

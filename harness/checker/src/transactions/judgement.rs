@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_history::verdict::details::{Details, LevelVerdicts};
+use ordalia_history::verdict::details::{ConsistencyLevelVerdicts, Details};
 use ordalia_history::verdict::{Budget, Checker, HistoryView, Judgement, Message, Verdict, message, wording};
 use serde::{Deserialize, Serialize};
 
@@ -18,7 +18,7 @@ impl IsolationChecker {
     pub const NAME: &str = "isolation";
 }
 
-/// The details of an [`IsolationChecker`] judgement, which also includes [`LevelVerdicts`].
+/// The details of an [`IsolationChecker`] judgement, which also includes [`ConsistencyLevelVerdicts`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct IsolationDetails {
     /// The name of the level that the verdict applies to.
@@ -75,7 +75,7 @@ impl Analysis<'_> {
         doubts
     }
 
-    /// Returns the judgement for the analysed level, including [`IsolationDetails`] and [`LevelVerdicts`].
+    /// Returns the judgement for the analysed level, including [`IsolationDetails`] and [`ConsistencyLevelVerdicts`].
     pub fn judgement(&self) -> Judgement {
         let history = self.facts.history;
         let mut judgement = Judgement::new(Verdict::Valid);
@@ -116,7 +116,7 @@ impl Analysis<'_> {
         judgement
     }
 
-    fn levels(&self, verdict: &dyn Fn(Level) -> Verdict) -> LevelVerdicts {
+    fn levels(&self, verdict: &dyn Fn(Level) -> Verdict) -> ConsistencyLevelVerdicts {
         type Named = (&'static str, Level);
         let verdicts = Level::ALL.map(|(name, level)| ((name, self.effective_level(level)), verdict(level)));
         let with =
@@ -130,7 +130,7 @@ impl Analysis<'_> {
             with(Verdict::Invalid).all(|(_, other)| other == *level || !level.implies(other))
         };
         let name = |(name, _): Named| name.to_owned();
-        LevelVerdicts {
+        ConsistencyLevelVerdicts {
             holds: with(Verdict::Valid).map(name).collect(),
             violated: with(Verdict::Invalid).map(name).collect(),
             undecided: with(Verdict::Unknown).map(name).collect(),

@@ -143,13 +143,13 @@ impl fmt::Display for Level {
 }
 
 impl FromStr for Level {
-    type Err = UnknownIsolationLevel;
+    type Err = ParseIsolationLevelError;
 
-    fn from_str(text: &str) -> Result<Self, UnknownIsolationLevel> {
+    fn from_str(text: &str) -> Result<Self, ParseIsolationLevelError> {
         let is_it = |name: &str| name.eq_ignore_ascii_case(text.trim_start_matches(':'));
         let alias = ALIASES.iter().find(|(alias, _)| is_it(alias)).map(|(_, name)| *name);
         let found = Self::ALL.iter().find(|(name, _)| is_it(name) || alias == Some(name));
-        found.map(|(_, level)| *level).ok_or(UnknownIsolationLevel)
+        found.map(|(_, level)| *level).ok_or(ParseIsolationLevelError)
     }
 }
 
@@ -173,4 +173,4 @@ const ALIASES: [(&str, &str); 13] = [
 /// A name that matches no isolation level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("expected one of {}", Level::NAMES.join(", "))]
-pub struct UnknownIsolationLevel;
+pub struct ParseIsolationLevelError;

@@ -43,7 +43,7 @@ pub use certificate::{Certificate, CertificateError};
 pub use explanation::{AnomalyExample, AnomalyTransaction, CycleEdge};
 pub use history::{HistoryAssumptions, TransactionEventError, TransactionHistory, TransactionHistoryBuilder};
 pub use judgement::{IsolationChecker, IsolationDetails};
-pub use level::{BaseIsolationLevel, Level, OrderConstraint, UnknownIsolationLevel};
+pub use level::{BaseIsolationLevel, Level, OrderConstraint, ParseIsolationLevelError};
 
 /// The position of a transaction, a key or a version in its table.
 type Id = u32;

@@ -54,7 +54,7 @@ impl Details for ViolationLocations {}
 /// The verdicts for all levels in a hierarchy, from a checker that decides them together. Each list contains
 /// level names.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct LevelVerdicts {
+pub struct ConsistencyLevelVerdicts {
     /// The levels that hold.
     pub holds: Vec<String>,
     /// The levels that are violated.
@@ -67,7 +67,7 @@ pub struct LevelVerdicts {
     pub weakest: Vec<String>,
 }
 
-impl Details for LevelVerdicts {}
+impl Details for ConsistencyLevelVerdicts {}
 
 /// The model against which a history was checked.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -1,6 +1,6 @@
 //! What holds instead of a violated claim.
 
-use ordalia_history::verdict::details::LevelVerdicts;
+use ordalia_history::verdict::details::ConsistencyLevelVerdicts;
 use ordalia_history::verdict::{
     Budget, CheckedClaim, ClaimInfo, History, Judgement, TestVerdict, Verdict, VerdictCriteria,
     WeakerClaimVerdicts,
@@ -58,7 +58,7 @@ pub fn judge_claim(
 /// The verdict on a claim, if a judgement lists it in its details. The checker of isolation decides most levels at once.
 fn listed_verdict(claim: &ClaimInfo, judgements: &[&Judgement]) -> Option<Verdict> {
     for judgement in judgements {
-        let Some(levels) = judgement.get::<LevelVerdicts>() else { continue };
+        let Some(levels) = judgement.get::<ConsistencyLevelVerdicts>() else { continue };
         if levels.holds.iter().any(|name| name == claim.name) {
             return Some(Verdict::Valid);
         }

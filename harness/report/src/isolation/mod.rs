@@ -2,7 +2,7 @@
 
 use maud::{Markup, PreEscaped, html};
 use ordalia_checker::transactions::{AnomalyExample, AnomalyTransaction, CycleEdge, IsolationDetails};
-use ordalia_history::verdict::details::LevelVerdicts;
+use ordalia_history::verdict::details::ConsistencyLevelVerdicts;
 use ordalia_history::verdict::{Judgement, Verdict};
 
 use crate::names::Names;
@@ -29,7 +29,9 @@ pub fn isolation_page(title: &str, judgement: &Judgement) -> String {
 /// The first example of each anomaly, those that the level forbids first, and then the levels.
 pub(crate) fn section(judgement: &Judgement, names: Names) -> Markup {
     let Some(details) = judgement.get::<IsolationDetails>() else { return html! {} };
-    let Some(LevelVerdicts { holds, violated, undecided, .. }) = judgement.get() else { return html! {} };
+    let Some(ConsistencyLevelVerdicts { holds, violated, undecided, .. }) = judgement.get() else {
+        return html! {};
+    };
     let mut anomalies: Vec<_> =
         details.anomalies.iter().filter_map(|(name, examples)| Some((name, examples.first()?))).collect();
     let kinds = judgement.kinds();

@@ -33,7 +33,7 @@ use serde_json::json;
 use super::model_info::{ModelError, ModelInfo};
 use super::{
     BudgetLimit, BudgetTracker, CheckProgress, LinearizabilityAnalysis, LinearizabilityChecker,
-    UnknownAlgorithm, UnsupportedOperation, ValueInterner,
+    UnknownAlgorithmError, UnsupportedOperation, ValueInterner,
 };
 use crate::{Budget, Checker, History, HistoryView, Judgement, clients};
 
@@ -63,7 +63,7 @@ fn barrier_checker(
 ) -> Result<Box<dyn LinearizabilityChecker>, ModelError> {
     match algorithm {
         "auto" | NAME => Ok(Box::new(BarrierModel::new(parties))),
-        other => Err(ModelError::Algorithm(UnknownAlgorithm {
+        other => Err(ModelError::Algorithm(UnknownAlgorithmError {
             name: other.to_owned(),
             model: NAME,
             known: "auto, barrier".to_owned(),

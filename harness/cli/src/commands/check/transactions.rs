@@ -9,7 +9,7 @@ use ordalia_checker::transactions::{
 };
 use ordalia_checker::{Judgement, TestVerdict};
 use ordalia_history::Value;
-use ordalia_history::verdict::details::{CheckDuration, LevelVerdicts};
+use ordalia_history::verdict::details::{CheckDuration, ConsistencyLevelVerdicts};
 use ordalia_history::verdict::text::{abridge, count, many};
 use serde_json::json;
 
@@ -43,7 +43,7 @@ pub fn print(check: &Check, checked: &HistoryCheckResult, json: bool) -> anyhow:
 fn to_json(
     verdict: &TestVerdict,
     details: &IsolationDetails,
-    levels: &LevelVerdicts,
+    levels: &ConsistencyLevelVerdicts,
 ) -> anyhow::Result<Value> {
     let mut json = serde_json::to_value(verdict)?;
     json["anomalies"] = serde_json::to_value(&details.anomalies)?;
@@ -56,7 +56,7 @@ fn to_json(
 
 /// The undecided levels below `checked` that a check with `--level` may decide. If not even the weakest level holds, the reason
 /// applies to all.
-fn decidable(levels: &LevelVerdicts, checked: &str, subject: CheckedHistoryKind) -> Vec<String> {
+fn decidable(levels: &ConsistencyLevelVerdicts, checked: &str, subject: CheckedHistoryKind) -> Vec<String> {
     let checked = checked.parse().unwrap_or(Level::STRICT);
     if levels.holds.is_empty() {
         return Vec::new();
@@ -77,7 +77,7 @@ fn decidable(levels: &LevelVerdicts, checked: &str, subject: CheckedHistoryKind)
 fn print_isolation(
     judgement: &Judgement,
     details: &IsolationDetails,
-    levels: &LevelVerdicts,
+    levels: &ConsistencyLevelVerdicts,
     subject: CheckedHistoryKind,
 ) -> anyhow::Result<()> {
     let mut out = stdout();
