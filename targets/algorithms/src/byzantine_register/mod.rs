@@ -23,7 +23,8 @@
 //! # Assumptions
 //!
 //! At most f servers are Byzantine, and clients are correct. Servers keep their disks. A continuous stream of
-//! writes may delay a read.
+//! writes may delay a read. Clients do not resume writes after a crash or a timeout, and abandoned writes can
+//! leave a key unreadable until it is written again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
