@@ -67,6 +67,10 @@ pub fn ask_before_judging(run: &RunDirectory, programs: &Programs, yes: bool) ->
 pub fn ask_about_hazards(test: &mut RealTest, yes: bool) -> Result<(), Error> {
     let hazards = test.target().info().site.hazards();
     if hazards.is_empty() {
+        // Whether a data directory can be protected is known only when the test starts.
+        if yes {
+            test.allow_hazards();
+        }
         return Ok(());
     }
     note!("This test could modify your data:");

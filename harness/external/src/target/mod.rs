@@ -65,7 +65,7 @@ pub(crate) struct External {
     _unpacked: Option<TempDir>,
 }
 
-/// Completes the files of a run when its nodes have stopped.
+/// Completes the files of a run when it ends.
 struct Keeper(Arc<Deployment>, Option<Arc<Hub>>);
 
 impl Drop for Keeper {

@@ -7,6 +7,7 @@ mod byzantine;
 mod calibration;
 mod crash_points;
 mod custom;
+pub(crate) mod data;
 mod disks;
 pub(crate) mod first_start;
 mod host;
@@ -21,7 +22,6 @@ use crate::load::service::Service;
 use crate::world::heal::works;
 use std::cell::{Cell, RefCell};
 use std::io;
-use std::path::Path;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -46,7 +46,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 pub(crate) use watchdog::watchdog;
 
-use crate::placement::{self, MachineResponse, allow_many_files};
+use crate::placement::allow_many_files;
 use crate::recording::journal::Journal;
 use crate::world::{POLL_INTERVAL, World};
 use crate::{RunError, lock};
@@ -71,10 +71,8 @@ pub(crate) async fn prepare(world: &mut World<'_>, schedule: &Schedule) -> Resul
         upgrades::check(world).await?;
     }
     let watched = supervised::watched(schedule, world);
-    let clears_data = world.target.administrator().is_some()
-        && has(schedule, |fault| matches!(fault, Fault::Membership(_)));
-    if clears_data || watched.is_some_and(|watched| watched.files) {
-        check_data(world).await?;
+    if data::is_modified(world, schedule) {
+        data::check_exclusive(world).await?;
     }
     if watched.is_some() {
         // A supervisor keeps unsynced files open.
@@ -98,34 +96,6 @@ pub(crate) async fn check_cluster(world: &World<'_>, schedule: &Schedule) -> Res
 
 fn has(schedule: &Schedule, is_meant: impl Fn(&Fault) -> bool) -> bool {
     schedule.faults.iter().any(|timed| is_meant(&timed.fault))
-}
-
-/// Checks that the data directory of each node has nothing but its data.
-async fn check_data(world: &World<'_>) -> Result<(), RunError> {
-    let check = async |node: NodeId, foreign| {
-        let data = world.launches[&node].data_directory.clone();
-        let checked =
-            world.placement.order(node, placement::MachineRequest::CheckData { data, foreign }).await;
-        checked.map_err(|why| RunError::Settings(format!("cannot inject these faults into {node}: {why}")))
-    };
-    let mut here = Vec::new();
-    for &node in &world.nodes {
-        if let MachineResponse::Path(data) = check(node, Vec::new()).await?
-            && world.place(node).host_directory.is_none()
-        {
-            here.push((node, data));
-        }
-    }
-    for &node in &world.nodes {
-        let others = here.iter().filter(|(other, _)| *other != node).map(|(_, data)| data.clone());
-        let of_target = world
-            .place(node)
-            .uploads()
-            .map_or_else(|| world.info.data.foreign.clone(), |directory| vec![directory]);
-        let of_run = world.directories[&node].ancestors().map(Path::to_owned);
-        check(node, of_target.into_iter().chain(of_run).chain(others).collect()).await?;
-    }
-    Ok(())
 }
 
 /// Runs faults until all are over, also after an error, so that each is healed. `outcome` keeps the first error.

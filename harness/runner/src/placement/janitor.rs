@@ -1,5 +1,5 @@
-//! A process that outlives the controller to clean up containers and heal faults in an already running
-//! system.
+//! A process that outlives the controller to clean up containers and directories, and to heal faults in an already
+//! running system.
 //!
 //! The janitor is a shell that reads scripts from a pipe and runs the last one when the pipe closes. Commands
 //! with side effects also hold the pipe open, so if the controller is killed with `kill -9`, they finish
@@ -96,6 +96,12 @@ fn content(mut file: File) -> io::Result<Vec<u8>> {
 /// Words as a command of the shell.
 pub(super) fn quoted(words: &[String]) -> String {
     ordalia_store::plan::Command::new(words.iter().map(String::as_str)).to_string()
+}
+
+/// Quotes a path for the shell. Fails unless it is UTF-8, because a lossy conversion would name another file.
+pub(super) fn quoted_path(path: &Path) -> io::Result<String> {
+    let text = path.to_str().ok_or_else(|| io::Error::other("expected a path that is valid UTF-8"))?;
+    Ok(format!("'{}'", text.replace('\'', r"'\''")))
 }
 
 #[cfg(test)]

@@ -25,6 +25,7 @@ use crate::placement::loopback::has_running_listener;
 use crate::placement::order::Supervised;
 use crate::placement::process::NodeProcess;
 use crate::placement::spawner::Spawner;
+use crate::placement::working_copy::WorkingCopy;
 use crate::placement::{
     Exit, LaunchSpec, MachineRequest, MachineResponse, PauseEvidence, Pipes, Placement, PlacementError,
     PortBlock, PortReservation, StartEvidence, StopEvidence, guard, installed_program, log, own_address,
@@ -53,6 +54,8 @@ pub struct LocalPlacement {
     starting: RwLock<()>,
     spawner: Spawner,
     supervisors: Mutex<BTreeMap<NodeId, Arc<Supervised>>>,
+    // Dropped after the nodes, which must never see the original directories.
+    working_copies: Mutex<BTreeMap<NodeId, WorkingCopy>>,
     ports: Vec<PortReservation>,
     blocks: Vec<PortBlock>,
 }
@@ -80,6 +83,7 @@ impl LocalPlacement {
             starting: RwLock::default(),
             spawner,
             supervisors: Mutex::default(),
+            working_copies: Mutex::default(),
             ports: Vec::new(),
             blocks: Vec::new(),
         })
@@ -99,6 +103,12 @@ impl LocalPlacement {
             supervisors.insert(node, Arc::new(Supervised { supervisor, damages: Mutex::default() }));
         }
         Ok(supervisors.get(&node).map(|supervised| supervised.supervisor.entrance()))
+    }
+
+    async fn use_working_copy(&self, node: NodeId, data: PathBuf) -> io::Result<MachineResponse> {
+        let copy = tokio::task::spawn_blocking(move || WorkingCopy::create(&data)).await??;
+        lock(&self.working_copies).insert(node, copy);
+        Ok(MachineResponse::Done)
     }
 
     fn process(&self, node: NodeId) -> Result<Arc<NodeProcess>, PlacementError> {
@@ -165,6 +175,9 @@ impl Placement for LocalPlacement {
             };
             let running = self.spawner.spawn(command, spec, entrance).await.map_err(not_started)?;
             let pid = running.pid();
+            if let Some(copy) = lock(&self.working_copies).get(&node) {
+                copy.note_process(pid).map_err(PlacementError::Controller)?;
+            }
             let process = Arc::new(NodeProcess { node, running });
             lock(&self.nodes).insert(node, Incarnation { number, process, _assertions: assertions });
             tracing::debug!(%node, pid, incarnation = number, "started");
@@ -248,6 +261,9 @@ impl Placement for LocalPlacement {
     }
 
     fn order(&self, node: NodeId, order: MachineRequest) -> BoxedFuture<'_, io::Result<MachineResponse>> {
+        if let MachineRequest::UseWorkingCopy(data) = order {
+            return Box::pin(self.use_working_copy(node, data));
+        }
         let supervised = lock(&self.supervisors).get(&node).cloned();
         let is_slow = order.is_slow();
         let obey = move || order.obey(supervised.as_deref());

@@ -58,6 +58,7 @@ mod running;
 mod site;
 mod spawner;
 mod traceback;
+mod working_copy;
 
 use std::collections::BTreeMap;
 use std::io;

@@ -16,7 +16,7 @@ use ordalia_supervisor::{
 use serde::{Deserialize, Serialize};
 
 use crate::lock;
-use crate::placement::installed_program;
+use crate::placement::{installed_program, working_copy};
 
 /// An action to perform on a node's machine. Unless a variant specifies otherwise, the response is
 /// [`MachineResponse::Done`].
@@ -66,6 +66,11 @@ pub enum MachineRequest {
         /// Paths that the data directory must not contain.
         foreign: Vec<PathBuf>,
     },
+    /// Checks whether a directory has any contents, and reports the result as [`MachineResponse::Holds`].
+    HasData(PathBuf),
+    /// Replaces the data directory at this canonical path with a copy, until the placement is dropped. The node must not
+    /// have been started.
+    UseWorkingCopy(PathBuf),
     /// Replaces the data of a node that is down.
     ClearData {
         /// The data directory.
@@ -134,6 +139,7 @@ impl MachineRequest {
     pub(super) fn obey(self, supervised: Option<&Supervised>) -> io::Result<MachineResponse> {
         match (self, supervised) {
             (Self::CheckData { data, foreign }, _) => check_data(&data, &foreign),
+            (Self::HasData(data), _) => working_copy::has_data(&data).map(MachineResponse::Holds),
             (Self::ClearData { data, files }, _) => {
                 DataDirectory::open(&data).map_err(io::Error::other)?.remove(|_| true)?;
                 for (name, text) in &files {

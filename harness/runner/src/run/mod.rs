@@ -283,6 +283,10 @@ impl Test<'_> {
     async fn start_cluster(&mut self, world: &mut World<'_>) -> Result<(), RunError> {
         Box::pin(self.crash_first_start(world)).await;
         let begun = std::time::Instant::now();
+        world.reset().await?;
+        for note in crate::faults::data::protect_existing(world, self.settings).await? {
+            self.observer.note(&note);
+        }
         world.start().await?;
         self.info.start_ms = Some(ordalia_store::plan::span::in_ms(begun.elapsed()));
         Ok(())

@@ -24,6 +24,7 @@ impl<'t> LiveCluster<'t> {
         directory: &RunDirectory,
     ) -> Result<Self, RunError> {
         let world = World::new(target, settings, directory, None).await?;
+        world.reset().await?;
         world.start().await?;
         Ok(Self(world))
     }

@@ -96,8 +96,9 @@ pub(crate) struct World<'t> {
     pub(crate) amendments: Vec<LaunchHook>,
     /// Whether they give each node a supervisor.
     pub(crate) is_supervised: bool,
-    pub(crate) placement: Arc<dyn Placement>,
+    /// Dropped before the placement, because it may save a log from a working copy that the placement discards.
     _companion: Option<CompanionHandle>,
+    pub(crate) placement: Arc<dyn Placement>,
 }
 
 impl<'t> World<'t> {
@@ -178,9 +179,13 @@ impl<'t> World<'t> {
         }
     }
 
+    /// Runs the target's commands that clear the state of earlier tests.
+    pub(crate) async fn reset(&self) -> Result<(), RunError> {
+        self.target.setup().reset().await.map_err(RunError::Target)
+    }
+
     /// Starts all nodes and waits until each responds. Then waits a limited time until they agree on a leader.
     pub(crate) async fn start(&self) -> Result<(), RunError> {
-        self.target.setup().reset().await.map_err(RunError::Target)?;
         for stage in self.target.layout().start_order(self.nodes.len() as u16) {
             for node in &stage {
                 self.start_node(*node).await?;

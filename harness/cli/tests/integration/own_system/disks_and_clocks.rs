@@ -1,11 +1,12 @@
 //! Power loss, bad disks and wrong clocks for a program that knows nothing of them.
 
 use std::fs;
+use std::path::PathBuf;
 
 use ordalia_tiers::{needs, nightly, second_tier};
 use tempfile::TempDir;
 
-use crate::support::{ROOT, expect_in, results};
+use crate::support::{Background, ROOT, eventually, expect_in, ordalia, results};
 
 const FILE: &str = r#"
 options.flaw = { default = "none" }
@@ -62,6 +63,15 @@ impl Keeper {
             text,
         );
         fs::read_to_string(self.0.path().join("results/latest/faults.jsonl")).unwrap_or_default()
+    }
+
+    /// Gives the node a custom data directory with a file that it never opens, and returns that file's path.
+    fn add_existing_file(&self) -> PathBuf {
+        self.change_file("count = 1", "count = 1\ndata = 'existing'");
+        let data = self.0.path().join("existing");
+        fs::create_dir(&data).unwrap();
+        fs::write(data.join("archive"), "precious").unwrap();
+        data.join("archive")
     }
 
     fn change_file(&self, old: &str, new: &str) {
@@ -176,6 +186,34 @@ fn data_that_could_be_more_than_the_data_of_the_node_is_refused() {
     keeper.run("", 254, "keeper.toml:4");
     keeper.change_file("files = ['../*']", "");
     keeper.run("", 254, "would leave corrupt data on up to 1 of 1 nodes");
+}
+
+#[needs("python3")]
+#[test]
+fn existing_data_is_restored_after_a_wipe_even_if_the_controller_is_killed() {
+    let keeper = Keeper::under_repeated(r#""kind":"disk","fault":"wipe""#, &[(100, 500_000)]);
+    let archive = keeper.add_existing_file();
+    let words = "run keeper.toml --schedule fault.json -t 10m".split(' ');
+    let controller = Background(ordalia().current_dir(&keeper.0).args(words).spawn().unwrap());
+    eventually("the wipe", || {
+        let faults = fs::read_to_string(keeper.0.path().join("results/latest/faults.jsonl")).ok()?;
+        faults.contains("damaged").then_some(())
+    });
+    assert!(!archive.exists());
+    drop(controller);
+    eventually("the cleanup", || (!keeper.0.path().join(".existing.ordalia").exists()).then_some(()));
+    assert_eq!(fs::read(archive).unwrap(), b"precious");
+}
+
+#[needs("python3")]
+#[test]
+fn existing_data_that_cannot_be_copied_is_damaged_only_with_consent() {
+    let keeper = Keeper::under(r#""kind":"disk","fault":"wipe""#);
+    let archive = keeper.add_existing_file();
+    std::os::unix::fs::symlink("../keeper.py", archive.with_file_name("link")).unwrap();
+    keeper.run("", 254, "could damage n1's existing data");
+    assert!(archive.exists());
+    keeper.run("--yes", 1, "faults may damage");
 }
 
 /// The schedule has each kind that a host or a supervisor carries out.
