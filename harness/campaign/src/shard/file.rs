@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use ordalia_store::record::Redactor;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -56,11 +57,7 @@ pub fn checksum(content: &[u8]) -> String {
 
 /// Overwrites secrets with stars. One of fewer than eight bytes stays, because it would match other text too.
 pub(super) fn hide(mut content: Vec<u8>, secrets: &[&str]) -> Vec<u8> {
-    for secret in secrets.iter().filter(|secret| secret.len() >= 8) {
-        for at in memchr::memmem::find_iter(&content, secret).collect::<Vec<_>>() {
-            content[at..at + secret.len()].fill(b'*');
-        }
-    }
+    Redactor::new(secrets.iter().copied().filter(|secret| secret.len() >= 8)).mask(&mut content);
     content
 }
 

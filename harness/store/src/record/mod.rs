@@ -56,6 +56,7 @@ mod origin;
 mod preload;
 mod programs;
 mod reading;
+mod redaction;
 mod samples;
 mod stamp;
 mod stored_history;
@@ -97,6 +98,7 @@ pub use programs::{Program, Programs};
 pub use reading::{
     each_json_line, each_line, last_lines, max_file_bytes, read_bytes, read_json, read_json_lines, read_text,
 };
+pub use redaction::{RedactedStream, Redactor};
 pub use samples::{DiskTotals, LinkTotals, LogSizeSample, ReportedStatusField, StateHash, StatusSample};
 pub use stamp::{time_stamp, time_stamp_before, time_text};
 pub use stored_history::StoredHistory;
