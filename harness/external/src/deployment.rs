@@ -171,17 +171,6 @@ impl Deployment {
         self.protocol_error.get_or_init(|| member.access.hide(why));
     }
 
-    /// Removes the data of the nodes from the directory of the run, if the clients have a secret. A server may have stored it
-    /// in plain text, as etcd 3.4 does in its write-ahead log.
-    pub fn remove_data_with_secrets(&self) {
-        if self.file.client.password.is_some() || self.file.client.token.is_some() {
-            // A node that never started has no data.
-            for member in self.members.values() {
-                drop(fs::remove_dir_all(member.place.records.join("data")));
-            }
-        }
-    }
-
     /// Resolves a name, number, address or URL to a node. Proxy addresses are also recognized.
     pub fn find(&self, text: &str) -> Option<NodeId> {
         let text = text
@@ -269,7 +258,8 @@ impl Deployment {
             .as_ref()
             .and_then(Weak::upgrade)
             .ok_or_else(|| io::Error::other("the run has ended"))?;
-        run(placement.as_ref(), member.place.node, self.launch(member, command), limit).await
+        let redact = |text| member.access.hide(text);
+        run(placement.as_ref(), member.place.node, self.launch(member, command), limit, redact).await
     }
 }
 
@@ -407,8 +397,6 @@ impl Member {
             fs::create_dir_all(&self.place.records)?;
             copy_log(&self.open_log()?, &mut File::create(self.kept_log())?)?;
         }
-        // A server may echo a password in its response to a command.
-        let _ = self.access.hide_in(&self.place.records.join("commands.log"));
-        self.access.hide_in(&self.kept_log())
+        Ok(())
     }
 }

@@ -145,6 +145,7 @@ impl Deployment {
         if passes {
             Ok(())
         } else {
+            let text = member.access.hide(text);
             Err(TargetError::Unavailable(format!("the `{name}` probe failed: {wanted}{}", excerpt(&text))))
         }
     }

@@ -77,11 +77,13 @@ fn not_started(error: PlacementError) -> io::Error {
 }
 
 /// Runs a command to its end on the machine of a node, and returns its output. Fails unless its status is 0.
+/// `redact` is applied to the output that the error quotes.
 pub(crate) async fn run(
     placement: &(dyn Placement + 'static),
     node: NodeId,
     spec: LaunchSpec,
     limit: Duration,
+    redact: impl Fn(String) -> String,
 ) -> io::Result<String> {
     let name = spec.program.display().to_string();
     let log = spec.log_file.clone();
@@ -91,7 +93,7 @@ pub(crate) async fn run(
     if exit.code == Some(0) {
         return Ok(without_sdk_banner(&text).to_owned());
     }
-    let output = crate::excerpt(&text);
-    let errors = last_words(placement, node, &log).await;
+    let output = crate::excerpt(&redact(text));
+    let errors = redact(last_words(placement, node, &log).await);
     Err(io::Error::other(format!("{name} {exit}: {output}{errors}")))
 }

@@ -7,7 +7,6 @@ mod login;
 mod tls;
 
 use std::net::SocketAddr;
-use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, OnceLock};
@@ -15,6 +14,9 @@ use std::time::{Duration, Instant};
 use std::{env, fs, io};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
+use ordalia_node::NodeId;
+use ordalia_store::plan::TestPlan;
+use ordalia_store::record::Redactor;
 use thiserror::Error;
 pub(crate) use tls::Tls;
 #[cfg(feature = "mysql")]
@@ -25,6 +27,7 @@ use tokio::net::TcpStream;
 use crate::deployment::Member;
 use crate::file::{Description, Protocol, Secret};
 use crate::socket::connect;
+use crate::template::{Values, render};
 
 /// A connection, with or without TLS.
 pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -47,6 +50,8 @@ pub(crate) struct Access {
     /// considered invalid.
     first_forbidden: OnceLock<Instant>,
     patience: Duration,
+    redactor: OnceLock<Redactor>,
+    data_redactor: OnceLock<Redactor>,
 }
 
 /// Why the credentials in `[client]` cannot be loaded. No variant contains a secret.
@@ -64,21 +69,15 @@ pub(crate) enum AccessError {
     Identity(#[from] tokio_rustls::rustls::Error),
 }
 
-/// The beginning of a secret is hidden too if it has at least this many bytes.
-const SHORTEST_PREFIX: usize = 12;
-
-fn with_unicode_escapes(text: &str, is_escaped: fn(char) -> bool) -> String {
-    let escape =
-        |c: char| String::from_iter(c.encode_utf16(&mut [0; 2]).iter().map(|unit| format!("\\u{unit:04x}")));
-    text.chars().map(|c| if is_escaped(c) { escape(c) } else { c.to_string() }).collect()
-}
+/// A shorter secret could occur in the workload's data by chance, and redacting it there would cause a false alarm.
+const MIN_BYTES_IN_DATA: usize = 12;
 
 impl Access {
     /// Loads the secrets and certificates specified in the target file, expanding this node's placeholders.
     pub fn load(file: &Description, member: &Member) -> Result<Self, AccessError> {
         let client = &file.client;
         let read = |key, secret: &Option<Secret>| {
-            secret.as_ref().map(|secret| read_secret(key, secret, member)).transpose()
+            secret.as_ref().map(|secret| read_secret(key, secret, &member.values)).transpose()
         };
         let user = client.user.as_ref().map(|user| member.render(user));
         let password = read("password", &client.password)?;
@@ -113,60 +112,24 @@ impl Access {
                 || status == 403 && self.first_forbidden.get_or_init(Instant::now).elapsed() > self.patience)
     }
 
-    /// Returns the password and the header's token or encoded password, including their JSON-escaped forms.
+    /// Returns the password, and the token or the encoded credentials in the `Authorization` header.
     pub fn secrets(&self) -> Vec<String> {
         let header = self.authorization.as_ref().and_then(|value| Some(value.split_once(' ')?.1));
-        let mut spellings = Vec::new();
-        for secret in header.into_iter().chain(self.password.as_deref()).filter(|secret| !secret.is_empty()) {
-            let json = secret.replace('\\', r"\\").replace('"', "\\\"");
-            // Go also escapes the characters of HTML, Python all but ASCII, and PHP slashes.
-            let go = with_unicode_escapes(&json, |c| "<>&".contains(c));
-            let python = with_unicode_escapes(&json, |c| !c.is_ascii());
-            spellings.extend([secret.to_owned(), python.replace('/', r"\/"), python, go, json]);
-        }
-        spellings.dedup();
-        spellings
+        header.into_iter().chain(self.password.as_deref()).map(str::to_owned).collect()
     }
 
-    /// Removes the secrets from a successful response, unless one is so short that it could also be part of the data.
+    /// Redacts a successful response, except for secrets that are so short that they could be part of the data.
     pub fn hide_in_data(&self, text: String) -> String {
-        if self.secrets().iter().all(|secret| secret.len() >= SHORTEST_PREFIX) {
-            self.hide(text)
-        } else {
-            text
-        }
+        self.data_redactor.get_or_init(|| self.redactor().with_min_length(MIN_BYTES_IN_DATA)).redact(text)
     }
 
-    /// Redacts the secrets in an error message. Some servers quote all or part of a rejected request.
-    pub fn hide(&self, mut text: String) -> String {
-        for secret in self.secrets() {
-            let ends = SHORTEST_PREFIX.min(secret.len())..=secret.len();
-            let found = ends.filter_map(|end| secret.get(..end)).take_while(|prefix| text.contains(prefix));
-            let prefixes: Vec<&str> = found.collect();
-            text = prefixes.iter().rev().fold(text, |text, prefix| text.replace(prefix, "***"));
-        }
-        text
+    /// Redacts an error message. Some servers quote all or part of a rejected request.
+    pub fn hide(&self, text: String) -> String {
+        self.redactor().redact(text)
     }
 
-    /// Overwrites the secrets in a log with asterisks. The log's length is preserved, because the run records
-    /// offsets into it.
-    pub fn hide_in(&self, log: &Path) -> io::Result<()> {
-        const STEP: u64 = 1 << 20;
-        for secret in self.secrets().iter().map(String::as_bytes) {
-            let file = fs::File::options().read(true).write(true).open(log)?;
-            let mut chunk = vec![0; STEP as usize + secret.len()];
-            for start in (0..file.metadata()?.len()).step_by(STEP as usize) {
-                let length = file.read_at(&mut chunk, start)?;
-                let found =
-                    memchr::memmem::find_iter(&chunk[..length], &secret[..secret.len().min(SHORTEST_PREFIX)]);
-                for at in found.filter(|at| (*at as u64) < STEP) {
-                    let matching =
-                        chunk[at..length].iter().zip(secret).take_while(|(byte, own)| byte == own).count();
-                    file.write_all_at(&vec![b'*'; matching], start + at as u64)?;
-                }
-            }
-        }
-        Ok(())
+    fn redactor(&self) -> &Redactor {
+        self.redactor.get_or_init(|| Redactor::new(self.secrets()))
     }
 
     /// Opens a connection, using TLS if it is configured.
@@ -183,16 +146,38 @@ impl Access {
     }
 }
 
-fn read_secret(key: &'static str, secret: &Secret, member: &Member) -> Result<String, AccessError> {
+/// Returns the secrets that can be read before the nodes have addresses. `common` has the options and `{directory}`.
+pub(crate) fn early_secrets(file: &Description, common: &Values) -> Vec<String> {
+    let Some(secret) = file.client.password.as_ref().or(file.client.token.as_ref()) else {
+        return Vec::new();
+    };
+    let mut values = common.clone();
+    let mut secrets = Vec::new();
+    for node in NodeId::all(TestPlan::MAX_NODES) {
+        values.insert("id".to_owned(), node.to_string());
+        values.insert("number".to_owned(), node.number().to_string());
+        values.insert("index".to_owned(), node.index().to_string());
+        // Loading the credentials reports a missing secret later.
+        secrets.extend(read_secret("password", secret, &values).ok());
+    }
+    secrets
+}
+
+fn read_secret(key: &'static str, secret: &Secret, values: &Values) -> Result<String, AccessError> {
     match secret {
         Secret::Env { env } => {
-            let name = member.render(env);
+            let name = render(env, values);
             env::var(&name).ok().filter(|text| !text.is_empty()).ok_or(AccessError::Variable { key, name })
         }
-        Secret::File { file } => read_file(key, member.path(file), "one line of text", |bytes| {
-            let line = std::str::from_utf8(bytes).ok()?.trim_end_matches(['\r', '\n']);
-            (line.lines().count() == 1).then(|| line.to_owned())
-        }),
+        Secret::File { file } => read_file(
+            key,
+            Path::new(&values["directory"]).join(render(file, values)),
+            "one line of text",
+            |bytes| {
+                let line = std::str::from_utf8(bytes).ok()?.trim_end_matches(['\r', '\n']);
+                (line.lines().count() == 1).then(|| line.to_owned())
+            },
+        ),
     }
 }
 
@@ -230,16 +215,5 @@ mod tests {
     fn secrets_are_removed_from_messages() {
         let access = Access { password: Some("hunter2".to_owned()), ..with_token(Duration::ZERO) };
         assert_eq!(access.hide("Bearer s3cret, hunter2".to_owned()), "Bearer ***, ***");
-        let long = Access { password: Some("0123456789abcdefgh".to_owned()), ..Access::default() };
-        assert_eq!(long.hide("found 0123456789abcd… at 0123".to_owned()), "found ***… at 0123");
-    }
-
-    #[test]
-    fn escaped_and_truncated_secrets_are_hidden_in_a_log() {
-        let access = Access { password: Some("p&ssword-0123456".to_owned()), ..Access::default() };
-        let log = tempfile::NamedTempFile::new().unwrap();
-        fs::write(&log, r"a p\u0026ssword-0123456 b p&ssword-01234 c").unwrap();
-        access.hide_in(log.path()).unwrap();
-        assert_eq!(fs::read_to_string(&log).unwrap().replace('*', ""), "a  b  c");
     }
 }

@@ -21,9 +21,10 @@ const LIST_LIMIT: Duration = Duration::from_secs(5);
 
 impl External {
     async fn run(&self, member: &Member, command: &Words, limit: Duration) -> Result<String, TargetError> {
-        // The source is dropped, because its message may contain a secret.
-        let redacted = |why: std::io::Error| TargetError::Command(member.access.hide(why.to_string()));
-        self.deployment().run(member, command, limit).await.map_err(redacted)
+        self.deployment()
+            .run(member, command, limit)
+            .await
+            .map_err(|why| TargetError::Command(why.to_string()))
     }
 
     fn membership(&self) -> Result<&MembershipSpec, TargetError> {

@@ -16,17 +16,20 @@ use std::time::Duration;
 
 use ordalia_nemesis::{FaultKind, Version};
 use ordalia_node::{FaultModel, NodeGroup, NodeId};
-use ordalia_runner::placement::{LaunchSpec, LocalPlacement, Pipes, Placement, Site};
+use ordalia_runner::placement::{
+    LaunchSpec, LocalPlacement, Pipes, Placement, ScratchDirectory, Site, copy_redacted_logs,
+};
 use ordalia_runner::target::{
     BoxedFuture, CachedConnection, Client, ClientKind, CompanionHandle, CustomFaults, DataFaultPolicy,
     FaultProbeResult, Layout, MembershipAdmin, NodeEnvironment, NodeReport, Ports, Probes, ProtocolMonitor,
     Setup, StartupTimeout, Target, TargetError, TargetInfo, Wiring,
 };
 use ordalia_store::plan::TestPlan;
-use ordalia_store::record::{CLIENT_LOG, Finding, StateHash, TargetSettings, Traffic};
+use ordalia_store::record::{CLIENT_LOG, Finding, Redactor, StateHash, TargetSettings, Traffic};
 pub(crate) use site::{ENGINE, host_of};
 use tempfile::TempDir;
 
+use crate::access::early_secrets;
 use crate::built_in::unpack;
 use crate::clients::{Caller, EqualValues, OwnKeys, Spellings, nats};
 use crate::deployment::{Deployment, Member};
@@ -74,7 +77,6 @@ impl Drop for Keeper {
         for member in self.0.members.values() {
             drop(member.keep_log());
         }
-        self.0.remove_data_with_secrets();
         if let Some(hub) = &self.1 {
             hub.close();
         }
@@ -171,6 +173,22 @@ impl External {
         self.deployment.get().expect("the runner starts the companion before the nodes")
     }
 
+    /// Runs the build command, and stores its log in the run.
+    async fn run_build(&self, command: LaunchSpec, run_directory: &Path) -> io::Result<()> {
+        // The build may generate the secrets, so its log is staged until it has finished.
+        let scratch = self.has_secrets().then(ScratchDirectory::new).transpose()?;
+        let redactor = || Redactor::new(self.secrets());
+        let output = scratch.as_ref().map_or(run_directory, ScratchDirectory::path);
+        let spec =
+            LaunchSpec { data_directory: output.to_owned(), log_file: output.join("build.log"), ..command };
+        let here = LocalPlacement::new().map_err(io::Error::other)?;
+        let built = run(&here, ONLY, spec, COMMAND_LIMIT, |text| redactor().redact(text)).await;
+        if scratch.is_some() {
+            copy_redacted_logs(output, run_directory, &redactor())?;
+        }
+        built.map(drop)
+    }
+
     /// The command that starts a node in the version that `place` names. A node that has joined the cluster also gets the
     /// `arguments` of `[membership]`.
     fn command(&self, member: &Member, place: &NodeEnvironment) -> Option<Words> {
@@ -216,14 +234,7 @@ impl Setup for External {
                 return Ok(());
             }
             let spec = in_directory(words, Path::new(directory));
-            let spec = LaunchSpec {
-                data_directory: run_directory.to_owned(),
-                log_file: run_directory.join("build.log"),
-                ..spec
-            };
-            let here =
-                LocalPlacement::new().map_err(|why| TargetError::caused(format!("build: {why}"), why))?;
-            run(&here, ONLY, spec, COMMAND_LIMIT)
+            self.run_build(spec, run_directory)
                 .await
                 .map_err(|why| TargetError::caused(format!("build: {why}"), why))?;
             built.insert(key);
@@ -385,15 +396,17 @@ impl Probes for External {
 }
 
 impl ProtocolMonitor for External {
-    fn hide_secrets(&self, node: NodeId, line: String) -> String {
-        match self.deployment.get().and_then(|deployment| deployment.members.get(&node)) {
-            Some(member) => member.access.hide(line),
-            None => line,
-        }
+    fn has_secrets(&self) -> bool {
+        self.file.client.password.is_some() || self.file.client.token.is_some()
     }
 
     fn secrets(&self) -> Vec<String> {
-        self.deployment().members.values().flat_map(|member| member.access.secrets()).collect()
+        let mut secrets = Vec::new();
+        if let Some(deployment) = self.deployment.get() {
+            secrets.extend(deployment.members.values().flat_map(|member| member.access.secrets()));
+        }
+        // The credentials have not been loaded yet, or loading them has failed.
+        if secrets.is_empty() { early_secrets(&self.file, &self.common) } else { secrets }
     }
 
     fn client_kind(&self, node: NodeId) -> ClientKind {

@@ -22,7 +22,6 @@ mod guest;
 mod job;
 mod record;
 mod replay;
-mod secrets;
 mod session;
 mod timeline;
 

@@ -1,12 +1,16 @@
 //! Runs a test in the engine and stores the run, and proves a finding by running it again.
 
+use std::path::Path;
+use std::{fs, io};
+
 use anyhow::Context;
 use ordalia_deterministic::{self as engine, Records, Settings, TerminationReason, copy_directory};
 use ordalia_generator::Workload;
+use ordalia_runner::placement::{ScratchDirectory, copy_redacted_logs};
 use ordalia_runner::target::Target;
 use ordalia_runner::{NoopObserver, Observer, TestSettings, create_run};
 use ordalia_store::record::{
-    DeterministicRunInfo, RecordError, ReplayOutcome, RunDirectory, RunInfo, read_json, write_json,
+    DeterministicRunInfo, RecordError, Redactor, ReplayOutcome, RunDirectory, RunInfo, read_json, write_json,
 };
 use tokio::sync::watch;
 
@@ -58,7 +62,10 @@ pub(crate) fn record(
     let records = engine_directory(&run);
     records.create_dir_all().map_err(RecordError::at(&records))?;
     let expected_trace = original.and_then(OriginalRun::expected_trace);
-    let mut settings = Settings { expected_trace, ..job.settings(records.path())? };
+    // The engine records the nodes' output verbatim, so those records must stay out of a run that has secrets.
+    let scratch = target.inspector().has_secrets().then(ScratchDirectory::new).transpose()?;
+    let raw_records = scratch.as_ref().map_or(records.path(), ScratchDirectory::path);
+    let mut settings = Settings { expected_trace, ..job.settings(raw_records)? };
     let session = loop {
         job.breakpoints.clone_from(&settings.breakpoints);
         write_json(&records.join(Job::FILE), &job)?;
@@ -84,7 +91,11 @@ pub(crate) fn record(
     info.determinism = Some(determinism);
     run.write_info(&info)?;
     write_json(&records.join(INPUTS), &session.summary.inputs)?;
-    timeline::write(&run, &info, &session.secrets)?;
+    if scratch.is_some() {
+        fs::copy(Records(raw_records).trace(), Records(records.path()).trace())
+            .context("cannot store the engine's trace")?;
+    }
+    timeline::write(&run, &info, raw_records, &session.redactor)?;
     match session.failure {
         Some(failure) => Err(with_engine_hint(&failure, &session.summary.refused_calls)),
         None => Ok(run),
@@ -110,7 +121,7 @@ fn note_withheld_variables(
     test: &TestSettings,
     observer: &dyn Observer,
 ) {
-    let Ok(target_file) = std::fs::canonicalize(&test.plan.target) else { return };
+    let Ok(target_file) = fs::canonicalize(&test.plan.target) else { return };
     let directories = [&settings.working_directory, target_file.parent().unwrap_or(&target_file)];
     let files = session.summary.inputs.files.keys();
     if let Some(warning) = environment::warn_about_withheld(files, &directories, &settings.environment) {
@@ -121,9 +132,8 @@ fn note_withheld_variables(
 /// Copies the guest's run into the stored one, and returns its record with what only this process knows.
 fn collect(session: &Session, run: &RunDirectory, planned: RunInfo) -> Result<RunInfo, Error> {
     if let Some(inside) = session.run_directory() {
-        copy_directory(&inside, run.root()).context("cannot copy the run out of the engine")?;
+        copy_run(&inside, run.root(), &session.redactor).context("cannot copy the run out of the engine")?;
     }
-    session.secrets.scrub(run, planned.nodes).context("cannot remove the secrets from the run")?;
     // A run that the engine has ended early still gets a verdict and a report.
     for file in [run.history(), run.faults()] {
         file.open_to_append().map_err(RecordError::at(&file))?;
@@ -133,6 +143,21 @@ fn collect(session: &Session, run: &RunDirectory, planned: RunInfo) -> Result<Ru
         RunInfo { command: planned.command, started: planned.started, unoptimised: false, ..recorded };
     info.set_budget(&planned.plan.budget());
     Ok(info)
+}
+
+/// Copies a guest's run. If it has secrets, node logs are redacted and node data is left out, as in a native run.
+fn copy_run(from: &Path, to: &Path, redactor: &Redactor) -> io::Result<()> {
+    if redactor.is_empty() {
+        return copy_directory(from, to);
+    }
+    // The runner has already redacted its own records, which are the top-level files.
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        if entry.file_type()?.is_file() {
+            fs::copy(entry.path(), to.join(entry.file_name()))?;
+        }
+    }
+    copy_redacted_logs(&from.join("nodes"), &to.join("nodes"), redactor)
 }
 
 /// `was_compared` is true if the engine had the trace of another run.
@@ -182,7 +207,7 @@ pub(crate) fn prove(
     observer.phase("rerunning the test to confirm that it reproduces");
     let records = engine_directory(run);
     let job: Job = read_json(&records.join(Job::FILE), "an engine job")?;
-    let scratch = tempfile::tempdir()?;
+    let scratch = ScratchDirectory::new()?;
     let expected_trace = Some(std::path::absolute(Records(records.path()).trace())?);
     let settings = Settings { expected_trace, ..job.settings(scratch.path())? };
 

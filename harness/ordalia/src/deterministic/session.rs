@@ -11,12 +11,12 @@ use ordalia_deterministic::{
 };
 use ordalia_history::verdict::text::{many, one_line};
 use ordalia_runner::Observer;
+use ordalia_store::record::Redactor;
 use tokio::sync::watch;
 
 use super::ENGINE_COMMAND;
 use super::guest::Told;
 use super::job::NO_PURGE;
-use super::secrets::Secrets;
 use crate::Error;
 
 /// The real time between two looks at the user's interruption.
@@ -37,7 +37,8 @@ pub(super) struct Session {
     /// Why the guest could not complete the test.
     pub failure: Option<Error>,
     pub was_interrupted: bool,
-    pub secrets: Secrets,
+    /// Redacts the secrets that the guest has reported.
+    pub redactor: Redactor,
 }
 
 fn start(settings: &Settings) -> Result<Engine, engine::Failure> {
@@ -68,7 +69,7 @@ impl Session {
         let mut engine = start(settings).map_err(unavailable)?;
         let mut guest_run = None;
         let mut failure = None;
-        let mut secrets = Secrets::default();
+        let mut redactor = Redactor::default();
         let mut interrupted_at: Option<Instant> = None;
         let mut last_copy = Instant::now();
         loop {
@@ -78,7 +79,7 @@ impl Session {
             match event {
                 Event::Ended(summary) => {
                     let was_interrupted = interrupted_at.is_some();
-                    return Ok(Self { engine, summary, guest_run, failure, was_interrupted, secrets });
+                    return Ok(Self { engine, summary, guest_run, failure, was_interrupted, redactor });
                 }
                 Event::Nothing => {}
                 Event::Told(text) => {
@@ -91,7 +92,7 @@ impl Session {
                     };
                     match serde_json::from_str(&text)? {
                         Told::Directory(root) => guest_run = Some(root),
-                        Told::Secrets(told) => secrets = Secrets(told),
+                        Told::Secrets(told) => redactor = Redactor::new(told),
                         Told::Phase(name) => observer.phase(&name),
                         Told::Progress(progress) => observer.progress(&progress),
                         Told::Note(text) => observer.note(&shown(text)),

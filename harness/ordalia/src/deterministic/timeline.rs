@@ -3,7 +3,7 @@
 //! All records use the same virtual clock, and only one thread runs at a time, so timestamp order is exact.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use ordalia_deterministic::{FileWrite, Host, Output, Records, Transmission};
 use ordalia_history::verdict::text::{many, shorten};
@@ -12,14 +12,11 @@ use ordalia_nemesis::Injection;
 use ordalia_node::NodeId;
 use ordalia_node::assertion::{AssertType, AssertionLine};
 use ordalia_store::record::{
-    ConfinedPath, ForwardedData, RecordError, RunDirectory, RunInfo, StatusSample, TraceEvent,
+    ConfinedPath, ForwardedData, RecordError, Redactor, RunDirectory, RunInfo, StatusSample, TraceEvent,
     TraceEventKind, each_json_line, read_fault_records, write_json_lines,
 };
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
-
-use super::job::engine_directory;
-use super::secrets::Secrets;
 
 /// The longest text of an event, in characters. The logs and the history have the rest.
 const MAX_TEXT: usize = 400;
@@ -31,11 +28,17 @@ struct Timeline {
     load_start_ns: u64,
     /// The number of messages so far.
     messages: u64,
+    redactor: Redactor,
 }
 
-/// Writes the trace of a run, and removes the records of the engine that it replaces.
-pub(super) fn write(run: &RunDirectory, info: &RunInfo, secrets: &Secrets) -> Result<(), RecordError> {
-    let directory = engine_directory(run);
+/// Writes the trace of a run, and removes the engine's files in `records` that it replaces.
+pub(super) fn write(
+    run: &RunDirectory,
+    info: &RunInfo,
+    records: &Path,
+    redactor: &Redactor,
+) -> Result<(), RecordError> {
+    let directory = ConfinedPath::new(records);
     let file_of = |path: PathBuf| directory.join(path.file_name().unwrap_or_default());
     let output = file_of(Records(directory.path()).output());
     let traffic = file_of(Records(directory.path()).traffic());
@@ -44,8 +47,9 @@ pub(super) fn write(run: &RunDirectory, info: &RunInfo, secrets: &Secrets) -> Re
 
     // Without a load there is nothing to relate the logs to.
     if let Some(load_start_ns) = info.determinism.as_ref().and_then(|determinism| determinism.load_start_ns) {
-        let mut timeline = Timeline { events: Vec::new(), load_start_ns, messages: 0 };
-        timeline.add_logs(&output, secrets);
+        let mut timeline =
+            Timeline { events: Vec::new(), load_start_ns, messages: 0, redactor: redactor.clone() };
+        timeline.add_logs(&output);
         timeline.add_file_writes(&file_writes);
         timeline.add_traffic(&traffic);
         timeline.add_forwarded(&forwarded);
@@ -95,11 +99,12 @@ impl Timeline {
     }
 
     /// A line gets the time of the write that has completed it.
-    fn add_logs(&mut self, file: &ConfinedPath, secrets: &Secrets) {
+    fn add_logs(&mut self, file: &ConfinedPath) {
         let mut unfinished = BTreeMap::<Host, String>::new();
         each(file, |Output { time_ns, host, text }| {
-            let text = secrets.hide(unfinished.remove(&host).unwrap_or_default() + &text);
+            let text = unfinished.remove(&host).unwrap_or_default() + &text;
             let (lines, rest) = text.rsplit_once('\n').unwrap_or(("", &text));
+            let lines = self.redactor.redact(lines.to_owned());
             for line in lines.lines().filter(|line| !line.trim().is_empty()) {
                 self.add(
                     time_ns,
@@ -118,7 +123,7 @@ impl Timeline {
                 None => vec![format!("writes {name}")],
             };
             for event in events {
-                let event = shorten(&event, MAX_TEXT);
+                let event = shorten(&self.redactor.redact(event), MAX_TEXT);
                 self.add(
                     time_ns,
                     TraceEventKind::Traced { node: node_of(host), event, detail: String::new(), term: None },
@@ -139,7 +144,7 @@ impl Timeline {
                     node_of(to),
                     sent_ns,
                     arrived_ns,
-                    shorten(&line, MAX_MESSAGE_TEXT),
+                    shorten(&self.redactor.redact(line), MAX_MESSAGE_TEXT),
                 );
             }
         });

@@ -53,8 +53,7 @@ impl World<'_> {
         let mut logs = Vec::new();
         for (node, _) in nodes.into_iter().zip(listening).filter(|(_, is)| *is) {
             let log = self.placement.fetch(node, &self.launches[&node].log_file).await;
-            let traceback =
-                self.without_secrets(node, log.map(|log| first_traceback(&log)).unwrap_or_default());
+            let traceback = self.without_secrets(log.map(|log| first_traceback(&log)).unwrap_or_default());
             logs.push(NodeLog { node: node.to_string(), traceback, tail: self.log_tail(node).await });
         }
         logs.sort_by_key(|log| log.traceback.is_empty());

@@ -57,6 +57,7 @@ mod reaper;
 mod running;
 mod site;
 mod spawner;
+mod staging;
 mod traceback;
 mod working_copy;
 
@@ -88,6 +89,7 @@ pub use port_block::PortBlock;
 
 pub use running::{ExistingClusterPlan, ExistingNode, LinkCommands};
 pub use site::Site;
+pub use staging::{ScratchDirectory, Staging, copy_redacted_logs};
 pub(crate) use traceback::first_traceback;
 
 use crate::network::Network;

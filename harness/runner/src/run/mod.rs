@@ -273,6 +273,9 @@ impl Test<'_> {
         recorder.sync().map_err(recording(&path))?;
 
         // Collect the events and assertions that the nodes have written.
+        if let Some(staging) = &world.staging {
+            staging.flush().map_err(recording(self.directory.root()))?;
+        }
         merge_node_events(&self.directory, &self.info.deaths)?;
         let (assertions, violated) = read_assertions(&self.directory, self.info.nodes, recorder.now_ns())?;
         self.info.assertions = assertions;
@@ -356,7 +359,10 @@ impl Test<'_> {
         write_json(&self.directory.node_events_json(), &self.node_events)?;
         self.info.traffic = self.target.inspector().traffic();
         write_json(&self.directory.links(), &world.network.totals())?;
-        let forwarded = world.network.take_forwarded();
+        let mut forwarded = world.network.take_forwarded();
+        for data in &mut forwarded {
+            data.text = world.redactor.redact(std::mem::take(&mut data.text));
+        }
         if !forwarded.is_empty() {
             write_json_lines(&self.directory.file(ForwardedData::FILE), forwarded)?;
         }
@@ -490,7 +496,7 @@ fn recording(path: &Path) -> impl Fn(std::io::Error) -> RunError + use<> {
 fn check_programs(world: &World<'_>, workload: &dyn Workload) -> Result<(), RunError> {
     world.check_target()?;
     match workload.failure() {
-        Some(why) => Err(RunError::Target(TargetError::Protocol(why))),
+        Some(why) => Err(RunError::Target(TargetError::Protocol(world.redactor.redact(why)))),
         None => Ok(()),
     }
 }

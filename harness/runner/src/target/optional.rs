@@ -183,12 +183,12 @@ pub trait ProtocolMonitor: Sync {
         ClientKind::BuiltIn
     }
 
-    /// Redacts client passwords from a line of a node's log, so that it can be displayed and stored.
-    fn hide_secrets(&self, _node: NodeId, line: String) -> String {
-        line
+    /// Returns whether the clients use a password or a token, even if it cannot be read yet.
+    fn has_secrets(&self) -> bool {
+        false
     }
 
-    /// Returns the clients' passwords and tokens. Called only after [`Setup::start_companion`].
+    /// Returns the clients' passwords and tokens. The list may be incomplete before [`Setup::start_companion`].
     fn secrets(&self) -> Vec<String> {
         Vec::new()
     }

@@ -9,6 +9,7 @@ pub(crate) mod heal;
 pub(crate) mod holds;
 pub(crate) mod live;
 pub(crate) mod monitor;
+mod output;
 mod reports;
 pub(crate) mod stability;
 mod start_limit;
@@ -28,12 +29,14 @@ use ordalia_deterministic::Host;
 use ordalia_driver::FollowerCapabilities;
 use ordalia_nemesis::{ClusterView, Version};
 use ordalia_node::{NodeGroup, NodeId};
-use ordalia_store::record::{DiskTotals, RunDirectory};
+use ordalia_store::record::{DiskTotals, Redactor, RunDirectory};
 use tokio::time::sleep;
 
 use crate::blame::stopped::Stopped;
 use crate::network::Network;
-use crate::placement::{LaunchHook, LaunchSpec, MachineRequest, Placement, PlacementError, StartEvidence};
+use crate::placement::{
+    LaunchHook, LaunchSpec, MachineRequest, Placement, PlacementError, Staging, StartEvidence,
+};
 use crate::target::{
     CachedConnection, ClientKind, CompanionHandle, NodeEnvironment, Target, TargetError, TargetInfo,
 };
@@ -42,6 +45,7 @@ use crate::world::deaths::Deaths;
 use crate::world::disks::DiskCounts;
 use crate::world::followers::Followers;
 use crate::world::holds::Holds;
+use crate::world::output::OutputDirectory;
 use crate::world::wires::Wires;
 use crate::{NotReadyReason, RunError, TestSettings, lock};
 
@@ -99,6 +103,10 @@ pub(crate) struct World<'t> {
     /// Dropped before the placement, because it may save a log from a working copy that the placement discards.
     _companion: Option<CompanionHandle>,
     pub(crate) placement: Arc<dyn Placement>,
+    /// Redacts program output that is quoted in messages.
+    pub(crate) redactor: Redactor,
+    /// Present if the nodes write outside the run directory. Dropped last, when all logs are complete.
+    pub(crate) staging: Option<Staging>,
 }
 
 impl<'t> World<'t> {
@@ -124,8 +132,11 @@ impl<'t> World<'t> {
         }
         // Only now does the target know all files that its hosts need.
         let mut info = target.info();
-        let records = records(&nodes, directory)?;
-        let mut placement = Box::pin(info.site.open(target, directory.root(), &records)).await?;
+        info.data.foreign.push(directory.root().to_owned());
+        let output = OutputDirectory::new(target, settings, directory)?;
+        let records = nodes.iter().map(|node| (*node, output.node(*node))).collect();
+        let opened = Box::pin(info.site.open(target, output.path(), &records)).await;
+        let mut placement = opened.map_err(|error| output.abandon(target, error))?;
         let wires = Wires::lay(target, settings, placement.as_mut())?;
         let placement = Arc::<dyn Placement>::from(placement);
         let places = places(&wires, records, placement.as_ref(), settings, directory, service_url);
@@ -133,6 +144,8 @@ impl<'t> World<'t> {
         let not_started = RunError::system("cannot start the nodes' companion service");
         let companion =
             target.setup().start_companion(&places, Some(Arc::downgrade(&placement))).map_err(not_started)?;
+        let redactor = Redactor::new(target.inspector().secrets());
+        let staging = output.publish(&redactor)?;
         let launches = places.iter().map(|place| (place.node, target.launch_spec(place))).collect();
         info.faults.retain(|kind| !(settings.plan.direct && kind.is_of_links()));
 
@@ -168,6 +181,8 @@ impl<'t> World<'t> {
             is_supervised: false,
             placement,
             _companion: companion,
+            redactor,
+            staging,
         })
     }
 
@@ -303,12 +318,12 @@ impl<'t> World<'t> {
 
     /// The last lines of a node's log, oldest first. If the log cannot be read, one line says so.
     pub(crate) async fn log_tail(&self, node: NodeId) -> Vec<String> {
-        self.without_secrets(node, self.placement.log_tail(node, &self.launches[&node].log_file).await)
+        self.without_secrets(self.placement.log_tail(node, &self.launches[&node].log_file).await)
     }
 
     /// Lines of a node's log as they may be shown.
-    pub(crate) fn without_secrets(&self, node: NodeId, lines: Vec<String>) -> Vec<String> {
-        lines.into_iter().map(|line| self.target.inspector().hide_secrets(node, line)).collect()
+    pub(crate) fn without_secrets(&self, lines: Vec<String>) -> Vec<String> {
+        lines.into_iter().map(|line| self.redactor.redact(line)).collect()
     }
 
     /// Waits until the cluster-wide probes pass. If they receive responses but never pass, the target file is
@@ -486,15 +501,6 @@ impl<'t> World<'t> {
         let heard = |node: NodeId| last.iter().any(|(other, report)| *other == node && report.is_some());
         self.disks.totals(heard)
     }
-}
-
-/// The directory of each node in the run. A node may run in another working directory, so the paths are absolute.
-fn records(nodes: &[NodeId], directory: &RunDirectory) -> Result<BTreeMap<NodeId, PathBuf>, RunError> {
-    let of = |node: &NodeId| {
-        let path = directory.node(*node).path().to_owned();
-        Ok((*node, std::path::absolute(&path).map_err(|source| RunError::Recording { path, source })?))
-    };
-    nodes.iter().map(of).collect()
 }
 
 /// The addresses and files of each node.

@@ -115,12 +115,12 @@ pub(crate) async fn mark_logs(
     directory: &RunDirectory,
 ) -> io::Result<()> {
     let mut file = directory.file(LogSizeSample::FILE).open_to_append()?;
-    let logs = Vec::from_iter(world.nodes.iter().map(|&node| (node, directory.node(node).join("log"))));
+    let logs = Vec::from_iter(world.nodes.iter().map(|&node| (node, world.place(node).records.join("log"))));
     let mut lengths = BTreeMap::new();
     loop {
         for &(node, ref log) in &logs {
             // The log is not opened, because that takes many more system calls.
-            let bytes = log.path().symlink_metadata().map_or(0, |metadata| metadata.len());
+            let bytes = log.symlink_metadata().map_or(0, |metadata| metadata.len());
             if lengths.insert(node, bytes) != Some(bytes) {
                 file.write_all(
                     (serde_json::to_string(&LogSizeSample { time: recorder.now_ns(), node, bytes })? + "\n")

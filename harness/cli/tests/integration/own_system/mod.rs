@@ -17,6 +17,7 @@ mod maelstrom;
 mod operations;
 mod overrides;
 mod programs;
+mod redaction;
 mod roles;
 mod searching;
 mod status;

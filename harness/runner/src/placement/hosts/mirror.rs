@@ -21,7 +21,7 @@ fn is_copied(name: &str) -> bool {
 
 /// The agent's side: how far each log has been sent.
 #[derive(Debug)]
-pub(super) struct Tails {
+pub(crate) struct Tails {
     directory: PathBuf,
     tails: BTreeMap<String, Tail>,
 }
@@ -36,18 +36,18 @@ struct Tail {
 }
 
 impl Tails {
-    pub(super) fn new(directory: PathBuf) -> Self {
+    pub(crate) fn new(directory: PathBuf) -> Self {
         Self { directory, tails: BTreeMap::new() }
     }
 
     /// Call this before a start. A log in a place of its own may have lines from before the run, which are left out.
-    pub(super) fn follow_log(&mut self, path: &Path) {
+    pub(crate) fn follow_log(&mut self, path: &Path) {
         let read = fs::metadata(path).map_or(0, |log| log.len());
         self.tails.entry(LOG.to_owned()).or_insert_with(|| Tail { path: path.to_owned(), read, written: 0 });
     }
 
     /// Adds the next part of each log that has grown. Returns whether there may be more.
-    pub(super) fn read(&mut self, chunks: &mut Vec<Chunk>) -> io::Result<bool> {
+    pub(crate) fn read(&mut self, chunks: &mut Vec<Chunk>) -> io::Result<bool> {
         for entry in fs::read_dir(&self.directory)? {
             let entry = entry?;
             if let Some(name) = entry.file_name().into_string().ok().filter(|name| is_copied(name)) {
@@ -84,18 +84,18 @@ impl Tail {
 
 /// The controller's side: the copies in the directory of the node in the run.
 #[derive(Debug)]
-pub(super) struct Mirror {
+pub(crate) struct Mirror {
     directory: PathBuf,
     caps: BTreeMap<String, LogCap>,
 }
 
 impl Mirror {
-    pub(super) fn new(directory: PathBuf) -> Self {
+    pub(crate) fn new(directory: PathBuf) -> Self {
         Self { directory, caps: BTreeMap::new() }
     }
 
     /// Keeps the lines around the present end of the log.
-    pub(super) fn note_start(&mut self) {
+    pub(crate) fn note_start(&mut self) {
         let length = fs::metadata(self.directory.join(LOG)).map_or(0, |log| log.len());
         if let Some(cap) = self.caps.get_mut(LOG) {
             cap.keep_restart(length);
@@ -103,7 +103,7 @@ impl Mirror {
     }
 
     /// The name comes from another machine, so it is checked.
-    pub(super) fn write(&mut self, Chunk { name, offset, bytes }: &Chunk) -> io::Result<()> {
+    pub(crate) fn write(&mut self, Chunk { name, offset, bytes }: &Chunk) -> io::Result<()> {
         if !is_copied(name) {
             return Err(io::Error::other(format!("expected the name of a log, found {name:?}")));
         }

@@ -26,8 +26,8 @@
 mod agent;
 mod bootstrap;
 mod connection;
-mod mirror;
-mod protocol;
+pub(super) mod mirror;
+pub(super) mod protocol;
 mod upload;
 
 use std::collections::BTreeMap;

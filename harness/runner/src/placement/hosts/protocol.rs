@@ -108,7 +108,7 @@ pub(super) struct Process {
 
 /// A part of a log.
 #[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Chunk {
+pub(crate) struct Chunk {
     /// The name of its copy.
     pub name: String,
     /// Its place in the copy.
@@ -148,7 +148,7 @@ impl From<std::io::Error> for Refusal {
 
 /// Bytes, which are Base64 in JSON.
 #[derive(Debug)]
-pub(super) struct Bytes(pub Vec<u8>);
+pub(crate) struct Bytes(pub Vec<u8>);
 
 impl Serialize for Bytes {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {

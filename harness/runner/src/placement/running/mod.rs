@@ -163,7 +163,7 @@ impl Shell {
     }
 
     fn failure(&self, node: NodeId, words: &[String]) -> io::Error {
-        io::Error::other(format!("`{}` failed; see {}", quoted(words), self.log(node).display()))
+        io::Error::other(format!("`{}` failed; see nodes/{node}/commands.log in the run", quoted(words)))
     }
 
     fn log(&self, node: NodeId) -> PathBuf {

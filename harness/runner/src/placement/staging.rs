@@ -1,0 +1,252 @@
+//! Keeps secrets out of a run directory, however the run ends.
+//!
+//! If a target has secrets, no program writes to the run directory. Nodes, commands and log followers write to a private
+//! staging directory with the same layout, and a thread copies the logs into the run through a [`Redactor`] while they
+//! grow. Node data is never copied, because a server may store a password in any form.
+//!
+//! A pipe from each process would not be enough. It would miss programs that open their log themselves, block a node
+//! while the controller is busy, and break a server that must outlive the controller.
+
+use std::collections::BTreeMap;
+use std::fs::{self, Permissions};
+use std::io;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::sync::{Arc, Mutex};
+use std::thread::{self, JoinHandle};
+use std::time::Duration;
+
+use ordalia_store::record::{RedactedStream, Redactor};
+
+use super::hosts::mirror::{Mirror, Tails};
+use super::hosts::protocol::{Bytes, Chunk};
+use super::janitor::{Janitor, quoted_path};
+use super::log::RESTART_MARK;
+use crate::lock;
+
+/// The time between two copies. A killed controller loses about this much of each log.
+const COPY_INTERVAL: Duration = Duration::from_millis(50);
+/// The maximum number of chunks per log in a flush. A server that outlives the test may never stop writing.
+const MAX_FLUSH_CHUNKS: usize = 4096;
+/// A shorter secret, such as `true`, could be part of the syntax of an assertion file.
+const MIN_BYTES_IN_JSON: usize = 6;
+
+/// A private temporary directory. It is removed when it is dropped, or when this process is killed.
+#[derive(Debug)]
+pub struct ScratchDirectory {
+    path: PathBuf,
+    _janitor: Janitor,
+}
+
+impl ScratchDirectory {
+    /// Creates an empty directory in `$TMPDIR`.
+    ///
+    /// # Errors
+    /// Fails if the directory cannot be created, or if the process that removes it cannot be started.
+    pub fn new() -> io::Result<Self> {
+        let directory = tempfile::Builder::new()
+            .prefix("ordalia-")
+            .permissions(Permissions::from_mode(0o700))
+            .tempdir()?;
+        let janitor = Janitor::start(Path::new("/"))?;
+        let path = quoted_path(directory.path())?;
+        // The first attempt fails if a directory is read-only, or if a dying node creates another file.
+        janitor.set(&format!("rm -rf {path} || {{ sleep 1; chmod -R u+rwX {path}; rm -rf {path}; }}"))?;
+        Ok(Self { path: directory.keep(), _janitor: janitor })
+    }
+
+    /// Returns the directory's absolute path.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+}
+
+/// Copies the logs in a staging directory to a run directory. Dropping it completes the copies, and removes the staging
+/// directory.
+pub struct Staging {
+    copier: Arc<Mutex<LogCopier>>,
+    stop: mpsc::Sender<()>,
+    thread: Option<JoinHandle<()>>,
+    _directory: ScratchDirectory,
+}
+
+impl Staging {
+    /// Starts copying the logs in `directory` to the same relative paths in `run`, including their existing content.
+    ///
+    /// # Errors
+    /// Fails if no thread can be started.
+    pub fn start(directory: ScratchDirectory, run: &Path, redactor: &Redactor) -> io::Result<Self> {
+        let copier = Arc::new(Mutex::new(LogCopier::new(directory.path(), run, redactor)));
+        let shared = Arc::clone(&copier);
+        let (stop, stopped) = mpsc::channel();
+        let thread = thread::Builder::new().name("redactor".to_owned()).spawn(move || {
+            let mut delay = COPY_INTERVAL;
+            while stopped.recv_timeout(delay) == Err(RecvTimeoutError::Timeout) {
+                delay = if lock(&shared).advance() { Duration::from_millis(1) } else { COPY_INTERVAL };
+            }
+        })?;
+        Ok(Self { copier, stop, thread: Some(thread), _directory: directory })
+    }
+
+    /// Completes the copies. Call this after the programs have exited.
+    ///
+    /// # Errors
+    /// Fails if any part of a log could not be copied.
+    pub fn flush(&self) -> io::Result<()> {
+        lock(&self.copier).flush()
+    }
+}
+
+impl Drop for Staging {
+    fn drop(&mut self) {
+        if let (Ok(()), Some(thread)) = (self.stop.send(()), self.thread.take()) {
+            // A panic of the thread was already reported.
+            let _ = thread.join();
+        }
+        if let Err(error) = self.flush() {
+            tracing::warn!(%error, "the stored logs are incomplete");
+        }
+    }
+}
+
+/// Copies the complete logs below `from` to the same relative paths below `to`, with their secrets masked.
+///
+/// # Errors
+/// Fails if a copy cannot be written.
+pub fn copy_redacted_logs(from: &Path, to: &Path, redactor: &Redactor) -> io::Result<()> {
+    LogCopier::new(from, to, redactor).flush()
+}
+
+/// Copies the logs in one directory and its subdirectories.
+struct LogCopier {
+    from: PathBuf,
+    to: PathBuf,
+    redactor: Redactor,
+    tails: Tails,
+    mirror: Mirror,
+    /// Each log's stream by file name, with the offset of the stream's next output.
+    streams: BTreeMap<String, (RedactedStream, u64)>,
+    children: BTreeMap<PathBuf, LogCopier>,
+    /// The first error since the last flush.
+    error: Option<io::Error>,
+}
+
+impl LogCopier {
+    fn new(from: &Path, to: &Path, redactor: &Redactor) -> Self {
+        Self {
+            from: from.to_owned(),
+            to: to.to_owned(),
+            redactor: redactor.clone(),
+            tails: Tails::new(from.to_owned()),
+            mirror: Mirror::new(to.to_owned()),
+            streams: BTreeMap::new(),
+            children: BTreeMap::new(),
+            error: None,
+        }
+    }
+
+    /// Copies the next chunk of each log, and returns whether there may be more.
+    fn advance(&mut self) -> bool {
+        self.discover();
+        let mut chunks = Vec::new();
+        // A program may have removed the directory.
+        let mut has_more = self.tails.read(&mut chunks).unwrap_or(false);
+        for chunk in chunks {
+            self.copy(chunk);
+        }
+        for child in self.children.values_mut() {
+            has_more |= child.advance();
+        }
+        has_more
+    }
+
+    /// Finds new subdirectories, except for node data and its backups.
+    fn discover(&mut self) {
+        for entry in fs::read_dir(&self.from).into_iter().flatten().flatten() {
+            let name = entry.file_name();
+            if entry.file_type().is_ok_and(|kind| kind.is_dir())
+                && !name.to_string_lossy().starts_with("data")
+            {
+                let create = || Self::new(&entry.path(), &self.to.join(&name), &self.redactor);
+                self.children.entry(entry.path()).or_insert_with(create);
+            } else if name == "log" && !self.streams.contains_key("log") {
+                // Every node that has started has a log, even if it prints nothing.
+                self.copy(Chunk { name: "log".to_owned(), offset: 0, bytes: Bytes(Vec::new()) });
+            }
+        }
+    }
+
+    fn copy(&mut self, Chunk { name, offset, bytes }: Chunk) {
+        let (stream, next_offset) = self.streams.entry(name.clone()).or_insert_with(|| {
+            let mut redactor = self.redactor.clone();
+            if name.ends_with(".jsonl") {
+                redactor = redactor.with_min_length(MIN_BYTES_IN_JSON);
+            }
+            (RedactedStream::new(redactor), 0)
+        });
+        // The offset comes from the chunk, because the size cap may have left a hole before it.
+        let offset = offset - stream.held_back().len() as u64;
+        let output = stream.push(&bytes.0);
+        *next_offset = offset + output.len() as u64;
+        if memchr::memmem::find(&bytes.0, RESTART_MARK.as_bytes()).is_some() {
+            self.mirror.note_start();
+        }
+        let chunk = Chunk { name, offset, bytes: Bytes(output) };
+        if let Err(error) = fs::create_dir_all(&self.to).and_then(|()| self.mirror.write(&chunk)) {
+            self.error.get_or_insert(error);
+        }
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        for _ in 0..MAX_FLUSH_CHUNKS {
+            if !self.advance() {
+                break;
+            }
+        }
+        self.write_held_back()
+    }
+
+    /// Writes the end of each stream. If a log does continue, the next chunk overwrites these bytes.
+    fn write_held_back(&mut self) -> io::Result<()> {
+        for (name, (stream, offset)) in &self.streams {
+            let bytes = Bytes(stream.held_back().to_vec());
+            self.mirror.write(&Chunk { name: name.clone(), offset: *offset, bytes })?;
+        }
+        for child in self.children.values_mut() {
+            child.write_held_back()?;
+        }
+        self.error.take().map_or(Ok(()), Err)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_secret_that_is_written_in_pieces_never_reaches_the_copy() {
+        let [staging, run] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let mut copier = LogCopier::new(staging.path(), run.path(), &Redactor::new(["hunter2"]));
+        let copy = || fs::read_to_string(run.path().join("log")).unwrap();
+        for (log, expected) in [("> hunt", "> "), ("> hunter2, hu", "> *******, ")] {
+            fs::write(staging.path().join("log"), log).unwrap();
+            copier.advance();
+            assert_eq!(copy(), expected);
+        }
+        copier.flush().unwrap();
+        assert_eq!(copy(), "> *******, hu");
+    }
+
+    #[test]
+    fn nested_logs_are_copied_but_node_data_is_not() {
+        let [staging, run] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        for directory in ["n1/first-start", "n1/data", "n1/data-before-3"] {
+            fs::create_dir_all(staging.path().join(directory)).unwrap();
+            fs::write(staging.path().join(directory).join("node.log"), "hunter2").unwrap();
+        }
+        copy_redacted_logs(staging.path(), run.path(), &Redactor::new(["hunter2"])).unwrap();
+        assert_eq!(fs::read(run.path().join("n1/first-start/node.log")).unwrap(), b"*******");
+        assert_eq!(fs::read_dir(run.path().join("n1")).unwrap().count(), 1);
+    }
+}
