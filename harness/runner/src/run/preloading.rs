@@ -73,10 +73,7 @@ impl Test<'_> {
         }
         self.observer.phase("reading the preloaded data");
 
-        let mut readers = Vec::new();
-        for &node in world.for_clients.iter().filter(|node| !world.damages.has(**node)) {
-            readers.push(reader(world, node, self.must_serve_preload(world, node)));
-        }
+        let readers = self.preload_readers(world);
         let settings = ReadBack {
             timeout: self.preload_timeout(),
             patience: self.settings.plan.liveness(),
@@ -88,6 +85,22 @@ impl Test<'_> {
             check = settings.run(numbers, readers) => self.info.preload_check = Some(check),
         }
         world.check_target()
+    }
+
+    /// Chooses the nodes to read from. A node with damaged data may refuse reads, but the values that it does return
+    /// count, and it may be the only node that serves.
+    fn preload_readers(&self, world: &World<'_>) -> Vec<Reader> {
+        let must_serve = |node| !world.damages.has(node) && self.must_serve_preload(world, node);
+        // A damaged replica that is allowed to lag need not catch up, provided that an intact one has the data.
+        let skips_damaged =
+            self.absence(world) == Absence::Awaited && world.for_clients.iter().any(|node| must_serve(*node));
+        let mut readers = Vec::new();
+        for &node in &world.for_clients {
+            if !(skips_damaged && world.damages.has(node)) {
+                readers.push(reader(world, node, must_serve(node)));
+            }
+        }
+        readers
     }
 
     fn preload_timeout(&self) -> Duration {

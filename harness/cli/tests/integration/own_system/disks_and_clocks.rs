@@ -216,6 +216,15 @@ fn existing_data_that_cannot_be_copied_is_damaged_only_with_consent() {
     keeper.run("--yes", 1, "faults may damage");
 }
 
+#[needs("python3")]
+#[test]
+fn the_preload_is_read_from_the_only_node_after_a_harmless_bit_flip() {
+    let keeper = Keeper::under(r#""kind":"disk","fault":"flip""#);
+    keeper.add_existing_file();
+    keeper.change_file("damaged_nodes = 1", "damaged_nodes = 1, files = ['archive']");
+    keeper.run("--preload 8KB --liveness 5s", 0, "VALID");
+}
+
 /// The schedule has each kind that a host or a supervisor carries out.
 #[second_tier]
 #[test]
