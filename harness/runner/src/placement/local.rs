@@ -10,8 +10,9 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use nix::fcntl::{AT_FDCWD, AtFlags};
 use nix::sys::prctl;
-use nix::unistd::geteuid;
+use nix::unistd::{AccessFlags, faccessat, geteuid};
 use ordalia_node::NodeId;
 use ordalia_node::assertion::LOCAL_OUTPUT;
 use ordalia_supervisor::{AttachHandle, Supervisor, SupervisorError};
@@ -32,9 +33,6 @@ use crate::placement::{
     reserve_port,
 };
 use crate::target::{BoxedFuture, Ports};
-
-/// A file that is created and removed to check that a data directory is writable.
-const TEST_FILE: &str = ".ordalia-writable";
 
 /// The arguments with which `setpriv` runs a command as the user nobody.
 /// It keeps the right to use all files, because the directory of the run belongs to root.
@@ -339,9 +337,24 @@ fn connect(command: &mut Command) -> io::Result<Pipes> {
     Ok((input, output))
 }
 
+/// Creates a directory and checks its permissions. Clients and commands start concurrently with each other and with
+/// faults that list the same directory, so the check must not create a file.
 fn ensure_writable(directory: &Path) -> io::Result<()> {
     fs::create_dir_all(directory)?;
-    let test_file = directory.join(TEST_FILE);
-    File::create(&test_file)?;
-    fs::remove_file(test_file)
+    Ok(faccessat(AT_FDCWD, directory, AccessFlags::W_OK | AccessFlags::X_OK, AtFlags::AT_EACCESS)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::SystemTime;
+
+    use super::*;
+
+    #[test]
+    fn checking_a_data_directory_does_not_modify_it() {
+        let directory = tempfile::tempdir().unwrap();
+        File::open(&directory).unwrap().set_modified(SystemTime::UNIX_EPOCH).unwrap();
+        ensure_writable(directory.path()).unwrap();
+        assert_eq!(fs::metadata(&directory).unwrap().modified().unwrap(), SystemTime::UNIX_EPOCH);
+    }
 }
