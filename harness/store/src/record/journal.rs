@@ -108,15 +108,23 @@ impl<T: Serialize + DeserializeOwned> Journal<T> {
     /// Adds a line. It is durable when this returns.
     ///
     /// # Errors
-    /// Fails if the journal cannot be written.
+    /// Fails if the journal cannot be written. The journal stays valid, and later lines can still be added.
     pub fn add(&mut self, line: &T) -> Result<(), RecordError> {
         let io_error = RecordError::at(&self.path);
         let mut text = Vec::new();
-        if let Some(system) = self.header.take() {
-            text = self.chain.encode(&Header { system, state: None::<()> }).map_err(io_error)?;
+        let mut chain = Chain(self.chain.0);
+        if let Some(system) = &self.header {
+            text = chain.encode(&Header { system, state: None::<()> }).map_err(io_error)?;
         }
-        text.extend(self.chain.encode(line).map_err(io_error)?);
-        self.file.write_all(&text).map_err(io_error)?;
+        text.extend(chain.encode(line).map_err(io_error)?);
+        let length = self.file.metadata().map_err(io_error)?.len();
+        if let Err(error) = self.file.write_all(&text) {
+            // A full disk can leave part of a line. Followed by another line, it would invalidate the whole journal.
+            self.file.set_len(length).map_err(io_error)?;
+            return Err(io_error(error));
+        }
+        self.header = None;
+        self.chain = chain;
         self.file.sync_data().map_err(io_error)
     }
 
@@ -289,5 +297,20 @@ mod tests {
         assert!(matches!(read("new"), Err(StaleReason::Changed(_))));
         fs::write(&path, fs::read_to_string(&path).unwrap().replace("15s", "1ms")).unwrap();
         assert_eq!(read("old"), Err(damaged(&path)));
+    }
+
+    #[test]
+    fn a_failed_write_does_not_invalidate_later_lines() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = ConfinedPath::new(directory.path()).join("journal.jsonl");
+        let line = serde_json::json!({"seed": 1});
+        let (mut journal, _) = open(&path);
+        let full = File::options().write(true).open("/dev/full").unwrap();
+        let file = std::mem::replace(&mut journal.file, full);
+        assert!(journal.add(&line).is_err());
+        journal.file = file;
+        journal.add(&line).unwrap();
+        drop(journal);
+        assert_eq!(open(&path).1.unwrap().len(), 1);
     }
 }
