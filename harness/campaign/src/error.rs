@@ -19,6 +19,9 @@ pub enum CampaignError {
     /// A stored file could not be read or written.
     #[error(transparent)]
     Record(#[from] ordalia_store::record::RecordError),
+    /// A job failed because the results disk is full.
+    #[error(transparent)]
+    DiskFull(ordalia_store::record::DiskFull),
     /// The directory of an abandoned run could not be marked.
     #[error("{directory}: cannot mark the run as abandoned: {why}")]
     Mark {

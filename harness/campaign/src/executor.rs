@@ -1,6 +1,7 @@
 //! The interface for running a job, implemented by the crate that provides the targets and workloads.
 
 use ordalia_node::BoxError;
+use ordalia_store::record::DiskFull;
 
 use crate::{Cell, Job, JobResult};
 
@@ -11,6 +12,8 @@ pub enum JobOutcome {
     Done(Box<JobResult>),
     /// The job was interrupted and will be rerun. Its run directory, if any, is marked as having ended early.
     Interrupted(Option<String>),
+    /// The results disk is full. The campaign stops, and reruns the job when it is resumed.
+    DiskFull(DiskFull),
 }
 
 /// Runs jobs, possibly several concurrently on separate threads.

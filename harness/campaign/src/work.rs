@@ -270,6 +270,11 @@ impl JobSource for Queue<'_> {
                 self.work.watcher.done(cell, job, &result);
                 self.add_result(job, *result);
             }
+            JobOutcome::DiskFull(full) => {
+                // The journal lists the job as begun, so the next process abandons its run and repeats it.
+                self.work.watcher.interrupted(cell, job);
+                return Err(CampaignError::DiskFull(full));
+            }
             JobOutcome::Interrupted(directory) => {
                 add_line(self.journal, &JournalEntry::Abandoned { cell: name, seed: job.seed, directory })?;
                 self.work.watcher.interrupted(cell, job);

@@ -104,6 +104,7 @@ harness_errors!(
     ordalia_campaign::pool::PoolError,
     ordalia_history::ReadError,
     ordalia_report::ReportError,
+    ordalia_store::record::DiskFull,
     ordalia_store::record::JudgeError,
     ordalia_store::record::RecordError
 );

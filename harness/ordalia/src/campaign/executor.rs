@@ -14,7 +14,9 @@ use ordalia_node::{Assertions, BoxError};
 use ordalia_runner::Observer;
 use ordalia_store::metrics::{Metrics, metrics_of};
 use ordalia_store::plan::{Mode, TestPlan, span};
-use ordalia_store::record::{ConfinedPath, DirectoryLock, RunDirectory, RunInfo, inside, write_json};
+use ordalia_store::record::{
+    ConfinedPath, DirectoryLock, DiskFull, RunDirectory, RunInfo, inside, write_json,
+};
 use tokio::sync::watch;
 
 use super::Campaign;
@@ -292,7 +294,10 @@ impl ordalia_campaign::JobExecutor for LocalExecutor<'_> {
         let result = match result {
             Ok(None) => return JobOutcome::Interrupted(seen()),
             Ok(Some(result)) => self.job_result(cell, result, wall_ms),
-            Err(failure) => JobResult::failed(failure.to_string(), seen(), self.repeat(cell, job), wall_ms),
+            Err(failure) => match DiskFull::diagnose(&failure, &self.directory) {
+                Some(full) => return JobOutcome::DiskFull(full),
+                None => JobResult::failed(failure.to_string(), seen(), self.repeat(cell, job), wall_ms),
+            },
         };
         JobOutcome::Done(Box::new(result))
     }

@@ -9,7 +9,7 @@ use std::sync::Mutex;
 use ordalia_history::verdict::text::one_line;
 use ordalia_history::verdict::{TestVerdict, Verdict};
 use ordalia_runner::{NoopObserver, Observer, TestSettings, lock};
-use ordalia_store::record::{CrossCheck, RunDirectory, RunInfo};
+use ordalia_store::record::{CrossCheck, DiskFull, RunDirectory, RunInfo};
 use tokio::sync::watch;
 
 use super::generator::Generator;
@@ -56,6 +56,11 @@ impl RealTest {
             interrupted,
         };
         let result = trials.decide(observer);
+        if let Err(failure) = &result
+            && let Some(full) = DiskFull::diagnose(failure, run.root())
+        {
+            return Err(full.into());
+        }
         engine.cross_check =
             Some(result.unwrap_or_else(|failure| CrossCheck::Undecided(one_line(&failure.to_string()))));
         Ok(run.write_info(&info)?)

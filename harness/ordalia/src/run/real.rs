@@ -11,7 +11,7 @@ use ordalia_nemesis::Schedule;
 use ordalia_runner::target::Target;
 use ordalia_runner::{BuiltInTarget, Observer, TestSettings, check_test, run_test};
 use ordalia_store::plan::{Command, Concurrency, FailoverExpectation, TestPlan};
-use ordalia_store::record::{JudgeError, RunDirectory};
+use ordalia_store::record::{DiskFull, JudgeError, RunDirectory};
 use tokio::sync::watch;
 
 use super::fitting;
@@ -296,7 +296,9 @@ impl RealTest {
             return deterministic::record(target, workload, &self.settings, original, observer, interrupted);
         }
         let test = async || run_test(target, workload, &self.settings, observer, interrupted.clone()).await;
-        block_on(target, test)?.map_err(as_usage)
+        let directory = block_on(target, test)?.map_err(as_usage)?;
+        DiskFull::check(directory.root())?;
+        Ok(directory)
     }
 
     /// Runs and checks the test. A deterministic test with a violation is run a second time, and is cross-checked natively.

@@ -1,7 +1,7 @@
 //! The tests of a search, as an endless source of jobs for the pool.
 
 use super::admission::Admission;
-use ordalia_store::record::RunDirectory;
+use ordalia_store::record::{DiskFull, RunDirectory};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
@@ -276,6 +276,9 @@ impl JobSource for TestSource<'_> {
                 self.first_failure = None;
             }
             Err(failure) => {
+                if let Some(full) = DiskFull::diagnose(&failure, self.directory) {
+                    return Err(full.into());
+                }
                 // One start may be too slow on a busy machine. If the first two tests fail, the cause is more likely in the target file.
                 if let Some(first) = self.first_failure.take() {
                     return Err(first);

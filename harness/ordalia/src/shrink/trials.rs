@@ -15,8 +15,8 @@ use ordalia_nemesis::{ClusterView, CrashPointHit, Schedule};
 use ordalia_runner::NoopObserver;
 use ordalia_store::plan::{Concurrency, TestPlan};
 use ordalia_store::record::{
-    ConfinedPath, Journal, RecordError, ReproductionCounts, RunDirectory, StatusSample, each_json_line,
-    inside, read_fault_records, read_json,
+    ConfinedPath, DiskFull, Journal, RecordError, ReproductionCounts, RunDirectory, StatusSample,
+    each_json_line, inside, read_fault_records, read_json,
 };
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -175,7 +175,10 @@ impl<'a> RealTrials<'a> {
             Ok(None) => return Ok(()),
             // Until one test has run, the cause is more likely in the setup than in the faults.
             Err(failure) if self.known.is_empty() => return Err(failure),
-            Err(failure) => Outcome::Undecided(failure.to_string()),
+            Err(failure) => match DiskFull::diagnose(&failure, &self.directory) {
+                Some(full) => return Err(full.into()),
+                None => Outcome::Undecided(failure.to_string()),
+            },
         };
 
         let faults: Vec<u64> = test.faults.iter().map(|fault| fault.origin).collect();

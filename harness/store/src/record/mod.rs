@@ -58,6 +58,7 @@ mod programs;
 mod reading;
 mod redaction;
 mod samples;
+mod space;
 mod stamp;
 mod stored_history;
 mod trace;
@@ -100,6 +101,7 @@ pub use reading::{
 };
 pub use redaction::{RedactedStream, Redactor};
 pub use samples::{DiskTotals, LinkTotals, LogSizeSample, ReportedStatusField, StateHash, StatusSample};
+pub use space::DiskFull;
 pub use stamp::{time_stamp, time_stamp_before, time_text};
 pub use stored_history::StoredHistory;
 pub use trace::{TraceEvent, TraceEventKind};

@@ -11,6 +11,7 @@ mod default_workload;
 mod disks_and_clocks;
 mod examples;
 mod failure_modes;
+mod full_disk;
 mod gossip_glomers;
 mod impostors;
 mod maelstrom;
