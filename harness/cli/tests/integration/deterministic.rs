@@ -253,3 +253,21 @@ fn failing_fast_does_not_change_a_valid_run() {
     };
     assert_eq!(history("--fail-fast"), history("--no-fail-fast"));
 }
+
+#[needs("python3 namespaces")]
+#[nightly]
+#[test]
+fn a_finding_that_a_withheld_variable_causes_is_unknown() {
+    let directory = log_kv();
+    prepend(
+        directory.path(),
+        "import os, sys\nif 'KEEP_LOG' not in os.environ: open(sys.argv[2] + '/log', 'w')",
+    );
+    let words = "run log-kv.toml --faults kill --fault-duration 200ms --failover-time none --preload none -t 3s -r 30 \
+                 --seed 1 --deterministic";
+    let mut command = crate::support::ordalia();
+    let output =
+        command.args(words.split(' ')).env("KEEP_LOG", "1").current_dir(&directory).output().unwrap();
+    assert_eq!(output.status.code(), Some(2), "{output:?}");
+    assert!(latest(directory.path(), "verdict.json").contains("withholds KEEP_LOG"));
+}

@@ -32,7 +32,7 @@ pub(super) fn doubt_violations(info: &RunInfo, verdict: &mut TestVerdict) {
     let cross_check = info.determinism.as_ref().and_then(|engine| engine.cross_check.as_ref());
     let doubt = match (info.interference.first_key_value(), cross_check) {
         (Some((name, why)), _) => message!("; the harness may have caused this on {}: {why}", node(name)),
-        (None, Some(result @ CrossCheck::OnlyInEngine)) => {
+        (None, Some(result @ (CrossCheck::OnlyInEngine | CrossCheck::OnlyWithoutVariables(_)))) => {
             message!("; the harness may have caused this: {result}")
         }
         _ => return,

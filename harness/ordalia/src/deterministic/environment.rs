@@ -42,14 +42,14 @@ fn has_word(text: &[u8], word: &str) -> bool {
     })
 }
 
-/// A warning about the variables that the guests did not get, although one of the user's own `files` mentions them. Those are the
+/// The names of the variables that the guests did not get, although one of the user's own `files` mentions them. Those are the
 /// files below one of the `directories`, because runtimes and system libraries mention many variables that no test needs.
-pub(super) fn warn_about_withheld<'a>(
+pub(super) fn withheld<'a>(
     files: impl Iterator<Item = &'a PathBuf>,
     directories: &[&Path],
     passed: &BTreeMap<String, String>,
-) -> Option<String> {
-    let runner = env::current_exe().ok()?;
+) -> Vec<String> {
+    let runner = env::current_exe().unwrap_or_default();
     let mut names = BTreeSet::new();
     for file in files
         .filter(|file| **file != runner && directories.iter().any(|directory| file.starts_with(directory)))
@@ -57,13 +57,7 @@ pub(super) fn warn_about_withheld<'a>(
         let mentioned = mentioned_in(&fs::read(file).unwrap_or_default());
         names.extend(mentioned.into_keys().filter(|name| !passed.contains_key(name)));
     }
-    let names = Vec::from_iter(names).join(", ");
-    (!names.is_empty()).then(|| {
-        format!(
-            "the deterministic engine withheld environment variables that the program seems to use: {names}; to pass one, \
-             mention its name in the target file"
-        )
-    })
+    Vec::from_iter(names)
 }
 
 #[cfg(test)]

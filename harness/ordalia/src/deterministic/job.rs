@@ -30,6 +30,9 @@ pub(super) struct Job {
     /// The names of the [mentioned variables](Self::mentioned_variables) that were set.
     #[serde(default)]
     pub passed_variables: BTreeSet<String>,
+    /// The names of the variables to pass although the target file does not mention them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    extra_variables: Vec<String>,
     pub working_directory: PathBuf,
     /// The wall clock at the start, in seconds since 1970.
     #[serde(default)]
@@ -47,7 +50,7 @@ pub(super) fn engine_directory(run: &RunDirectory) -> ConfinedPath {
 impl Job {
     pub const FILE: &str = "job.json";
 
-    pub fn new(test: &TestSettings) -> Result<Self, Error> {
+    pub fn new(test: &TestSettings, extra_variables: &[String]) -> Result<Self, Error> {
         let mut environment = environment::common();
         // Otherwise the guest would read the key that seals runs, which does not exist before the user's first run.
         environment.insert("XDG_STATE_HOME".to_owned(), "/run/state".to_owned());
@@ -58,6 +61,7 @@ impl Job {
             test,
             environment,
             passed_variables: BTreeSet::new(),
+            extra_variables: extra_variables.to_vec(),
             working_directory: env::current_dir()?,
             start_date_s: next_start_date_s(),
             breakpoints: Vec::new(),
@@ -70,7 +74,9 @@ impl Job {
     pub fn mentioned_variables(&self) -> BTreeMap<String, String> {
         let plan = &self.test.plan;
         let description = fs::read_to_string(&plan.target).unwrap_or_default();
-        environment::mentioned_in(format!("{description} {:?}", plan.options).as_bytes())
+        environment::mentioned_in(
+            format!("{description} {:?} {:?}", plan.options, self.extra_variables).as_bytes(),
+        )
     }
 
     /// The settings of an engine that runs this job, and puts its records into a directory.

@@ -30,6 +30,7 @@ pub(crate) fn read_inputs(run: &RunDirectory) -> Result<engine::Inputs, RecordEr
 }
 
 /// Runs a test without checking it. With an `original`, that run's job is used, and the two runs are compared.
+/// Otherwise the guests also receive the environment variables named in `extra_variables`.
 ///
 /// # Errors
 /// Fails like [`run_test`](ordalia_runner::run_test). A failure of the engine is no error: the run records it.
@@ -38,6 +39,7 @@ pub(crate) fn record(
     workload: &dyn Workload,
     test: &TestSettings,
     original: Option<&OriginalRun>,
+    extra_variables: &[String],
     observer: &dyn Observer,
     interrupted: &watch::Receiver<bool>,
 ) -> Result<RunDirectory, Error> {
@@ -57,7 +59,7 @@ pub(crate) fn record(
 
     let mut job = match original {
         Some(original) => original.job.clone(),
-        None => Job::new(test)?,
+        None => Job::new(test, extra_variables)?,
     };
     let records = engine_directory(&run);
     records.create_dir_all().map_err(RecordError::at(&records))?;
@@ -76,15 +78,25 @@ pub(crate) fn record(
         let why = session.engine_failure().unwrap_or_default();
         observer.note(&format!("{why}; restarting the test with a breakpoint in that loop"));
     };
-    note_withheld_variables(&session, &settings, test, observer);
+    let withheld_variables = withheld_variables(&session, &settings, test);
+    if !withheld_variables.is_empty() {
+        observer.note(&format!(
+            "the deterministic engine withheld environment variables that the program seems to use: {}; to \
+             pass one, mention its name in the target file",
+            withheld_variables.join(", ")
+        ));
+    }
     for spin in &session.summary.long_spins {
         observer.note(&spin.to_string());
     }
 
     let mut info = collect(&session, &run, planned)?;
     let load_start_ns = info.determinism.as_ref().and_then(|recorded| recorded.load_start_ns);
-    let mut determinism =
-        DeterministicRunInfo { load_start_ns, ..describe(&session, settings.expected_trace.is_some()) };
+    let mut determinism = DeterministicRunInfo {
+        load_start_ns,
+        withheld_variables,
+        ..describe(&session, settings.expected_trace.is_some())
+    };
     if let Some(original) = original {
         original.annotate(&mut determinism);
     }
@@ -115,18 +127,11 @@ fn with_engine_hint(failure: &Error, refused_calls: &[String]) -> Error {
     if matches!(failure, Error::Usage(_)) { Error::usage(text) } else { anyhow::Error::msg(text).into() }
 }
 
-fn note_withheld_variables(
-    session: &Session,
-    settings: &Settings,
-    test: &TestSettings,
-    observer: &dyn Observer,
-) {
-    let Ok(target_file) = fs::canonicalize(&test.plan.target) else { return };
+/// The names of the variables that the guests did not receive, although they seem to use them.
+fn withheld_variables(session: &Session, settings: &Settings, test: &TestSettings) -> Vec<String> {
+    let Ok(target_file) = fs::canonicalize(&test.plan.target) else { return Vec::new() };
     let directories = [&settings.working_directory, target_file.parent().unwrap_or(&target_file)];
-    let files = session.summary.inputs.files.keys();
-    if let Some(warning) = environment::warn_about_withheld(files, &directories, &settings.environment) {
-        observer.note(&warning);
-    }
+    environment::withheld(session.summary.inputs.files.keys(), &directories, &settings.environment)
 }
 
 /// Copies the guest's run into the stored one, and returns its record with what only this process knows.
@@ -184,6 +189,7 @@ fn describe(session: &Session, was_compared: bool) -> DeterministicRunInfo {
         failure,
         repetition,
         refused_calls: summary.refused_calls.clone(),
+        withheld_variables: Vec::new(),
         cross_check: None,
     }
 }

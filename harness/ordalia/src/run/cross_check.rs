@@ -28,6 +28,8 @@ struct Trials<'a> {
     test: &'a RealTest,
     /// The names of the checkers that have failed.
     checkers: Vec<&'a String>,
+    /// The names of the environment variables that the failed run lacked, but that native runs have.
+    withheld_variables: &'a [String],
     results: &'a Path,
     interrupted: &'a watch::Receiver<bool>,
 }
@@ -52,6 +54,7 @@ impl RealTest {
         let trials = Trials {
             test: self,
             checkers: failed.map(|(name, _)| name).collect(),
+            withheld_variables: &engine.withheld_variables,
             results: &results,
             interrupted,
         };
@@ -79,13 +82,19 @@ impl Trials<'_> {
                 verdict => has_passed |= verdict == Verdict::Valid,
             }
         }
+        if !self.withheld_variables.is_empty() {
+            observer.phase("rerunning the test with the withheld environment variables");
+            if disappears(|offset| self.run(self.with_seed(offset)?, self.withheld_variables))? {
+                return Ok(CrossCheck::OnlyWithoutVariables(self.withheld_variables.to_vec()));
+            }
+        }
         if !has_passed {
             return Ok(CrossCheck::Undecided("the native runs had unknown verdicts".to_owned()));
         }
 
         observer.phase("trying other seeds, because the native runs did not fail");
         try_other_seeds(
-            |offset| self.run(self.with_seed(offset)?),
+            |offset| self.run(self.with_seed(offset)?, &[]),
             |offset| self.run_natively(self.with_seed(offset)?),
         )
     }
@@ -94,7 +103,7 @@ impl Trials<'_> {
         settings.plan.deterministic = false;
         settings.command = settings.command.replace(" --deterministic", "");
         let _turn = lock(&NATIVE_RUN);
-        self.run(settings)
+        self.run(settings, &[])
     }
 
     /// The same test with a later seed. A generated schedule is regenerated, because in virtual time a schedule can hit even a
@@ -105,7 +114,7 @@ impl Trials<'_> {
         settings.command =
             settings.command.replace(&format!("--seed {}", settings.seed()), &format!("--seed {seed}"));
         settings.plan = settings.plan.with_seed(seed);
-        if settings.plan.schedule.is_none() && !settings.is_calibration {
+        if offset > 0 && settings.plan.schedule.is_none() && !settings.is_calibration {
             let target = self.test.target();
             let nodes = settings.schedule.nodes;
             let scope = real_scope(target, nodes, &settings.plan);
@@ -116,10 +125,12 @@ impl Trials<'_> {
     }
 
     /// Runs a test, and returns the worst verdict among the checkers of the finding.
-    fn run(&self, settings: TestSettings) -> Result<Verdict, Error> {
+    fn run(&self, settings: TestSettings, extra_variables: &[String]) -> Result<Verdict, Error> {
         self.check_interruption()?;
         let settings = TestSettings { results: self.results.to_owned(), ..settings };
-        let directory = self.test.with_settings(settings)?.record(&NoopObserver, self.interrupted)?;
+        let mut test = self.test.with_settings(settings)?;
+        test.extra_variables = extra_variables.to_vec();
+        let directory = test.record(&NoopObserver, self.interrupted)?;
         self.check_interruption()?;
         let verdict = self.test.judge(&directory)?;
         let judgements = self.checkers.iter().filter_map(|name| verdict.checkers.get(*name));
@@ -129,6 +140,19 @@ impl Trials<'_> {
     fn check_interruption(&self) -> Result<(), Error> {
         if *self.interrupted.borrow() { Err(anyhow::anyhow!("it was interrupted").into()) } else { Ok(()) }
     }
+}
+
+/// Returns whether a finding disappears in a modified test. The modification may merely have changed the interleaving,
+/// so other seeds are tried after the finding's own, which has offset 0.
+fn disappears(modified: impl Fn(u64) -> Result<Verdict, Error>) -> Result<bool, Error> {
+    let mut has_passed = false;
+    for offset in 0..=OTHER_SEEDS {
+        match modified(offset)? {
+            Verdict::Invalid => return Ok(false),
+            verdict => has_passed |= verdict == Verdict::Valid,
+        }
+    }
+    Ok(has_passed)
 }
 
 /// Classifies a finding whose own seed passes natively. Both functions run the seed at an offset from that one.
@@ -180,5 +204,17 @@ mod tests {
     #[test]
     fn two_passing_seeds_clear_the_engine() {
         assert_eq!(classify("x.xxxx.", "......."), CrossCheck::Rare);
+    }
+
+    #[test]
+    fn a_finding_that_moves_to_another_seed_has_not_disappeared() {
+        let fails_later = |offset| Ok(if offset == 3 { Verdict::Invalid } else { Verdict::Valid });
+        assert!(!disappears(fails_later).unwrap());
+    }
+
+    #[test]
+    fn only_a_pass_shows_that_a_finding_has_disappeared() {
+        assert!(disappears(|_| Ok(Verdict::Valid)).unwrap());
+        assert!(!disappears(|_| Ok(Verdict::Unknown)).unwrap());
     }
 }

@@ -43,6 +43,8 @@ pub struct RealTest {
     is_in_catalog: bool,
     /// The run that this test replays exactly.
     original: Option<OriginalRun>,
+    /// The names of environment variables that the deterministic engine passes in addition to the usual ones.
+    pub(super) extra_variables: Vec<String>,
 }
 
 impl RealTest {
@@ -122,6 +124,7 @@ impl RealTest {
             results: results.to_owned(),
             is_in_catalog: true,
             original: None,
+            extra_variables: Vec::new(),
         })
     }
 
@@ -150,6 +153,7 @@ impl RealTest {
             settings,
             is_in_catalog: true,
             original: None,
+            extra_variables: Vec::new(),
         })
     }
 
@@ -293,7 +297,15 @@ impl RealTest {
                 return Err(Error::setting("deterministic", why));
             }
             let original = self.original.as_ref();
-            return deterministic::record(target, workload, &self.settings, original, observer, interrupted);
+            return deterministic::record(
+                target,
+                workload,
+                &self.settings,
+                original,
+                &self.extra_variables,
+                observer,
+                interrupted,
+            );
         }
         let test = async || run_test(target, workload, &self.settings, observer, interrupted.clone()).await;
         let directory = block_on(target, test)?.map_err(as_usage)?;

@@ -28,6 +28,9 @@ pub struct DeterministicRunInfo {
     /// The unusual node system calls that the engine rejected.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub refused_calls: Vec<String>,
+    /// The names of the environment variables that the user's files mention, but that the nodes did not receive.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub withheld_variables: Vec<String>,
     /// Whether the run's finding also occurs without the engine; `None` if that was not tried.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cross_check: Option<CrossCheck>,
@@ -43,6 +46,8 @@ pub enum CrossCheck {
     Rare,
     /// The native runs did not fail, but almost every seed in the engine did. So the engine is the likely cause.
     OnlyInEngine,
+    /// The native runs did not fail, and neither did the engine once it passed these withheld environment variables.
+    OnlyWithoutVariables(Vec<String>),
     /// The additional runs were inconclusive, for the given reason.
     Undecided(String),
 }
@@ -55,6 +60,12 @@ impl fmt::Display for CrossCheck {
             Self::OnlyInEngine => {
                 f.write_str("almost every seed fails in the deterministic engine, but no native run did")
             }
+            Self::OnlyWithoutVariables(names) => write!(
+                f,
+                "the finding occurs only while the deterministic engine withholds {}; to pass an \
+                 environment variable, mention its name in the target file",
+                names.join(", ")
+            ),
             Self::Undecided(why) => write!(f, "the finding could not be cross-checked: {why}"),
         }
     }
