@@ -115,6 +115,8 @@ impl Caller {
             match self.deployment.find(&leader).filter(|next| *next != node && hops < HOPS) {
                 Some(next) => (node, hops) = (next, hops + 1),
                 None => {
+                    // A URL may contain the credentials.
+                    let leader = self.deployment.members[&node].access.hide(leader);
                     return refused(
                         ErrorCode::TemporarilyUnavailable,
                         format!("{node} redirects to {leader:?}"),
