@@ -52,7 +52,9 @@ impl<'a> Processes<'a> {
         // The next process will run, so a later pause must stop it.
         self.hold(node, |holds| holds.paused_by.clear());
         self.world.note_death(node).await;
-        done(node, signal.await.inspect(|_| self.world.stopped.begin(node)))
+        let stopped = signal.await.inspect(|_| self.world.stopped.begin(node));
+        self.world.network.refresh_port(node);
+        done(node, stopped)
     }
 
     /// Starts the nodes that no other fault keeps down, and waits until they respond.

@@ -46,6 +46,9 @@ pub trait Network: Send + Sync {
         Box::pin(async { Ok(()) })
     }
 
+    /// Notes that a node may have opened or closed its port, because it has started, become ready or exited.
+    fn refresh_port(&self, _node: NodeId) {}
+
     /// Cuts, delays or otherwise degrades links between nodes. The change is in effect when this method
     /// returns.
     fn change_links<'a>(

@@ -300,6 +300,7 @@ impl<'t> World<'t> {
         self.join_network(node, &mut launch);
         let (evidence, pipes) = self.placement.start(node, &launch).await?;
         self.deaths.note_start(node);
+        self.network.refresh_port(node);
         lock(&self.status_connections).remove(&node);
         // A node that has ended again has no network that could need its faults.
         if let Err(error) = self.network.follow_start(node).await
@@ -420,6 +421,7 @@ impl<'t> World<'t> {
         loop {
             self.check_target()?;
             let Err(last_seen) = self.is_ready(node).await else {
+                self.network.refresh_port(node);
                 if self.is_supervised {
                     let noted = self.placement.order(node, MachineRequest::NoteReady).await;
                     noted.map_err(RunError::system("cannot reach a supervisor"))?;

@@ -72,16 +72,20 @@ impl ProxyNetwork {
     }
 
     /// Returns the counters for everything that `link.from` has sent to `link.to`; `returned_bytes` counts
-    /// its responses to that node.
+    /// its responses to that node, and `connections_accepted` includes the connections that carry them.
     fn sent(&self, link: Link) -> LinkCounters {
-        let returned_bytes =
-            if self.has_answers() { self.counters(link.reversed()).returned_bytes } else { 0 };
-        LinkCounters { returned_bytes, ..self.counters(link) }
+        let reverse =
+            if self.has_answers() { self.counters(link.reversed()) } else { LinkCounters::default() };
+        let mut counters = self.counters(link);
+        counters.returned_bytes = reverse.returned_bytes;
+        counters.connections_accepted += reverse.connections_accepted;
+        counters
     }
 
     fn begin_change(&self, fault: u64, links: &[Link], change: LinkChange) -> Result<Outcome, ProxyError> {
-        let slows_answers = self.has_answers() && slows_down(change);
-        let exists = |link: &Link| self.has_proxy(*link) || slows_answers && self.has_proxy(link.reversed());
+        let affects_answers = self.has_answers() && applies_to_streams(change);
+        let exists =
+            |link: &Link| self.has_proxy(*link) || affects_answers && self.has_proxy(link.reversed());
         let links: Vec<Link> = links.iter().copied().filter(exists).collect();
         let read_counters = || links.iter().map(|link| (*link, self.sent(*link))).collect();
 
@@ -127,7 +131,7 @@ impl ProxyNetwork {
             let answers = if self.has_answers() {
                 self.current_rule(proxied.reversed(), changes)
             } else {
-                Rule::pass()
+                Rule { mode: requests.mode, ..Rule::pass() }
             };
             self.proxies.set_rules(proxied.from, proxied.to, requests, answers)?;
         }
@@ -147,12 +151,19 @@ impl ProxyNetwork {
     }
 }
 
-/// Whether a change only makes bytes arrive later.
-fn slows_down(change: LinkChange) -> bool {
-    matches!(change, LinkChange::Delay { .. } | LinkChange::Bandwidth(_) | LinkChange::Jam { .. })
+/// Whether a change works without message boundaries.
+fn applies_to_streams(change: LinkChange) -> bool {
+    matches!(
+        change,
+        LinkChange::Cut(_) | LinkChange::Delay { .. } | LinkChange::Bandwidth(_) | LinkChange::Jam { .. }
+    )
 }
 
 impl Network for ProxyNetwork {
+    fn refresh_port(&self, node: NodeId) {
+        self.proxies.refresh_upstream(node);
+    }
+
     fn change_links<'a>(
         &'a self,
         fault: u64,
@@ -277,7 +288,9 @@ fn evaluate(change: LinkChange, transport: Transport, measurements: &[Measuremen
         LinkChange::Cut(_) if transport == Transport::Streams && measurements.iter().all(is_unused) => {
             ("cut", None)
         }
-        LinkChange::Cut(_) => ("cut", Some(grown(|counters| counters.delivered_bytes) == 0)),
+        LinkChange::Cut(_) => {
+            ("cut", Some(grown(|counters| counters.delivered_bytes + counters.returned_bytes) == 0))
+        }
         LinkChange::Loss(_) => ("lost", affected(grown(|counters| counters.dropped_messages), offered)),
         LinkChange::Duplicate(_) => {
             ("doubled", affected(grown(|counters| counters.duplicated_messages), offered))

@@ -4,18 +4,14 @@
 //! probes, which the kernel handles without waking the proxy, so the proxy watches its socket's segment
 //! counter instead of the data.
 
-#![expect(unsafe_code, reason = "neither nix nor socket2 wraps TCP_INFO")]
-
-use std::os::fd::AsRawFd;
 use std::time::Duration;
 
-use nix::libc;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
+use crate::network::proxy::socket::segments_received;
+
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// The position of `tcpi_segs_in` in `struct tcp_info` of `linux/tcp.h`, in 32-bit words.
-const SEGMENTS_IN: usize = 35;
 
 /// The surviving side of a connection.
 pub(super) struct Survivor<'a> {
@@ -38,20 +34,4 @@ impl<'a> Survivor<'a> {
             }
         }
     }
-}
-
-fn segments_received(stream: &TcpStream) -> Option<u32> {
-    let mut info = [0_u32; SEGMENTS_IN + 1];
-    let mut length = size_of_val(&info) as libc::socklen_t;
-    // SAFETY: the kernel writes at most `length` bytes, which is the size of `info`, and any bytes are a valid `u32`.
-    let result = unsafe {
-        libc::getsockopt(
-            stream.as_raw_fd(),
-            libc::IPPROTO_TCP,
-            libc::TCP_INFO,
-            info.as_mut_ptr().cast(),
-            &raw mut length,
-        )
-    };
-    (result == 0 && info[SEGMENTS_IN] > 0).then_some(info[SEGMENTS_IN])
 }

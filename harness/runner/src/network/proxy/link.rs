@@ -1,6 +1,6 @@
 //! The state of a link, and opening and closing its connections.
 
-use std::net::SocketAddr;
+use std::net::Shutdown;
 use std::pin::pin;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
@@ -10,7 +10,9 @@ use std::time::{Duration, Instant};
 use ordalia_node::NodeId;
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
-use tokio::net::{TcpListener, TcpStream};
+use socket2::SockRef;
+use tokio::io::Interest;
+use tokio::net::TcpStream;
 use tokio::sync::watch;
 
 use crate::lock;
@@ -18,22 +20,27 @@ use crate::network::proxy::bucket::Bucket;
 use crate::network::proxy::counters::Counters;
 use crate::network::proxy::frames::count_messages;
 use crate::network::proxy::half_open::Survivor;
+use crate::network::proxy::keepalive::Endpoint;
+use crate::network::proxy::listener::Listener;
 use crate::network::proxy::pump::{self, Ending};
 use crate::network::proxy::traffic::TrafficLog;
+use crate::network::proxy::upstream::Upstream;
 use crate::network::proxy::{LinkCounters, Mode, Rule};
 
 /// The pause after an error in accepting a connection, for example if there are no file descriptors left.
 const ACCEPT_RETRY: Duration = Duration::from_millis(10);
-
-/// The real address of a node, once it is known.
-pub(crate) type Upstream = Arc<Mutex<Option<SocketAddr>>>;
 
 /// The shared state of the connections of a link.
 #[derive(Debug)]
 pub(crate) struct Link {
     pub from: NodeId,
     pub to: NodeId,
-    pub upstream: Upstream,
+    /// The real port of `from`.
+    origin: Arc<Upstream>,
+    /// The real port of `to`.
+    pub upstream: Arc<Upstream>,
+    /// Announces each connection that has reached `to`.
+    pub reached: watch::Sender<()>,
     /// What `from` sends.
     pub requests: Direction,
     /// What `to` sends back on the same connections.
@@ -44,12 +51,26 @@ pub(crate) struct Link {
 
 impl Link {
     /// A link. Its random numbers depend only on the seed and the two nodes.
-    pub fn new(from: NodeId, to: NodeId, upstream: Upstream, seed: u64) -> Self {
+    pub fn new(from: NodeId, to: NodeId, origin: Arc<Upstream>, upstream: Arc<Upstream>, seed: u64) -> Self {
         let stream = u64::from(from.number()) << 16 | u64::from(to.number());
         let requests = Direction::new(seed, stream);
         let answers = Direction::new(seed, 1 << 32 | stream);
         answers.is_stream.store(true, Relaxed);
-        Self { from, to, upstream, requests, answers, power_losses: watch::Sender::new(from) }
+        Self {
+            from,
+            to,
+            origin,
+            upstream,
+            reached: watch::Sender::new(()),
+            requests,
+            answers,
+            power_losses: watch::Sender::new(from),
+        }
+    }
+
+    /// Whether the link [carries streams](super::Proxies::carry_streams).
+    pub fn carries_streams(&self) -> bool {
+        self.requests.is_stream.load(Relaxed)
     }
 
     /// The traffic so far.
@@ -127,13 +148,36 @@ pub(crate) struct Rules {
     pub answers: watch::Receiver<Rule>,
 }
 
+impl Rules {
+    /// Whether at least one direction drops its traffic.
+    fn is_blocked(&self) -> bool {
+        self.requests.borrow().mode == Mode::Drop || self.answers.borrow().mode == Mode::Drop
+    }
+
+    /// Waits until at least one direction drops its traffic, or until neither does. Fails if the network was dropped.
+    pub async fn wait_until_blocked(&mut self, is_blocked: bool) -> Result<(), Ending> {
+        loop {
+            self.requests.has_changed().map_err(|_| Ending::Shutdown)?;
+            if self.is_blocked() == is_blocked {
+                return Ok(());
+            }
+            tokio::select! {
+                _ = self.requests.changed() => {}
+                _ = self.answers.changed() => {}
+            }
+        }
+    }
+}
+
 /// Accepts connections until the network is dropped.
-pub(crate) async fn serve(link: Arc<Link>, listener: TcpListener, mut rules: Rules) {
+pub(crate) async fn serve(link: Arc<Link>, listener: Arc<Listener>, mut rules: Rules) {
     loop {
         tokio::select! {
             changed = rules.requests.changed() => if changed.is_err() { return },
             accepted = listener.accept() => match accepted {
-                Ok((from, _)) => {
+                Ok(from) => {
+                    // A node that has just started may ask its peer to connect back.
+                    link.origin.refresh_if_down();
                     link.requests.counters.accepted.fetch_add(1, Relaxed);
                     tokio::spawn(handle(Arc::clone(&link), from, rules.clone()));
                 }
@@ -172,38 +216,64 @@ async fn handle(link: Arc<Link>, from: TcpStream, mut rules: Rules) {
         Err(ending) => return end(&link, ending, &[&from]),
     };
     let _ = to.set_nodelay(true);
+    link.reached.send_replace(());
 
-    let ending = relay(&link, rules, &from, &to).await;
-    end(&link, ending, &[&from, &to]);
+    let from = Endpoint::new(from);
+    let to = Endpoint::new(to);
+    let ending = tokio::select! {
+        // After a heal, the sockets must stop dropping segments before any data is forwarded.
+        biased;
+        Err(ending) = from.follow_cuts(rules.clone()), if link.carries_streams() => ending,
+        Err(ending) = to.follow_cuts(rules.clone()), if link.carries_streams() => ending,
+        ending = relay(&link, rules.clone(), &from, &to) => ending,
+    };
+    end(&link, ending, &[&from.stream, &to.stream]);
 }
 
-/// Forwards both directions until either ends. If a node loses power, its peer is not told.
-async fn relay(link: &Link, rules: Rules, from: &TcpStream, to: &TcpStream) -> Ending {
-    let mut rule = rules.requests.clone();
+/// Forwards both directions until both are closed or one fails.
+async fn forward(link: &Link, rules: Rules, from: &Endpoint, to: &Endpoint) -> Ending {
+    let mut requests = pin!(pump::forward(&link.requests, rules.requests, &from.stream, &to.stream));
+    let mut answers = pin!(pump::forward(&link.answers, rules.answers, &to.stream, &from.stream));
+    let (ending, source, sink, other_direction) = tokio::select! {
+        ending = &mut requests => (ending, from, to, answers),
+        ending = &mut answers => (ending, to, from, requests),
+    };
+    if ending != Ending::Closed || source.is_half_open() || sink.is_half_open() {
+        return ending;
+    }
+
+    // If this fails, the other direction reads the error.
+    let _ = SockRef::from(&sink.stream).shutdown(Shutdown::Write);
+    tokio::select! {
+        biased;
+        ending = other_direction => ending,
+        // A node that has closed both directions responds to further data with a reset.
+        _ = source.stream.ready(Interest::ERROR) => Ending::Broken,
+    }
+}
+
+/// Forwards a connection until it ends. If a node loses power, its peer is not told.
+async fn relay(link: &Link, mut rules: Rules, from: &Endpoint, to: &Endpoint) -> Ending {
     let mut power_losses = link.power_losses.subscribe();
-    let mut forwarding = pin!(async {
-        tokio::select! {
-            ending = pump::forward(&link.requests, rules.requests, from, to) => ending,
-            ending = pump::forward(&link.answers, rules.answers, to, from) => ending,
-        }
-    });
+    let mut forwarding = pin!(forward(link, rules.clone(), from, to));
     tokio::select! {
         biased;
         _ = power_losses.changed() => {}
         ending = &mut forwarding => return ending,
     }
 
-    let survivor = if *power_losses.borrow() == link.from { to } else { from };
-    let Some(survivor) = Survivor::new(survivor) else { return forwarding.await };
-    if rule.borrow().mode == Mode::Drop {
+    let endpoint = if *power_losses.borrow() == link.from { to } else { from };
+    let Some(survivor) = Survivor::new(&endpoint.stream) else { return forwarding.await };
+    endpoint.leave_half_open();
+    if rules.is_blocked() {
         // What a cut holds back was still in the sender's memory, so it is lost. A shutdown is noticed below.
-        let _ = rule.wait_for(|rule| rule.mode != Mode::Drop).await;
+        let _ = rules.wait_until_blocked(false).await;
     } else if let ending @ (Ending::Rejected | Ending::Shutdown) = forwarding.await {
         return ending;
     }
     tokio::select! {
         biased;
-        rejected = rule.wait_for(|rule| rule.mode == Mode::Reject) => rejected.map_or(Ending::Shutdown, |_| Ending::Rejected),
+        rejected = rules.requests.wait_for(|rule| rule.mode == Mode::Reject) => rejected.map_or(Ending::Shutdown, |_| Ending::Rejected),
         () = survivor.wait_for_segment() => Ending::Broken,
     }
 }
@@ -223,10 +293,10 @@ async fn reach(link: &Link, rules: &mut watch::Receiver<Rule>) -> Result<TcpStre
 }
 
 async fn connect(link: &Link) -> Result<TcpStream, Ending> {
-    let address = *lock(&link.upstream);
-    let Some(address) = address else { return Err(Ending::Unreachable) };
+    let Some(address) = link.upstream.address() else { return Err(Ending::Unreachable) };
     TcpStream::connect(address).await.map_err(|error| {
         tracing::debug!(from = %link.from, to = %link.to, %address, %error, "receiver not reachable");
+        link.upstream.refresh();
         Ending::Unreachable
     })
 }

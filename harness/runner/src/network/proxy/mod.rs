@@ -6,8 +6,12 @@
 //! [`Proxies::set_rule`] returns, the rule is in effect for every connection on the link.
 //!
 //! A connection carries newline-terminated messages in one direction, from `from` to `to`. Bytes in the
-//! opposite direction are responses, which [`Proxies::set_rules`] can slow down. Cutting a link (`Drop` or
-//! `Reject`) blocks both directions.
+//! opposite direction are responses, which [`Proxies::set_rules`] can slow down or block separately. Each
+//! direction is closed separately too, so a node can still receive after `shutdown(SHUT_WR)`.
+//!
+//! If the connections belong to the system under test ([`Proxies::carry_streams`]), the proxy also imitates a
+//! firewall: `connect` fails across a cut or to a closed port, and keepalive probes detect a cut. Otherwise,
+//! a link models a one-way message channel, and its port always accepts connections.
 //!
 //! | module | contents |
 //! |---|---|
@@ -15,14 +19,15 @@
 //! | `faults` | translates faults into rules, and counters into evidence |
 //! | `link` | link state; accepting, opening and closing connections |
 //! | `pump` | one direction of a connection: reading, queueing and writing |
-//! | `passable` | checks whether a link works |
+//! | `listener`, `upstream` | whether `connect` succeeds, times out or is refused |
+//! | `keepalive`, `half_open` | what an idle connection observes during a cut and after a power loss |
+//! | `socket` | the socket options that these modules need |
 //! | `frames` | splits the stream into messages and applies the rule to them |
 //! | `traffic` | the log of delivered traffic |
 //! | `queue`, `bucket` | the delay queue and the token bucket |
 //!
-//! The emulation has some limitations. A cut link still acknowledges bytes until its socket buffers fill up
-//! (a few hundred KB on loopback), and new connections succeed but receive no response. A sender therefore
-//! sees a cut as a timeout rather than an error. Delays are accurate to about a millisecond.
+//! The `differential` tests compare the proxy with the namespace network, and the target file reference lists
+//! the remaining differences. Delays are accurate to about a millisecond.
 
 mod bucket;
 mod counters;
@@ -30,13 +35,16 @@ mod error;
 pub(super) mod faults;
 mod frames;
 mod half_open;
+mod keepalive;
 mod link;
+mod listener;
 mod network;
-mod passable;
 mod pump;
 mod queue;
 mod rule;
+mod socket;
 mod traffic;
+mod upstream;
 
 pub use counters::LinkCounters;
 pub use error::ProxyError;

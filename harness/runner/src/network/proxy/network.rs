@@ -1,37 +1,64 @@
 //! The links of a cluster.
 
 use std::collections::BTreeMap;
-use std::io;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener as StdListener};
+use std::net::SocketAddr;
+use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use ordalia_node::NodeId;
 use ordalia_store::record::ForwardedData;
-use tokio::net::TcpListener;
+use tokio::net::TcpStream;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
 
-use crate::lock;
-use crate::network::proxy::link::{self, Link, Rules, Upstream};
+use crate::network::proxy::link::{self, Link, Rules};
+use crate::network::proxy::listener::Listener;
 use crate::network::proxy::traffic::TrafficLog;
-use crate::network::proxy::{LinkCounters, ProxyError, Rule};
+use crate::network::proxy::upstream::Upstream;
+use crate::network::proxy::{LinkCounters, Mode, ProxyError, Rule};
 
 /// The proxies for all links in a cluster. Dropping this value closes every listener and connection.
 #[derive(Debug)]
 pub struct Proxies {
     links: BTreeMap<(NodeId, NodeId), Entry>,
-    upstreams: BTreeMap<NodeId, Upstream>,
+    upstreams: BTreeMap<NodeId, Arc<Upstream>>,
+    /// The tasks that poll closed upstream ports.
+    watchers: JoinSet<()>,
 }
 
 #[derive(Debug)]
 struct Entry {
     link: Arc<Link>,
-    address: SocketAddr,
+    listener: Arc<Listener>,
     /// The tasks of the link end when this is dropped.
     rules: watch::Sender<Rule>,
-    /// The rule for responses. It always has the same mode as `rules`.
+    /// The rule for responses.
     answer_rules: watch::Sender<Rule>,
+}
+
+impl Entry {
+    /// Puts valid rules into effect.
+    fn apply(&self, requests: Rule, answers: Rule) -> Result<(), ProxyError> {
+        let Link { from, to, .. } = *self.link;
+        let directions =
+            [(&self.link.requests, &self.rules, requests), (&self.link.answers, &self.answer_rules, answers)];
+        for (direction, sender, new_rule) in directions {
+            if sender.borrow().bandwidth.is_none() {
+                direction.reset_bucket();
+            }
+            sender.send_replace(new_rule);
+        }
+        if !self.link.carries_streams() {
+            return Ok(());
+        }
+
+        // A handshake needs both directions.
+        let mode = if requests.mode == Mode::Pass { answers.mode } else { requests.mode };
+        self.listener.set_mode(mode).map_err(|source| ProxyError::Listen { from, to, source })
+    }
 }
 
 impl Proxies {
@@ -55,33 +82,56 @@ impl Proxies {
         exists: impl Fn(NodeId, NodeId) -> bool,
     ) -> Result<Proxies, ProxyError> {
         let runtime = Handle::try_current().map_err(|_| ProxyError::NoRuntime)?;
-        let mut network = Proxies { links: BTreeMap::new(), upstreams: BTreeMap::new() };
+        let mut network =
+            Proxies { links: BTreeMap::new(), upstreams: BTreeMap::new(), watchers: JoinSet::new() };
         for node in nodes {
-            if network.upstreams.insert(*node, Arc::new(Mutex::new(None))).is_some() {
+            if network.upstreams.insert(*node, Arc::default()).is_some() {
                 return Err(ProxyError::Duplicate(*node));
             }
         }
 
         // All links to a node share its upstream, so one call of `set_upstream` applies to all of them.
         for (&to, upstream) in &network.upstreams {
+            network.watchers.spawn(Arc::clone(upstream).watch());
             for &from in network.upstreams.keys().filter(|from| **from != to && exists(**from, to)) {
-                let (listener, address) =
-                    listen().map_err(|source| ProxyError::Listen { from, to, source })?;
-                let link = Arc::new(Link::new(from, to, Arc::clone(upstream), seed));
+                let listener = Listener::open(runtime.clone()).map_err(|source| ProxyError::Listen {
+                    from,
+                    to,
+                    source,
+                })?;
+                let listener = Arc::new(listener);
+                let origin = Arc::clone(&network.upstreams[&from]);
+                let link = Arc::new(Link::new(from, to, origin, Arc::clone(upstream), seed));
                 let (rules, requests) = watch::channel(Rule::pass());
                 let (answer_rules, answers) = watch::channel(Rule::pass());
-                runtime.spawn(link::serve(Arc::clone(&link), listener, Rules { requests, answers }));
-                network.links.insert((from, to), Entry { link, address, rules, answer_rules });
+                runtime.spawn(link::serve(
+                    Arc::clone(&link),
+                    Arc::clone(&listener),
+                    Rules { requests, answers },
+                ));
+                network.links.insert((from, to), Entry { link, listener, rules, answer_rules });
             }
         }
         Ok(network)
     }
 
     /// Treats all links as opaque byte streams rather than lines, so that cuts, delays and bandwidth limits
-    /// work with any protocol.
+    /// work with any protocol. From now on, `connect` fails across a cut and to a node that does not listen.
     pub fn carry_streams(&self) {
         for entry in self.links.values() {
             entry.link.requests.is_stream.store(true, Relaxed);
+            entry.link.upstream.add_mirror(Arc::clone(&entry.listener));
+        }
+        for upstream in self.upstreams.values() {
+            upstream.refresh();
+        }
+    }
+
+    /// Checks whether a node listens, and makes the links that carry streams to it accept or refuse connections
+    /// accordingly. Without this call, they notice a closed port only at the next connection.
+    pub fn refresh_upstream(&self, node: NodeId) {
+        if let Some(upstream) = self.upstreams.get(&node) {
+            upstream.refresh();
         }
     }
 
@@ -109,7 +159,7 @@ impl Proxies {
     /// # Errors
     /// Fails if there is no such link.
     pub fn address(&self, from: NodeId, to: NodeId) -> Result<SocketAddr, ProxyError> {
-        Ok(self.entry(from, to)?.address)
+        Ok(self.entry(from, to)?.listener.address())
     }
 
     /// Sets the real address of a node. It applies to new connections.
@@ -118,7 +168,7 @@ impl Proxies {
     /// Fails if there is no such node.
     pub fn set_upstream(&self, to: NodeId, address: SocketAddr) -> Result<(), ProxyError> {
         let upstream = self.upstreams.get(&to).ok_or(ProxyError::UnknownNode(to))?;
-        *lock(upstream) = Some(address);
+        upstream.set_address(address);
         Ok(())
     }
 
@@ -128,32 +178,30 @@ impl Proxies {
     /// # Errors
     /// Fails if there is no such link or the rule is invalid. The old rule remains in effect.
     pub fn set_rule(&self, from: NodeId, to: NodeId, rule: Rule) -> Result<(), ProxyError> {
-        self.set_rules(from, to, rule, Rule::pass())
+        self.set_rules(from, to, rule, Rule { mode: rule.mode, ..Rule::pass() })
     }
 
-    /// Like [`set_rule`](Proxies::set_rule), but also slows down the responses that `to` sends on the link's
-    /// connections. Only the `delay`, `jitter`, `bandwidth` and `jam` fields of `answers` apply, because they
-    /// are safe for any protocol.
+    /// Like [`set_rule`](Proxies::set_rule), but with a separate rule for the responses that `to` sends on the
+    /// link's connections. Only the `mode`, `delay`, `jitter`, `bandwidth` and `jam` fields of `answers` apply,
+    /// because they are safe for any protocol.
     ///
     /// # Errors
-    /// Fails if there is no such link or a rule is invalid. The old rules remain in effect.
+    /// Fails if there is no such link or a rule is invalid. The old rules then remain in effect. Also fails if
+    /// the link's port cannot be reopened.
     pub fn set_rules(&self, from: NodeId, to: NodeId, rule: Rule, answers: Rule) -> Result<(), ProxyError> {
         let entry = self.entry(from, to)?;
         let Rule { delay, jitter, bandwidth, jam, .. } = answers;
-        let answers = Rule { mode: rule.mode, delay, jitter, bandwidth, jam, ..Rule::pass() };
+        let mode = match (rule.mode, answers.mode) {
+            (Mode::Reject, _) => Mode::Reject,
+            // A firewall reports a rejected response only to its sender, so `from` observes silence.
+            (_, Mode::Reject) => Mode::Drop,
+            (_, mode) => mode,
+        };
+        let answers = Rule { mode, delay, jitter, bandwidth, jam, ..Rule::pass() };
         for checked in [rule, answers] {
             checked.check().map_err(|source| ProxyError::Rule { from, to, source })?;
         }
-
-        let directions =
-            [(&entry.link.requests, &entry.rules, rule), (&entry.link.answers, &entry.answer_rules, answers)];
-        for (direction, sender, new_rule) in directions {
-            if sender.borrow().bandwidth.is_none() {
-                direction.reset_bucket();
-            }
-            sender.send_replace(new_rule);
-        }
-        Ok(())
+        entry.apply(rule, answers)
     }
 
     /// Announces that a node is about to lose power. When its current connections close, each peer sees nothing until it sends a
@@ -169,9 +217,32 @@ impl Proxies {
     /// Sets all links to [`Rule::pass`].
     pub fn heal(&self) {
         for entry in self.links.values() {
-            entry.rules.send_replace(Rule::pass());
-            entry.answer_rules.send_replace(Rule::pass());
+            // A link that stays closed is found by `is_passable`.
+            if let Err(error) = entry.apply(Rule::pass(), Rule::pass()) {
+                tracing::warn!(%error, "cannot heal a link");
+            }
         }
+    }
+
+    /// Returns whether a new connection over a link reaches the receiver within the time limit. No data is
+    /// sent on the connection.
+    ///
+    /// # Errors
+    /// Fails if there is no such link.
+    pub async fn is_passable(&self, from: NodeId, to: NodeId, limit: Duration) -> Result<bool, ProxyError> {
+        let entry = self.entry(from, to)?;
+        let mut reached = entry.link.reached.subscribe();
+        let attempt = async {
+            let Ok(stream) = TcpStream::connect(entry.listener.address()).await else { return false };
+            let mut byte = [0];
+            tokio::select! {
+                biased;
+                _ = reached.changed() => true,
+                // If the receiver is unreachable, the proxy resets the connection.
+                received = stream.peek(&mut byte) => received.is_ok(),
+            }
+        };
+        Ok(timeout(limit, attempt).await.unwrap_or(false))
     }
 
     /// Returns a link's counters without locking.
@@ -190,11 +261,4 @@ impl Proxies {
     fn entry(&self, from: NodeId, to: NodeId) -> Result<&Entry, ProxyError> {
         self.links.get(&(from, to)).ok_or(ProxyError::UnknownLink { from, to })
     }
-}
-
-fn listen() -> io::Result<(TcpListener, SocketAddr)> {
-    let listener = StdListener::bind((Ipv4Addr::LOCALHOST, 0))?;
-    listener.set_nonblocking(true)?;
-    let address = listener.local_addr()?;
-    Ok((TcpListener::from_std(listener)?, address))
 }

@@ -26,7 +26,7 @@ const LIMITED_QUEUE_BYTES: usize = 256 * 1024;
 /// Why a connection ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Ending {
-    /// One side closed the connection, so the other side is closed too.
+    /// The sender has finished in an orderly way, and all its data was delivered.
     Closed,
     /// One side reset the connection, so the other side is reset too.
     Broken,
@@ -88,7 +88,7 @@ async fn run(
     }
 }
 
-/// Forwards bytes in one direction until the connection ends.
+/// Forwards bytes in one direction until that direction ends.
 pub(crate) async fn forward(
     direction: &Direction,
     rules: watch::Receiver<Rule>,

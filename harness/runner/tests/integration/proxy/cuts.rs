@@ -154,10 +154,12 @@ async fn if_one_side_closes_or_resets_the_other_side_sees_the_same() {
     let mut received = String::new();
     timeout(DEADLINE, connection.receiver.read_to_string(&mut received)).await.unwrap().unwrap();
     assert_eq!(received, "last words\n");
+    drop(connection.receiver);
 
     let mut connection = net.connect().await;
     drop(connection.receiver);
     assert_closed(&mut connection.sender).await;
+    drop(connection.sender);
 
     let mut connection = net.connect().await;
     connection.receiver.get_ref().set_zero_linger().unwrap();
@@ -194,8 +196,9 @@ async fn data_that_is_lost_with_its_connection_is_counted() {
     net.set(Rule { delay: FOREVER, ..Rule::pass() });
     connection.send("one\ntwo\nhalf").await;
     net.until("it was read", |c| c.offered_bytes == 12).await;
+    connection.receiver.get_ref().set_zero_linger().unwrap();
     drop(connection.receiver);
-    assert_closed(&mut connection.sender).await;
+    assert_reset(&mut connection.sender).await;
     net.until("it is discarded", |c| c.discarded_messages == 2 && c.discarded_bytes == 12).await;
     assert_eq!((net.counters().held_messages, net.counters().held_bytes), (0, 0));
 }

@@ -1,0 +1,89 @@
+//! Lets TCP keepalive detect a cut.
+//!
+//! A node's keepalive probes end at the proxy's socket, where the kernel acknowledges them. So during a cut,
+//! an idle socket drops all segments. A busy socket does not, because the sender would back off
+//! exponentially, and the cut would effectively last up to twice as long as its schedule says.
+
+use std::convert::Infallible;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
+
+use socket2::{SockRef, TcpKeepalive};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use crate::network::proxy::link::Rules;
+use crate::network::proxy::pump::Ending;
+use crate::network::proxy::socket::{idle_time, set_dropping};
+
+/// A socket is idle after this time without data. It is also the shortest possible keepalive time.
+const IDLE: Duration = Duration::from_secs(1);
+
+/// The proxy's socket for one of a connection's two nodes.
+pub(super) struct Endpoint {
+    pub stream: TcpStream,
+    /// Whether the other node has lost power, which this node must find out for itself.
+    is_half_open: AtomicBool,
+}
+
+impl Endpoint {
+    pub fn new(stream: TcpStream) -> Self {
+        Self { stream, is_half_open: AtomicBool::new(false) }
+    }
+
+    pub fn is_half_open(&self) -> bool {
+        self.is_half_open.load(Relaxed)
+    }
+
+    /// Stops probing the node, because its responses would end a half-open connection.
+    pub fn leave_half_open(&self) {
+        self.is_half_open.store(true, Relaxed);
+        self.stop_probing();
+    }
+
+    /// Drops the node's segments whenever the link is cut and the socket is idle. Fails when the network is dropped.
+    pub async fn follow_cuts(&self, mut rules: Rules) -> Result<Infallible, Ending> {
+        // The socket may have inherited this setting from its listener.
+        set_dropping(&self.stream, false);
+        loop {
+            rules.wait_until_blocked(true).await?;
+            if !self.becomes_idle(&mut rules).await {
+                continue;
+            }
+            set_dropping(&self.stream, true);
+            let healed = rules.wait_until_blocked(false).await;
+            set_dropping(&self.stream, false);
+            healed?;
+            self.probe(&mut rules).await;
+        }
+    }
+
+    /// Waits until the socket has been idle during a cut. Returns false if the cut ends first.
+    async fn becomes_idle(&self, rules: &mut Rules) -> bool {
+        let mut remaining = IDLE;
+        while !remaining.is_zero() {
+            if timeout(remaining, rules.wait_until_blocked(false)).await.is_ok() {
+                return false;
+            }
+            remaining = IDLE.saturating_sub(idle_time(&self.stream));
+        }
+        true
+    }
+
+    /// Sends a keepalive probe, in case the node's reset was dropped. Otherwise, the proxy would acknowledge the
+    /// other node's probes forever, on behalf of a socket that no longer exists.
+    async fn probe(&self, rules: &mut Rules) {
+        if self.is_half_open() {
+            return;
+        }
+        let _ = SockRef::from(&self.stream).set_tcp_keepalive(&TcpKeepalive::new().with_time(IDLE));
+        let _ = timeout(2 * IDLE, rules.wait_until_blocked(true)).await;
+        self.stop_probing();
+    }
+
+    fn stop_probing(&self) {
+        // This cannot fail on an open socket.
+        let _ = SockRef::from(&self.stream).set_keepalive(false);
+    }
+}
