@@ -1,7 +1,7 @@
 //! The engine's replacement for the runner's TCP proxies, which would double the intercepted calls of each message.
 //!
 //! A relay is a loopback port that leads to a node. As with a proxy, the nodes share one network, and only connections to such
-//! a port have faults. A cut acts on both directions of these connections, and holds their packets back until it ends.
+//! a port have faults. A cut holds back the packets in its direction until it ends, whichever node opened the connection.
 
 use std::net::{Ipv4Addr, SocketAddr};
 

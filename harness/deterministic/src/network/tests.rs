@@ -46,15 +46,20 @@ impl Test {
         client
     }
 
-    /// Two hosts that share a network, with the sockets of a connection through a relay.
-    fn relayed() -> (Self, SocketId, SocketId) {
+    /// Two hosts that share a network, with a listener and the address of a relay to it.
+    fn with_relay(has_lines: bool) -> (Self, SocketId, SocketAddr) {
         let mut test = Self(Network::new(1));
         let listener = test.0.open(SERVER, Protocol::Tcp);
         let upstream = (Ipv4Addr::LOCALHOST, 80).into();
         test.0.bind(listener, upstream).unwrap();
         test.0.listen(listener, 1).unwrap();
-        let address =
-            test.0.add_relay(Relay { from: CLIENT, to: SERVER, upstream, has_lines: true }).unwrap();
+        let address = test.0.add_relay(Relay { from: CLIENT, to: SERVER, upstream, has_lines }).unwrap();
+        (test, listener, address)
+    }
+
+    /// Two hosts that share a network, with the sockets of a connection through a relay for lines.
+    fn relayed() -> (Self, SocketId, SocketId) {
+        let (mut test, listener, address) = Self::with_relay(true);
         let client = test.0.open(CLIENT, Protocol::Tcp);
         assert_eq!(test.0.connect(client, address), Err(Errno::EINPROGRESS));
         test.wait(MILLISECOND);
@@ -249,7 +254,19 @@ fn a_cut_relay_holds_responses_back_and_delivers_them_when_it_heals() {
 }
 
 #[test]
-fn a_cut_of_the_opposite_link_does_not_affect_a_relay() {
+fn a_handshake_through_a_stream_relay_needs_both_directions() {
+    for (from, to) in [(CLIENT, SERVER), (SERVER, CLIENT)] {
+        let (mut test, _, address) = Test::with_relay(false);
+        test.0.set_link(from, to, compose(&[LinkChange::Cut(CutMode::Drop)]));
+        let client = test.0.open(CLIENT, Protocol::Tcp);
+        assert_eq!(test.0.connect(client, address), Err(Errno::EINPROGRESS));
+        test.wait(2 * SECOND);
+        assert_eq!(test.0.connect(client, address), Err(Errno::EALREADY));
+    }
+}
+
+#[test]
+fn a_cut_of_the_opposite_link_does_not_affect_a_relay_for_lines() {
     let (mut test, client, server) = Test::relayed();
     test.0.set_link(SERVER, CLIENT, compose(&[LinkChange::Cut(CutMode::Drop)]));
     test.0.send(server, b"now", None).unwrap();

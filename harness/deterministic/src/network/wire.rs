@@ -134,7 +134,8 @@ impl Wire {
         let (Some(relay), Payload::Segment(end, segment)) = (packet.relay, &packet.payload) else {
             return Some(packet);
         };
-        let link = self.link((relay.from, relay.to));
+        // A connection with lines models a one-way channel, so its acknowledgements belong to the same link.
+        let link = self.link(if relay.has_lines { (relay.from, relay.to) } else { packet.ends() });
         let Some(cut) = link.state.cut else {
             link.counts.passed += 1;
             if !end.is_client && packet.fresh > 0 {
