@@ -3,7 +3,7 @@
 use nix::libc;
 
 use crate::clock::{self, Reading, Stat, Timer, Wait};
-use crate::seccomp::{Condition, Notification, Rule};
+use crate::seccomp::{Condition, Rule};
 use crate::write::{Length, Offset, SENDFILE, WRITES, Write};
 use crate::{InterceptOptions, interruptions};
 
@@ -166,14 +166,14 @@ impl FileName {
 }
 
 impl Call {
-    pub(crate) fn new(notification: &Notification) -> Self {
+    pub(crate) fn new(number: i64, arguments: [u64; 6]) -> Self {
         // These are the six arguments of the system call, in the order of its manual page.
-        let [a, b, c, d, e, f] = notification.arguments;
+        let [a, b, c, d, e, f] = arguments;
         let write = |descriptor: u64, offset, length, flags: u64| {
             Self::Write(Write { descriptor: descriptor as i32, offset, length, flags: flags as i32 })
         };
         let vectors = Length::Vectors { address: b, count: c };
-        match notification.number {
+        match number {
             libc::SYS_write => write(a, Offset::Current, Length::Bytes(c), 0),
             libc::SYS_pwrite64 => write(a, Offset::At(d), Length::Bytes(c), 0),
             libc::SYS_writev => write(a, Offset::Current, vectors, 0),
@@ -219,7 +219,7 @@ impl Call {
             libc::SYS_sendto | libc::SYS_sendmsg | libc::SYS_sendmmsg => Self::Send,
             libc::SYS_rt_sigaction => Self::SetSignalAction { signal: a as i32, address: b },
             libc::SYS_exit_group => Self::Other,
-            number => clock::call(number, notification.arguments),
+            number => clock::call(number, arguments),
         }
     }
 }

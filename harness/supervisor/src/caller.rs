@@ -4,7 +4,7 @@ use std::fs;
 use std::io;
 use std::ops::Range;
 use std::os::fd::OwnedFd;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use nix::libc;
 use rustix::fs::{Mode, OFlags, ResolveFlags, open, openat2};
@@ -14,6 +14,11 @@ use crate::{Mapping, Memory, untraced};
 
 /// The kernel refuses a call with more vectors.
 const MAX_VECTORS: u64 = 1024;
+
+/// Whether an executable is a shell.
+pub(crate) fn is_shell(executable: &Path) -> bool {
+    ["sh", "ash", "bash", "busybox", "dash", "ksh", "zsh"].iter().any(|shell| executable.ends_with(shell))
+}
 
 /// A thread, by its id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -37,8 +42,13 @@ impl Caller {
 
     /// The main thread of this thread's process.
     pub(crate) fn process(self) -> Option<Self> {
+        self.related("Tgid:")
+    }
+
+    /// The thread that a field of the `status` file refers to, such as `PPid:`.
+    pub(crate) fn related(self, field: &str) -> Option<Self> {
         let status = fs::read_to_string(self.entry("status")).ok()?;
-        let id = status.lines().find_map(|line| line.strip_prefix("Tgid:"))?;
+        let id = status.lines().find_map(|line| line.strip_prefix(field))?;
         id.trim().parse().ok().map(Self)
     }
 

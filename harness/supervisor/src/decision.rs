@@ -17,7 +17,7 @@ use crate::interruptions::Interruptions;
 use crate::seccomp::{Notification, SyscallResponse};
 use crate::unsynced::Unsynced;
 use crate::write::Write;
-use crate::{AioOperation, AioRequest, DataDirectory, InterceptOptions, SupervisorError};
+use crate::{AioOperation, AioRequest, DataDirectory, InterceptOptions, SupervisorError, restarts};
 
 /// A fault that alters a running node's system calls. Disk faults apply only to the node's data directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -178,7 +178,7 @@ impl State {
     ) -> io::Result<Decision> {
         let caller = Caller(notification.thread);
         self.unsynced.note_return(caller);
-        let call = Call::new(notification);
+        let call = Call::new(notification.number, notification.arguments);
         let is_stopped = self.faults.values().any(|fault| fault.effect.point.is_some());
         if is_stopped || (self.watched.steps && since.is_none() && self.stops_before(call, caller)) {
             return Ok(Decision::Wait(Instant::now() + HOLD));
@@ -218,7 +218,10 @@ impl State {
                 Ok(CONTINUE)
             }
             Call::SetSignalAction { signal, address } => {
-                self.interruptions.note_action(caller, signal, address);
+                let is_risky = self.interruptions.note_action(caller, signal, address);
+                if is_risky && notification.is_interruptible {
+                    restarts::enable(caller, self.watched);
+                }
                 Ok(CONTINUE)
             }
             Call::Start => self.patch.iter().try_for_each(|patch| patch.apply(caller)).map(|()| CONTINUE),
@@ -243,7 +246,7 @@ impl State {
 
     /// Decides a call that could not be inspected, although its thread is alive.
     pub(crate) fn decide_unseen(&mut self, notification: &Notification, error: &io::Error) -> Decision {
-        match Call::new(notification) {
+        match Call::new(notification.number, notification.arguments) {
             Call::Start => self.unpatched = Some(error.to_string()),
             // With a closed descriptor or a wrong address, the call does nothing.
             _ if matches!(error.raw_os_error().map(Errno::from_raw), Some(Errno::ENOENT | Errno::EFAULT)) => {

@@ -4,11 +4,13 @@
 //! If a signal comes then, the call is usually made again. It fails if the handler of that signal lacks `SA_RESTART`, even if it
 //! is a call that never fails like this on a real machine, such as a write to a file.
 //!
-//! The supervisor never sees such a call. But the kernel numbers all calls, so the next one shows a gap.
+//! A process that installs such a handler is therefore traced, so that its calls can be [restarted](crate::restarts). Where
+//! that is impossible, the supervisor never sees the failed call. But the kernel numbers all calls, so the next one shows a gap.
 
 use nix::libc;
 
 use crate::caller::Caller;
+use crate::restarts;
 use crate::seccomp::{Condition, Rule};
 
 /// The handlers of these signals are no sign of a risk: they come to end the process, or never during a call.
@@ -47,14 +49,15 @@ pub(crate) struct Interruptions {
 }
 
 impl Interruptions {
-    /// A thread is about to set the action of a signal, which is at this address.
-    pub(crate) fn note_action(&mut self, caller: Caller, signal: i32, address: u64) {
+    /// A thread is about to set the action of a signal, which is at this address. Returns whether its handler could make
+    /// calls fail.
+    pub(crate) fn note_action(&mut self, caller: Caller, signal: i32, address: u64) -> bool {
         if !(1..=64).contains(&signal) || HARMLESS_SIGNALS.contains(&signal) {
-            return;
+            return false;
         }
-        let Ok([handler, flags]) = caller.memory().read_words(address) else { return };
+        let Ok([handler, flags]) = caller.memory().read_words(address) else { return false };
         if [libc::SIG_DFL, libc::SIG_IGN].contains(&(handler as usize)) {
-            return;
+            return false;
         }
         let bit = 1 << (signal - 1);
         if flags & libc::SA_RESTART as u64 == 0 {
@@ -62,12 +65,13 @@ impl Interruptions {
         } else {
             self.risky_signals &= !bit;
         }
+        self.risky_signals & bit != 0
     }
 
     /// A call has arrived, perhaps after a gap.
     pub(crate) fn note_call(&mut self, caller: Caller, follows_gap: bool) {
         let is_explained = self.is_stopping || std::mem::take(&mut self.was_stopped);
-        if !follows_gap || is_explained || self.risky_signals == 0 {
+        if !follows_gap || is_explained || self.risky_signals == 0 || restarts::is_enabled(caller) {
             return;
         }
         // The handler may belong to another process of the node, such as the shell that has started it.

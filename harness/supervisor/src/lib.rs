@@ -15,7 +15,7 @@
 //! | `unsynced` | tracking what a power loss may undo |
 //! | `crash_points` | stopping the node between file operations and sends |
 //! | `clock` | the node's wall clock |
-//! | `interruptions` | detecting whether a signal may have made an intercepted call fail |
+//! | `restarts`, `interruptions` | restarting intercepted calls that a signal interrupted, or else detecting that they may have failed |
 //! | `data`, `damage` | the node's data directory, and damaging it while the node is down |
 //!
 //! Nothing outside the [`DataDirectory`] is ever modified.
@@ -37,6 +37,7 @@ mod error;
 mod interruptions;
 mod mappings;
 mod memory;
+mod restarts;
 mod seccomp;
 mod service;
 mod unsynced;

@@ -53,7 +53,9 @@ impl NodeProcess {
 
     /// Sends SIGSTOP to the process tree, and waits until all its threads have stopped.
     pub async fn pause(&self) -> Result<PauseEvidence, PlacementError> {
-        let all_stopped = |states: &[char]| !states.is_empty() && states.iter().all(|state| *state == 'T');
+        // A traced thread shows its stop as `t`.
+        let all_stopped =
+            |states: &[char]| !states.is_empty() && states.iter().all(|state| matches!(state, 'T' | 't'));
         let begun = Instant::now();
         self.signal(Whom::Leader, Signal::SIGSTOP).await?;
         self.stop_tree(begun).await?;

@@ -31,7 +31,12 @@ impl ProcessTree {
         let mut pass = Pass::default();
         let mut waiting = self.roots();
         while let Some(process) = waiting.pop() {
-            if is_stopped(process) {
+            let states = thread_states(process);
+            if is_stopped(&states) {
+                if states.contains(&'t') {
+                    // A tracer may be holding the process only briefly. SIGCONT discards a redundant signal.
+                    let _ = kill(Pid::from_raw(process), Signal::SIGSTOP);
+                }
                 pass.stopped.push(process);
             } else if kill(Pid::from_raw(process), Signal::SIGSTOP) != Err(Errno::EPERM) {
                 pass.running.push(process);
@@ -70,6 +75,6 @@ impl ProcessTree {
 }
 
 /// Whether no thread of a process can run: each is stopped by a signal or by a tracer, or has ended.
-fn is_stopped(process: i32) -> bool {
-    thread_states(process).iter().all(|state| matches!(state, 'T' | 't' | 'Z' | 'X'))
+fn is_stopped(thread_states: &[char]) -> bool {
+    thread_states.iter().all(|state| matches!(state, 'T' | 't' | 'Z' | 'X'))
 }

@@ -27,6 +27,8 @@ pub(crate) struct Notification {
     pub arguments: [u64; 6],
     /// Whether a signal has ended another call since the last one was received.
     pub follows_gap: bool,
+    /// Whether a signal could have interrupted the call on its way here. The deterministic engine prevents that.
+    pub is_interruptible: bool,
 }
 
 /// What becomes of a system call.
@@ -74,6 +76,7 @@ impl Listener {
                 thread: pid as i32,
                 number: data.nr.into(),
                 arguments: data.args,
+                is_interruptible: !self.is_socket,
                 follows_gap: self.last_id.replace(Some(id)).is_some_and(|last| id != last.wrapping_add(1)),
             })),
             Err(Errno::ENOENT | Errno::EINTR) => Ok(None),

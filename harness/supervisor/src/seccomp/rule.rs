@@ -17,6 +17,11 @@ impl Rule {
         Self { number, conditions: Vec::new(), is_refused: false, is_only_for_files: false }
     }
 
+    /// Whether the filter applies this rule to a call.
+    pub(crate) fn matches(&self, number: i64, arguments: [u64; 6]) -> bool {
+        self.number == number && self.conditions.iter().all(|condition| condition.holds(arguments))
+    }
+
     pub(crate) fn only_if(mut self, condition: Condition) -> Self {
         self.conditions.push(condition);
         self
@@ -33,6 +38,11 @@ pub(crate) struct Condition {
 }
 
 impl Condition {
+    fn holds(self, arguments: [u64; 6]) -> bool {
+        let is_equal = arguments[self.index as usize] as u32 & self.mask == self.value;
+        is_equal != self.is_negated
+    }
+
     pub(crate) fn equal(index: u32, value: i32) -> Self {
         Self { index, mask: u32::MAX, value: value as u32, is_negated: false }
     }

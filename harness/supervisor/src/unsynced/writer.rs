@@ -2,10 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::caller::Caller;
-
-/// A start script may stay alive to wait for its server.
-const SHELLS: [&str; 7] = ["sh", "ash", "bash", "busybox", "dash", "ksh", "zsh"];
+use crate::caller::{Caller, is_shell};
 
 /// A process that has written a file, with the program that it ran at that time.
 #[derive(Debug)]
@@ -22,7 +19,7 @@ impl Writer {
 
     /// Whether the process still runs the same program, and that program is not a shell.
     pub(super) fn is_server(&self) -> bool {
-        let is_shell = SHELLS.iter().any(|shell| self.executable.ends_with(shell));
-        !is_shell && self.process.executable().as_ref() == Some(&self.executable)
+        // A start script may stay alive to wait for its server.
+        !is_shell(&self.executable) && self.process.executable().as_ref() == Some(&self.executable)
     }
 }

@@ -63,6 +63,12 @@ impl Machine {
         self.talk_to(&[PYTHON.as_str(), "-ISuc", &format!("{IMPORTS}{script}")])
     }
 
+    /// Starts a Python script below another process, like a node below its guard. Only then can it be traced.
+    pub fn talk_to_guarded_python(&self, script: &str) -> Dialogue {
+        let script = format!("{IMPORTS}{script}");
+        self.talk_to(&["timeout", "--signal=KILL", "60", PYTHON.as_str(), "-ISuc", &script])
+    }
+
     pub fn talk_to(&self, words: &[&str]) -> Dialogue {
         let mut child = self.command(words).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         Dialogue { lines: BufReader::new(child.stdout.take().unwrap()).lines(), child }

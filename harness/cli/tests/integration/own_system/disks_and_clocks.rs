@@ -108,7 +108,17 @@ fn a_file_that_a_power_loss_cannot_follow_makes_the_run_unknown() {
 #[needs("python3")]
 #[test]
 fn a_node_is_not_blamed_for_an_interrupted_call_of_its_supervisor() {
-    Keeper::under(r#""kind":"power-loss""#).run("--flaw has-timer", 2, "EINTR");
+    Keeper::under(r#""kind":"power-loss""#).run("--flaw has-untraced-timer", 2, "EINTR");
+}
+
+#[cfg(target_arch = "x86_64")]
+#[needs("python3")]
+#[test]
+fn a_node_with_a_timer_survives_a_power_loss_and_a_pause() {
+    let keeper = Keeper::under_repeated(r#""kind":"power-loss""#, &[(500, 200), (1200, 100)]);
+    let path = keeper.0.path().join("fault.json");
+    fs::write(&path, fs::read_to_string(&path).unwrap().replacen("power-loss", "pause", 1)).unwrap();
+    keeper.run("--flaw has-timer", 0, "pause 1");
 }
 
 #[needs("python3")]

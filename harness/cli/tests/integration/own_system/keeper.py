@@ -1,5 +1,5 @@
 """A store with a log, and a source of ids. Usage: LISTEN DIRECTORY FLAW"""
-import ctypes, http.server, json, mmap, os, signal, sys, threading, time, zlib
+import ctypes, http.server, json, mmap, os, shutil, signal, sys, threading, time, zlib
 
 listen, directory, flaw = sys.argv[1:]
 log = open(os.path.join(directory, "log"), "a+b", buffering=0)
@@ -33,16 +33,19 @@ def share_index():
         os.link(name, f"{directory}-index-{time.time_ns()}")
         return mmap.mmap(file.fileno(), 0)
 
-def write_until_interrupted():
+def write_under_timer():
     """Ends the process at an error that such a write never has. The writes of Python itself would be repeated."""
     sink, write = os.open(os.devnull, os.O_WRONLY), ctypes.CDLL(None).write
     signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGALRM])
-    signal.setitimer(signal.ITIMER_REAL, 0.001, 0.001)
-    while write(sink, b"x", 1) == 1:
-        pass
+    signal.setitimer(signal.ITIMER_REAL, 0.0005, 0.0005)
+    if any(write(sink, b"x", 1) != 1 for _ in range(100)):
+        os._exit(1)
     signal.setitimer(signal.ITIMER_REAL, 0)
-    os._exit(1)
 
+if flaw == "has-untraced-timer":
+    # The supervisor does not trace a program that is named like a shell.
+    shell = shutil.copy(sys.executable, os.path.join(directory, "..", "sh"))
+    os.execv(shell, [sys.executable, *sys.argv[:-1], "has-timer"])
 if flaw == "shares-index":
     index = share_index()
 if flaw == "has-timer":
@@ -63,7 +66,7 @@ def put(key, value):
             os._exit(1)
     values[key] = value
     if flaw == "has-timer" and not lines:
-        write_until_interrupted()
+        write_under_timer()
 
 def new_id():
     tenths = int(time.time() * 10)
