@@ -12,7 +12,7 @@ use futures_util::future::join_all;
 use ordalia_nemesis::{CrashPoint, CrashPointHit, Outcome, UnsyncedDataLoss};
 use ordalia_node::NodeId;
 use ordalia_supervisor::{CrashCountdown, CrashPointFilter, Operation, SyscallFault};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::processes::{Processes, without_proof};
 use super::supervised;
@@ -21,7 +21,7 @@ use crate::world::World;
 
 /// The time between two checks of whether a node has stopped.
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
-/// The longest wait for any step of a node that has reached no rare point.
+/// The longest wait for any step of a ready node that has reached no rare point.
 const LAST_CHANCE: Duration = Duration::from_secs(1);
 
 /// A crash that has begun.
@@ -98,6 +98,21 @@ impl<'a> CrashPoints<'a> {
         None
     }
 
+    /// Like [`Self::next_stopped`], but gives up shortly after the nodes are ready. A node that is still starting
+    /// may take no step for a long time.
+    async fn last_chance(&self, fault: u64) -> Option<CrashPointHit> {
+        let expired = async {
+            // A failed start is reported by the fault that started the node.
+            join_all(self.waiting(fault).into_iter().map(|node| self.world.wait_ready(node))).await;
+            sleep(LAST_CHANCE).await;
+        };
+        tokio::select! {
+            biased;
+            reached = self.next_stopped(fault) => reached,
+            () = expired => None,
+        }
+    }
+
     /// Kills a stopped node and starts it again. It does not wait until the node is ready, because that may take a peer that has
     /// stopped in the meantime.
     pub(super) async fn crash(&self, fault: u64, reached: &CrashPointHit) {
@@ -137,7 +152,7 @@ impl<'a> CrashPoints<'a> {
             let anywhere =
                 SyscallFault::Stop(CrashCountdown { points: CrashPointFilter::All, skip: fault % 3 });
             outcomes.push(supervised::begin(self.world, fault, &self.waiting(fault), anywhere).await);
-            while let Ok(Some(reached)) = timeout(LAST_CHANCE, self.next_stopped(fault)).await {
+            while let Some(reached) = self.last_chance(fault).await {
                 self.crash(fault, &reached).await;
             }
         }

@@ -3,11 +3,12 @@
 use std::fs;
 
 use ordalia_tiers::needs;
+use tempfile::TempDir;
 
 use crate::support::{expect_in, results};
 
 const FILE: &str = r#"
-options.update = { values = ["in-place", "rename", "registered"] }
+options.update = { values = ["in-place", "rename", "registered", "slow-restart"] }
 defaults = { rate = 50, workload = "plain-register" }
 node = { count = 1, command = "python3 rewriter.py {listen} {data} {update}" }
 client.protocol = "http"
@@ -26,14 +27,19 @@ after-effects = 1
 for = "2s"
 "#;
 
-#[track_caller]
-fn run(script: &str, flags: &str, status: i32, text: &str) {
+fn store_with(script: &str) -> TempDir {
     let directory = results();
     for (name, text) in
         [("rewriter.py", include_str!("rewriter.py")), ("store.toml", FILE), ("crash.toml", script)]
     {
         fs::write(directory.path().join(name), text).unwrap();
     }
+    directory
+}
+
+#[track_caller]
+fn run(script: &str, flags: &str, status: i32, text: &str) {
+    let directory = store_with(script);
     let command =
         format!("run store.toml --schedule crash.toml --write-once 25 --failover-time none --seed 1 {flags}");
     expect_in(directory.path(), &command, status, text);
@@ -83,4 +89,16 @@ fn a_node_that_can_be_initialized_only_once_keeps_its_data() {
 #[test]
 fn the_first_start_is_also_crashed_in_the_deterministic_engine() {
     run(ANYWHERE, "--update in-place --deterministic", 1, "n1 was killed during its first start");
+}
+
+#[needs("python3")]
+#[test]
+fn a_crash_that_expires_during_a_slow_restart_still_happens() {
+    let schedule = r#"{"version":1,"nodes":1,"faults":[
+        {"id":0,"at_ms":700,"for_ms":200,"targets":{"nodes":["n1"]},"kind":"kill"},
+        {"id":1,"at_ms":800,"for_ms":300,"targets":{"nodes":["n1"]},"kind":"crash"}]}"#;
+    let directory = store_with("");
+    fs::write(directory.path().join("crash.json"), schedule).unwrap();
+    let command = "run store.toml --schedule crash.json --update slow-restart -t 6s --seed 1";
+    expect_in(directory.path(), command, 0, "crash 1");
 }

@@ -1,13 +1,17 @@
-"""A store that rewrites its whole file for each write. Usage: LISTEN DATA in-place|rename|registered"""
+"""A store that rewrites its whole file for each write. Usage: LISTEN DATA in-place|rename|registered|slow-restart"""
 
 import http.server
 import json
 import os
 import sys
+import time
 
 listen, data, update = sys.argv[1:]
 os.chdir(data)
 values = json.loads(open("state").read() or "{}") if os.path.exists("state") else {}
+
+if update == "slow-restart" and values:
+    time.sleep(2)
 
 # A registered node refuses to start without the data that it had.
 if update == "registered" and not os.path.exists("manifest"):
