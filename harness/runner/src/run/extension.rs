@@ -10,7 +10,7 @@ use std::time::Duration;
 use ordalia_history::FaultEffect;
 use ordalia_history::verdict::text::duration;
 use ordalia_judge::{CoverageShortfall, find_shortfall};
-use ordalia_nemesis::TimedFault;
+use ordalia_nemesis::{Fault, TimedFault};
 use ordalia_store::plan::span;
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -83,6 +83,7 @@ impl Test<'_> {
         // If the records cannot be read, the final verdict reports that.
         let mut shortfall = found.unwrap_or_default();
         shortfall.faults.retain(|timed| self.can_repeat(timed));
+        shortfall.faults.iter_mut().for_each(accept_any_crash_point);
         Ok(shortfall)
     }
 
@@ -135,8 +136,37 @@ impl Test<'_> {
     }
 }
 
+/// Makes a repeated crash brief, and lets it hit any crash point. The operation that it has waited for may never occur.
+fn accept_any_crash_point(timed: &mut TimedFault) {
+    if let Fault::Crash(crash) = &mut timed.fault
+        && crash.point.is_some()
+    {
+        crash.point = None;
+        timed.for_ms = timed.for_ms.min(MIN_FAULT_MS / 2);
+    }
+}
+
 /// Waits for a time, or until the load has ended.
 async fn wait(time: Duration, stop: &watch::Receiver<bool>) {
     // Either outcome ends the wait.
     let _ = timeout(time, stop.clone().wait_for(|is_stopped| *is_stopped)).await;
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{from_value, json};
+
+    use super::*;
+
+    #[test]
+    fn a_repeated_crash_does_not_wait_for_a_rare_operation_again() {
+        let crash = |for_ms: u64, point: Option<&str>| -> TimedFault {
+            let targets = json!({"nodes": ["n1"]});
+            let fault = json!({"id": 0, "at_ms": 0, "for_ms": for_ms, "kind": "crash", "targets": targets, "point": point});
+            from_value(fault).unwrap()
+        };
+        let mut timed = crash(6_000, Some("rare"));
+        accept_any_crash_point(&mut timed);
+        assert_eq!(timed, crash(750, None));
+    }
 }
