@@ -108,7 +108,8 @@ impl Pair {
 
 fn run(pair: impl Future<Output = Pair>, scenario: impl AsyncFn(&Pair)) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(async { timeout(DEADLINE, scenario(&pair.await)).await.expect("the scenario hangs") });
+    runtime
+        .block_on(async move { timeout(DEADLINE, scenario(&pair.await)).await.expect("the scenario hangs") });
 }
 
 /// Runs a scenario on both networks. A process with threads cannot enter a user namespace, so the current test
