@@ -52,6 +52,16 @@ impl Caller {
         id.trim().parse().ok().map(Self)
     }
 
+    /// Whether the thread belongs to the supervisor's own process.
+    pub(crate) fn is_in_this_process(self) -> bool {
+        Path::new(&format!("/proc/self/task/{}", self.0)).exists()
+    }
+
+    /// Whether the supervisor traces the thread, and so restarts its interrupted calls.
+    pub(crate) fn is_traced_by_supervisor(self) -> bool {
+        self.related("TracerPid:").is_some_and(Self::is_in_this_process)
+    }
+
     /// The program that the thread runs. `None` if it has exited.
     pub(crate) fn executable(self) -> Option<PathBuf> {
         fs::read_link(self.entry("exe")).ok()

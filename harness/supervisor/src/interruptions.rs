@@ -10,7 +10,6 @@
 use nix::libc;
 
 use crate::caller::Caller;
-use crate::restarts;
 use crate::seccomp::{Condition, Rule};
 
 /// The handlers of these signals are no sign of a risk: they come to end the process, or never during a call.
@@ -71,7 +70,7 @@ impl Interruptions {
     /// A call has arrived, perhaps after a gap.
     pub(crate) fn note_call(&mut self, caller: Caller, follows_gap: bool) {
         let is_explained = self.is_stopping || std::mem::take(&mut self.was_stopped);
-        if !follows_gap || is_explained || self.risky_signals == 0 || restarts::is_enabled(caller) {
+        if !follows_gap || is_explained || self.risky_signals == 0 || caller.is_traced_by_supervisor() {
             return;
         }
         // The handler may belong to another process of the node, such as the shell that has started it.

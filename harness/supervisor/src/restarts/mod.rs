@@ -10,7 +10,6 @@ mod tracee;
 
 use std::collections::BTreeSet;
 use std::os::fd::AsFd;
-use std::path::Path;
 use std::sync::mpsc;
 use std::{fs, io, thread};
 
@@ -40,18 +39,9 @@ pub(crate) fn enable(caller: Caller, watched: InterceptOptions) {
     let _ = wait.recv();
 }
 
-/// Whether a thread's interrupted calls are restarted.
-pub(crate) fn is_enabled(caller: Caller) -> bool {
-    caller.related("TracerPid:").is_some_and(is_own_thread)
-}
-
-fn is_own_thread(Caller(id): Caller) -> bool {
-    Path::new(&format!("/proc/self/task/{id}")).exists()
-}
-
 fn should_trace(caller: Caller) -> bool {
     // On ARM64, the kernel has discarded the call's number by the time the tracer sees the signal.
-    if !cfg!(target_arch = "x86_64") || is_enabled(caller) {
+    if !cfg!(target_arch = "x86_64") || caller.is_traced_by_supervisor() {
         return false;
     }
     // Every shell handles SIGCHLD, and tracing it would slow down each command of a start script.
@@ -59,7 +49,7 @@ fn should_trace(caller: Caller) -> bool {
         return false;
     }
     // The tracer and the thread that waits for a direct child would consume each other's events.
-    !caller.related("PPid:").is_some_and(is_own_thread)
+    !caller.related("PPid:").is_some_and(Caller::is_in_this_process)
 }
 
 /// Attaches to all threads of the caller's process.
