@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use ordalia_generator::{ClientRouting, Interpreter};
 use ordalia_history::Event;
+use ordalia_history::verdict::History;
 use ordalia_nemesis::Link;
 use ordalia_node::NodeId;
 use ordalia_store::record::{HealInfo, RunInfo};
@@ -104,6 +105,13 @@ pub trait Engine<'a> {
 
     /// Adds an event to the history. The engine sets its index and its time.
     fn record(&mut self, event: Event) -> Result<(), Self::Error>;
+
+    /// Passes the history so far to `inspect`, which may block. Call this only while no operations are in
+    /// flight. Returns `None` if the history is unreadable, which the final check reports.
+    async fn inspect_history<T: Send + 'static>(
+        &mut self,
+        inspect: impl FnOnce(&History) -> T + Send + 'static,
+    ) -> Option<T>;
 
     /// Closes the history and stops all measurements. Later activity is not recorded.
     async fn close_history(&mut self) -> Result<(), Self::Error>;

@@ -6,8 +6,9 @@
 //!
 //! 1. **Load.** Clients invoke the workload's operations while the nemesis injects faults.
 //! 2. **Heal.** All faults are healed, and the cluster has a limited time to recover.
-//! 3. **Final phase.** Each serving node is read until it returns all acknowledged data. Optionally,
-//!    leadership rotates through the nodes, and the reads are run again under each leader.
+//! 3. **Final phase.** Each serving node is read until it returns all acknowledged data and all eventual
+//!    properties hold. Optionally, leadership rotates through the nodes, and the reads are run again under
+//!    each leader.
 //! 4. **Probe.** Every kind of operation is sent to every node. This phase is not recorded in the history.
 //!
 //! The [`Driver`] sequences the phases, sets their time limits and records their outcomes. An [`Engine`] does
@@ -19,6 +20,7 @@
 //! virtual time inside each call and never suspends, so it needs no runtime: see [`Driver::run_simulated`].
 
 mod engine;
+mod eventual;
 mod phases;
 mod rotation;
 #[cfg(test)]

@@ -28,7 +28,7 @@ const FINAL_READS_OVERTIME: u32 = 10;
 /// Runs the phases of one test on an engine.
 pub struct Driver<'a, 'e, E> {
     pub(crate) engine: &'e mut E,
-    workload: &'a dyn Workload,
+    pub(crate) workload: &'a dyn Workload,
     pub(crate) groups: Vec<NodeGroup>,
     pub(crate) election_timeout: Option<Duration>,
     /// The number for the next fault that the driver makes itself.
@@ -152,6 +152,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
 
         let start_ns = self.engine.now_ns();
         let reads = self.run_final_operations(None).await?;
+        self.await_eventual_properties().await?;
         if self.engine.info().plan.rotate_leaders && self.has_recovered() {
             self.rotate_leaders(&reads).await?;
         }
@@ -169,34 +170,56 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
             self.engine.interpreter().track_reads();
         }
         self.is_silent = false;
+        self.run_final_generator().await?;
+        if let Some(reads) = self.final_reads(only_node) {
+            self.run_final_reads(reads).await?;
+        }
+        self.run_follow_ups().await?;
+        Ok(self.engine.interpreter().take_reads())
+    }
 
+    /// Runs the final operations that are safe to repeat. Returns false if there are none.
+    pub(crate) async fn repeat_final_operations(&mut self) -> Result<bool, E::Error> {
+        let invoked = self.engine.invoked();
+        self.is_silent = false;
+        if self.workload.retries_final_operations() {
+            self.run_final_generator().await?;
+        }
+        let Some(reads) = self.final_reads(None) else { return Ok(self.engine.invoked() > invoked) };
+        self.run_final_reads(reads.without_extra_reads()).await?;
+        Ok(true)
+    }
+
+    /// Runs the operations that precede the final reads.
+    async fn run_final_generator(&mut self) -> Result<(), E::Error> {
         // A cluster that has recovered must respond within the liveness limit, so failed operations are retried for that long.
         let operations = generators::final_phase(self.workload, self.invoked_in_load, self.patience_ns());
         let now_ns = self.engine.now_ns();
         self.engine.interpreter().begin(Box::new(operations), now_ns);
-        let mut limit = self.liveness().max(MIN_FINAL_LIMIT);
-        if self.has_recovered() {
-            limit = limit.saturating_add(self.load_duration);
-        }
+        let limit = self.round_limit();
         self.engine.run_operations(limit).await?;
         self.is_silent = self.engine.interpreter().got_no_response();
-
-        self.run_final_reads(only_node).await?;
-        self.run_follow_ups(limit).await?;
-        Ok(self.engine.interpreter().take_reads())
+        Ok(())
     }
 
-    /// Reads the acknowledged data from the serving nodes until they have converged, and records the results.
-    async fn run_final_reads(&mut self, only_node: Option<NodeId>) -> Result<(), E::Error> {
+    /// The time limit for one round of final operations or follow-ups.
+    fn round_limit(&mut self) -> Duration {
+        let limit = self.liveness().max(MIN_FINAL_LIMIT);
+        if self.has_recovered() { limit.saturating_add(self.load_duration) } else { limit }
+    }
+
+    /// Prepares the final reads for `only_node`, or for each serving node. Returns `None` if there is nothing to read.
+    fn final_reads(&mut self, only_node: Option<NodeId>) -> Option<ConvergenceReads<'a>> {
         let patience_ns = self.patience_ns();
         let threads = self.engine.interpreter().threads();
         let reads = self.workload.final_reads(self.invoked_in_load);
         let is_read = |node| self.engine.can_run(node) && only_node.is_none_or(|only| only == node);
         let groups = self.serving_groups(self.engine.follower_service().reads);
-        let Some(reads) = ConvergenceReads::new(self.workload, reads, &groups, is_read, threads, patience_ns)
-        else {
-            return Ok(());
-        };
+        ConvergenceReads::new(self.workload, reads, &groups, is_read, threads, patience_ns)
+    }
+
+    /// Reads the acknowledged data from the serving nodes until they have converged, and records the results.
+    async fn run_final_reads(&mut self, reads: ConvergenceReads<'a>) -> Result<(), E::Error> {
         let info = self.engine.info();
         let agreement = self.workload.agreement_under(info.plan.claim.as_deref(), &info.target.options);
 
@@ -225,7 +248,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
     }
 
     /// The time after which the final reads are stopped, even if they still make progress.
-    fn final_reads_limit(&mut self) -> Duration {
+    pub(crate) fn final_reads_limit(&mut self) -> Duration {
         if !self.has_recovered() || self.engine.is_stopping() {
             return MIN_FINAL_LIMIT;
         }
@@ -235,8 +258,9 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
         waiting.saturating_add(self.load_duration.saturating_mul(copies))
     }
 
-    /// Runs the follow-ups of the workload, each for at most `limit`.
-    async fn run_follow_ups(&mut self, limit: Duration) -> Result<(), E::Error> {
+    /// Runs the follow-ups of the workload.
+    async fn run_follow_ups(&mut self) -> Result<(), E::Error> {
+        let limit = self.round_limit();
         let deadline_ns = self.engine.now_ns().saturating_add(self.patience_ns());
         while self.engine.now_ns() < deadline_ns
             && !self.engine.is_stopping()
@@ -250,7 +274,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
     }
 
     /// How long final operations wait for the cluster, in nanoseconds. It is 0 if the cluster has already missed its limit.
-    fn patience_ns(&mut self) -> u64 {
+    pub(crate) fn patience_ns(&mut self) -> u64 {
         if self.has_recovered() && !self.is_silent { nanos(self.liveness()) } else { 0 }
     }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use ordalia_generator::{
     ClientRouting, Completion, Generator, Interpreter, InterpreterAction, Op, Reply, Workload, generators,
 };
-use ordalia_history::verdict::{AvailabilityChecker, Checker};
+use ordalia_history::verdict::{AvailabilityChecker, Checker, History};
 use ordalia_history::{Event, OpError, Value};
 use ordalia_nemesis::{Link, Schedule};
 use ordalia_node::{Body, NodeGroup, NodeId};
@@ -18,7 +18,9 @@ const NODES: u16 = 3;
 const SECOND_NS: u64 = 1_000_000_000;
 
 /// Reads one key again and again, and once more at the end.
-struct Reads;
+struct Reads {
+    checkers: Box<dyn Fn() -> Vec<Box<dyn Checker>> + Send + Sync>,
+}
 
 fn read() -> Op {
     Op { f: "read", key: Some("x".into()), value: Value::Null }
@@ -42,7 +44,7 @@ impl Workload for Reads {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![Box::new(AvailabilityChecker::default())]
+        (self.checkers)()
     }
 }
 
@@ -95,9 +97,18 @@ impl FakeEngine {
     }
 
     /// Lets the driver run a test.
-    pub(crate) fn run(mut self) -> Self {
+    pub(crate) fn run(self) -> Self {
+        self.run_with(|| vec![Box::new(AvailabilityChecker::default())])
+    }
+
+    /// Lets the driver run a test whose workload has these checkers.
+    pub(crate) fn run_with(
+        mut self,
+        checkers: impl Fn() -> Vec<Box<dyn Checker>> + Send + Sync + 'static,
+    ) -> Self {
+        let workload = Box::leak(Box::new(Reads { checkers: Box::new(checkers) }));
         let driver =
-            Driver::new(&mut self, &Reads, &Schedule::empty(NODES), NodeGroup::all_electing(NODES), None);
+            Driver::new(&mut self, workload, &Schedule::empty(NODES), NodeGroup::all_electing(NODES), None);
         let Ok(()) = driver.run_simulated();
         self
     }
@@ -207,6 +218,13 @@ impl Engine<'static> for FakeEngine {
     fn record(&mut self, event: Event) -> Result<(), Infallible> {
         self.recorded.push(event);
         Ok(())
+    }
+
+    async fn inspect_history<T: Send + 'static>(
+        &mut self,
+        inspect: impl FnOnce(&History) -> T + Send + 'static,
+    ) -> Option<T> {
+        Some(inspect(&History::new(Vec::new()).ok()?))
     }
 
     async fn close_history(&mut self) -> Result<(), Infallible> {

@@ -148,6 +148,13 @@ impl<'w> ConvergenceReads<'w> {
         Self { agreement, ..self }
     }
 
+    /// Sends each read only once to a node that is up to date. By default, a short list of reads is sent several times.
+    #[must_use]
+    pub fn without_extra_reads(mut self) -> Self {
+        self.nodes.iter_mut().for_each(NodeState::cancel_confirmations);
+        self
+    }
+
     /// The node for the read that was just generated for a thread, and whether that thread prefers another node.
     pub(crate) fn node_of(&self, thread: Thread) -> Option<(NodeId, bool)> {
         let node = &self.nodes[self.slots[*self.open.get(&thread)?].node];

@@ -191,7 +191,8 @@ pub trait Workload: Send + Sync {
         None
     }
 
-    /// Returns true if every failed final operation is retried. Otherwise only reads are retried.
+    /// Returns true if every failed final operation is retried. Otherwise only reads are retried. If true, the
+    /// final operations are also repeated while an [eventual](Checker::is_eventual) property does not hold yet.
     fn retries_final_operations(&self) -> bool {
         false
     }

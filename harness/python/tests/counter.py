@@ -1,4 +1,4 @@
-"""A server with one counter, and the parts of a test for it. Usage: LISTEN VARIANT"""
+"""A server with one counter, and the parts of a test for it. Usage: LISTEN VARIANT [STALE_READS]"""
 
 import http.client
 import http.server
@@ -38,12 +38,15 @@ class Model(ordalia.Model):
 
 class Handler(http.server.BaseHTTPRequestHandler):
     total = 0
+    reads = 0
 
     def do_GET(self):
         Handler.total += int(self.path[1:])
         if sys.argv[2] == "wraps":
             Handler.total %= 20
-        self.wfile.write(b"HTTP/1.0 200 -\r\n\r\n%d" % Handler.total)
+        Handler.reads += self.path == "/0"
+        is_stale = sys.argv[2] == "lags" and self.path == "/0" and Handler.reads <= int(sys.argv[3])
+        self.wfile.write(b"HTTP/1.0 200 -\r\n\r\n%d" % (0 if is_stale else Handler.total))
 
 
 if __name__ == "__main__":

@@ -53,4 +53,4 @@ class Inherits(Unique):
 def test_the_promise_of_a_checker_is_the_first_paragraph_of_its_docstring():
     for checker in (Unique(), Inherits()):
         ready, _ = _serve._server(checker, [])
-        assert ready == {"about": "no two orders have the same number"}
+        assert ready["about"] == "no two orders have the same number"

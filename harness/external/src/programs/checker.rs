@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use ordalia_checker::{
     Budget, Checker, CheckerInputs, HistoryView, Judgement, Message, Verdict, message, wording,
@@ -14,32 +14,39 @@ use ordalia_store::record::Program;
 
 use super::channel::Channel;
 use super::not_judged;
-use super::protocol::{CheckedOperation, Reported, Request, Response};
+use super::protocol::{CheckedOperation, Eventual, Reported, Request, Response};
 
 /// The maximum number of findings described per kind.
 const DESCRIBED: usize = 5;
 
+/// The kind of finding for a history in which no operation observed another.
+const NOTHING_OBSERVED: &str = "nothing-observed";
+
 /// A custom checker. Its program is started for each check and must respond within the time budget.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct CustomChecker {
     name: String,
     program: Program,
+    /// What the program declared when it was first started. Clones share it.
+    eventual: Arc<OnceLock<Eventual>>,
     failure: OnceLock<String>,
-}
-
-/// Starts the program of a checker, and returns what it demands.
-pub(super) fn start(program: &Program) -> Result<(Channel, Option<String>), TargetError> {
-    Channel::start("checker", program).map(|(channel, ready)| (channel, ready.about))
 }
 
 impl CustomChecker {
     /// Creates a checker that appears under `name` in the verdict.
     pub fn new(name: &str, program: Program) -> Self {
-        Self { name: name.to_owned(), program, failure: OnceLock::new() }
+        Self { name: name.to_owned(), program, eventual: Arc::default(), failure: OnceLock::new() }
+    }
+
+    /// Starts the program, and returns it with the description of its property.
+    pub(super) fn start(&self) -> Result<(Channel, Option<String>), TargetError> {
+        let (channel, ready) = Channel::start("checker", &self.program)?;
+        self.eventual.get_or_init(|| ready.eventual);
+        Ok((channel, ready.about))
     }
 
     fn ask(&self, history: &[Operation], budget: &Budget) -> Result<Judgement, TargetError> {
-        let (mut channel, rule) = start(&self.program)?;
+        let (mut channel, rule) = self.start()?;
         let request =
             Request::Check { operations: history.iter().enumerate().map(CheckedOperation::new).collect() };
         let (observed, reported) =
@@ -55,7 +62,7 @@ impl CustomChecker {
         }
         if observed == 0 && judgement.valid == Verdict::Valid {
             judgement.unknown(
-                "nothing-observed",
+                NOTHING_OBSERVED,
                 "this checker found no operation that observed the effect of another operation",
             );
         }
@@ -120,6 +127,20 @@ impl Checker for CustomChecker {
     fn judge(&self, seen: &HistoryView<'_>, budget: &Budget) -> Judgement {
         self.ask(&seen.operations, budget)
             .unwrap_or_else(|why| not_judged(self.failure.get_or_init(|| why.to_string())))
+    }
+
+    fn is_eventual(&self) -> bool {
+        self.eventual.get().is_some_and(|eventual| match eventual {
+            Eventual::All(all) => *all,
+            Eventual::Kinds(kinds) => !kinds.is_empty(),
+        })
+    }
+
+    fn relies_on_recovery(&self, finding: &Finding) -> bool {
+        match self.eventual.get() {
+            Some(Eventual::Kinds(kinds)) if finding.kind != NOTHING_OBSERVED => kinds.contains(&finding.kind),
+            _ => self.is_eventual(),
+        }
     }
 
     fn failure(&self) -> Option<String> {

@@ -55,25 +55,27 @@ fn python() -> String {
 /// Wraps a workload so that its history is also checked by the model and checkers in `programs`. A custom
 /// model replaces the built-in model.
 pub fn judged_by(workload: Box<dyn Workload>, programs: &Programs) -> Box<dyn Workload> {
-    match programs.judges().next() {
-        Some(_) => Box::new(Judged { workload, programs: programs.clone() }),
-        None => workload,
+    if programs.judges().next().is_none() {
+        return workload;
     }
+    let checkers = programs.checkers.iter().map(|(name, program)| CustomChecker::new(name, program.clone()));
+    Box::new(Judged { workload, model: programs.model.clone(), checkers: checkers.collect() })
 }
 
 struct Judged {
     workload: Box<dyn Workload>,
-    programs: Programs,
+    model: Option<Program>,
+    checkers: Vec<CustomChecker>,
 }
 
 impl Judged {
     fn with_own(&self, mut checkers: Vec<Box<dyn Checker>>) -> Vec<Box<dyn Checker>> {
-        if let Some(model) = self.programs.model.clone().map(CustomModelChecker::new) {
+        if let Some(model) = self.model.clone().map(CustomModelChecker::new) {
             checkers.retain(|checker| checker.name() != model.name());
             checkers.push(Box::new(model));
         }
-        for (name, program) in &self.programs.checkers {
-            checkers.push(Box::new(CustomChecker::new(name, program.clone())));
+        for checker in &self.checkers {
+            checkers.push(Box::new(checker.clone()));
         }
         checkers
     }
@@ -85,16 +87,17 @@ impl Workload for Judged {
     fn prepare(&self) -> Result<(), BoxError> {
         let mut names = Vec::from_iter(self.checkers().iter().map(|checker| checker.name().to_owned()));
         names.extend(ordalia_judge::JUDGEMENTS.map(|(name, _)| name.to_owned()));
-        for (name, program) in &self.programs.checkers {
+        for checker in &self.checkers {
+            let name = checker.name();
             if names.iter().filter(|other| *other == name).count() > 1 {
                 return Err(format!(
                     "[checkers.{name}]: this name is already used in the verdict; choose another"
                 )
                 .into());
             }
-            checker::start(program)?;
+            checker.start()?;
         }
-        self.programs.model.iter().try_for_each(model::try_to_start)?;
+        self.model.iter().try_for_each(model::try_to_start)?;
         self.workload.prepare()
     }
 

@@ -109,6 +109,27 @@ pub(super) struct Ready {
     pub needs: BTreeSet<Field>,
     /// Checkers only: a one-sentence description of the property being checked.
     pub about: Option<String>,
+    /// Checkers only: the findings that may be resolved by waiting. The final operations are repeated until
+    /// there are no such findings or the liveness limit expires.
+    #[serde(default, deserialize_with = "empty_if_null")]
+    pub eventual: Eventual,
+}
+
+/// The findings of a checker that concern an eventual property.
+#[derive(Debug, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(untagged, expecting = "expected true, false or a list of finding kinds for \"eventual\"")]
+pub(super) enum Eventual {
+    /// All findings if true, and none if false.
+    All(bool),
+    /// The findings of these kinds. All others are safety violations.
+    Kinds(BTreeSet<String>),
+}
+
+impl Default for Eventual {
+    fn default() -> Self {
+        Self::All(false)
+    }
 }
 
 /// An operation field that is sent to a model only on request, because identical operations share cached

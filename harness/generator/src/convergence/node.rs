@@ -119,6 +119,11 @@ impl NodeState {
         }
     }
 
+    /// Cancels the confirming passes that are planned so far.
+    pub fn cancel_confirmations(&mut self) {
+        self.confirmations = 0;
+    }
+
     /// Whether the node behaves like a follower that serves no reads.
     pub fn only_refuses(&self) -> bool {
         self.is_refusing && !self.has_served

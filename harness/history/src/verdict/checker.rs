@@ -101,11 +101,19 @@ pub trait Checker: Send + Sync {
         false
     }
 
+    /// Returns whether the property only has to hold eventually. If so, a test repeats its final reads until
+    /// the checker has no findings that [rely on recovery](Self::relies_on_recovery), or until their number has
+    /// not decreased for the liveness limit. Any other violation ends the wait immediately.
+    fn is_eventual(&self) -> bool {
+        false
+    }
+
     /// Returns whether a finding means only that something was still missing at the end of the run. These
     /// findings are withdrawn if data was still arriving when the final reads were stopped, or if the cluster
-    /// failed to recover through no fault of its own.
+    /// failed to recover through no fault of its own. By default, this is true for all findings of an
+    /// [eventual](Self::is_eventual) checker, and for no others.
     fn relies_on_recovery(&self, _finding: &crate::verdict::Finding) -> bool {
-        false
+        self.is_eventual()
     }
 
     /// Returns whether operations with this name must succeed again at the end of a run, if they were invoked

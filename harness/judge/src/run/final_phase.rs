@@ -11,7 +11,7 @@ use ordalia_history::verdict::{
 use ordalia_history::{Operation, Outcome, Value};
 
 use ordalia_store::plan::span;
-use ordalia_store::record::{Phase, Programs, RunInfo};
+use ordalia_store::record::{EventualWait, Phase, Programs, RunInfo};
 
 use super::probe::ERROR_LENGTH;
 
@@ -122,11 +122,32 @@ pub(super) fn still_arriving(info: &RunInfo) -> Option<Finding> {
     Some(Finding::new(Verdict::Unknown, "still-arriving", why))
 }
 
+/// The finding that replaces an eventual property's violations if the property did not get the full liveness limit.
+pub(super) fn not_awaited(info: &RunInfo) -> Option<Finding> {
+    let why = match info.eventual_wait? {
+        EventualWait::Satisfied | EventualWait::Expired => return None,
+        EventualWait::CutOff => {
+            "the system was still catching up when the final reads were stopped; raise --liveness"
+        }
+        EventualWait::Abandoned => {
+            "the test stopped waiting for it after a violation, an error or an interrupt"
+        }
+        EventualWait::NothingToRepeat => "the workload has no final reads to repeat; add some",
+    };
+    Some(Finding::new(
+        Verdict::Unknown,
+        "not-awaited",
+        format!("this eventual property did not hold yet, but {why}"),
+    ))
+}
+
 /// Checks that the replicas converged. Whether the data is right is left to the workload's checkers.
 pub(super) fn judge_convergence(info: &RunInfo, judgement: &mut Judgement) {
+    let is_behind = info.eventual_wait == Some(EventualWait::Expired)
+        || required_reads(info).any(|reads| reads.behind > 0);
     if let Some(finding) = still_arriving(info) {
         judgement.add(finding);
-    } else if !info.simulated && required_reads(info).any(|reads| reads.behind > 0) {
+    } else if !info.simulated && is_behind {
         let limit = span::text(info.plan.liveness());
         let note = format!(
             "the final reads stopped after {limit} without new data; if the system takes longer to \

@@ -134,6 +134,14 @@ class Checker(ABC):
     The first paragraph of your subclass's docstring should state the guarantee being checked.
     """
 
+    eventual: bool | Collection[str] = False
+    """Whether the property only has to hold eventually, or the kinds of findings that waiting may resolve.
+
+    Ordalia repeats the workload's final operations until `check` yields no such findings, or until their number has not
+    decreased for the liveness limit. Base these findings on the last read from each node. Any other violation ends the
+    wait immediately.
+    """
+
     @abstractmethod
     def check(self, history: Sequence[Operation]) -> Iterable[Finding]:
         """Yields any violations. `history` contains every operation, regardless of outcome, in invocation order."""

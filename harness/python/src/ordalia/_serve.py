@@ -64,7 +64,8 @@ def _server(part: Any, arguments: Sequence[str]) -> Server:
         case Model():
             return _model(part)
         case Checker():
-            return {"about": _promise(part)}, functools.partial(_check, part)
+            eventual = part.eventual if isinstance(part.eventual, bool) else names(part, "eventual")
+            return {"about": _promise(part), "eventual": eventual}, functools.partial(_check, part)
         case _ if isinstance(part, Workload) or callable(part):
             from ._load import Load  # Not at the top, because each client imports this module.
 

@@ -5,11 +5,13 @@ use std::time::Duration;
 use ordalia_driver::{Engine, FollowerCapabilities};
 use ordalia_generator::{ClientRouting, Interpreter};
 use ordalia_history::Event;
+use ordalia_history::verdict::History;
 use ordalia_nemesis::{CutMode, Link, LinkChange};
 use ordalia_node::NodeId;
 use ordalia_store::plan::span;
-use ordalia_store::record::{HealInfo, RunInfo};
+use ordalia_store::record::{HealInfo, RunInfo, StoredHistory};
 use tokio::sync::watch;
+use tokio::task::spawn_blocking;
 
 use super::{Test, recording};
 use crate::load::Load;
@@ -148,6 +150,16 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
     fn record(&mut self, event: Event) -> Result<(), RunError> {
         self.load.recorder.record(event).map_err(recording(self.test.directory.history().path()))?;
         Ok(())
+    }
+
+    async fn inspect_history<T: Send + 'static>(
+        &mut self,
+        inspect: impl FnOnce(&History) -> T + Send + 'static,
+    ) -> Option<T> {
+        let file = self.test.directory.history();
+        // The proxies and the monitor share this thread, and must keep running.
+        let inspected = spawn_blocking(move || Some(inspect(StoredHistory::open(&file).ok()?.whole())));
+        inspected.await.ok()?
     }
 
     async fn close_history(&mut self) -> Result<(), RunError> {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use ordalia_driver::Engine;
 use ordalia_generator::{ClientRouting, Interpreter};
+use ordalia_history::verdict::History;
 use ordalia_history::{Event, nanos};
 use ordalia_nemesis::{CutMode, Link, LinkChange};
 use ordalia_node::NodeId;
@@ -109,6 +110,13 @@ impl<'a> Engine<'a> for SimEngine<'a> {
     fn record(&mut self, event: Event) -> Result<(), Infallible> {
         self.world.record(event);
         Ok(())
+    }
+
+    async fn inspect_history<T: Send + 'static>(
+        &mut self,
+        inspect: impl FnOnce(&History) -> T + Send + 'static,
+    ) -> Option<T> {
+        Some(inspect(&History::new(self.world.history.clone()).ok()?))
     }
 
     async fn close_history(&mut self) -> Result<(), Infallible> {

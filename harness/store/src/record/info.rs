@@ -77,6 +77,22 @@ impl Phase {
     pub const FINAL: &str = "final";
 }
 
+/// Why a run stopped repeating its final reads for its eventual properties.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum EventualWait {
+    /// All eventual properties held.
+    Satisfied,
+    /// A property did not hold, and there was no progress for the liveness limit.
+    Expired,
+    /// The system was still making progress at the overall time limit.
+    CutOff,
+    /// Another violation was found, a checker failed, or the run was interrupted.
+    Abandoned,
+    /// A property did not hold, but the workload has no final operations that can be repeated.
+    NothingToRepeat,
+}
+
 /// How the cluster recovered after all faults were healed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HealInfo {
@@ -189,6 +205,9 @@ pub struct RunInfo {
     /// How the final reads at each serving node ended. Absent if the workload has none, or if the run ended before them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub final_reads: Option<ordalia_history::verdict::FinalReadResults>,
+    /// How the wait for eventual properties ended. Absent if there are none, or if the cluster did not recover.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub eventual_wait: Option<EventualWait>,
     /// Whether every node served all of its requests before the first fault. A lasting refusal is then not due to a node's role.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub followers_served: bool,

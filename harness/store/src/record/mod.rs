@@ -79,7 +79,8 @@ pub use fault_records::read_fault_records;
 pub use fingerprint::{Fingerprint, Portability, StaleReason};
 pub use history::{history_file, read_history};
 pub use info::{
-    HealInfo, NodeDeath, Phase, PlacementInfo, PlacementKind, RunFormat, RunInfo, TargetSettings,
+    EventualWait, HealInfo, NodeDeath, Phase, PlacementInfo, PlacementKind, RunFormat, RunInfo,
+    TargetSettings,
 };
 pub use journal::{Journal, RestoredEntries, read_snapshot, write_snapshot};
 pub use latest::link_latest;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use ordalia::generator::{ClientRouting, Interpreter};
 use ordalia::history::Event;
+use ordalia::history::verdict::History;
 use ordalia::node::NodeId;
 use ordalia_driver::{Driver, Engine};
 use ordalia_nemesis::{CutMode, Link, LinkChange};
@@ -123,6 +124,13 @@ impl<'a> Engine<'a> for Cluster<'a> {
     fn record(&mut self, event: Event) -> Result {
         self.log.record(event);
         Ok(())
+    }
+
+    async fn inspect_history<T: Send + 'static>(
+        &mut self,
+        inspect: impl FnOnce(&History) -> T + Send + 'static,
+    ) -> Option<T> {
+        Some(inspect(&History::new(self.log.run.events.clone()).ok()?))
     }
 
     async fn close_history(&mut self) -> Result {

@@ -63,8 +63,14 @@ pub(super) fn withdraw_explained(
 
 /// Withdraws the findings about missing data if a run's final reads were skipped, or stopped while data was still arriving.
 pub fn withdraw_unconverged(info: &RunInfo, checkers: &[Box<dyn Checker>], verdict: &mut TestVerdict) {
-    let Some(finding) = super::final_phase::still_arriving(info) else { return };
+    let still_arriving = super::final_phase::still_arriving(info);
+    let not_awaited = super::final_phase::not_awaited(info);
+    if still_arriving.is_none() && not_awaited.is_none() {
+        return;
+    }
     for checker in checkers {
+        let not_awaited = not_awaited.as_ref().filter(|_| checker.is_eventual());
+        let Some(finding) = still_arriving.as_ref().or(not_awaited) else { continue };
         let Some(judgement) = verdict.checkers.get_mut(checker.name()) else { continue };
         let before = judgement.findings.len();
         judgement.findings.retain(|finding| !checker.relies_on_recovery(finding));
