@@ -20,11 +20,18 @@
 //! safe with fewer than 4f+1 servers, but must then include a Byzantine server, which can block progress by
 //! not responding.
 //!
+//! # Interrupted writes
+//!
+//! Writes that are interrupted by a crash or a timeout can leave a different value on every server. A reader
+//! cannot complete such a write, because a value without f+1 vouchers may be fabricated. Each client therefore
+//! logs its newest write to a key before sending it, and a reader that cannot decide asks all clients to
+//! *resend* theirs. The write with the highest timestamp then reaches every correct server. To a server, a
+//! resent write is indistinguishable from a delayed message, so safety is unaffected.
+//!
 //! # Assumptions
 //!
-//! At most f servers are Byzantine, and clients are correct. Servers keep their disks. A continuous stream of
-//! writes may delay a read. Clients do not resume writes after a crash or a timeout, and abandoned writes can
-//! leave a key unreadable until it is written again.
+//! At most f servers are Byzantine. Clients follow the protocol, and eventually restart after a crash. Nodes
+//! keep their disks. A continuous stream of writes may delay a read.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -68,7 +75,7 @@ ordalia_node::bugs! {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TimestampedValue((u64, u64), Value);
 
-/// A message between a client and a server. Each carries its operation's random ID.
+/// A message between a client and a server. A number is the random ID of the operation that sent the request.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", content = "content", rename_all = "snake_case")]
 pub enum Message {
@@ -80,6 +87,18 @@ pub enum Message {
     Store(u64, Key, TimestampedValue),
     /// The response to `Store`.
     Stored(u64),
+    /// Asks a client to send its newest write of a key to all servers again.
+    Resend(Key),
+}
+
+/// An entry in a node's durable log.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Record {
+    /// The node's server stored this value.
+    Stored(Key, TimestampedValue),
+    /// The node's client started to write this value.
+    Issued(Key, TimestampedValue),
 }
 
 #[derive(Debug)]
@@ -105,7 +124,10 @@ pub struct ByzantineRegister {
     promise: ConsistencyGuarantee,
     /// The value of each key, and the one before it, which a Byzantine node replays.
     registers: BTreeMap<Key, (TimestampedValue, TimestampedValue)>,
-    stores: u64,
+    /// The write with the highest timestamp that this node's client has issued for each key.
+    issued: BTreeMap<Key, TimestampedValue>,
+    /// The number of records logged, which determines when a snapshot is due.
+    records: u64,
     operations: BTreeMap<u64, Operation>,
     bugs: Bugs,
 }
@@ -118,7 +140,7 @@ fn tolerated(options: &BTreeMap<String, String>) -> Result<u16, StartError> {
 
 impl Node for ByzantineRegister {
     type Message = Message;
-    type Record = (Key, TimestampedValue);
+    type Record = Record;
     /// A timer is named by the number of its operation.
     type Timer = u64;
     type Request = KvRequest;
@@ -165,18 +187,26 @@ impl Node for ByzantineRegister {
             _ => None,
         };
         let method = guarantee(METHOD).unwrap_or(ConsistencyGuarantee::Authentic);
+        let records = disk.records.len() as u64;
+        let mut registers = BTreeMap::new();
+        let mut issued = BTreeMap::new();
+        for record in disk.records {
+            match record {
+                Record::Stored(key, stamped) => {
+                    _ = registers.insert(key, (stamped, TimestampedValue::default()))
+                }
+                Record::Issued(key, stamped) => _ = issued.insert(key, stamped),
+            }
+        }
         Ok(Self {
             id: config.id,
             nodes: config.nodes.clone(),
             f: tolerated(&config.options)?.into(),
             method,
             promise: guarantee(PROMISE).unwrap_or(method),
-            stores: disk.records.len() as u64,
-            registers: disk
-                .records
-                .into_iter()
-                .map(|(key, stamped)| (key, (stamped, TimestampedValue::default())))
-                .collect(),
+            registers,
+            issued,
+            records,
             operations: BTreeMap::new(),
             bugs: Bugs::among(&config.bugs),
         })
@@ -208,7 +238,9 @@ impl Node for ByzantineRegister {
         let (number, key, TimestampedValue(stamp, value)) = match message {
             Message::Value(number, key, stamped) => (*number, key, stamped.clone()),
             Message::Stored(_) => return None,
-            Message::Query(..) | Message::Store(..) => return Some(vec![message.clone()]),
+            Message::Query(..) | Message::Store(..) | Message::Resend(_) => {
+                return Some(vec![message.clone()]);
+            }
         };
         let stamped = match behaviour.strategy {
             Strategy::Silent | Strategy::Delay | Strategy::Flip => return None,
@@ -273,10 +305,29 @@ impl ByzantineRegister {
         let Some(operation) = self.operations.get_mut(&number) else { return };
         operation.attempts += 1;
         if operation.attempts <= ATTEMPTS {
+            self.request_resends(number, env, out);
             return self.ask(number, self.nodes.len(), env, out);
         }
         out.refuse(operation.ticket, ErrorCode::Timeout, "no quorum agreed");
         self.operations.remove(&number);
+    }
+
+    /// Asks all clients to resend their writes if a quorum has responded to a read without deciding it.
+    fn request_resends(&mut self, number: u64, env: &mut Env, out: &mut Out) {
+        let Some(Operation { key, answers, storing: None, .. }) = self.operations.get(&number) else {
+            return;
+        };
+        if answers.len() >= self.quorum() {
+            self.broadcast(&Message::Resend(key.clone()), env, out);
+        }
+    }
+
+    /// Sends this client's newest write of a key to all servers.
+    fn resend(&mut self, key: Key, env: &mut Env, out: &mut Out) {
+        let Some(stamped) = self.issued.get(&key).cloned() else { return };
+        // The write keeps its ID, so the acknowledgements count towards it if it is still in progress.
+        let (_, number) = stamped.0;
+        self.broadcast(&Message::Store(number, key, stamped), env, out);
     }
 
     /// Sends the current phase to so many random servers.
@@ -305,6 +356,7 @@ impl ByzantineRegister {
                 self.send(from, Message::Stored(number), env, out);
             }
             Message::Value(number, _, stamped) => self.on_value(from, number, stamped, env, out),
+            Message::Resend(key) => self.resend(key, env, out),
             Message::Stored(number) => {
                 let quorum = self.quorum();
                 let Some(Operation { storing: Some((_, servers)), .. }) = self.operations.get_mut(&number)
@@ -322,15 +374,33 @@ impl ByzantineRegister {
         let (current, before) = self.registers.entry(key.clone()).or_default();
         if stamped.0 > current.0 {
             *before = std::mem::replace(current, stamped.clone());
-            out.persist((key, stamped));
-            self.stores += 1;
-            if self.stores.is_multiple_of(SNAPSHOT_EVERY) {
-                out.snapshot(
-                    Vec::new(),
-                    self.registers.iter().map(|(key, (stamped, _))| (key.clone(), stamped.clone())).collect(),
-                );
-            }
+            self.persist(Record::Stored(key, stamped), out);
         }
+    }
+
+    /// Logs a write, unless this client has issued a newer one. The record is durable before any message is sent.
+    fn log_write(&mut self, key: Key, stamped: TimestampedValue, out: &mut Out) {
+        let newest = self.issued.entry(key.clone()).or_default();
+        if stamped.0 > newest.0 {
+            newest.clone_from(&stamped);
+            self.persist(Record::Issued(key, stamped), out);
+        }
+    }
+
+    fn persist(&mut self, record: Record, out: &mut Out) {
+        out.persist(record);
+        self.records += 1;
+        if !self.records.is_multiple_of(SNAPSHOT_EVERY) {
+            return;
+        }
+        let mut records = Vec::new();
+        for (key, (stamped, _)) in &self.registers {
+            records.push(Record::Stored(key.clone(), stamped.clone()));
+        }
+        for (key, stamped) in &self.issued {
+            records.push(Record::Issued(key.clone(), stamped.clone()));
+        }
+        out.snapshot(Vec::new(), records);
     }
 
     fn on_value(
@@ -346,8 +416,13 @@ impl ByzantineRegister {
         let decided = if operation.storing.is_none() { self.decide(number, &operation) } else { None };
         let operation = self.operations.entry(number).or_insert(operation);
         let Some(stamped) = decided else { return };
-        operation.storing = Some((stamped, BTreeSet::new()));
-        if operation.value.is_some() || self.method == ConsistencyGuarantee::Atomic {
+        operation.storing = Some((stamped.clone(), BTreeSet::new()));
+        let is_write = operation.value.is_some();
+        if is_write {
+            let key = operation.key.clone();
+            self.log_write(key, stamped, out);
+        }
+        if is_write || self.method == ConsistencyGuarantee::Atomic {
             self.ask(number, self.quorum(), env, out);
         } else {
             self.finish(number, out);
@@ -384,6 +459,12 @@ impl ByzantineRegister {
         let answer =
             if value.is_some() { KvResponse::WriteOk } else { KvResponse::ReadOk { value: stamped.1 } };
         out.reply(ticket, Ok(answer.with(self.promise)));
+    }
+
+    fn broadcast(&mut self, message: &Message, env: &mut Env, out: &mut Out) {
+        for node in self.nodes.clone() {
+            self.send(node, message.clone(), env, out);
+        }
     }
 
     fn send(&mut self, to: NodeId, message: Message, env: &mut Env, out: &mut Out) {

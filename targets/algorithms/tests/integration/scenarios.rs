@@ -24,6 +24,7 @@ mod byzantine_register {
 
     ordalia_sim::golden_scenarios! { "tests/scenarios/byzantine_register", play::<DefaultDialect<ordalia_algorithms::byzantine_register::ByzantineRegister>>;
         fresh_read
+        interrupted_writes
         late_store
         masking_quorum
         stale_read
