@@ -124,13 +124,13 @@ fn store_samples(supports: &[&str]) -> SampleRequests {
 fn other_samples() -> SampleRequests {
     /// A system that runs already keeps this lease after the check, so it is far from those that a run grants.
     const LEASE: u64 = 2_000_000_000;
+    // Locks are left to the workload. A sample may be repeated, and a second acquire would find its lock held.
     let requests = [
         json!({"type": "topology", "topology": {}}),
         json!({"type": "broadcast", "message": 1}),
         json!({"type": "add", "element": 1, "delta": 1}),
         json!({"type": "send", "key": "1", "msg": 1}),
         json!({"type": "generate"}),
-        json!({"type": "acquire", "key": "k1", "owner": "c0"}),
         json!({"type": "enqueue", "key": "k1", "value": 1}),
         json!({"type": "dequeue", "key": "k1"}),
         json!({"type": "submit", "key": "k1", "value": JOB}),
