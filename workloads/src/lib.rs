@@ -128,8 +128,7 @@ pub static ALL: &[WorkloadInfo] = &[
     },
     WorkloadInfo {
         name: "lock",
-        about: "locks with fencing tokens; a lock may be lost when its session ends, but must never have \
-             two holders",
+        about: "locks, some of them held across faults; a lock must never have two holders",
         make: |settings| Box::new(lock::Lock::new(settings)),
         requires: lock::REQUIRES,
         checkers: &[],

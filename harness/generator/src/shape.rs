@@ -43,6 +43,9 @@ pub struct LoadShape {
     /// The percentage of operations that write a new key, which is never written again.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub write_once_percent: Option<u64>,
+    /// The time after which the system expires a lock, in milliseconds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lock_ttl_ms: Option<u64>,
     /// Bursts of operations, instead of a steady rate.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bursts: Option<Bursts>,

@@ -267,6 +267,13 @@ pub trait Workload: Send + Sync {
         false
     }
 
+    /// Returns true if an operation must go to the same client program as the previous one, because that
+    /// process may hold state for it. A thread has one program per node. This has no effect on other clients.
+    fn keeps_client_program(&self, op: &Op) -> bool {
+        let _ = op;
+        false
+    }
+
     /// Returns a read that observes this operation's effect, if it is a write and the checkers allow extra
     /// reads at any time. [`StaleReadProbes`](crate::StaleReadProbes) require this method.
     fn read_back(&self, op: &Op) -> Option<Op> {

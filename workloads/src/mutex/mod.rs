@@ -9,17 +9,17 @@ use std::time::Duration;
 
 use ordalia_checker::{Checker, ClaimInfo};
 use ordalia_generator::{
-    Completion, Context, Generator, NextOp, Op, Reply, Workload, WorkloadSettings, generators,
+    Completion, Context, Generator, NextOp, Op, Reply, Thread, Workload, WorkloadSettings, generators,
 };
 use ordalia_history::{Event, EventType, Process};
 use ordalia_node::Body;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-use crate::lock::{self, Lock};
+use crate::lock::{self, HeldLocks, Lock};
 use crate::shared::claims;
 use crate::shared::keys::{keyed, rng};
-use crate::shared::settings::{MIN_TIMEOUT, is_gone, lenient_stats, with_general};
+use crate::shared::settings::{MIN_TIMEOUT, lenient_stats, with_general};
 
 /// The longest usual work in the critical section.
 const WORK_NS: u64 = 20_000_000;
@@ -37,12 +37,13 @@ pub struct Mutex {
     settings: WorkloadSettings,
     takes_two: bool,
     lock: Lock,
+    held: HeldLocks,
 }
 
 impl Mutex {
     /// Creates the `mutex` workload.
     pub fn new(settings: &WorkloadSettings) -> Self {
-        Self { settings: *settings, takes_two: false, lock: Lock::new(settings) }
+        Self { settings: *settings, takes_two: false, lock: Lock::new(settings), held: HeldLocks::default() }
     }
 
     /// Creates the `deadlock` workload.
@@ -64,8 +65,8 @@ struct Client {
     due_ns: u64,
     /// The process with the open operation.
     open: Option<Process>,
-    /// The releases of the locks that it holds.
-    releases: Vec<Op>,
+    thread: Thread,
+    held: HeldLocks,
     /// The lock that the client takes next, if that is a second one.
     second: Option<u64>,
 }
@@ -73,11 +74,11 @@ struct Client {
 impl Client {
     fn op(&mut self) -> Op {
         let acquire = |number| keyed("acquire", number);
-        if let Some(release) = self.releases.last() {
+        if let Some(lock) = self.held.newest(self.thread) {
             return self
                 .second
                 .take()
-                .map_or_else(|| release.clone(), |second| Op { value: SECOND.into(), ..acquire(second) });
+                .map_or(lock.release, |second| Op { value: SECOND.into(), ..acquire(second) });
         }
         let [first, second] = [(); 2].map(|()| self.rng.random_range(0..self.locks));
         self.second = (self.takes_two && first != second).then_some(second);
@@ -86,20 +87,13 @@ impl Client {
 
     /// Takes the result of an operation, and returns the time until the next one.
     fn on_completion(&mut self, event: &Event, now_ns: u64) -> u64 {
-        match (&*event.f, event.kind) {
-            // The thread continues as a new process, which holds nothing.
-            (_, EventType::Info) => self.releases.clear(),
-            ("acquire", EventType::Ok) => {
-                self.releases.push(Op { f: "release", key: event.key.clone(), value: event.value.clone() });
-                if now_ns >= self.slow_ns {
-                    self.slow_ns = now_ns + SLOW_EVERY_NS;
-                    return SLOW_WORK_NS;
-                }
-            }
-            ("release", kind) if kind == EventType::Ok || is_gone(event) => drop(self.releases.pop()),
-            _ => {}
+        self.held.record(self.thread, event);
+        if event.f == "acquire" && event.kind == EventType::Ok && now_ns >= self.slow_ns {
+            self.slow_ns = now_ns + SLOW_EVERY_NS;
+            return SLOW_WORK_NS;
         }
-        let longest_ns = if self.releases.is_empty() { self.rest_ns.saturating_mul(2) } else { WORK_NS };
+        let longest_ns =
+            if self.held.newest(self.thread).is_none() { self.rest_ns.saturating_mul(2) } else { WORK_NS };
         self.rng.random_range(0..=longest_ns)
     }
 }
@@ -140,6 +134,7 @@ impl Workload for Mutex {
         let Self { settings, takes_two, .. } = *self;
         // An entry is two operations.
         let rest_ns = settings.rate.map_or(0, |rate| (2e9 * settings.threads as f64 / rate) as u64);
+        let held = self.held.begin();
         Box::new(generators::each_thread(move |thread| Client {
             rng: rng(settings.seed, thread),
             locks: settings.shape.keys_or(LOCKS + u64::from(takes_two)).min(MAX_LOCKS),
@@ -148,14 +143,18 @@ impl Workload for Mutex {
             slow_ns: if thread == 0 && !takes_two { SLOW_EVERY_NS / 2 } else { u64::MAX },
             due_ns: 0,
             open: None,
-            releases: Vec::new(),
+            thread,
+            held: held.clone(),
             second: None,
         }))
     }
 
     /// Acquires the first lock twice, so that even a run that was never available has enough responses.
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
-        Box::new(generators::then(generators::sleep(ABANDONED_NS), lock::take_each([0, 0].into_iter())))
+        Box::new(generators::then(
+            generators::sleep(ABANDONED_NS),
+            lock::take_each(&self.held, [0, 0].into_iter()),
+        ))
     }
 
     fn keeps_node(&self, op: &Op) -> bool {
@@ -180,6 +179,6 @@ impl Workload for Mutex {
     }
 
     fn claims(&self) -> Vec<ClaimInfo> {
-        claims::locks()
+        self.lock.claims()
     }
 }

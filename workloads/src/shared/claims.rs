@@ -24,7 +24,7 @@ pub(crate) fn property(name: &str) -> Option<ClaimInfo> {
 }
 
 /// The model of this name as a claim; `None` if there is no such model.
-fn model(name: &'static str, about: &str) -> Option<ClaimInfo> {
+pub(crate) fn model(name: &'static str, about: &str) -> Option<ClaimInfo> {
     let checker: Box<dyn Checker> = linearizability_checker(name, None, "auto").ok()?;
     Some(ClaimInfo::new(name, about, vec![checker]))
 }
@@ -110,21 +110,6 @@ pub(crate) fn counters() -> Vec<ClaimInfo> {
     let strongest = linearizable(vec![models::Counter::new(0).checker(), Box::new(bounds)]);
     let mut claims = vec![strongest.implying(&["counter"]).by_default()];
     claims.extend(property("counter"));
-    claims
-}
-
-/// The claims of locks with fencing tokens.
-pub(crate) fn locks() -> Vec<ClaimInfo> {
-    let fenced =
-        model("fenced-lock", "a lock is held until its holder releases it, and fencing tokens increase");
-    let lease = ClaimInfo::new(
-        "lease",
-        "a lock may be lost but never has two holders, and fencing tokens increase",
-        vec![Box::new(models::LeaseLockChecker::new("acquire", "release"))],
-    );
-    let mut claims = Vec::from_iter(fenced.map(|claim| claim.implying(&["lease", "mutex"])));
-    claims.push(lease.by_default());
-    claims.extend(model("mutex", "a lock is held until it is released; fencing tokens are not checked"));
     claims
 }
 

@@ -77,9 +77,12 @@ impl Keys {
         C: ClientGenerator + 'static,
         F: Fn(OperationSampler) -> C + Send + 'static,
     {
-        generators::per_client(move |thread| {
-            client(OperationSampler { rng: rng(seed, thread), keys: self.clone(), thread, done: 0 })
-        })
+        generators::per_client(move |thread| client(self.sampler(seed, thread)))
+    }
+
+    /// The random choices of one thread among these objects.
+    pub(crate) fn sampler(&self, seed: u64, thread: Thread) -> OperationSampler {
+        OperationSampler { rng: rng(seed, thread), keys: self.clone(), thread, done: 0 }
     }
 }
 

@@ -29,7 +29,7 @@ pub fn report(catalog: &Catalog, results: &std::path::Path, args: &ReportArgs) -
         threads: info.concurrency(),
         nodes: info.nodes,
         rate: info.rate(),
-        ..WorkloadSettings::default()
+        shape: info.plan.load_shape(),
     };
     let workload: Box<dyn Workload> = if info.workload == InteractiveWorkload::NAME {
         Box::new(InteractiveWorkload)

@@ -28,9 +28,8 @@ use crate::socket::is_quiet;
 const START_LIMIT: Duration = Duration::from_secs(20);
 
 /// Request types, each with the field that its response must contain.
-const RESULTS: [(&str, &str); 7] = [
+const RESULTS: [(&str, &str); 6] = [
     (Programs::REQUEST, "result"),
-    ("acquire", "token"),
     ("effects", "values"),
     ("generate", "id"),
     ("read_lease", "exists"),

@@ -176,6 +176,11 @@ impl RawResponse {
                 "the value is an object with the fields {:?}",
                 Vec::from_iter(fields.keys())
             ))),
+            // Redis responds to `SET NX` with nil if the lock is held.
+            Value::Null if kind == "acquire" => Err(wrong(
+                "the token is null; if this means that the lock is held, list it under `mismatch`".to_owned(),
+            )),
+            form if form == "" && kind == "acquire" => Ok(Value::Null),
             form if form == "" => Err(wrong("the value is empty".to_owned())),
             // Ids are compared only with each other, and as numbers "1.1" and "1.10" would be equal.
             _ if kind == "generate" => Ok(value),

@@ -178,6 +178,10 @@ impl Workload for Judged {
         self.workload.keeps_node(op)
     }
 
+    fn keeps_client_program(&self, op: &Op) -> bool {
+        self.workload.keeps_client_program(op)
+    }
+
     fn read_back(&self, op: &Op) -> Option<Op> {
         self.workload.read_back(op)
     }

@@ -318,6 +318,7 @@ impl RealTest {
             max_txn_length: given.max_txn_length,
             max_writes_per_key: given.max_writes_per_key,
             claim: given.claim,
+            lock_ttl: given.lock_ttl,
             liveness: given.liveness,
             // A rate of the user is a limit that the calibration keeps too, unless it allows no requests at all.
             rate: given.rate.filter(|rate| *rate != Rate(Some(0.0))),

@@ -90,6 +90,11 @@ impl Clients {
         Self { tasks, done, unstarted, with_programs, is_hurried, _threads: join_set }
     }
 
+    /// Whether requests are sent through client programs.
+    pub(crate) fn has_programs(&self) -> bool {
+        !self.with_programs.is_empty()
+    }
+
     /// Starts the client program of an idle thread for a node, unless there is none to start. If this returns true,
     /// [`Done::Started`] follows.
     pub(crate) fn start_program(&mut self, thread: Thread, node: NodeId) -> bool {

@@ -125,11 +125,10 @@ impl Load<'_> {
             }
             None => {
                 self.invoked += 1;
-                self.routing.node_for(
-                    thread,
-                    self.recorder.now_ns(),
-                    self.workload.keeps_node(&invocation.op),
-                )
+                let op = &invocation.op;
+                let keeps_program = self.clients.has_programs() && self.workload.keeps_client_program(op);
+                let keeps_node = keeps_program || self.workload.keeps_node(op);
+                self.routing.node_for(thread, self.recorder.now_ns(), keeps_node)
             }
         };
 

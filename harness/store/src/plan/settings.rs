@@ -184,6 +184,11 @@ settings! {
     claim: Option<String> = values::name,
         SettingSpec::value("claim", "NAME", HelpSection::Checkers).default("depends on the target and the workload");
 
+    /// Time after which the system expires a lock. The expiring-mutex claim requires locks to last this long,
+    /// and the lock workload holds some locks for most of this time.
+    lock_ttl: Option<Duration> = span::parse,
+        SettingSpec::value("lock-ttl", "TIME", HelpSection::Checkers);
+
     /// Maximum time allowed for the cluster to recover after the last fault.
     liveness: Option<Duration> = span::parse,
         SettingSpec::value("liveness", "TIME", HelpSection::Checkers).defaults("30s, or longer for slow systems", "10s");

@@ -25,6 +25,7 @@ impl TestPlan {
             max_txn_length,
             max_writes_per_key,
             write_once_percent: self.write_once,
+            lock_ttl_ms: self.lock_ttl.map(super::span::in_ms),
             bursts,
         }
     }

@@ -18,7 +18,7 @@ use ordalia_generator::{
 use ordalia_history::verdict::{Checker, only_reads, operation_kind};
 use ordalia_history::{EventType, nanos};
 use ordalia_node::{Body, NodeId};
-use ordalia_runner::target::{Client, Target, TargetError};
+use ordalia_runner::target::{Client, ClientKind, Target, TargetError};
 use ordalia_store::record::Programs;
 use tokio::time::sleep;
 
@@ -103,12 +103,15 @@ impl Operations {
         patience: Duration,
     ) -> Result<Tried, TargetError> {
         let workload = self.workload.as_ref();
+        let is_program =
+            |node: &NodeId| matches!(target.inspector().client_kind(*node), ClientKind::Program { .. });
         let mut load = Load {
             operations: self,
             target,
             checkers: workload.checkers(),
             interpreter: Interpreter::new(self.threads),
             routing: ClientRouting::new(addresses.keys().copied().collect(), self.threads),
+            has_programs: addresses.keys().any(is_program),
             addresses,
             idle_clients: BTreeMap::new(),
             timeout,
@@ -179,6 +182,8 @@ struct Load<'a> {
     checkers: Vec<Box<dyn Checker>>,
     interpreter: Interpreter<'a>,
     routing: ClientRouting,
+    /// Whether requests are sent through client programs.
+    has_programs: bool,
     addresses: BTreeMap<NodeId, SocketAddr>,
     idle_clients: BTreeMap<(Thread, NodeId), Box<dyn Client>>,
     timeout: Duration,
@@ -239,7 +244,10 @@ impl<'a> Load<'a> {
     fn invoke(&mut self, invocation: Invocation) -> Call {
         let Invocation { thread, process, op, .. } = invocation;
         let now_ns = self.now_ns();
-        let node = self.routing.node_for(thread, now_ns, self.operations.workload.keeps_node(&op));
+        let workload = &self.operations.workload;
+        let keeps_node =
+            workload.keeps_node(&op) || (self.has_programs && workload.keeps_client_program(&op));
+        let node = self.routing.node_for(thread, now_ns, keeps_node);
         let client = match self.idle_clients.remove(&(thread, node)) {
             Some(client) => client,
             None => self.target.client(node, self.addresses[&node], &format!("c{thread}")),

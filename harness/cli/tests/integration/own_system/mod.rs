@@ -14,6 +14,7 @@ mod failure_modes;
 mod full_disk;
 mod gossip_glomers;
 mod impostors;
+mod lock_library;
 mod maelstrom;
 mod operations;
 mod overrides;
