@@ -76,23 +76,14 @@ impl CompareArgs {
         if self.sim { 20 } else { 10 }
     }
 
-    /// The settings that all sides share. None of them is random, not even in the simulator.
-    pub fn plan(&self, catalog: &ordalia::Catalog) -> TestPlan {
-        // A side that does not exist is reported later.
-        let sides: Vec<_> = self
-            .sides
-            .iter()
-            .filter_map(|side| TestPlan::default().with_target(side).ok())
-            .filter_map(|side| catalog.startable_with(&side.target, &side.options).ok())
-            .collect();
-        let mut plan = sides.iter().fold(self.test.plan(Mode::Real), |plan, side| side.with_defaults(plan));
-        let workload = plan.workload.as_deref().or(sides.first().map(|side| side.workload()));
-        if let Some(workload) = workload.and_then(|name| catalog.find_workload(name).ok()) {
-            plan = ordalia::run::with_default_rate(plan, &workload);
-        }
-        let plan = plan.with_real_defaults();
+    /// Returns the settings that the command line specifies for all sides.
+    pub fn plan(&self) -> TestPlan {
         let seeds = self.seeds.clone().unwrap_or(0..self.default_seeds());
-        let mode = if self.sim { Mode::Sim } else { Mode::Real };
-        TestPlan { mode, liveness: self.test.plan(mode).liveness, seeds: seeds.into(), ..plan }
+        let plan = TestPlan { seeds: seeds.into(), ..self.test.plan(Mode::Real) };
+        if !self.sim {
+            return plan;
+        }
+        // A simulated comparison is as long as a real test.
+        TestPlan { mode: Mode::Sim, time_limit: Some(plan.time_limit()), ..plan }
     }
 }

@@ -34,7 +34,7 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
     let mut sides = ComparisonRequest {
         catalog,
         sides: &args.sides,
-        plan: args.plan(catalog),
+        plan: args.plan(),
         warm_up: args.warm_up,
         environment: args.environment.unwrap_or_default(),
         results: &outputs.results,

@@ -35,6 +35,7 @@ use tokio::sync::watch;
 use self::cache::Cache;
 use self::requested::Requested;
 use self::timing::Measured;
+pub(crate) use self::timing::without_timing;
 pub use self::timing::{lines, slowest, with_timing};
 use self::watcher::Watcher;
 use crate::catalog::RunnableTarget;

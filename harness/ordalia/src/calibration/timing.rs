@@ -278,6 +278,15 @@ pub(super) fn only_timing(plan: &TestPlan) -> TestPlan {
     timing
 }
 
+/// Returns a plan without the settings that a calibration measures.
+pub(crate) fn without_timing(plan: &TestPlan) -> TestPlan {
+    let mut plan = plan.clone();
+    for setting in timing_settings() {
+        setting.copy(&mut plan, &TestPlan::default());
+    }
+    plan
+}
+
 /// Formats a timing as lines for a target file's `[defaults]` table.
 pub fn lines(timing: &TestPlan) -> Vec<String> {
     let mut lines = Vec::new();
@@ -309,9 +318,16 @@ pub fn slowest(timings: &[TestPlan]) -> TestPlan {
         std::collections::BTreeSet::from_iter(timings.iter().flat_map(|plan| plan.timeouts.iter().flatten()));
     let preload = timings.iter().map(|plan| plan.preload).min().flatten();
     let has_any_preload = timings.iter().any(|plan| plan.preload.is_some());
+    let mut failover_time = timings.iter().filter_map(|plan| plan.failover_time).max();
+    // A system without a timing must still fail over, even if the others do not.
+    if failover_time == Some(FailoverExpectation::Never)
+        && timings.iter().any(|plan| plan.failover_time.is_none())
+    {
+        failover_time = Some(FailoverExpectation::After(NOMINAL_FAILOVER));
+    }
     TestPlan {
         first_write_time: timings.iter().filter_map(|plan| plan.first_write_time).max(),
-        failover_time: timings.iter().filter_map(|plan| plan.failover_time).max(),
+        failover_time,
         recovery_time: timings.iter().filter_map(|plan| plan.recovery_time).max(),
         sustained_rate: timings.iter().filter_map(|plan| plan.sustained_rate).min(),
         timeouts: (!timeouts.is_empty()).then(|| timeouts.into_iter().copied().collect()),

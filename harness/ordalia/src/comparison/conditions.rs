@@ -1,183 +1,171 @@
 //! The conditions that all sides share. They are fixed before the first run.
+//!
+//! This module only merges what the sides declare. The [`Generator`] then resolves the merged plan, as it does for a single
+//! target.
 
-use ordalia_nemesis::{
-    AllowedFaults, ClusterUnderTest, GuaranteedFaults, Profile, ProfileError, Schedule, UnsupportedFaultError,
-};
-use ordalia_node::NodeGroup;
-use ordalia_store::plan::{FailoverExpectation, Mode, TestPlan, span};
+use ordalia_nemesis::{FaultKind, Profile, Schedule};
+use ordalia_store::plan::{Mode, PreloadSize, SETTINGS, TestPlan};
 use ordalia_store::record::{UNOPTIMISED_NOTE, is_optimised};
 
+use super::faults::{self, SideFaults};
 use super::side::Side;
-use crate::Catalog;
-use crate::Error;
-use crate::catalog::RunnableTarget;
-use crate::run::fitting;
-use crate::run::{check_schedule, random_schedule, resolve, wrong_faults};
+use crate::calibration::{slowest, without_timing};
+use crate::run::{Cluster, Generator, check_schedule, default_nodes, fitting, resolve};
+use crate::{Catalog, Error};
 
 /// The conditions that all sides share.
 pub struct Conditions {
-    /// The settings of all sides, without the target.
+    /// The resolved settings of all sides, without the target.
     pub plan: TestPlan,
+    /// The merged settings before they were resolved, without the timings that the targets declare.
+    pub merged: TestPlan,
     /// Notes for the reader of the comparison.
     pub notes: Vec<String>,
-    profile: Profile,
-    subject: ClusterUnderTest,
-    scope: AllowedFaults,
-    given: Option<Schedule>,
+    cluster: Cluster,
 }
 
 impl Conditions {
-    /// Finds the workload, the number of nodes and the faults that all sides support.
+    /// Finds the workload, the number of nodes, the faults and the load that suit all sides.
     pub fn new(
         catalog: &Catalog,
-        mut plan: TestPlan,
+        given: &TestPlan,
         sides: &[Side],
         mut notes: Vec<String>,
     ) -> Result<Self, Error> {
-        plan.workload.get_or_insert_with(|| sides[0].entry.workload().to_owned());
-        let given = resolve(catalog, &sides[0].plan(&plan))?.1.schedule;
-        let own = sides.iter().map(|side| side.entry.nodes()).min().unwrap_or(1);
-        let nodes = plan.nodes.or(given.as_ref().map(|schedule| schedule.nodes)).unwrap_or(own);
-        plan.nodes = Some(nodes);
+        let declared = Vec::from_iter(sides.iter().map(|side| side.entry.with_defaults(given.clone())));
+        let mut merged = merge_defaults(given, &declared, &mut notes);
+        merged.workload.get_or_insert_with(|| sides[0].entry.workload().to_owned());
+        let smallest = sides.iter().map(|side| default_nodes(&side.entry, &merged)).min().unwrap_or(1);
+        let nodes = resolve(catalog, &sides[0].plan(&merged))?.1.nodes.unwrap_or(smallest);
+        merged.nodes = Some(nodes);
+
+        let mut clusters = Vec::new();
         for side in sides {
-            resolve(catalog, &side.plan(&plan)).map(|_| ())?;
-        }
-        if plan.deterministic {
-            notes.push(
-                "all times are virtual and computation is instantaneous, so latency and throughput do \
-                 not reflect real performance"
-                    .to_owned(),
-            );
-        }
-        let groups = common_groups(sides, nodes, &mut notes);
-        if let Some(schedule) = &given {
-            check_all_sides(schedule, sides)?;
-        }
-        let is_external = sides.iter().any(|side| matches!(side.entry, RunnableTarget::System(_)));
-        let needs_failover = plan.failover_time != Some(FailoverExpectation::Never)
-            && fitting::is_replicated(&groups, is_external);
-        let profile = Profile { needs_failover, ..profile(&plan, sides, &mut notes)? };
-        let direct = sides.iter().any(|side| !side.scope.possible.iter().any(|kind| kind.is_of_links()));
-        // If one side cannot use proxies, no side does.
-        plan.direct |= direct && plan.mode == Mode::Real;
-        let mut subject = sides[0].subject(groups.clone(), plan.mode);
-        subject.byzantine_nodes = plan
-            .byzantine_nodes
-            .or(sides.iter().map(|side| side.scope.byzantine_nodes(nodes)).min())
-            .unwrap_or(1);
-        let others: Vec<ClusterUnderTest> =
-            sides[1..].iter().map(|side| side.subject(groups.clone(), plan.mode)).collect();
-        subject.triggers.retain(|trigger| others.iter().all(|other| other.triggers.contains(trigger)));
-        if plan.mode == Mode::Real && plan.failover_time.is_some() {
-            let given_plan = plan.clone();
-            subject.election_timeout = plan.election_timeout(subject.election_timeout);
-            if given.is_none() {
-                fitting::check_time_limit(&plan, &subject, &profile)?;
-                plan.time_limit = Some(fitting::time_limit(&plan, &subject, &profile));
+            let recorded = resolve(catalog, &side.plan(&merged))?.1.schedule;
+            let cluster = side.cluster(&merged, nodes)?;
+            if let Some(schedule) = &recorded {
+                check_schedule(&cluster.scope, schedule)
+                    .map_err(|why| Error::usage(format!("{}: {why}", side.name)))?;
             }
-            plan = crate::run::with_default_rate(
-                plan.clone(),
-                &*catalog.find_workload(plan.workload.as_deref().unwrap_or_default())?,
-            );
-            fitting::fit_load(&mut plan, &given_plan, false);
+            clusters.push(cluster);
         }
-        if plan.mode == Mode::Real && !is_optimised() {
-            notes.push(format!("Latency and throughput were {UNOPTIMISED_NOTE}."));
+        let cluster = Cluster::common(&clusters, nodes);
+        if merged.schedule.is_none() {
+            let mut own = Vec::new();
+            for ((side, cluster), declared) in sides.iter().zip(&clusters).zip(&declared) {
+                own.push(own_faults(side, cluster, declared, merged.direct));
+            }
+            merged.faults = Some(faults::select(&own, &cluster.scope, given.faults.is_some(), &mut notes)?);
         }
-        Ok(Self { plan, notes, profile, subject, scope: common_scope(sides), given })
+
+        let timed = merged.or_defaults(&slowest(&declared));
+        let (plan, schedule) = complete(catalog, &cluster, &sides[0], &timed)?;
+        // All sides run for the same time, and none gets additional faults.
+        let time_limit = Some(fitting::fixed_time_limit(&plan, &schedule));
+        let plan = TestPlan { time_limit, ..plan };
+        notes.extend(caveats(&plan, &clusters));
+        Ok(Self { plan, merged, notes, cluster })
     }
 
-    /// The faults that all sides get, as for `--faults`.
-    pub fn faults(&self) -> String {
-        self.profile.to_string()
-    }
-
-    /// The fault schedule of a seed.
-    pub fn schedule(&self, seed: u64) -> Result<Schedule, Error> {
-        if let Some(schedule) = &self.given {
-            return Ok(schedule.clone());
-        }
-        random_schedule(&self.plan, seed, &self.subject, &self.profile).map(|drawn| self.scope.fit(drawn))
+    /// Returns the fault schedule of a seed. A script names the nodes and groups of the `first` side.
+    pub fn schedule(&self, catalog: &Catalog, first: &Side, seed: u64) -> Result<Schedule, Error> {
+        Ok(complete(catalog, &self.cluster, first, &self.plan.with_seed(seed))?.1)
     }
 }
 
-/// Returns the groups used to generate faults. If the sides' groups differ, all nodes form one group.
-fn common_groups(sides: &[Side], nodes: u16, notes: &mut Vec<String>) -> Vec<NodeGroup> {
-    let groups_by_side: Vec<Vec<NodeGroup>> = sides.iter().map(|side| side.groups(nodes)).collect();
-    if groups_by_side.iter().all(|groups| *groups == groups_by_side[0]) {
-        return groups_by_side[0].clone();
+/// Resolves the shared plan, and returns it with the schedule of its first seed.
+fn complete(
+    catalog: &Catalog,
+    cluster: &Cluster,
+    first: &Side,
+    plan: &TestPlan,
+) -> Result<(TestPlan, Schedule), Error> {
+    let (_, resolved) = resolve(catalog, &first.plan(plan))?;
+    Generator { cluster, is_sampled: false }.complete(
+        plan.clone(),
+        plan,
+        &resolved.workload,
+        resolved.schedule,
+    )
+}
+
+/// Fills in `given` with the defaults of the sides, apart from their timings. If they disagree, the lowest rate and the longest
+/// limits apply, so that every side can keep up. For other settings, the first side wins.
+fn merge_defaults(given: &TestPlan, declared: &[TestPlan], notes: &mut Vec<String>) -> TestPlan {
+    let declared = Vec::from_iter(declared.iter().map(without_timing));
+    let rates = declared.iter().filter_map(|plan| plan.rate);
+    let mut merged = TestPlan {
+        rate: rates.min_by(|a, b| a.0.unwrap_or(f64::MAX).total_cmp(&b.0.unwrap_or(f64::MAX))),
+        time_limit: declared.iter().filter_map(|plan| plan.time_limit).max(),
+        client_timeout: declared.iter().filter_map(|plan| plan.client_timeout).max(),
+        long_timeout: declared.iter().filter_map(|plan| plan.long_timeout).max(),
+        liveness: declared.iter().filter_map(|plan| plan.liveness).max(),
+        ..given.clone()
+    };
+    for plan in &declared {
+        merged = merged.or_defaults(plan);
     }
-    if groups_by_side.iter().any(|groups| groups.len() > 1) {
+
+    let mut overridden = Vec::new();
+    // The faults are merged later, and have a note of their own.
+    for setting in SETTINGS.iter().filter(|setting| setting.spec.name != "faults") {
+        if let Some(value) = setting.get(&merged)
+            && declared.iter().any(|plan| setting.get(plan) != setting.get(&declared[0]))
+        {
+            overridden.push(format!("{} = {value}", setting.spec.name));
+        }
+    }
+    if !overridden.is_empty() {
+        notes.push(format!(
+            "The sides have different defaults, so all of them use {}.",
+            overridden.join(", ")
+        ));
+    }
+    merged
+}
+
+/// Returns the faults that a side would get if it were tested alone.
+fn own_faults<'a>(side: &'a Side, cluster: &'a Cluster, declared: &TestPlan, direct: bool) -> SideFaults<'a> {
+    let list = match (&declared.faults, declared.mode) {
+        (Some(list), _) => list.clone(),
+        (None, Mode::Real) => {
+            Generator { cluster, is_sampled: false }.default_faults(&TestPlan { direct, ..declared.clone() })
+        }
+        // The simulator samples its faults per seed, so it has no default list.
+        (None, Mode::Sim) => {
+            let kinds = [FaultKind::Kill, FaultKind::Partition];
+            Profile::new(kinds.into_iter().filter(|kind| cluster.scope.claimed.contains(kind))).to_string()
+        }
+    };
+    SideFaults { name: &side.name, scope: &cluster.scope, list, is_default: declared.faults.is_none() }
+}
+
+/// Returns what a reader must know in order to interpret the results.
+fn caveats(plan: &TestPlan, clusters: &[Cluster]) -> Vec<String> {
+    let mut notes = Vec::new();
+    if plan.deterministic {
+        notes.push(
+            "all times are virtual and computation is instantaneous, so latency and throughput do \
+             not reflect real performance"
+                .to_owned(),
+        );
+    }
+    let groups = Vec::from_iter(clusters.iter().map(|cluster| &cluster.subject.groups));
+    if groups.iter().any(|own| *own != groups[0]) && groups.iter().any(|own| own.len() > 1) {
         notes.push(
             "The sides have different node groups, so the same fault may affect nodes with different \
              roles."
                 .to_owned(),
         );
     }
-    let have_leaders = groups_by_side.iter().all(|groups| !NodeGroup::electing(groups).is_empty());
-    if have_leaders { NodeGroup::all_electing(nodes) } else { NodeGroup::all_leaderless(nodes) }
-}
-
-/// The faults that all sides support.
-fn common_scope(sides: &[Side]) -> AllowedFaults {
-    AllowedFaults::common(&Vec::from_iter(sides.iter().map(|side| &side.scope)))
-}
-
-/// Checks that every side supports the given schedule.
-fn check_all_sides(schedule: &Schedule, sides: &[Side]) -> Result<(), Error> {
-    sides.iter().try_for_each(|side| {
-        let about = |failure: Error| Error::usage(format!("{}: {failure}", side.name));
-        check_schedule(&side.scope, schedule).map_err(about)
-    })
-}
-
-/// The selected faults. Each must be supported by all sides, except that a default fault is left out with a note.
-fn profile(plan: &TestPlan, sides: &[Side], notes: &mut Vec<String>) -> Result<Profile, Error> {
-    let mut left: Vec<String> = Vec::new();
-    let mut kept: Vec<&str> = Vec::new();
-    let requested = plan.faults.clone().unwrap_or_else(|| Profile::default().to_string());
-    for name in requested.split(',').map(str::trim).filter(|name| !name.is_empty()) {
-        let refused = |side: &Side| Some((side.name.clone(), Profile::parse_for(name, &side.scope).err()?));
-        match sides.iter().find_map(refused) {
-            None => kept.push(name),
-            Some((
-                side,
-                ProfileError::Scope(
-                    UnsupportedFaultError::Beyond { .. } | UnsupportedFaultError::TooMany { .. },
-                ),
-            )) => {
-                left.push(format!("{name} (violates the assumptions of {side}; see --beyond-assumptions)"));
-            }
-            Some((side, ProfileError::Scope(_))) => left.push(format!("{name} (not supported by {side})")),
-            // Another side defines a fault of this name.
-            Some((side, _)) if sides.iter().any(|side| refused(side).is_none()) => {
-                left.push(format!("{name} (not supported by {side})"));
-            }
-            Some((_, error)) => return Err(wrong_faults(&error)),
-        }
+    if plan.preload == Some(PreloadSize(0)) {
+        notes.push("The preload is omitted for all sides, because at least one side has none.".to_owned());
     }
-    let common = common_scope(sides);
-    if plan.faults.is_some() && !left.is_empty() {
-        let names: Vec<&str> = common.claimed.iter().map(|kind| kind.name()).collect();
-        return Err(Error::usage(format!(
-            "--faults: expected faults that all sides support, found {}; supported by all: {}",
-            left.join(", "),
-            if names.is_empty() { "none".to_owned() } else { names.join(", ") }
-        )));
+    if plan.randomize {
+        notes.push("--randomize does not vary the fault kinds, clients or rate of a comparison.".to_owned());
     }
-    if !left.is_empty() {
-        notes.push(format!("These faults are omitted for all sides: {}.", left.join(", ")));
+    if plan.mode == Mode::Real && !is_optimised() {
+        notes.push(format!("Latency and throughput were {UNOPTIMISED_NOTE}."));
     }
-    let interval_ms = span::in_ms(plan.real_fault_interval());
-    let kept = if kept.is_empty() && !left.is_empty() { "none".to_owned() } else { kept.join(",") };
-    let profile = Profile::parse_for(&kept, &common).map_err(|error| wrong_faults(&error))?;
-    if plan.mode == Mode::Real {
-        return Ok(fitting::timed_profile(profile, plan));
-    }
-    Ok(Profile {
-        agenda: GuaranteedFaults::Required,
-        interval_ms,
-        fixed_ms: plan.fault_duration.map(span::in_ms),
-        ..profile
-    })
+    notes
 }

@@ -105,8 +105,7 @@ impl ComparisonRequest<'_> {
         let texts: Vec<String> = sides.iter().map(text).collect();
         let with_value = ComparisonRequest { sides: &texts, plan, ..*self };
         let (sides, _) = side::sides(&with_value, texts.len())?;
-        let conditions = Conditions::new(self.catalog, with_value.plan, &sides, notes)?;
-        conditions.schedule(self.plan.seeds.get(0).unwrap_or_default())?;
+        let conditions = Conditions::new(self.catalog, &with_value.plan, &sides, notes)?;
         Ok(Step { value: Some(value), sides, conditions })
     }
 
@@ -157,7 +156,7 @@ impl ComparisonRequest<'_> {
         // For each seed, all sides run under the same fault schedule.
         let budget = self.plan.budget();
         let measure = |seed: &u64| {
-            let schedule = step.conditions.schedule(*seed)?;
+            let schedule = step.conditions.schedule(self.catalog, &step.sides[0], *seed)?;
             let mut measured = Vec::new();
             for (position, side) in step.sides.iter().enumerate() {
                 let test = self.simulated_test(side, &step.sides[0], &step.conditions, *seed, &schedule)?;

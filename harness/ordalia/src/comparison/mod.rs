@@ -8,6 +8,7 @@ mod conditions;
 mod curves;
 mod directory;
 mod environment;
+mod faults;
 mod request;
 mod runs;
 mod seeds;
@@ -25,6 +26,7 @@ pub use directory::ComparisonDirectory;
 pub use environment::SimEnvironment;
 use ordalia_checker::Verdict;
 use ordalia_judge::{Coverage, CoveragePool};
+use ordalia_nemesis::Schedule;
 use ordalia_runner::Observer;
 use ordalia_store::metrics::comparison::{Comparison, ComparisonInput, IncomparableRunsError, compare};
 use ordalia_store::metrics::metrics_of;
@@ -76,12 +78,11 @@ impl ComparisonRequest<'_> {
             return Ok(());
         }
         let (sides, notes) = side::sides(self, 1)?;
-        let conditions = Conditions::new(self.catalog, self.plan.clone(), &sides, notes)?;
+        let conditions = Conditions::new(self.catalog, &self.plan, &sides, notes)?;
         let mut timings = Vec::new();
         for side in &sides {
-            let plan = side.entry.with_defaults(side.plan(&conditions.plan));
-            let faults = plan.schedule.is_none().then(|| conditions.faults());
-            let test = RealTest::new(self.catalog, &TestPlan { faults, ..plan.clone() }, self.results)?;
+            let plan = side.entry.with_defaults(side.plan(&conditions.merged));
+            let test = RealTest::new(self.catalog, &plan, self.results)?;
             if !test.needs_calibration(self.catalog) {
                 timings.push(plan);
                 continue;
@@ -104,6 +105,19 @@ impl ComparisonRequest<'_> {
         Ok(())
     }
 
+    /// Resolves the comparison without running it. Returns the settings that all sides share, the schedule of the first
+    /// seed, and the notes for the reader.
+    ///
+    /// # Errors
+    /// Fails if a side is not a valid target, or if the sides do not support the requested faults.
+    pub fn resolve(&self) -> Result<(TestPlan, Schedule, Vec<String>), Error> {
+        let (sides, notes) = side::sides(self, 1)?;
+        let conditions = Conditions::new(self.catalog, &self.plan, &sides, notes)?;
+        let schedule =
+            conditions.schedule(self.catalog, &sides[0], self.plan.seeds.get(0).unwrap_or_default())?;
+        Ok((conditions.plan, schedule, conditions.notes))
+    }
+
     /// Executes all runs and compares them. If `interrupted` becomes true, compares the runs completed so
     /// far.
     ///
@@ -116,7 +130,7 @@ impl ComparisonRequest<'_> {
         interrupted: &watch::Receiver<bool>,
     ) -> Result<(Comparison, ComparisonDirectory), Error> {
         let (sides, notes) = side::sides(self, 2)?;
-        let conditions = Conditions::new(self.catalog, self.plan.clone(), &sides, notes)?;
+        let conditions = Conditions::new(self.catalog, &self.plan, &sides, notes)?;
         for note in &conditions.notes {
             observer.note(note);
         }

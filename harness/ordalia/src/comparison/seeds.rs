@@ -191,7 +191,7 @@ impl ComparisonRequest<'_> {
         interrupted: &watch::Receiver<bool>,
     ) -> Result<Option<Vec<RunDirectory>>, Error> {
         let Step { value, sides, conditions } = step;
-        let schedule = conditions.schedule(seed)?;
+        let schedule = conditions.schedule(self.catalog, &sides[0], seed)?;
         let schedule_name = match value {
             Some(value) => format!("{value}-{seed}"),
             None => seed.to_string(),

@@ -55,7 +55,7 @@ impl ComparisonRequest<'_> {
     /// Fails if the sides cannot be compared, or if this executable cannot be read.
     pub fn definition(&self, shards: u32) -> Result<ShardSetDefinition, Error> {
         let (sides, notes) = side::sides(self, 2)?;
-        let conditions = Conditions::new(self.catalog, self.plan.clone(), &sides, notes)?;
+        let conditions = Conditions::new(self.catalog, &self.plan, &sides, notes)?;
         let settings = ComparisonSettings {
             sides: sides.iter().map(|side| side.name.clone()).collect(),
             plan: TestPlan { seeds: Seeds::default(), ..conditions.plan },
@@ -82,7 +82,7 @@ impl ComparisonRequest<'_> {
         interrupted: &watch::Receiver<bool>,
     ) -> Result<PublishedShard, Error> {
         let (sides, notes) = side::sides(self, 2)?;
-        let conditions = Conditions::new(self.catalog, self.plan.clone(), &sides, notes)?;
+        let conditions = Conditions::new(self.catalog, &self.plan, &sides, notes)?;
         for note in &conditions.notes {
             observer.note(note);
         }

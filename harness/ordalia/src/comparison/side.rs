@@ -1,15 +1,13 @@
 //! The sides of a comparison.
 
-use ordalia_nemesis::{AllowedFaults, ClusterUnderTest};
-use ordalia_node::{FaultModel, NodeGroup, TheoreticalCost};
-use ordalia_runner::target::Target;
+use ordalia_node::TheoreticalCost;
 use ordalia_store::plan::{Mode, TestPlan};
 
 use super::ComparisonRequest;
 use crate::Catalog;
 use crate::Error;
 use crate::catalog::{RunnableTarget, is_required};
-use crate::run::{real_scope, resolve, simulated_scope};
+use crate::run::{Cluster, resolve};
 
 /// One side: a target with its options.
 pub struct Side {
@@ -19,10 +17,8 @@ pub struct Side {
     own: TestPlan,
     /// The target in the catalog.
     pub entry: RunnableTarget,
-    /// The faults that the side's target supports.
-    pub scope: AllowedFaults,
-    /// The target for real processes; absent in the simulator.
-    real: Option<Box<dyn Target>>,
+    /// The target's note for the reader.
+    note: Option<String>,
 }
 
 impl Side {
@@ -44,14 +40,13 @@ impl Side {
         };
         let entry = resolve(catalog, &alone).map_err(about)?.0;
         let name = plan.target_words();
-        if let (Mode::Sim, RunnableTarget::Own(own)) = (plan.mode, &entry) {
-            let scope = simulated_scope(own, &plan);
-            return Ok(Ok(Self { name, scope, real: None, own: plan, entry }));
+        if plan.mode == Mode::Sim {
+            return Ok(Ok(Self { name, note: None, own: plan, entry }));
         }
-        match entry.make(&plan) {
-            Ok(real) => {
-                let scope = real_scope(real.as_ref(), entry.nodes(), &plan);
-                Ok(Ok(Self { name, scope, real: Some(real), own: plan, entry }))
+        match entry.make(&entry.with_defaults(plan.clone())) {
+            Ok(target) => {
+                let note = entry.note().map(str::to_owned).or(target.info().note);
+                Ok(Ok(Self { name, note, own: plan, entry }))
             }
             Err(Error::Harness(why)) if !matches!(entry, RunnableTarget::Own(_)) => Ok(Err(why.to_string())),
             Err(failure) => Err(about(failure)),
@@ -64,24 +59,13 @@ impl Side {
         TestPlan { target, options, bugs, executable, ..common.clone() }
     }
 
-    /// The input for generating a fault schedule. Some triggers are visible only in the simulator.
-    pub fn subject(&self, groups: Vec<NodeGroup>, mode: Mode) -> ClusterUnderTest {
-        let model = match (&self.real, &self.entry) {
-            (Some(real), _) => real.info().fault_model,
-            (None, RunnableTarget::Own(entry)) => (entry.topology.fault_model)(&self.own.options),
-            (None, _) => FaultModel::default(),
-        };
-        let triggers = match &self.real {
-            Some(real) if mode == Mode::Real => real.info().triggers(),
-            _ => model.triggers.iter().map(|trigger| trigger.name.to_owned()).collect(),
-        };
-        ClusterUnderTest {
-            groups,
-            within_first: true,
-            triggers,
-            election_timeout: model.election_timeout,
-            byzantine_nodes: 1,
-        }
+    /// Describes the side's cluster under the common plan.
+    pub(super) fn cluster(&self, common: &TestPlan, nodes: u16) -> Result<Cluster, Error> {
+        let plan = self.plan(common);
+        Ok(match (plan.mode, &self.entry) {
+            (Mode::Sim, RunnableTarget::Own(own)) => Cluster::simulated(own, nodes, &plan),
+            (_, entry) => Cluster::real(entry.make(&plan)?.as_ref(), nodes, entry.nodes(), &plan),
+        })
     }
 
     /// What theory predicts for a cluster of this size.
@@ -89,15 +73,6 @@ impl Side {
         match &self.entry {
             RunnableTarget::Own(entry) => (entry.topology.theory)(nodes.into(), &self.own.options),
             _ => Vec::new(),
-        }
-    }
-
-    /// The groups of the side's nodes, in a cluster of this size.
-    pub fn groups(&self, nodes: u16) -> Vec<NodeGroup> {
-        match (&self.real, &self.entry) {
-            (Some(real), _) => real.layout().groups(nodes),
-            (None, RunnableTarget::Own(entry)) => (entry.topology.groups)(nodes, &self.own.options),
-            (None, _) => NodeGroup::all_electing(nodes),
         }
     }
 }
@@ -117,13 +92,7 @@ pub fn sides(requested: &ComparisonRequest<'_>, min_sides: usize) -> Result<(Vec
                 if sides.iter().any(|other| other.name == side.name) {
                     side.name = format!("{} #{}", side.name, sides.len() + 1);
                 }
-                notes.extend(
-                    side.entry
-                        .note()
-                        .map(str::to_owned)
-                        .or(side.real.as_ref().and_then(|real| real.info().note))
-                        .map(|note| format!("{}: {note}", side.name)),
-                );
+                notes.extend(side.note.iter().map(|note| format!("{}: {note}", side.name)));
                 sides.push(side);
             }
             Err(why) if is_required() => return Err(anyhow::Error::msg(why).into()),

@@ -13,7 +13,7 @@ use ordalia_store::record::{CrossCheck, DiskFull, RunDirectory, RunInfo};
 use tokio::sync::watch;
 
 use super::generator::Generator;
-use super::{RealTest, real_scope};
+use super::{Cluster, RealTest};
 use crate::Error;
 
 const NATIVE_RUNS: u32 = 3;
@@ -117,8 +117,8 @@ impl Trials<'_> {
         if offset > 0 && settings.plan.schedule.is_none() && !settings.is_calibration {
             let target = self.test.target();
             let nodes = settings.schedule.nodes;
-            let scope = real_scope(target, nodes, &settings.plan);
-            let generator = Generator { target, scope: &scope, nodes, is_sampled: settings.has_drawn_kinds };
+            let cluster = Cluster::real(target, nodes, nodes, &settings.plan);
+            let generator = Generator { cluster: &cluster, is_sampled: settings.has_drawn_kinds };
             settings.schedule = generator.generate(&settings.plan, seed)?;
         }
         Ok(settings)

@@ -7,9 +7,10 @@ use std::time::Duration;
 use ordalia_history::verdict::text::many;
 use ordalia_nemesis::{ClusterUnderTest, GuaranteedFaults, PossibleLeader, Profile, Schedule, needed_ms};
 use ordalia_node::NodeGroup;
-use ordalia_store::plan::{Rate, TestPlan, ValueSize, span};
+use ordalia_store::plan::{Mode, Rate, TestPlan, ValueSize, span};
 
 use crate::Error;
+use crate::script::Script;
 
 /// The minimum load duration for a test with randomized faults and load. It leaves room for two faults that
 /// outlast a quick election.
@@ -61,12 +62,17 @@ pub(crate) fn is_replicated(groups: &[NodeGroup], is_external: bool) -> bool {
     }
 }
 
-/// Gives a profile the times that a plan of real processes has.
+/// Gives a profile the times of a plan.
 pub(crate) fn timed_profile(profile: Profile, plan: &TestPlan) -> Profile {
     let pace = plan.pace();
     // The tests of a search are short, and a quick built-in target has most of the full agenda by chance.
-    let agenda =
-        if plan.randomize || pace.is_none() { GuaranteedFaults::Brief } else { GuaranteedFaults::Full };
+    let agenda = if plan.mode == Mode::Sim {
+        GuaranteedFaults::Required
+    } else if plan.randomize || pace.is_none() {
+        GuaranteedFaults::Brief
+    } else {
+        GuaranteedFaults::Full
+    };
     Profile {
         interval_ms: span::in_ms(plan.real_fault_interval()),
         fixed_ms: plan.fault_duration.map(span::in_ms),
@@ -233,6 +239,17 @@ pub(crate) fn fit_script(plan: &TestPlan, schedule: &mut Schedule) -> Duration {
     Duration::from_secs(limit_ms.div_ceil(1_000))
 }
 
+/// Returns the length of a resolved test whose load must end at a time that is known in advance.
+pub(crate) fn fixed_time_limit(plan: &TestPlan, schedule: &Schedule) -> Duration {
+    let is_script = plan.schedule.as_deref().is_some_and(Script::is_script);
+    let Some(tail_ms) = schedule.tail_ms.filter(|_| is_script) else { return plan.time_limit() };
+
+    // A script's own limit assumes that every wait times out. Here each wait gets as long as the tail, which covers a recovery.
+    let waits = schedule.faults.iter().filter(|timed| timed.wait.is_some()).count() as u64;
+    let length_ms = schedule.end_ms().saturating_add(tail_ms.saturating_mul(waits + 1));
+    whole_seconds(Duration::from_millis(length_ms).saturating_add(plan.first_write_time.unwrap_or_default()))
+}
+
 /// Fills in unspecified load settings. `given` is the plan before randomization and workload defaults.
 /// `has_own_judges` is true if a custom model or checker sees the values.
 pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bool) {
@@ -324,8 +341,7 @@ mod tests {
     use super::*;
 
     fn slow_system(settings: &[(&str, &str)]) -> TestPlan {
-        let mut plan =
-            TestPlan { mode: ordalia_store::plan::Mode::Real, nodes: Some(3), ..TestPlan::default() };
+        let mut plan = TestPlan { mode: Mode::Real, nodes: Some(3), ..TestPlan::default() };
         let timing = [("failover-time", "20s"), ("recovery-time", "10s"), ("sustained-rate", "90")];
         for (name, value) in timing.iter().chain(settings) {
             plan.set(name, value).unwrap();

@@ -1,45 +1,96 @@
-//! Turns the fault selection of a real test into its schedule. The selection is parsed here, and the schedule carries the result.
+//! Resolves a plan into a test: its faults, its schedule and its load.
+//!
+//! Runs, searches, campaigns, gates and comparisons all use [`Generator::complete`], so no command has defaults of its own. The
+//! requirements of a test follow from the plan and the schedule that it returns.
 
 use std::time::Duration;
 
-use ordalia_nemesis::{AllowedFaults, ClusterUnderTest, FaultKind, Profile, ProfileError, Schedule};
-use ordalia_node::{NodeGroup, NodeId};
-use ordalia_runner::target::Target;
-use ordalia_store::plan::{FailoverExpectation, TestPlan};
+use ordalia_nemesis::{ClusterUnderTest, FaultKind, Profile, ProfileError, Schedule};
+use ordalia_node::NodeGroup;
+use ordalia_store::plan::{Concurrency, FailoverExpectation, Mode, TestPlan};
 
-use super::{fitting, random_schedule, wrong_faults};
+use super::cluster::Cluster;
+use super::rate::with_default_rate;
+use super::{check_schedule, fitting, random_schedule, wrong_faults};
 use crate::Error;
+use crate::catalog::WorkloadDescriptor;
+use crate::script::Script;
 
 /// The election timeout of a system that neither declares one nor has been calibrated.
 const ASSUMED_ELECTION_TIMEOUT: Duration = Duration::from_millis(300);
 
-/// Generates schedules for one cluster.
-pub(super) struct Generator<'a> {
-    pub target: &'a dyn Target,
-    pub scope: &'a AllowedFaults,
-    pub nodes: u16,
+/// Generates tests for one cluster.
+pub(crate) struct Generator<'a> {
+    pub cluster: &'a Cluster,
     /// True if the seed has chosen the fault kinds in the plan.
     pub is_sampled: bool,
 }
 
 impl Generator<'_> {
-    /// Fills in the faults and the time limit of a plan, and generates its schedule. `explain` amends an error about the faults.
-    pub fn fit_and_generate(
+    /// Fills in the settings that `plan` leaves open, and returns it with the schedule of its first seed. `declared` is the
+    /// plan before any setting was sampled, and `recorded` is the content of its schedule file.
+    ///
+    /// # Errors
+    /// Fails if the cluster does not support the faults, or if they do not fit into the time limit.
+    pub fn complete(
         &self,
-        plan: &mut TestPlan,
-        seed: u64,
-        explain: impl Fn(Error) -> Error,
-    ) -> Result<Schedule, Error> {
+        plan: TestPlan,
+        declared: &TestPlan,
+        workload: &WorkloadDescriptor,
+        recorded: Option<Schedule>,
+    ) -> Result<(TestPlan, Schedule), Error> {
+        let nodes = plan.nodes.expect("the caller has chosen the size of the cluster");
+        let mut plan = with_default_rate(plan, workload);
+        plan.concurrency = Some(Concurrency::Total(plan.real_concurrency().total(nodes)));
+        plan.workload = Some(workload.name.clone());
+        // Without link faults there is no need for proxies.
+        plan.direct |=
+            plan.mode == Mode::Real && !self.cluster.scope.possible.iter().any(|kind| kind.is_of_links());
+
+        let schedule = match recorded {
+            Some(schedule) => self.fit_recorded(&mut plan, schedule)?,
+            None => self.fit_and_generate(&mut plan)?,
+        };
+
+        // Write the remaining defaults into the plan, so that the stored plan and the command name them explicitly.
+        fitting::fit_load(&mut plan, declared, self.cluster.has_programs);
+        let mut plan = plan.with_real_defaults();
+        if declared.keys.is_none() && !self.cluster.has_programs {
+            fitting::add_write_once_keys(&mut plan);
+        }
+        Ok((plan, schedule))
+    }
+
+    /// Checks a recorded schedule or a script. A script also determines the default time limit.
+    fn fit_recorded(&self, plan: &mut TestPlan, mut schedule: Schedule) -> Result<Schedule, Error> {
+        check_schedule(&self.cluster.scope, &schedule).map_err(|error| self.with_note(error))?;
+        if plan.time_limit.is_none() && plan.schedule.as_deref().is_some_and(Script::is_script) {
+            plan.time_limit = Some(fitting::fit_script(plan, &mut schedule));
+        }
+        Ok(schedule)
+    }
+
+    /// Adds the target's note to an error about the faults.
+    fn with_note(&self, error: Error) -> Error {
+        match &self.cluster.note {
+            Some(note) => Error::setting("faults", format!("{error}; {note}")),
+            None => error,
+        }
+    }
+
+    /// Fills in the faults and the time limit of a plan, and generates its schedule.
+    fn fit_and_generate(&self, plan: &mut TestPlan) -> Result<Schedule, Error> {
+        let seed = plan.seeds.get(0).unwrap_or_default();
         let subject = self.subject(plan);
         if plan.faults.is_none() {
-            plan.faults = Some(self.default_faults(plan, &subject));
+            plan.faults = Some(self.default_faults(plan));
         }
-        let profile = self.profile(plan, &subject).map_err(&explain)?;
+        let profile = self.profile(plan, &subject).map_err(|error| self.with_note(error))?;
         fitting::check_time_limit(plan, &subject, &profile)?;
 
         let has_explicit_limit = plan.time_limit.is_some();
         plan.time_limit = Some(fitting::time_limit(plan, &subject, &profile));
-        let mut schedule = self.scope.fit(random_schedule(plan, seed, &subject, &profile).map_err(&explain)?);
+        let mut schedule = self.generate(plan, seed).map_err(|error| self.with_note(error))?;
         if !has_explicit_limit {
             schedule.tail_ms = Some(fitting::tail_ms(plan, &schedule));
         }
@@ -50,14 +101,15 @@ impl Generator<'_> {
     pub fn generate(&self, plan: &TestPlan, seed: u64) -> Result<Schedule, Error> {
         let subject = self.subject(plan);
         let profile = self.profile(plan, &subject)?;
-        Ok(self.scope.fit(random_schedule(plan, seed, &subject, &profile)?))
+        Ok(self.cluster.scope.fit(random_schedule(plan, seed, &subject, &profile)?))
     }
 
     /// The faults of a test without `--faults`. Each is required, so those that are not possible in this cluster are left out.
-    fn default_faults(&self, plan: &TestPlan, subject: &ClusterUnderTest) -> String {
-        let mut scope = self.scope.clone();
+    pub fn default_faults(&self, plan: &TestPlan) -> String {
+        let subject = &self.subject(plan);
+        let mut scope = self.cluster.scope.clone();
         scope.claimed.retain(|kind| {
-            let alone = Profile::parse_for(kind.name(), self.scope);
+            let alone = Profile::parse_for(kind.name(), &self.cluster.scope);
             !(plan.direct && kind.is_of_links())
                 && alone.is_ok_and(|profile| profile.is_possible(*kind, subject))
         });
@@ -68,13 +120,13 @@ impl Generator<'_> {
     fn profile(&self, plan: &TestPlan, subject: &ClusterUnderTest) -> Result<Profile, Error> {
         let usage = |error: ProfileError| match error {
             ProfileError::Scope(_) => {
-                let names: Vec<_> = self.scope.claimed.iter().map(|kind| kind.name()).collect();
+                let names: Vec<_> = self.cluster.scope.claimed.iter().map(|kind| kind.name()).collect();
                 Error::setting("faults", format!("{error}; {} supports: {}", plan.target, names.join(", ")))
             }
             _ => wrong_faults(&error),
         };
-        let mut profile =
-            Profile::parse_for(plan.faults.as_deref().unwrap_or("none"), self.scope).map_err(usage)?;
+        let mut profile = Profile::parse_for(plan.faults.as_deref().unwrap_or("none"), &self.cluster.scope)
+            .map_err(usage)?;
         if let Some(scope) = &mut profile.mix_scope {
             scope.claimed.retain(|kind| !(plan.direct && kind.is_of_links()));
         }
@@ -82,40 +134,26 @@ impl Generator<'_> {
         // If the leader is not known, each node must be removed in turn, which makes a test much longer. A search needs that
         // evidence only once, so it leaves it to the tests with partitions, if the target has any.
         let is_left_to_others = self.is_sampled
-            && self.scope.claimed.contains(&FaultKind::Partition)
+            && self.cluster.scope.claimed.contains(&FaultKind::Partition)
             && !plan.direct
             && !profile.kinds.contains_key(&FaultKind::Partition);
         let has_leader = !NodeGroup::electing(&subject.groups).is_empty();
         let needs_failover = plan.failover_time != Some(FailoverExpectation::Never)
-            && fitting::is_replicated(&subject.groups, self.target.probes().is_some())
+            && fitting::is_replicated(&subject.groups, self.cluster.is_external)
             && (has_leader || !is_left_to_others);
         Ok(fitting::timed_profile(Profile { is_sampled: self.is_sampled, needs_failover, ..profile }, plan))
     }
 
     /// The cluster of a plan, as the generator of faults sees it.
     fn subject(&self, plan: &TestPlan) -> ClusterUnderTest {
-        let groups = self.target.layout().groups(self.nodes);
-        let model = self.target.info().fault_model;
+        let declared = self.cluster.subject.clone();
         // Presets are checked before the calibration has measured the real timeout.
-        let is_uncalibrated = self.target.probes().is_some() && plan.failover_time.is_none();
+        let is_uncalibrated = self.cluster.is_external && plan.failover_time.is_none();
         let assumed_timeout = is_uncalibrated.then_some(ASSUMED_ELECTION_TIMEOUT);
         ClusterUnderTest {
-            within_first: self.has_inner_links(&groups),
-            groups,
-            triggers: self.target.info().triggers(),
-            election_timeout: plan.election_timeout(model.election_timeout).or(assumed_timeout),
-            byzantine_nodes: plan.byzantine_nodes.unwrap_or(self.scope.byzantine_nodes(self.nodes)),
+            election_timeout: plan.election_timeout(declared.election_timeout).or(assumed_timeout),
+            byzantine_nodes: plan.byzantine_nodes.unwrap_or(declared.byzantine_nodes),
+            ..declared
         }
-    }
-
-    /// Whether the nodes of the first group are connected to each other.
-    fn has_inner_links(&self, groups: &[NodeGroup]) -> bool {
-        let node_ids = NodeId::all(self.nodes);
-        let sets = NodeGroup::replica_sets(groups);
-        let first = sets.first().map_or(&[][..], |group| &group.nodes);
-        let is_linked = |node: &NodeId| {
-            self.target.layout().neighbours(*node, &node_ids).iter().any(|peer| first.contains(peer))
-        };
-        first.iter().any(is_linked)
     }
 }

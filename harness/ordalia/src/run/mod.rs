@@ -5,6 +5,8 @@
 
 mod claim;
 #[cfg(feature = "real")]
+mod cluster;
+#[cfg(feature = "real")]
 mod cross_check;
 #[cfg(feature = "real")]
 pub(crate) mod fitting;
@@ -24,13 +26,16 @@ mod shrinking;
 mod simulated;
 mod stored;
 
+#[cfg(feature = "real")]
+pub(crate) use cluster::{Cluster, default_nodes};
+#[cfg(feature = "real")]
+pub(crate) use generator::Generator;
 pub use keep::{StoredSimRun, keep, repeat_command};
 use ordalia_history::verdict::text::{bytes, many};
 #[cfg(feature = "real")]
 use ordalia_nemesis::{ClusterUnderTest, Schedule, generate_for};
 use ordalia_nemesis::{Profile, ProfileError};
 use ordalia_store::plan::{TestPlan, span, unknown};
-pub use rate::with_default_rate;
 #[cfg(feature = "real")]
 pub use real::{RealTest, judge_run};
 #[cfg(feature = "real")]
@@ -99,7 +104,7 @@ pub(crate) fn check_length(plan: &TestPlan, nodes: usize, profile: &Profile) -> 
 /// # Errors
 /// Fails if a requested fault is not possible with this cluster and time limit, or if there would be too many.
 #[cfg(feature = "real")]
-pub(crate) fn random_schedule(
+fn random_schedule(
     plan: &TestPlan,
     seed: u64,
     subject: &ClusterUnderTest,

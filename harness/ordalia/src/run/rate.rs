@@ -12,7 +12,8 @@ pub(super) fn limit(plan: &TestPlan, workload: &WorkloadDescriptor) -> Option<f6
 }
 
 /// Sets the rate of the plan to the workload's default, unless the plan gives a number.
-pub fn with_default_rate(plan: TestPlan, workload: &WorkloadDescriptor) -> TestPlan {
+#[cfg(feature = "real")]
+pub(super) fn with_default_rate(plan: TestPlan, workload: &WorkloadDescriptor) -> TestPlan {
     match limit(&plan, workload) {
         Some(rate) => TestPlan { rate: Some(Rate(Some(rate))), ..plan },
         None => plan,

@@ -10,20 +10,20 @@ use ordalia_judge::{CoverageEntry, RunVerdict, judge_directory};
 use ordalia_nemesis::Schedule;
 use ordalia_runner::target::Target;
 use ordalia_runner::{BuiltInTarget, Observer, TestSettings, check_test, run_test};
-use ordalia_store::plan::{Command, Concurrency, FailoverExpectation, TestPlan};
+use ordalia_store::plan::{Command, FailoverExpectation, TestPlan};
 use ordalia_store::record::{DiskFull, JudgeError, RunDirectory};
 use tokio::sync::watch;
 
+use super::cluster::{Cluster, default_nodes};
 use super::fitting;
 use super::generator::Generator;
 use super::runner::{as_usage, block_on};
 use super::sampling::{Chosen, sample_plan};
-use super::{Resolved, check_schedule, claim, real_scope, resolve, with_default_rate};
+use super::{Resolved, claim, resolve};
 use crate::Catalog;
 use crate::Error;
 use crate::catalog::{RunnableTarget, WorkloadDescriptor};
 use crate::deterministic::{self, OriginalRun};
-use crate::script::Script;
 
 /// One test with real processes. All its settings are known and checked.
 pub struct RealTest {
@@ -76,26 +76,11 @@ impl RealTest {
         entry.check_size(nodes, &plan.options)?;
         let target = entry.make(&plan)?;
 
-        let mut plan = with_default_rate(plan, &workload).with_seed(seed);
-        plan.nodes = Some(nodes);
-        plan.concurrency = Some(Concurrency::Total(plan.real_concurrency().total(nodes)));
-        plan.workload = Some(workload.name.clone());
-        let scope = real_scope(target.as_ref(), entry.nodes(), &plan);
-        // Without link faults there is no need for proxies.
-        plan.direct |= !scope.possible.iter().any(|kind| kind.is_of_links());
-
+        let mut plan = TestPlan { nodes: Some(nodes), ..plan.with_seed(seed) };
         choose_claim(catalog, target.as_ref(), &workload, &mut plan)?;
-
-        let generator =
-            Generator { target: target.as_ref(), scope: &scope, nodes, is_sampled: has_drawn_kinds };
-        let schedule = choose_schedule(&generator, schedule, &mut plan, seed)?;
-
-        // Write the remaining defaults into the plan, so that the stored plan and the command name them explicitly.
-        fitting::fit_load(&mut plan, &default_plan, !target.info().programs.is_empty());
-        let mut plan = plan.with_real_defaults();
-        if default_plan.keys.is_none() && target.info().programs.is_empty() {
-            fitting::add_write_once_keys(&mut plan);
-        }
+        let cluster = Cluster::real(target.as_ref(), nodes, entry.nodes(), &plan);
+        let generator = Generator { cluster: &cluster, is_sampled: has_drawn_kinds };
+        let (plan, schedule) = generator.complete(plan, &default_plan, &workload, schedule)?;
 
         let command =
             command_to_repeat(given, &plan_to_repeat(given, &plan, &schedule), catalog.program(), results);
@@ -136,6 +121,13 @@ impl RealTest {
         let mut test = Self::new(catalog, plan, &self.results)?.stored_in(&self.settings.results);
         test.settings.allows_hazards = self.settings.allows_hazards;
         Ok(test)
+    }
+
+    /// Returns this test with an explicit time limit. It is then never extended, so its faults depend only on its seed and
+    /// timing.
+    pub(crate) fn with_fixed_schedule(&self, catalog: &Catalog) -> Result<Self, Error> {
+        let time_limit = Some(fitting::fixed_time_limit(&self.settings.plan, &self.settings.schedule));
+        self.with_plan(catalog, &TestPlan { time_limit, ..self.given.clone() })
     }
 
     /// A new test of the same target and workload, with settings that are already complete.
@@ -376,26 +368,6 @@ impl RealTest {
     }
 }
 
-/// Checks the recorded schedule if there is one, and otherwise generates one from the seed. Either may set the time limit.
-fn choose_schedule(
-    generator: &Generator<'_>,
-    recorded: Option<Schedule>,
-    plan: &mut TestPlan,
-    seed: u64,
-) -> Result<Schedule, Error> {
-    // The target's note may explain why a fault is not possible.
-    let with_note = |failure: Error| match generator.target.info().note {
-        Some(note) => Error::setting("faults", format!("{failure}; {note}")),
-        None => failure,
-    };
-    let Some(mut schedule) = recorded else { return generator.fit_and_generate(plan, seed, with_note) };
-    check_schedule(generator.scope, &schedule).map_err(with_note)?;
-    if plan.time_limit.is_none() && plan.schedule.as_deref().is_some_and(Script::is_script) {
-        plan.time_limit = Some(fitting::fit_script(plan, &mut schedule));
-    }
-    Ok(schedule)
-}
-
 /// The plan that reproduces a test. It has no time limit if the faults decide when the load ends.
 fn plan_to_repeat(given: &TestPlan, plan: &TestPlan, schedule: &Schedule) -> TestPlan {
     let is_ended_by_faults = given.time_limit.is_none() && schedule.tail_ms.is_some();
@@ -412,17 +384,6 @@ fn lacks_failover(entry: &RunnableTarget, given: &TestPlan, target: &dyn Target,
     let declared = entry.with_defaults(TestPlan { failover_time: None, ..given.clone() });
     let is_replicated = fitting::is_replicated(&target.layout().groups(nodes), target.probes().is_some());
     declared.failover_time == Some(FailoverExpectation::Never) || (nodes > 1 && !is_replicated)
-}
-
-/// The size of a cluster for which none is given: one node for each host if the target allows that, and otherwise its default.
-fn default_nodes(entry: &RunnableTarget, plan: &TestPlan) -> u16 {
-    if let Ok(hosts) = u16::try_from(plan.hosts.len())
-        && (1..=TestPlan::MAX_PROCESSES).contains(&hosts)
-        && entry.check_size(hosts, &plan.options).is_ok()
-    {
-        return hosts;
-    }
-    entry.nodes()
 }
 
 /// Records the claim in the plan, even if it comes from a target file, so that the run can be rechecked

@@ -6,15 +6,17 @@
 use ordalia_nemesis::FaultKind;
 use std::time::Duration;
 
-use ordalia_nemesis::{AllowedFaults, Profile};
+use ordalia_nemesis::Profile;
 use ordalia_runner::check_rotate_leaders;
 use ordalia_runner::target::Target;
 use ordalia_store::plan::{
     Concurrency, LoadProfile, Mode, QUICK_TURNS, Rate, SLOW_TURNS, TestPlan, TestProfile, span,
 };
 
+use super::SimTests;
+use super::cluster::Cluster;
 use super::generator::Generator;
-use super::{SimTests, real_scope, with_default_rate};
+use super::rate::with_default_rate;
 use crate::catalog::{RunnableTarget, TargetEntry};
 use crate::{Catalog, Error};
 
@@ -128,7 +130,7 @@ pub(super) fn sample_plan(
         .is_none_or(|failover| failover.time().is_some_and(|time| time <= MAX_ROTATED_FAILOVER));
     plan.rotate_leaders |= leads_in_turn && is_quick && !has_faults && allowed.can_lead_in_turn();
     // Reads are not aimed at one node in a Byzantine protocol, whose clients trust no single node.
-    plan.targeted_reads |= profile.real.targeted_reads && !allowed.scope.tolerates_byzantine();
+    plan.targeted_reads |= profile.real.targeted_reads && !allowed.cluster.scope.tolerates_byzantine();
 
     // The first profile keeps the default size, because that test is calibrated.
     let is_resizable = matches!(entry, RunnableTarget::System(system) if system.is_resizable());
@@ -198,7 +200,7 @@ fn with_cluster(catalog: &Catalog, own: &TargetEntry, plan: TestPlan, seed: u64)
 struct Allowed<'a> {
     target: &'a dyn Target,
     plan: &'a TestPlan,
-    scope: AllowedFaults,
+    cluster: Cluster,
     nodes: u16,
     /// The names of the kinds that `all` stands for.
     kinds: Vec<&'static str>,
@@ -206,12 +208,14 @@ struct Allowed<'a> {
 
 impl<'a> Allowed<'a> {
     fn new(target: &'a dyn Target, entry: &RunnableTarget, plan: &'a TestPlan) -> Self {
-        let mut scope = real_scope(target, entry.nodes(), plan);
+        let nodes = plan.nodes.unwrap_or(entry.nodes());
+        let mut cluster = Cluster::real(target, nodes, entry.nodes(), plan);
+        let scope = &mut cluster.scope;
         scope.claimed.retain(|kind| !(plan.direct && kind.is_of_links()));
-        let all_kinds = Profile::parse_for("all", &scope).map(|profile| profile.kinds).unwrap_or_default();
+        let all_kinds = Profile::parse_for("all", scope).map(|profile| profile.kinds).unwrap_or_default();
         scope.claimed.retain(|kind| all_kinds.contains_key(kind));
         let kinds = all_kinds.keys().map(|kind| kind.name()).collect();
-        Self { target, plan, scope, nodes: plan.nodes.unwrap_or(entry.nodes()), kinds }
+        Self { target, plan, cluster, nodes, kinds }
     }
 
     /// Whether a schedule can be generated from this fault alone.
@@ -221,7 +225,7 @@ impl<'a> Allowed<'a> {
     }
 
     fn generator(&self) -> Generator<'_> {
-        Generator { target: self.target, scope: &self.scope, nodes: self.nodes, is_sampled: true }
+        Generator { cluster: &self.cluster, is_sampled: true }
     }
 
     /// Returns the common fault kinds excluded from sampling, grouped by reason.
@@ -241,7 +245,7 @@ impl<'a> Allowed<'a> {
     fn why_left_out(&self, kind: FaultKind) -> String {
         let info = self.target.info();
         let is_described = self.target.probes().is_some();
-        if self.scope.possible.contains(&kind) && !kind.is_within(&info.fault_model.assumes) {
+        if self.cluster.scope.possible.contains(&kind) && !kind.is_within(&info.fault_model.assumes) {
             return "the target assumes that these faults do not occur; see --beyond-assumptions".to_owned();
         }
         if kind.is_of_links() && (self.plan.direct || self.nodes < 2) {
@@ -253,7 +257,7 @@ impl<'a> Allowed<'a> {
                 "crash points only work with processes that Ordalia starts locally"
             }
             FaultKind::Upgrade => "there is no second version",
-            _ if !self.scope.possible.contains(&kind) => match info.note {
+            _ if !self.cluster.scope.possible.contains(&kind) => match info.note {
                 Some(note) if kind.is_of_links() => return note,
                 _ => {
                     "not supported by this target and its network, or not listed in `faults` in the \
