@@ -6,7 +6,7 @@ use super::error::{FileError, Source};
 use super::setting::{CellValue, Choice, Key, Reader};
 use crate::Cell;
 use crate::cell::as_written;
-use ordalia_store::plan::{PlanError, SETTINGS, Seeds, TestPlan};
+use ordalia_store::plan::{Mode, PlanError, SETTINGS, Seeds, TestPlan};
 
 /// The maximum number of cells and of jobs. A larger number is probably a mistake.
 const MAX_CELLS: usize = 20_000;
@@ -91,7 +91,10 @@ fn make(
     let of_target = reader.catalog.defaults(&plan);
     plan.workload = plan.workload.or(of_target.workload);
     plan.time_limit = plan.time_limit.or(of_target.time_limit);
-    plan.time_limit = Some(plan.time_limit());
+    // The default length of a real test depends on its system's timing, which is not known yet.
+    if plan.mode == Mode::Sim {
+        plan.time_limit = Some(plan.time_limit());
+    }
     let name = name(&as_written(&plan, reader.source.path), given);
     Ok(ParsedCell { line: *at, cell: Cell { name, plan, expect }, from: merged })
 }

@@ -214,17 +214,17 @@ impl<'a> LocalExecutor<'a> {
     /// Returns the test of a seed with the timing of its cell. The first seed that needs a timing calibrates the system.
     pub(super) fn calibrated_test(&self, cell: &Cell, seed: u64) -> Result<RealTest, Error> {
         let catalog = self.campaign.catalog;
-        let test = self.real_test(&self.plan(cell, seed))?;
+        let mut test = self.real_test(&self.plan(cell, seed))?;
         // Other jobs wait for the calibration, because they would disturb it.
         let mut timings = self.timings.lock().unwrap_or_else(PoisonError::into_inner);
         if !timings.contains_key(&cell.name) && test.needs_calibration(catalog) {
             let timing = test.timing(catalog, &NoteObserver(self.watcher), &self.interrupted)?;
             timings.insert(cell.name.clone(), timing);
         }
-        match timings.get(&cell.name) {
-            Some(timing) => test.with_plan(catalog, &with_timing(catalog, test.given(), timing)?),
-            None => Ok(test),
+        if let Some(timing) = timings.get(&cell.name) {
+            test = test.with_plan(catalog, &with_timing(catalog, test.given(), timing)?)?;
         }
+        if self.campaign.has_fixed_schedules { test.with_fixed_schedule(catalog) } else { Ok(test) }
     }
 
     /// The timings of all cells that have one.

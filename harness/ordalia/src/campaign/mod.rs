@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use executor::LocalExecutor;
 use ordalia_campaign::{
-    CampaignDirectory, CampaignError, CampaignObserver, CampaignRunner, FileError, Job, Journal,
+    CampaignDirectory, CampaignError, CampaignObserver, CampaignRunner, Cell, FileError, Job, Journal,
     JournalState, Limits, Plan, PlanRecord, SchedulerSettings, StoredCampaign, Summary, open_journal,
     read_plan, read_schedulers,
 };
@@ -22,6 +22,7 @@ use tokio::sync::watch;
 
 use crate::Catalog;
 use crate::resume::discarded;
+use crate::run::RealTest;
 use crate::{Error, InvalidCalibration};
 
 /// Reads and validates a campaign file.
@@ -71,6 +72,9 @@ pub struct Campaign<'a> {
     pub fresh: bool,
     /// Timings that real cells use instead of calibrating, keyed by cell name.
     pub timings: BTreeMap<String, TestPlan>,
+    /// True if real tests are never extended to gather evidence, so that their faults depend only on the seed and the timing.
+    /// Runs can then be compared with those of another campaign.
+    pub has_fixed_schedules: bool,
     /// Whether simulated runs that are not valid are stored with their reports.
     pub stores_simulated: bool,
 }
@@ -141,6 +145,20 @@ impl Campaign<'_> {
             }
         }
         (timings, invalid)
+    }
+
+    /// Resolves one test of a real cell without running it, and calibrates the system if necessary.
+    ///
+    /// # Errors
+    /// Fails for the same reasons as [`RealTest::calibrated`].
+    pub fn resolve(
+        &self,
+        cell: &Cell,
+        seed: u64,
+        watcher: &dyn CampaignObserver,
+        interrupted: &watch::Receiver<bool>,
+    ) -> Result<RealTest, Error> {
+        LocalExecutor::new(self, watcher, interrupted.clone()).calibrated_test(cell, seed)
     }
 
     /// Returns the version of the systems under test, together with any overrides of cell settings.

@@ -58,6 +58,7 @@ pub fn new<'a>(catalog: &'a Catalog, plan: &'a Plan, limits: &LimitArgs, outputs
         shrink: None,
         fresh: limits.fresh,
         timings: Default::default(),
+        has_fixed_schedules: false,
         stores_simulated: true,
     }
 }
