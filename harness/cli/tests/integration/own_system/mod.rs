@@ -20,6 +20,7 @@ mod operations;
 mod overrides;
 mod programs;
 mod redaction;
+mod resolution;
 mod roles;
 mod searching;
 mod status;
