@@ -7,6 +7,9 @@
 //! heals each as soon as the system reacts. All measurements come from the run's records. The run is kept
 //! under `calibration/` in the results directory, alongside the cached timings.
 //!
+//! # A declared setting skips only its own measurement
+//! Otherwise declaring a failover time would silently remove the preload, and with it a class of bugs.
+//!
 //! # A calibration is part of the test
 //! It includes final reads, and is checked like any other run. An invalid calibration becomes the command's
 //! [result](Error::Calibration), because the test itself might not reproduce the violation. An unknown
@@ -34,6 +37,7 @@ use tokio::sync::watch;
 
 use self::cache::Cache;
 use self::requested::Requested;
+use self::script::Goal;
 use self::timing::Measured;
 pub(crate) use self::timing::without_timing;
 pub use self::timing::{lines, slowest, with_timing};
@@ -84,7 +88,7 @@ pub fn is_turned_off() -> bool {
 }
 
 impl RealTest {
-    /// Returns true if the test's faults depend on timing that neither the user nor the target has specified.
+    /// Returns true if the test depends on a measurement that neither the user nor the target has specified.
     pub fn needs_calibration(&self, catalog: &Catalog) -> bool {
         let plan = &self.settings().plan;
         let is_external =
@@ -93,7 +97,26 @@ impl RealTest {
         // A seed may generate no faults, but the other tests in a search share its timing.
         let has_faults = !self.settings().schedule.faults.is_empty() || self.settings().has_drawn_kinds;
         let is_skipped = is_turned_off() || self.target().info().skips_calibration;
-        is_external && has_faults && !is_recorded && plan.failover_time.is_none() && !is_skipped
+        is_external && has_faults && !is_recorded && !is_skipped && !self.declares_timing(catalog)
+    }
+
+    /// Whether the plan has everything that a calibration would print. A sustained rate is optional, because a system that
+    /// keeps up with the load has none.
+    fn declares_timing(&self, catalog: &Catalog) -> bool {
+        let plan = &self.settings().plan;
+        let lacks_preload =
+            plan.preload.is_none() && self.calibration_plan(catalog).is_ok_and(|plan| plan.preload.is_some());
+        self.goal() == Goal::Nothing && plan.first_write_time.is_some() && !lacks_preload
+    }
+
+    /// What the faults of this test's calibration still have to measure.
+    fn goal(&self) -> Goal {
+        let plan = &self.settings().plan;
+        match (plan.failover_time, plan.recovery_time) {
+            (None, _) => Goal::Failover,
+            (Some(_), None) => Goal::Recovery,
+            (Some(_), Some(_)) => Goal::Nothing,
+        }
     }
 
     /// Returns this test adapted to its system's timing, which is measured unless it is specified or cached.
@@ -152,7 +175,7 @@ impl RealTest {
         }
 
         let Calibration { timing, lacks_failover, problem, violation, .. } =
-            self.measure(catalog, observer, interrupted)?;
+            self.measure_for(self.goal(), catalog, observer, interrupted)?;
         if timing.failover_time.is_some() {
             let remark = if lacks_failover {
                 "; the failover time is a placeholder, because no failover was observed"
@@ -181,25 +204,42 @@ impl RealTest {
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<Calibration, Error> {
+        let has_no_failover = self.settings().plan.failover_time == Some(FailoverExpectation::Never);
+        self.measure_for(
+            if has_no_failover { Goal::Recovery } else { Goal::Failover },
+            catalog,
+            observer,
+            interrupted,
+        )
+    }
+
+    fn measure_for(
+        &self,
+        goal: Goal,
+        catalog: &Catalog,
+        observer: &dyn Observer,
+        interrupted: &watch::Receiver<bool>,
+    ) -> Result<Calibration, Error> {
         let mut plan = self.calibration_plan(catalog)?;
-        if self.settings().plan.failover_time == Some(FailoverExpectation::Never) {
-            observer.note("calibrating recovery only, because the target declares that it has no failover");
-        } else {
+        if goal == Goal::Failover {
             observer.note(&format!(
-                "calibrating, waiting up to {} per failover; set `failover-time` to skip this step in \
-                 a test",
+                "calibrating, waiting up to {} per failover; set `failover-time` to skip these waits in a test",
                 span::text(self.calibration_limit())
             ));
+        } else {
+            observer.note("calibrating without a failover, because `failover-time` is set");
         }
 
-        if plan.rate.and_then(|rate| rate.0).is_some_and(|rate| rate < MIN_PRECISE_RATE) {
+        if goal == Goal::Failover
+            && plan.rate.and_then(|rate| rate.0).is_some_and(|rate| rate < MIN_PRECISE_RATE)
+        {
             observer.note(
                 "at such a low rate, calibration is slow and overestimates all timings; use a higher \
                  --rate, or specify --failover-time",
             );
         }
 
-        let (mut run, mut verdict) = self.run_calibration(catalog, &plan, observer, interrupted)?;
+        let (mut run, mut verdict) = self.run_calibration(goal, catalog, &plan, observer, interrupted)?;
         // The preload may have filled the store, so the next attempt has a new cluster.
         if let Some(why) = preload_problem(&info_of(&run)?, &verdict)
             && verdict.valid != Verdict::Invalid
@@ -207,7 +247,7 @@ impl RealTest {
         {
             observer.note(&format!("no large values will be tested, because {}", one_line(&why)));
             plan.preload = Some(PreloadSize(0));
-            (run, verdict) = self.run_calibration(catalog, &plan, observer, interrupted)?;
+            (run, verdict) = self.run_calibration(goal, catalog, &plan, observer, interrupted)?;
         }
         if *interrupted.borrow() && verdict.valid != Verdict::Invalid {
             return Err(anyhow::anyhow!("the calibration was interrupted").into());
@@ -215,7 +255,13 @@ impl RealTest {
 
         let Measured { mut timing, problem, missed_failover, lacks_failover } = timing::read(&run)?;
         if timing.failover_time.is_some() {
-            timing.preload = plan.preload.filter(|preload| preload.0 > 0);
+            timing.preload = plan.preload;
+            if goal != Goal::Failover {
+                timing::adopt_declared_failover(&mut timing, &self.settings().plan);
+            }
+            if goal == Goal::Nothing {
+                timing.recovery_time = self.settings().plan.recovery_time;
+            }
         }
         let nodes = self.settings().schedule.nodes;
         let deaths = info_of(&run)?.deaths;
@@ -249,10 +295,13 @@ impl RealTest {
     /// # Errors
     /// Fails if the target does not support the test's faults.
     pub fn calibration_schedule(&self) -> Result<Schedule, Error> {
-        let may_fail_over = self.settings().plan.failover_time != Some(FailoverExpectation::Never);
+        self.schedule_for(self.goal())
+    }
+
+    fn schedule_for(&self, goal: Goal) -> Result<Schedule, Error> {
         let groups = self.target().layout().groups(self.settings().schedule.nodes);
         let limits = script::Limits { failover: self.calibration_limit(), recovery: self.recovery_limit() };
-        let schedule = script::schedule(&groups, &self.requested()?, may_fail_over, limits);
+        let schedule = script::schedule(&groups, &self.requested()?, goal, limits);
         Ok(schedule.map_err(anyhow::Error::from)?)
     }
 
@@ -290,10 +339,16 @@ impl RealTest {
     }
 
     fn cache(&self, catalog: &Catalog) -> Result<Cache, Error> {
-        // A timing is valid only for the faults under which it was measured.
+        // A timing is valid only for the faults under which it was measured, and for the declared times that it repeats.
+        let TestPlan { failover_time, recovery_time, .. } = self.settings().plan;
         let labels =
             Vec::from_iter(self.calibration_schedule()?.faults.iter().map(|timed| timed.label(None)));
-        let plan = TestPlan { faults: Some(labels.join(",")), ..self.calibration_plan(catalog)? };
+        let plan = TestPlan {
+            faults: Some(labels.join(",")),
+            failover_time,
+            recovery_time,
+            ..self.calibration_plan(catalog)?
+        };
         Cache::new(catalog, &self.settings().results, &plan)
     }
 
@@ -335,6 +390,7 @@ impl RealTest {
     /// Runs and judges one calibration.
     fn run_calibration(
         &self,
+        goal: Goal,
         catalog: &Catalog,
         plan: &TestPlan,
         observer: &dyn Observer,
@@ -357,7 +413,7 @@ impl RealTest {
             ..plan.clone()
         };
         let test = self.with_plan(catalog, &plan)?.stored_in(&self.settings().results.join(DIRECTORY));
-        test.calibrating(self.calibration_schedule()?).run(&Watcher::new(observer), interrupted)
+        test.calibrating(self.schedule_for(goal)?).run(&Watcher::new(observer), interrupted)
     }
 }
 

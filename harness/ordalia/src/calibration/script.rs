@@ -32,36 +32,45 @@ pub(super) struct Limits {
     pub recovery: Duration,
 }
 
-/// Builds the schedule of a calibration from the requested faults. Unless the system `may_fail_over`, only its recovery is measured.
+/// What the faults of a calibration measure. The first write, the rate and the preload require no faults.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Goal {
+    /// Failovers, and the recoveries that follow them.
+    Failover,
+    /// Only recoveries from restarts.
+    Recovery,
+    /// Both times are declared, so no faults are injected.
+    Nothing,
+}
+
+/// Builds the schedule of a calibration from the requested faults.
 pub(super) fn schedule(
     groups: &[NodeGroup],
     requested: &Requested,
-    may_fail_over: bool,
+    goal: Goal,
     limits: Limits,
 ) -> Result<Schedule, StepError> {
     let mut script = Steps { requested, failover_limit_ms: span::in_ms(limits.failover), steps: Vec::new() };
     let cluster = cluster(groups);
-    let electing = NodeGroup::electing(groups);
-    let serving = NodeGroup::for_clients(groups);
-
-    if !may_fail_over && serving.len() > 1 {
-        script.restart(&serving);
-    } else if electing.len() > 1 {
-        script.remove_main_leader(&electing, NodeGroup::with_other_leaders(groups).is_empty());
-    } else if serving.len() > 1 {
-        script.remove_in_turn(&serving, cluster.len());
+    if goal == Goal::Failover {
+        script.force_failovers(groups);
     }
-    if may_fail_over {
-        for group in NodeGroup::with_other_leaders(groups) {
-            script.remove_leader(&format!("{}:leader", group.name), &group.nodes, &REMOVALS);
+    if goal != Goal::Nothing {
+        // The restart of a role may take longer than a failover, which only shows how the serving nodes recover.
+        let has_failed_over = goal == Goal::Failover && NodeGroup::for_clients(groups).len() != 1;
+        for group in groups.iter().filter(|group| !(group.takes_clients && has_failed_over)) {
+            if !group.takes_clients {
+                script.restart(&group.nodes);
+                continue;
+            }
+            // The other replicas stay up, as they do during a failover. At least one of two nodes is a follower.
+            for node in group.nodes.iter().take(2) {
+                script.restart(&[*node]);
+            }
         }
-    }
-    // The restart of each other role may take longer than a failover.
-    for group in groups.iter().filter(|group| !group.takes_clients || serving.len() == 1) {
-        script.restart(&group.nodes);
-    }
-    if script.steps.is_empty() {
-        script.restart(&cluster);
+        if script.steps.is_empty() {
+            script.restart(&cluster);
+        }
     }
 
     let mut steps = script.steps;
@@ -87,6 +96,20 @@ struct Steps<'a> {
 }
 
 impl Steps<'_> {
+    /// Removes each leader, or each node that could be one.
+    fn force_failovers(&mut self, groups: &[NodeGroup]) {
+        let electing = NodeGroup::electing(groups);
+        let serving = NodeGroup::for_clients(groups);
+        if electing.len() > 1 {
+            self.remove_main_leader(&electing, NodeGroup::with_other_leaders(groups).is_empty());
+        } else if serving.len() > 1 {
+            self.remove_in_turn(&serving, cluster(groups).len());
+        }
+        for group in NodeGroup::with_other_leaders(groups) {
+            self.remove_leader(&format!("{}:leader", group.name), &group.nodes, &REMOVALS);
+        }
+    }
+
     /// Kills these nodes for a moment, or only the first one if they may not be down together.
     fn restart(&mut self, nodes: &[NodeId]) {
         for nodes in [nodes, &nodes[..nodes.len().min(1)]] {
@@ -190,7 +213,7 @@ mod tests {
 
     fn labels(groups: &[NodeGroup], requested: &Requested) -> Vec<String> {
         let limits = Limits { failover: Duration::from_secs(1), recovery: Duration::from_secs(1) };
-        let schedule = schedule(groups, requested, true, limits).unwrap();
+        let schedule = schedule(groups, requested, Goal::Failover, limits).unwrap();
         schedule.faults.iter().map(|timed| timed.fault.label(None)).collect()
     }
 
@@ -210,7 +233,7 @@ mod tests {
     fn the_leader_is_removed_until_it_is_replaced_and_until_another_node_serves() {
         let limits = Limits { failover: Duration::from_secs(1), recovery: Duration::from_secs(1) };
         let requested = Requested::from_profile(&Profile::parse("kill:leader").unwrap(), &groups(), false);
-        let faults = schedule(&groups(), &requested, true, limits).unwrap().faults;
+        let faults = schedule(&groups(), &requested, Goal::Failover, limits).unwrap().faults;
         let triggers = Vec::from_iter(faults.into_iter().filter_map(|timed| Some(timed.until?.trigger)));
         assert_eq!(triggers, [TimedFault::SERVED, TimedFault::NEW_LEADER]);
     }

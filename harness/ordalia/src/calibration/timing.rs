@@ -177,6 +177,14 @@ fn from_faults(
     measured
 }
 
+/// Completes a timing that was measured without a failover. A deposed leader may take longer to rejoin than a node that was
+/// only restarted, so the recovery is assumed to take at least as long as the failover.
+pub(super) fn adopt_declared_failover(timing: &mut TestPlan, declared: &TestPlan) {
+    timing.failover_time = declared.failover_time;
+    timing.recovery_time =
+        timing.recovery_time.max(declared.failover_time.and_then(FailoverExpectation::time));
+}
+
 /// The longest wait for the first write and for each recovery, as the plan of the calibration has it.
 fn recovery_limit(info: &RunInfo) -> Duration {
     info.plan.recovery_time.unwrap_or_default()

@@ -90,7 +90,7 @@ impl ComparisonRequest<'_> {
             let Some(observer) = observer else {
                 return Err(Error::usage(format!(
                     "all shards must use the same timing for {}; copy the lines that `target check` \
-                     prints into its target file, or specify --failover-time",
+                     prints into its target file, or pass them as flags",
                     side.name
                 )));
             };

@@ -325,7 +325,7 @@ pub(crate) fn min_liveness(plan: &TestPlan) -> Duration {
 /// Adds write-once keys to the registers of a search, or of a system whose preload shows that it has room for many keys.
 pub(crate) fn add_write_once_keys(plan: &mut TestPlan) {
     let has_registers = matches!(plan.workload.as_deref(), Some("register" | "plain-register"));
-    if has_registers && plan.preload.map_or(plan.randomize, |preload| preload.0 > 0) {
+    if has_registers && (plan.randomize || plan.preload.is_some_and(|preload| preload.0 > 0)) {
         let operations = plan.real_rate().0.unwrap_or(f64::MAX) * plan.time_limit().as_secs_f64();
         let percent = (100.0 * WRITE_ONCE_KEYS / operations).clamp(1.0, MAX_WRITE_ONCE_PERCENT);
         plan.write_once.get_or_insert(percent as u64);

@@ -164,7 +164,7 @@ settings! {
         SettingSpec::value("first-write-time", "TIME", HelpSection::Timing).default(MEASURED).only(Mode::Real);
 
     /// How long another node takes to start serving requests after the leader fails, or `none` if the system
-    /// has no failover. Setting this option skips calibration.
+    /// has no failover. Calibration then skips this measurement.
     failover_time: Option<FailoverExpectation> = FailoverExpectation::from_str,
         SettingSpec::value("failover-time", "TIME", HelpSection::Timing).default(MEASURED).only(Mode::Real);
 

@@ -6,7 +6,7 @@ use ordalia::{Catalog, Error};
 use ordalia_history::verdict::Verdict;
 use ordalia_runner::Observer;
 use ordalia_runner::placement::Site;
-use ordalia_store::plan::{FailoverExpectation, TestPlan};
+use ordalia_store::plan::TestPlan;
 
 use super::line;
 use crate::commands::interrupt;
@@ -43,7 +43,7 @@ pub(super) fn print(catalog: &Catalog, test: &RealTest) -> Result<Checked, Error
     }
     let interrupted = interrupt::flag("stopping the calibration")?;
     let test = test.with_plan(catalog, &TestPlan { faults: None, ..test.given().clone() })?;
-    let mut calibration = test.measure(catalog, &Lines, &interrupted)?;
+    let calibration = test.measure(catalog, &Lines, &interrupted)?;
     let is_complete = calibration.problem.is_none() && !calibration.has_crashed;
     if let Some(violation) = &calibration.violation {
         for reason in violation.reasons() {
@@ -67,10 +67,6 @@ pub(super) fn print(catalog: &Catalog, test: &RealTest) -> Result<Checked, Error
             "no failover was observed, so no test can pass; set failover-time in [defaults], or \"none\" if there is no failover",
         );
         return Ok(Checked::Problem(Verdict::Unknown));
-    }
-    // A declared failover time stays as it is.
-    if test.settings().plan.failover_time == Some(FailoverExpectation::Never) {
-        calibration.timing.failover_time = Some(FailoverExpectation::Never);
     }
     line("timing", "add these lines to the target file to skip calibration in future tests:");
     line("", "[defaults]");

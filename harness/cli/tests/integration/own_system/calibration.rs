@@ -131,8 +131,8 @@ fn a_system_that_refuses_large_values_is_tested_without_them() {
 
 #[needs("python3")]
 #[test]
-fn the_preloaded_data_is_read_back() {
-    let command = "run store.toml --mode skip-oldest --failover-time none --preload 40KB --faults kill -t 3s --liveness 1s";
+fn a_declared_failover_time_keeps_the_preload() {
+    let command = "run store.toml --mode skip-oldest --failover-time none --faults kill -t 3s --liveness 1s";
     expect(&single_node(), command, 1, &["from the preload had been lost at n1"]);
 }
 
@@ -151,6 +151,22 @@ fn a_dry_run_lists_the_faults_of_the_calibration() {
 }
 
 #[needs("python3")]
+#[test]
+fn each_declared_setting_skips_only_its_own_measurement() {
+    let directory = directory();
+    let mut command = "run store.toml --dry-run".to_owned();
+    for (flag, expected) in [
+        (" --failover-time 4s", "calibration faults: kill n1 kill n2 faults:"),
+        (" --recovery-time 1s", "calibration faults: none"),
+        (" --first-write-time 10ms", "calibration faults: none"),
+        (" --preload none", "To run the test: "),
+    ] {
+        command += flag;
+        expect(&directory, &command, 0, &[expected]);
+    }
+}
+
+#[needs("python3")]
 #[nightly]
 #[test]
 fn a_leader_that_is_never_replaced_makes_the_test_unknown() {
@@ -161,8 +177,8 @@ fn a_leader_that_is_never_replaced_makes_the_test_unknown() {
 #[needs("python3")]
 #[test]
 fn faults_that_are_too_short_for_a_failover_are_no_pass() {
-    let command =
-        "run store.toml --timeout 1000 --failover-time 4s --faults pause:leader --fault-duration 300ms -t 3s";
+    let command = "run store.toml --timeout 1000 --failover-time 4s --recovery-time 4s --first-write-time 1ms \
+         --preload none --faults pause:leader --fault-duration 300ms -t 3s";
     expect(&directory(), command, 2, &["not tested: a failover", "use a longer --fault-duration"]);
 }
 
