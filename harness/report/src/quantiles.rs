@@ -80,7 +80,11 @@ pub(crate) struct LatencyWindows {
 impl LatencyWindows {
     /// Empty windows for a run with this end and this number of operations.
     pub(crate) fn new(basis: Basis, end_ns: u64, operations: usize) -> Self {
-        let width_ns = window_ns(end_ns);
+        Self::with_width(basis, end_ns, window_ns(end_ns), operations)
+    }
+
+    /// Like [`Self::new`], with windows of `width_ns`, which must be positive.
+    pub(crate) fn with_width(basis: Basis, end_ns: u64, width_ns: u64, operations: usize) -> Self {
         Self {
             basis,
             width_ns,

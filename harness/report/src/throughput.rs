@@ -29,7 +29,11 @@ pub(crate) struct Completions {
 impl Completions {
     /// Empty windows for a run with this end.
     pub(crate) fn new(end_ns: u64) -> Self {
-        let width_ns = window_ns(end_ns);
+        Self::with_width(end_ns, window_ns(end_ns))
+    }
+
+    /// Like [`Self::new`], with windows of `width_ns`, which must be positive.
+    pub(crate) fn with_width(end_ns: u64, width_ns: u64) -> Self {
         Self { end_ns, width_ns, windows: vec![Counts::default(); (end_ns / width_ns) as usize + 1] }
     }
 

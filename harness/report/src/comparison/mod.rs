@@ -8,13 +8,12 @@ mod table;
 use std::collections::BTreeMap;
 
 pub use curves::render_curves;
-use ordalia_store::metrics::comparison::Comparison;
+use ordalia_store::metrics::comparison::{ComparedRun, Comparison};
 use ordalia_store::record::{ConfinedPath, RunDirectory};
 
 use crate::ReportError;
 use crate::load::Loaded;
-use crate::plots::comparison::{Picture, SideRun, ink, pictures};
-use crate::statistics::Statistics;
+use crate::plots::comparison::{Picture, SideRun, ink, pictures, window_width_ns};
 
 /// The plots of further seeds would only make the page slow.
 const MAX_PLOTTED_SEEDS: usize = 10;
@@ -43,19 +42,21 @@ fn render_seed(
     runs: &[((usize, u64), RunDirectory)],
     seed: u64,
 ) -> Result<Vec<Picture>, ReportError> {
-    let mut own: Vec<_> = runs.iter().filter(|((_, of), _)| *of == seed).collect();
-    own.sort_by_key(|((side, _), _)| *side);
-    let own: Vec<_> =
-        own.into_iter().map(|((side, _), directory)| (*side, Loaded::read(directory))).collect();
-    let end_ns = own.iter().map(|(_, loaded)| loaded.end_ns).max().unwrap_or(1);
-    let side_run = |(side, loaded): &(usize, Loaded)| {
-        let name = comparison.sides.get(*side).map(|side| side.name.clone()).unwrap_or_default();
-        SideRun::new(
-            name,
-            ink(*side),
-            &Statistics::from_history(&loaded.history, end_ns, loaded.names().concurrency),
-        )
-    };
-    let faults = own.iter().map(|(_, loaded)| loaded.windows.as_slice()).find(|faults| !faults.is_empty());
-    pictures(&own.iter().map(side_run).collect::<Vec<_>>(), faults.unwrap_or_default(), end_ns)
+    let compared = Vec::from_iter(comparison.runs.iter().filter(|run| run.seed == seed));
+    let load_ns = |run: &ComparedRun| (run.metrics.load_s * 1e9).round() as u64;
+    let end_ns = compared.iter().map(|run| load_ns(run)).max().unwrap_or(1);
+    let width_ns = window_width_ns(end_ns, compared.iter().map(|run| run.metrics.ok).min().unwrap_or(0));
+
+    let mut side_runs = Vec::new();
+    let mut faults = Vec::new();
+    for run in compared {
+        let Some((_, directory)) = runs.iter().find(|(key, _)| *key == (run.side, seed)) else { continue };
+        let loaded = Loaded::read(directory);
+        let name = comparison.sides.get(run.side).map(|side| side.name.clone()).unwrap_or_default();
+        side_runs.push(SideRun::new(name, ink(run.side), &loaded.history, load_ns(run), width_ns));
+        if faults.is_empty() {
+            faults = loaded.windows;
+        }
+    }
+    pictures(&side_runs, &faults, end_ns, width_ns)
 }

@@ -152,7 +152,8 @@ fn plots(comparison: &Comparison, seeds: &BTreeMap<u64, Vec<Picture>>) -> Markup
                     }
                 }
             }
-            p.note { "All sides use the same fault schedule. The labels show which nodes were affected on \
+            p.note { "The plots cover the load phase. A gap in a line is a period without successful operations. "
+                "All sides use the same fault schedule. The labels show which nodes were affected on \
                  the first side." }
         }
     }

@@ -1,22 +1,31 @@
 //! Plots that compare the runs of one seed: one line for each side, over the same time and the same faults.
 
 use ordalia_history::FaultWindow;
+use ordalia_history::verdict::OperationSource;
 use plotters::prelude::*;
 
 use super::frame::{Axis, Chart, Drawn, Frame, LegendSymbol, legend};
 use super::latency_over_time::broken_line;
 use super::raw_latency::{LogSpan, logarithm, span};
 use crate::palette::{self, ThemeColour};
-use crate::quantiles::{Basis, Quantiles, extremes, window_ns};
-use crate::statistics::Statistics;
-use crate::throughput::Rates;
+use crate::quantiles::{Basis, LatencyWindows, Quantiles};
+use crate::throughput::{Completions, Rates};
 use crate::{ReportError, format};
 
 /// The heights of the plotting areas.
 const LATENCY_HEIGHT: f64 = 190.0;
 const THROUGHPUT_HEIGHT: f64 = 170.0;
 
-/// The run of one side.
+/// The average number of successful operations per window. With fewer, the lines would mostly show noise and gaps.
+const OPERATIONS_PER_WINDOW: u64 = 25;
+
+/// Returns the window width for a load of `load_ns` in which the slowest side completed `operations`. The load is divided into
+/// 10 to 100 equal windows.
+pub(crate) fn window_width_ns(load_ns: u64, operations: u64) -> u64 {
+    (load_ns / (operations / OPERATIONS_PER_WINDOW).clamp(10, 100)).max(1)
+}
+
+/// The load phase of one side's run.
 pub(crate) struct SideRun {
     /// The name of the side.
     pub name: String,
@@ -27,10 +36,27 @@ pub(crate) struct SideRun {
 }
 
 impl SideRun {
-    /// The statistics of all sides must have the same end, so that they have the same windows.
-    pub(crate) fn new(name: String, ink: ThemeColour, statistics: &Statistics) -> Self {
-        let latencies = statistics.windows[Basis::Invocation as usize].quantiles();
-        Self { name, ink, latencies, rates: statistics.completions.rates() }
+    /// Measures the complete windows within the first `load_ns`. The final phase is left out, because it is not rate-limited
+    /// and would dwarf the load.
+    pub(crate) fn new(
+        name: String,
+        ink: ThemeColour,
+        history: &dyn OperationSource,
+        load_ns: u64,
+        width_ns: u64,
+    ) -> Self {
+        let mut latencies =
+            LatencyWindows::with_width(Basis::Invocation, load_ns, width_ns, history.operation_count());
+        let mut completions = Completions::with_width(load_ns, width_ns);
+        history.each_of_clients(&mut |operation| {
+            latencies.add(operation);
+            completions.add(operation);
+        });
+        let windows = (load_ns / width_ns) as usize;
+        let mut side_run = Self { name, ink, latencies: latencies.quantiles(), rates: completions.rates() };
+        side_run.latencies.truncate(windows);
+        side_run.rates.truncate(windows);
+        side_run
     }
 }
 
@@ -54,12 +80,16 @@ pub(crate) fn pictures(
     side_runs: &[SideRun],
     faults: &[FaultWindow],
     end_ns: u64,
+    width_ns: u64,
 ) -> Result<Vec<Picture>, ReportError> {
-    let width = window_ns(end_ns);
     let mut pictures = vec![rates(side_runs, faults, end_ns)?];
-    if let Some(y) = span(side_runs.iter().flat_map(|side_run| extremes(&side_run.latencies))) {
-        pictures.push(latency(side_runs, faults, end_ns, width, &y, ("p50 latency", |window| window.p50))?);
-        pictures.push(latency(side_runs, faults, end_ns, width, &y, ("p99 latency", |window| window.p99))?);
+    let metrics: [Metric; 2] = [("p50 latency", |window| window.p50), ("p99 latency", |window| window.p99)];
+    for metric in metrics {
+        // Each quantile has its own axis, so that outliers do not flatten the median.
+        let windows = side_runs.iter().flat_map(|side_run| side_run.latencies.iter().flatten());
+        if let Some(y) = span(windows.map(metric.1)) {
+            pictures.push(latency(side_runs, faults, end_ns, width_ns, &y.with_two_ticks(), metric)?);
+        }
     }
     Ok(pictures)
 }
@@ -119,4 +149,44 @@ fn entries(side_runs: &[SideRun]) -> Vec<(String, ThemeColour, LegendSymbol)> {
         .iter()
         .map(|side_run| (format::shorten(&side_run.name, 40), side_run.ink, LegendSymbol::Line))
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_history::verdict::History;
+    use serde_json::json;
+
+    use super::*;
+
+    const LOAD_NS: u64 = 5_000_000_000;
+
+    /// A load of 20 reads per second, followed by a burst of final reads.
+    fn slow_run() -> SideRun {
+        let load = (0..100).map(|number| number * LOAD_NS / 100);
+        let burst = (0..500).map(|number| LOAD_NS + 10 * number);
+        let mut events = Vec::new();
+        for start_ns in load.chain(burst) {
+            for (time, kind) in [(start_ns, "invoke"), (start_ns + 5, "ok")] {
+                let event = json!({"index": events.len(), "time": time, "process": 0, "type": kind, "f": "read", "value": null});
+                events.push(serde_json::from_value(event).unwrap());
+            }
+        }
+        SideRun::new(
+            String::new(),
+            ink(0),
+            &History::new(events).unwrap(),
+            LOAD_NS,
+            window_width_ns(LOAD_NS, 100),
+        )
+    }
+
+    #[test]
+    fn the_final_reads_do_not_appear_in_the_throughput() {
+        assert_eq!(Vec::from_iter(slow_run().rates.iter().map(|rates| rates.ok)), [20.0; 10]);
+    }
+
+    #[test]
+    fn a_low_rate_leaves_no_gaps_in_the_latency() {
+        assert_eq!(Vec::from_iter(slow_run().latencies.iter().map(Option::is_some)), [true; 10]);
+    }
 }
