@@ -8,6 +8,7 @@ mod latency_over_time;
 mod leaders;
 mod plot;
 mod raw_latency;
+pub(crate) mod strips;
 mod throughput_over_time;
 
 pub use plot::Plot;
