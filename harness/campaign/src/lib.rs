@@ -16,6 +16,7 @@
 //! | `work` | the order of the tests, and when they end |
 //! | `directory`, `journal` | the stored campaign, from which it can be resumed |
 //! | `result`, `row`, `detection`, `summary` | the results |
+//! | `labels` | the short names under which cells are displayed |
 //! | `division`, `scheduled` | the shards of a campaign, and the resources that a scheduler gives them |
 //! | [`junit`] | the results of a batch as test cases |
 //! | [`gate`] | the comparison with a baseline |
@@ -38,6 +39,7 @@ mod file;
 pub mod gate;
 mod journal;
 pub mod junit;
+mod labels;
 mod plan;
 pub mod pool;
 mod result;
@@ -60,6 +62,7 @@ pub use expectation::Expectation;
 #[cfg(feature = "files")]
 pub use file::{FileError, file_schema, parse_plan, read_plan, read_schedulers};
 pub use journal::{JobId, Journal, JournalEntry, JournalState, open_journal};
+pub use labels::CellLabels;
 pub use plan::{FailFast, Plan, PlanRecord};
 pub use result::{CheckerVerdict, Diagnosis, HARNESS, JobResult, link_to_run, not_valid, storable};
 pub use row::{JobSummary, UnreachedCoveragePoints};

@@ -309,3 +309,26 @@ fn an_expected_violation_that_is_not_found_fails() {
     let (status, junit) = expecting("raft-kv", "expect = \"invalid\"");
     assert!(status == 1 && junit.contains("<failure"), "{status}: {junit}");
 }
+
+/// Runs a campaign in which only the cluster size varies. Returns its output, with single spaces, and its page.
+fn two_sizes() -> (String, String) {
+    let directory = results();
+    let text = "[matrix]\ntarget = 'raft-kv'\nnodes = [1, 3]\nfaults = 'none'\nrate = 50\ntime-limit = '3s'\nseeds = [1]";
+    let output = campaign(directory.path(), &file(directory.path(), text), &[]);
+    let words = Vec::from_iter(String::from_utf8_lossy(&output.stdout).split_whitespace()).join(" ");
+    (words, fs::read_to_string(newest(directory.path()).join("index.html")).unwrap())
+}
+
+#[test]
+fn a_campaign_prints_a_row_per_cell_and_the_shared_settings_once() {
+    let (said, _) = two_sizes();
+    for text in ["availability nodes 1 VALID 1 of 1", "% nodes 3 VALID 1 of 1", "all cells: sim · raft-kv"] {
+        assert!(said.contains(text), "expected {text:?} in: {said}");
+    }
+}
+
+#[test]
+fn the_page_plots_two_latencies_and_the_availability_of_each_run() {
+    let (_, page) = two_sizes();
+    assert_eq!(page.matches("<title>seed 1: ").count(), 2 * 3);
+}

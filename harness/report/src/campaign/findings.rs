@@ -1,7 +1,7 @@
 //! The findings, each with the command that reproduces it.
 
 use maud::{Markup, html};
-use ordalia_campaign::{DistinctFinding, Summary};
+use ordalia_campaign::{CellLabels, DistinctFinding, Summary};
 
 use super::runs::report_of;
 use crate::markup::appearance;
@@ -10,18 +10,18 @@ use crate::markup::appearance;
 const LISTED: usize = 24;
 
 /// The section with the findings, the worst first.
-pub(super) fn section(summary: &Summary) -> Markup {
+pub(super) fn section(summary: &Summary, labels: &CellLabels) -> Markup {
     let findings = summary.distinct_findings();
     html! {
         section #findings {
             h2 { "Findings" }
             @if findings.is_empty() { p.absent { "No findings." } }
-            @for (number, finding) in findings.iter().enumerate() { (judgement(number, finding)) }
+            @for (number, finding) in findings.iter().enumerate() { (judgement(number, finding, labels)) }
         }
     }
 }
 
-fn judgement(number: usize, finding: &DistinctFinding) -> Markup {
+fn judgement(number: usize, finding: &DistinctFinding, labels: &CellLabels) -> Markup {
     let (class, sign) = appearance(finding.verdict);
     let id = format!("reproduce-{number}");
     let first = &finding.first;
@@ -36,7 +36,7 @@ fn judgement(number: usize, finding: &DistinctFinding) -> Markup {
                 @if let Some(suspects) = finding.suspects() { " · suspected: " (suspects) }
             }
             @for (cell, all) in &finding.seeds {
-                p.reason.quiet { (cell) @if all.len() == 1 { " · seed " } @else { " · seeds " } (seeds(all)) }
+                p.reason.quiet { (labels.label(cell)) @if all.len() == 1 { " · seed " } @else { " · seeds " } (seeds(all)) }
             }
             p.reason {
                 "Seed " (first.seed) ": " (first.why)

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
-use ordalia_campaign::{CellSummary, JobResult, Plan, Summary};
+use ordalia_campaign::{CellLabels, CellSummary, JobResult, Plan, Summary};
 
 use super::runs::report_of;
 use crate::format;
@@ -13,7 +13,7 @@ use crate::markup::appearance;
 const MAX_TITLE: usize = 300;
 
 /// The section with the grid.
-pub(super) fn section(summary: &Summary) -> Markup {
+pub(super) fn section(summary: &Summary, labels: &CellLabels) -> Markup {
     let results: BTreeMap<(&str, u64), &JobResult> =
         summary.runs.iter().map(|run| ((run.cell.as_str(), run.seed), &run.result)).collect();
     // The summary of a larger campaign has no runs, so each row shows the number of seeds.
@@ -25,7 +25,7 @@ pub(super) fn section(summary: &Summary) -> Markup {
                 table.grid {
                     thead { tr { th { "cell" } th { "seeds" } th.number { "valid" } th.number { "unknown" } th.number { "invalid" } } }
                     tbody {
-                        @for cell in &summary.cells { (row(cell, &results, squares)) }
+                        @for cell in &summary.cells { (row(cell, labels, &results, squares)) }
                     }
                 }
             }
@@ -38,10 +38,15 @@ pub(super) fn section(summary: &Summary) -> Markup {
     }
 }
 
-fn row(cell: &CellSummary, results: &BTreeMap<(&str, u64), &JobResult>, squares: bool) -> Markup {
+fn row(
+    cell: &CellSummary,
+    labels: &CellLabels,
+    results: &BTreeMap<(&str, u64), &JobResult>,
+    squares: bool,
+) -> Markup {
     html! {
         tr {
-            th { (cell.cell.name) }
+            th title=(cell.cell.name) { (labels.label(&cell.cell.name)) }
             td {
                 @if squares {
                     div.squares {

@@ -1,7 +1,7 @@
 //! Performance of each cell: the median over its runs, with its 95 % confidence interval.
 
 use maud::{Markup, html};
-use ordalia_campaign::{CellSummary, MedianEstimate, Summary};
+use ordalia_campaign::{CellLabels, CellSummary, MedianEstimate, Summary};
 
 use crate::markup::scrolling;
 
@@ -25,7 +25,7 @@ const COLUMNS: [Column; 9] = [
 ];
 
 /// The section with the table.
-pub(super) fn section(summary: &Summary) -> Markup {
+pub(super) fn section(summary: &Summary, labels: &CellLabels) -> Markup {
     let known = |column: &&Column| summary.cells.iter().any(|cell| cell.metrics.contains_key(column.name));
     let columns: Vec<&Column> = COLUMNS.iter().filter(known).collect();
     html! {
@@ -33,7 +33,8 @@ pub(super) fn section(summary: &Summary) -> Markup {
             h2 { "Performance" }
             @if columns.is_empty() { p.absent { "No performance metrics were recorded." } }
             @else {
-                (scrolling(&table(summary, &columns)))
+                (super::plots::figures(summary, labels))
+                (scrolling(&table(summary, labels, &columns)))
                 p.note {
                     "Each value is the median across a cell's runs, with its 95 % confidence interval \
                      below. Simulated and deterministic runs use virtual time, so their metrics do not \
@@ -44,7 +45,7 @@ pub(super) fn section(summary: &Summary) -> Markup {
     }
 }
 
-fn table(summary: &Summary, columns: &[&Column]) -> Markup {
+fn table(summary: &Summary, labels: &CellLabels, columns: &[&Column]) -> Markup {
     html! {
         table.grid {
             thead {
@@ -54,16 +55,16 @@ fn table(summary: &Summary, columns: &[&Column]) -> Markup {
                 }
             }
             tbody {
-                @for cell in &summary.cells { (row(cell, columns)) }
+                @for cell in &summary.cells { (row(cell, labels, columns)) }
             }
         }
     }
 }
 
-fn row(cell: &CellSummary, columns: &[&Column]) -> Markup {
+fn row(cell: &CellSummary, labels: &CellLabels, columns: &[&Column]) -> Markup {
     html! {
         tr {
-            th { (cell.cell.name) }
+            th title=(cell.cell.name) { (labels.label(&cell.cell.name)) }
             @for column in columns {
                 td.number {
                     @match cell.metrics.get(column.name) {

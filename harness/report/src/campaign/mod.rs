@@ -3,10 +3,11 @@
 mod findings;
 mod grid;
 mod metrics;
+mod plots;
 mod runs;
 
 use maud::{Markup, PreEscaped, html};
-use ordalia_campaign::{RunCounts, Summary};
+use ordalia_campaign::{CellLabels, RunCounts, Summary};
 use ordalia_history::verdict::Verdict;
 use ordalia_store::record::ConfinedPath;
 
@@ -26,17 +27,18 @@ pub fn render_campaign(summary: &Summary, path: &ConfinedPath) -> Result<(), Rep
 
 /// Renders the whole page.
 fn render(summary: &Summary) -> Markup {
+    let labels = &summary.labels();
     let main = html! {
-        (header(summary))
-        (banner(summary))
+        (header(summary, labels))
+        (banner(summary, labels))
         nav {
             a href="#runs" { "Runs" }
             a href="#findings" { "Findings" }
             a href="#metrics" { "Performance" }
         }
-        (grid::section(summary))
-        (findings::section(summary))
-        (metrics::section(summary))
+        (grid::section(summary, labels))
+        (findings::section(summary, labels))
+        (metrics::section(summary, labels))
         footer {
             "Ordalia " (summary.plan.version) " · binary " code { (summary.plan.binary) }
             " · matrix " code { (summary.plan.checksum) } " · started " (summary.started)
@@ -50,7 +52,7 @@ fn render(summary: &Summary) -> Markup {
     )
 }
 
-fn header(summary: &Summary) -> Markup {
+fn header(summary: &Summary, labels: &CellLabels) -> Markup {
     html! {
         header {
             p.kicker { "Ordalia · campaign" }
@@ -59,24 +61,25 @@ fn header(summary: &Summary) -> Markup {
                 (format::many(summary.totals.jobs, "run")) " in " (format::many(summary.cells.len(), "cell")) " · "
                 (summary.started)
             }
+            @if !labels.shared().is_empty() { p.under { "All cells: " (labels.shared()) } }
         }
     }
 }
 
 /// The verdict in large letters, with its reason and the totals.
-fn banner(summary: &Summary) -> Markup {
+fn banner(summary: &Summary, labels: &CellLabels) -> Markup {
     let (class, sign) = appearance(summary.verdict);
     let RunCounts { jobs, done, valid, unknown, invalid, .. } = summary.totals;
     html! {
         section.verdict.(class) {
             div.word { span.sign aria-hidden="true" { (sign) } span { (summary.verdict) } }
-            p.because { (because(summary)) }
+            p.because { (because(summary, labels)) }
             @for cell in &summary.cells {
-                @if let Some(why) = cell.missed_expectation() { p.because { (cell.cell.name) ": " (why) "." } }
+                @if let Some(why) = cell.missed_expectation() { p.because { (labels.label(&cell.cell.name)) ": " (why) "." } }
             }
             @for cell in &summary.cells {
-                @for unmet in cell.unmet() { p.because { (cell.cell.name) ": " (unmet) "." } }
-                @if let Some(thin) = cell.coverage.describe_thin() { p.because { (cell.cell.name) " has " (thin) "." } }
+                @for unmet in cell.unmet() { p.because { (labels.label(&cell.cell.name)) ": " (unmet) "." } }
+                @if let Some(thin) = cell.coverage.describe_thin() { p.because { (labels.label(&cell.cell.name)) " has " (thin) "." } }
             }
             @for point in &summary.not_reached { p.because { "Not reached in " (point) } }
             @for gap in &summary.gaps { p.because { "Incomplete: " (gap) "." } }
@@ -91,7 +94,7 @@ fn banner(summary: &Summary) -> Markup {
 }
 
 /// The reason for the verdict, in a few sentences.
-fn because(summary: &Summary) -> String {
+fn because(summary: &Summary, labels: &CellLabels) -> String {
     if summary.cells.iter().any(|cell| cell.cell.expected_violation().is_some()) {
         let passed = summary.cells.iter().filter(|cell| cell.verdict == Verdict::Valid).count();
         return format!("{passed} of {} had the expected result.", format::many(summary.cells.len(), "cell"));
@@ -103,7 +106,7 @@ fn because(summary: &Summary) -> String {
     let worst = worst.max_by_key(|(_, finding)| finding.count);
     let found = worst.map_or(String::new(), |(cell, finding)| {
         let runs = format::many(finding.count, "run");
-        format!(" Most frequent finding: {} in {}, {runs}.", finding.checker, cell.cell.name)
+        format!(" Most frequent finding: {} in {}, {runs}.", finding.checker, labels.label(&cell.cell.name))
     });
     let runs = |count: u64| format::many(count, "run");
     let left = match (&summary.stopped, jobs - done) {

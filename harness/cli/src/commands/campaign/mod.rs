@@ -1,6 +1,7 @@
 //! `ordalia campaign`: runs a matrix of tests, or resumes it: here, as one shard, or through a scheduler.
 
 mod display;
+mod matrix;
 mod summary;
 
 use std::path::Path;

@@ -2,7 +2,9 @@
 
 use std::io::Write;
 
-use ordalia_campaign::{CampaignDirectory, CellSummary, DistinctFinding, FirstDetection, RunCounts, Summary};
+use ordalia_campaign::{
+    CampaignDirectory, CellLabels, CellSummary, DistinctFinding, FirstDetection, RunCounts, Summary,
+};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{count, many, one_line};
 
@@ -34,6 +36,8 @@ pub fn print(directory: &CampaignDirectory, summary: &Summary, json: bool) -> an
     for gap in &summary.gaps {
         writeln!(out, "incomplete: {gap}")?;
     }
+    let labels = summary.labels();
+    write!(out, "{}", super::matrix::text(summary, &labels))?;
     // The table below has the violations that were expected.
     for finding in summary.distinct_findings().iter().filter(|finding| !finding.is_expected) {
         write!(out, "{}", text(finding))?;
@@ -43,22 +47,22 @@ pub fn print(directory: &CampaignDirectory, summary: &Summary, json: bool) -> an
             continue;
         }
         if let Some(thin) = cell.coverage.describe_thin() {
-            writeln!(out, "  {}: {thin}", cell.cell.name)?;
+            writeln!(out, "  {}: {thin}", labels.label(&cell.cell.name))?;
         }
         for unmet in cell.unmet() {
-            writeln!(out, "  {}: {unmet}", cell.cell.name)?;
+            writeln!(out, "  {}: {unmet}", labels.label(&cell.cell.name))?;
         }
     }
     for point in &summary.not_reached {
         writeln!(out, "  not reached in {point}")?;
     }
-    write!(out, "{}", expected(summary))?;
+    write!(out, "{}", expected(summary, &labels))?;
     write!(out, "{}", planted(summary))?;
     Ok(writeln!(out, "page: {}", directory.page().display())?)
 }
 
 /// For each cell that expects a violation: how often it was found, and how long that took. Empty if there are no such cells.
-fn expected(summary: &Summary) -> String {
+fn expected(summary: &Summary, labels: &CellLabels) -> String {
     let mut rows = Vec::new();
     let mut met = 0;
     for cell in &summary.cells {
@@ -81,7 +85,7 @@ fn expected(summary: &Summary) -> String {
         if cell.found == 0 && !others.is_empty() {
             expected += &format!(" (found instead: {})", others.join(", "));
         }
-        rows.push([outcome.to_owned(), found, seconds, expected, cell.cell.name.clone()]);
+        rows.push([outcome.to_owned(), found, seconds, expected, labels.label(&cell.cell.name).to_owned()]);
     }
     if rows.is_empty() {
         return String::new();
