@@ -13,6 +13,7 @@
 //! | no fault injector failed | unknown | `run/faults.rs` |
 //! | the run finished, and no node exited unexpectedly | unknown or invalid | `run/completion.rs` |
 //! | the system recovered, and every node serves every operation type | invalid | `run/liveness.rs`, `run/probe.rs` |
+//! | a connected quorum took over from a removed leader within the failover limit | invalid | `coverage/due.rs` |
 //! | responses were well-formed, and no client assertion failed | invalid | `run/responses.rs`, `run/clients.rs` |
 //! | the terms and states that the nodes report are consistent | invalid | `run/status.rs` |
 //!
@@ -32,8 +33,9 @@ mod evidence;
 mod run;
 
 pub use coverage::{
-    BatchVerdict, COVERAGE, Coverage, CoverageEntry, CoveragePool, CoverageShortfall, Requirement,
-    RequirementScope, RunVerdict, TOO_FEW, is_shortage, may_hide_violation, requirements,
+    BatchVerdict, COVERAGE, Coverage, CoverageEntry, CoveragePool, CoverageShortfall, FailoverAttempt,
+    FailoverOutcome, Requirement, RequirementScope, RunVerdict, TOO_FEW, is_shortage, may_hide_violation,
+    requirements,
 };
 pub use evidence::{Stats, WriteCounts, WriteDetails, judge_opaque_keys, require_observation};
 pub use run::{

@@ -68,6 +68,7 @@ fn remove_evidence(requirement: &Requirement, run: &mut SimRun, budget: &mut Bud
             reads.unread = std::mem::take(&mut reads.served);
         }
         Requirement::AnyFault
+        | Requirement::DueFailovers
         | Requirement::TriggeredFault(_)
         | Requirement::Step { .. }
         | Requirement::SomeStates

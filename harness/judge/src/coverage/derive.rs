@@ -115,25 +115,40 @@ fn add_faults(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEnt
     }
 }
 
-fn add_failovers(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEntry>) {
+/// Returns whether another node could take over from the one that serves.
+fn is_replicated(info: &RunInfo) -> bool {
     let groups = info.all_groups();
     let main = NodeGroup::electing(&groups);
-    let is_replicated =
-        if main.is_empty() { NodeGroup::for_clients(&groups).len() > 1 } else { main.len() > 1 };
-    // The simulator knows all leaders, so a simulated target without one has nothing to fail over.
-    if !is_replicated || (main.is_empty() && info.simulated) {
-        return;
+    if !main.is_empty() {
+        return main.len() > 1;
     }
+    // The simulator knows all leaders, so a simulated target without one has nothing to fail over.
+    !info.simulated && NodeGroup::for_clients(&groups).len() > 1
+}
+
+/// Returns the groups that are expected to fail over. `None` stands for the main leader.
+pub(super) fn failover_groups(info: &RunInfo) -> Vec<Option<String>> {
+    if !is_replicated(info) || declares_no_failover(info) {
+        return Vec::new();
+    }
+    let mut names = vec![None];
+    for group in NodeGroup::with_other_leaders(&info.all_groups()) {
+        names.push(Some(group.name.clone()));
+    }
+    names
+}
+
+fn add_failovers(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEntry>) {
     let main_failover = Requirement::Failover { group: None, cause: None };
-    if declares_no_failover(info) {
+    if is_replicated(info) && declares_no_failover(info) {
         let advice = "the target declares that it does not fail over".to_owned();
         entries
             .push(CoverageEntry { advice, ..CoverageEntry::new(main_failover, RequirementScope::Optional) });
         return;
     }
 
-    let others = NodeGroup::with_other_leaders(&groups).into_iter().map(|group| Some(group.name.clone()));
-    for group in [None].into_iter().chain(others) {
+    let groups = info.all_groups();
+    for group in failover_groups(info) {
         let need = failover_need(info, schedule, &groups, &group);
         entries.push(CoverageEntry::new(Requirement::Failover { group: group.clone(), cause: None }, need));
 

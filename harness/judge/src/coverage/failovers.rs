@@ -38,7 +38,7 @@ pub(crate) struct Leadership {
 
 impl Leadership {
     /// The node among `electing` that was the last to claim leadership before this time.
-    fn leader_at(&self, time_ns: u64, electing: &[NodeId]) -> Option<NodeId> {
+    pub(super) fn leader_at(&self, time_ns: u64, electing: &[NodeId]) -> Option<NodeId> {
         let earlier = self.changes.iter().take_while(|change| change.time_ns < time_ns);
         let leaders = self.first.iter().copied().chain(earlier.map(|change| change.leader));
         leaders.filter(|leader| electing.contains(leader)).last()
@@ -47,10 +47,10 @@ impl Leadership {
 
 /// The failovers of a run.
 pub(super) struct FailoverEvidence<'a> {
-    info: &'a RunInfo,
-    leadership: &'a Leadership,
-    faults: &'a FaultEvidence<'a>,
-    writes: &'a Writes,
+    pub info: &'a RunInfo,
+    pub leadership: &'a Leadership,
+    pub faults: &'a FaultEvidence<'a>,
+    pub writes: &'a Writes,
     failovers: Vec<LeaderChange>,
 }
 
@@ -95,7 +95,7 @@ impl<'a> FailoverEvidence<'a> {
             PossibleLeader::Leader(electing) => {
                 let own = self.failovers.iter().filter(|failover| electing.contains(&failover.leader));
                 own.filter(|failover| {
-                    cause.is_none() || faults.clone().any(|fault| has_caused(fault, failover))
+                    cause.is_none() || faults.clone().any(|fault| self.has_caused(fault, failover))
                 })
                 .count()
             }
@@ -104,10 +104,32 @@ impl<'a> FailoverEvidence<'a> {
         count as u64
     }
 
+    /// Returns the change in which a fault caused another node to replace `leader`.
+    pub fn change_caused_by(&self, fault: &Effective<'_>, leader: NodeId) -> Option<&'a LeaderChange> {
+        self.leadership
+            .changes
+            .iter()
+            .find(|change| change.previous == leader && self.has_caused(fault, change))
+    }
+
+    /// Whether a change of leader is credited to a fault. If several faults could have caused it, the credit goes to the latest
+    /// one that removed the old leader.
+    fn has_caused(&self, fault: &Effective<'_>, change: &LeaderChange) -> bool {
+        if !may_have_caused(fault, change) {
+            return false;
+        }
+        let cluster = NodeId::all(self.info.nodes);
+        let rank = |fault: &Effective<'_>| {
+            let removed = fault.injection.as_ref().map(|injection| injection.removed(&cluster));
+            (removed.is_some_and(|removed| removed.contains(&change.previous)), fault.window.start_ns)
+        };
+        !self.faults.effective.iter().any(|other| may_have_caused(other, change) && rank(other) > rank(fault))
+    }
+
     /// Whether a node that could not reach `absent` during a fault acknowledged a write. The write must also have been invoked
     /// during the fault, because an earlier one may have been committed with the absent node's help. And it must be acknowledged
     /// in the second half of the fault, because a lease may let the others continue for a moment.
-    fn continues_without(&self, absent: NodeId, fault: &Effective<'_>) -> bool {
+    pub fn continues_without(&self, absent: NodeId, fault: &Effective<'_>) -> bool {
         let cluster = NodeId::all(self.info.nodes);
         let independent = match &fault.injection {
             Some(Injection::Links { links, .. }) => separated_from(absent, links, &cluster),
@@ -185,7 +207,12 @@ impl<'a> FailoverEvidence<'a> {
 
 /// Whether a new leader acknowledged nothing while a fault kept its predecessor away, although there was time. Writes after the
 /// fault then prove no failover, because they may depend on the old leader.
-fn has_stalled(info: &RunInfo, change: &LeaderChange, fault: &Effective<'_>, writes: &Writes) -> bool {
+pub(super) fn has_stalled(
+    info: &RunInfo,
+    change: &LeaderChange,
+    fault: &Effective<'_>,
+    writes: &Writes,
+) -> bool {
     let waiting_ns = match fault.timed.outage() {
         Some(Outage::Crash) => 0,
         Some(Outage::Silence) => nanos(info.plan.real_client_timeout()),
@@ -199,9 +226,9 @@ fn has_stalled(info: &RunInfo, change: &LeaderChange, fault: &Effective<'_>, wri
         && !writes.any_within(change.time_ns..end_ns, |write| write.node != Some(change.previous))
 }
 
-fn has_caused(fault: &Effective<'_>, failover: &LeaderChange) -> bool {
+fn may_have_caused(fault: &Effective<'_>, failover: &LeaderChange) -> bool {
     let end_ns = fault.window.end_ns.unwrap_or(u64::MAX).saturating_add(ELECTION_LAG_NS);
-    (fault.window.start_ns..end_ns).contains(&failover.time_ns)
+    (fault.window.start_ns..end_ns).contains(&failover.time_ns) && fault.timed.outage().is_some()
 }
 
 /// The nodes that cannot exchange a request and a response with `node`, not even through other nodes, while links are cut.

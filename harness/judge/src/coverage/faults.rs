@@ -148,12 +148,16 @@ impl<'a> FaultEvidence<'a> {
                     until.trigger
                 ));
             }
-            if RecoveryWaitOutcome::deserialize(&record.evidence).is_ok_and(|waited| !waited.has_recovered) {
-                let why = "it timed out waiting for the cluster to recover and acknowledge a write; increase --recovery-time";
-                return Some(why.to_owned());
-            }
         }
-        None
+        let why = "it timed out waiting for the cluster to recover and acknowledge a write; increase --recovery-time";
+        self.lacked_recovery(id).then(|| why.to_owned())
+    }
+
+    /// Whether a fault timed out waiting for the cluster to recover from the previous one.
+    pub fn lacked_recovery(&self, id: u64) -> bool {
+        self.records.get(&id).into_iter().flatten().any(|record| {
+            RecoveryWaitOutcome::deserialize(&record.evidence).is_ok_and(|waited| !waited.has_recovered)
+        })
     }
 
     /// Says why a fault had no effect, and what to change.

@@ -7,9 +7,12 @@ use ordalia_history::verdict::{Judgement, Verdict, VerdictCriteria};
 use ordalia_nemesis::{CrashPointHit, PossibleLeader};
 use ordalia_store::record::{RunInfo, StateHash};
 
+use super::attempts::{advise_on_miss, unresolved_misses};
 use super::derive::{COMMON_EFFECTS, derive, may_name_leader};
+use super::disturbances::Disturbances;
 use super::failovers::{FailoverEvidence, Leadership};
 use super::faults::FaultEvidence;
+use super::requests::mark_if_failed;
 use super::writes::Writes;
 use super::{Coverage, CoverageEntry, Requirement, RequirementScope, is_shortage};
 use crate::Stats;
@@ -57,13 +60,27 @@ pub(crate) fn measure(
     }
 
     let failovers = FailoverEvidence::new(run.info, leadership, &faults, &writes);
+    let disturbances = Disturbances::new(run);
+    coverage.failover_attempts = failovers.attempts(&disturbances);
     let longest_fault_ns = coverage.longest_fault_ns;
     let evidence = Evidence { run, criteria, judgements, faults: &faults, failovers, longest_fault_ns };
     coverage.requirements = derive(run.info, run.schedule, criteria, operations);
     for entry in &mut coverage.requirements {
         evidence.record(entry);
+        mark_if_failed(run, &disturbances, entry);
     }
+    require_due_failovers(&mut coverage);
     coverage
+}
+
+/// Keeps a run's other failovers from cancelling a missed one.
+fn require_due_failovers(coverage: &mut Coverage) {
+    let is_reported = coverage.unmet().any(|entry| matches!(entry.requirement, Requirement::Failover { .. }));
+    if !is_reported && let Some(miss) = unresolved_misses(&coverage.failover_attempts).first() {
+        let mut entry = CoverageEntry::new(Requirement::DueFailovers, RequirementScope::Run);
+        entry.record(0, || advise_on_miss(miss));
+        coverage.requirements.push(entry);
+    }
 }
 
 impl Evidence<'_> {
@@ -86,6 +103,8 @@ impl Evidence<'_> {
             Requirement::Step { id, .. } => {
                 let problem = self.faults.check_step(id);
                 entry.record(u64::from(problem.is_none()), || problem.unwrap_or_default());
+                entry.has_failed =
+                    !entry.is_met() && self.faults.lacked_recovery(id) && !info.was_overloaded();
             }
             Requirement::Failover { group, cause } => {
                 let mut suspects = PossibleLeader::all(&info.all_groups(), group.as_deref());
@@ -140,6 +159,8 @@ impl Evidence<'_> {
             | Requirement::Responses(_)
             | Requirement::Successes(_)
             | Requirement::ObservedWrite => {}
+            // This is added once all other evidence has been recorded.
+            Requirement::DueFailovers => {}
             // Only batches have these.
             Requirement::Profile(_)
             | Requirement::Seeds

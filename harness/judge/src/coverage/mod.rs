@@ -6,13 +6,18 @@
 //! the combined evidence of a batch. Neither verdict can be constructed outside this module.
 //!
 //! A run that is unknown only because it lacks evidence is *thin*. Other runs of its batch can make up for that. They cannot make
-//! up for any other unknown result, such as a checker timeout, a failed injector or an unreadable key.
+//! up for any other unknown result, such as a checker timeout, a failed injector or an unreadable key. Nor can they
+//! make up for something that was tried and failed: see `requests.rs` for operations, and `attempts.rs` for failovers.
 
+mod attempts;
 mod derive;
+mod disturbances;
+mod due;
 mod failovers;
 mod faults;
 mod measure;
 mod pool;
+mod requests;
 mod requirement;
 mod shortfall;
 #[cfg(test)]
@@ -23,7 +28,9 @@ mod writes;
 use std::collections::BTreeSet;
 use std::ops::Deref;
 
+pub use attempts::{FailoverAttempt, FailoverOutcome};
 pub use derive::requirements;
+pub(crate) use due::{NO_FAILOVER, failed_failover};
 pub(crate) use failovers::{LeaderChanges, Leadership};
 pub(crate) use faults::effects_shown;
 pub(crate) use measure::measure;
@@ -84,6 +91,9 @@ pub struct Coverage {
     /// The points at which unmodified programs crashed, such as `after rename(log.tmp, log), before fsync(.)`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub crash_points: BTreeSet<String>,
+    /// Every failover that was due, in chronological order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub failover_attempts: Vec<FailoverAttempt>,
 }
 
 impl Details for Coverage {}
@@ -125,7 +135,7 @@ impl RunVerdict {
             name_unmet(&coverage, if may_be_thin { MAX_NAMED } else { 1 }, &mut judgement);
         }
 
-        let is_poolable = coverage.unmet().all(|entry| entry.requirement.is_poolable());
+        let is_poolable = coverage.unmet().all(|entry| entry.requirement.is_poolable() && !entry.has_failed);
         coverage.is_thin = may_be_thin && is_poolable && judgement.valid == Verdict::Unknown;
         judgement.set(&coverage);
         verdict.add(COVERAGE, judgement);

@@ -8,6 +8,7 @@ use ordalia_history::verdict::text::{count, many};
 use ordalia_nemesis::RequestedFault;
 use serde::{Deserialize, Serialize};
 
+use super::attempts::FailoverTallies;
 use super::{Coverage, CoverageEntry, Requirement, RequirementScope, RunVerdict, wording};
 
 /// A requirement, with its workload if evidence from other workloads does not count for it.
@@ -17,12 +18,14 @@ type Key = (Requirement, Option<String>);
 /// of a comparison.
 ///
 /// A batch's requirements are the union of its runs' requirements, and observations from every run count
-/// towards them.
+/// towards them. Missed failovers count too, so that the runs that fail over cannot cancel those that do not.
 #[derive(Clone, Debug, Default)]
 pub struct CoveragePool {
     entries: BTreeMap<Key, CoverageEntry>,
     /// The worst verdict of the runs that are not thin.
     worst: Option<Verdict>,
+    runs: u64,
+    failovers: FailoverTallies,
     thin: u64,
     /// For each requirement, the number of thin runs that lack its evidence.
     thin_by_requirement: BTreeMap<String, u64>,
@@ -60,6 +63,7 @@ impl CoveragePool {
     /// Adds a run's stored result. `coverage` is `None` if the run could not be completed, or if the pool did
     /// not [need](Self::needs) it.
     pub fn add(&mut self, verdict: Verdict, coverage: Option<&Coverage>) {
+        self.runs += 1;
         match coverage {
             Some(coverage) if coverage.is_thin && verdict == Verdict::Unknown => {
                 self.thin += 1;
@@ -74,8 +78,12 @@ impl CoveragePool {
         self.has_coverage |= !coverage.requirements.is_empty();
         self.faults = self.faults.saturating_add(coverage.faults);
         self.longest_fault_ns = self.longest_fault_ns.max(coverage.longest_fault_ns);
+        self.failovers.add_run(&coverage.failover_attempts);
         for entry in &coverage.requirements {
-            self.merge(key(entry, coverage), entry);
+            // The tallies decide this requirement for the whole batch.
+            if entry.requirement != Requirement::DueFailovers {
+                self.merge(key(entry, coverage), entry);
+            }
         }
     }
 
@@ -97,7 +105,9 @@ impl CoveragePool {
             Some(pooled) => entry.need > pooled.need || (!pooled.is_met() && entry.observed > 0),
             None => true,
         };
-        coverage.is_thin || coverage.requirements.iter().any(is_new)
+        coverage.is_thin
+            || coverage.requirements.iter().any(is_new)
+            || self.failovers.needs(&coverage.failover_attempts)
     }
 
     /// Adds a batch-level requirement. `advise` is called only if the requirement is unmet.
@@ -175,6 +185,7 @@ impl CoveragePool {
                 _ => unmet.push(explain(entry)),
             }
         }
+        unmet.extend(self.failovers.describe_repeated(self.runs));
         if !profiles.is_empty() {
             unmet.push(format!("not tested: the profiles {}; use a longer --budget", profiles.join(", ")));
         }
@@ -188,7 +199,7 @@ impl CoveragePool {
             verdict: self.worst.map_or(evidence, |worst| worst.max(evidence)),
             thin: self.thin,
             thin_by_requirement: self.thin_by_requirement.clone(),
-            tested: wording::tested(&entries, None),
+            tested: wording::tested(&entries, None, self.failovers.misses()),
             not_tested: wording::not_tested(&entries),
             unmet,
         }
@@ -199,7 +210,11 @@ impl CoveragePool {
     pub fn conclude_with_counts(&self) -> BatchVerdict {
         let entries = Vec::from_iter(self.entries.values().cloned());
         BatchVerdict {
-            tested: wording::tested(&entries, Some((self.faults, self.longest_fault_ns))),
+            tested: wording::tested(
+                &entries,
+                Some((self.faults, self.longest_fault_ns)),
+                self.failovers.misses(),
+            ),
             ..self.conclude()
         }
     }

@@ -33,6 +33,8 @@ pub enum Requirement {
         /// How the leader must have become unavailable, or `None` for any cause.
         cause: Option<Outage>,
     },
+    /// The failovers that were due happened. Only a run with missed failovers lists this requirement.
+    DueFailovers,
     /// The clients invoked an operation.
     AnyOperation,
     /// Operations of this type received responses, including rejections based on an object's state, such as a
@@ -89,6 +91,8 @@ impl Requirement {
             | Self::Timeout(_)
             | Self::Effect(_)
             | Self::LargeValues => true,
+            // A batch judges the attempts of all its runs together.
+            Self::DueFailovers => true,
             // A node that cannot be read may have lost the data of this very run.
             Self::FinalRead(_) => false,
             Self::Profile(_) | Self::Seeds | Self::Completion | Self::CoveragePoints => false,
@@ -128,6 +132,7 @@ impl fmt::Display for Requirement {
                     None => Ok(()),
                 }
             }
+            Self::DueFailovers => f.write_str("the failovers that were due"),
             Self::AnyOperation => f.write_str("client operations"),
             Self::Responses(operation) => write!(f, "responses to {operation} operations"),
             Self::Successes(operation) => write!(f, "successful {operation} operations"),
@@ -178,18 +183,27 @@ pub struct CoverageEntry {
     /// explains it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub advice: String,
+    /// Whether the run tried to meet the requirement and failed. Other runs cannot make up for that.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_failed: bool,
 }
 
 impl CoverageEntry {
     /// Creates an entry with no evidence that requires a single observation.
     pub fn new(requirement: Requirement, need: RequirementScope) -> Self {
-        Self { requirement, need, needed: 1, observed: 0, advice: String::new() }
+        Self { requirement, need, needed: 1, observed: 0, advice: String::new(), has_failed: false }
     }
 
     /// Records the number of observations. `advise` is called only if they do not meet the requirement.
     pub fn record(&mut self, observed: u64, advise: impl FnOnce() -> String) {
         self.observed = observed;
         self.advice = if self.is_met() { String::new() } else { advise() };
+    }
+
+    /// Records that the run tried to meet the requirement, and how it failed.
+    pub(super) fn fail(&mut self, how: &str) {
+        self.has_failed = true;
+        self.advice = if self.advice.is_empty() { how.to_owned() } else { format!("{}; {how}", self.advice) };
     }
 
     /// Returns whether there is enough evidence.
@@ -199,6 +213,9 @@ impl CoverageEntry {
 
     /// Describes the unmet requirement and how to meet it.
     pub fn explain(&self) -> String {
+        if self.requirement == Requirement::DueFailovers {
+            return format!("missed failover: {}", self.advice);
+        }
         if self.advice.is_empty() {
             return format!("not tested: {}", self.requirement);
         }

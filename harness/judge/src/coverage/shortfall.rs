@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_nemesis::{PossibleLeader, TimedFault};
+use ordalia_nemesis::{HealTrigger, PossibleLeader, TimedFault};
 
+use super::attempts::{FailoverAttempt, FailoverOutcome, unresolved_misses};
 use super::failovers::{FailoverEvidence, Leadership};
 use super::faults::FaultEvidence;
 use super::writes::Writes;
@@ -17,12 +18,14 @@ pub struct CoverageShortfall {
     pub needs_load: bool,
     /// The distinct scheduled faults that were intended to satisfy an unmet requirement.
     pub faults: Vec<TimedFault>,
+    /// A fault that tells a slow failover from a failed one. It lasts until another node serves, or until the failover limit.
+    pub failover_test: Option<TimedFault>,
 }
 
 impl CoverageShortfall {
     /// Returns whether there is nothing to gain from extending the test.
     pub fn is_empty(&self) -> bool {
-        !self.needs_load && self.faults.is_empty()
+        !self.needs_load && self.faults.is_empty() && self.failover_test.is_none()
     }
 
     /// Adds the longest of some faults.
@@ -51,6 +54,17 @@ pub(crate) fn shortfall(
     run.history.each(&mut |operation| _ = invoked.insert(operation.f.clone()));
 
     let mut shortfall = CoverageShortfall::default();
+    let attempts = &coverage.failover_attempts;
+    if attempts.iter().any(|attempt| attempt.outcome == FailoverOutcome::Failed) {
+        return shortfall;
+    }
+    for miss in unresolved_misses(attempts) {
+        let Some(timed) = repetition(run, miss) else { continue };
+        match failovers.limit_ns(miss, attempts) {
+            Some(limit_ns) => shortfall.failover_test = Some(failover_test(run, timed, limit_ns)),
+            None => shortfall.add_longest([timed]),
+        }
+    }
     for entry in coverage.unmet() {
         match &entry.requirement {
             Requirement::Responses(name) | Requirement::Successes(name) => {
@@ -78,4 +92,25 @@ pub(crate) fn shortfall(
         }
     }
     shortfall
+}
+
+/// Returns a generated fault that removes the current leader in the same way as the fault of a missed failover.
+fn repetition<'a>(run: &Replayed<'a>, miss: &FailoverAttempt) -> Option<&'a TimedFault> {
+    run.schedule.request.as_ref()?;
+    let groups = run.info.all_groups();
+    let mut suspects = PossibleLeader::all(&groups, miss.group.as_deref());
+    suspects.retain(|suspect| !matches!(suspect, PossibleLeader::Node(node) if *node != miss.node));
+    let candidates = run.schedule.faults.iter().filter(|timed| {
+        timed.outage() == Some(miss.cause) && suspects.iter().any(|suspect| timed.removes(suspect, &groups))
+    });
+    candidates.max_by_key(|timed| (timed.id == miss.fault, timed.for_ms))
+}
+
+/// Returns a copy of a fault that lasts until another node serves, or until just after the failover limit.
+fn failover_test(run: &Replayed<'_>, timed: &TimedFault, limit_ns: u64) -> TimedFault {
+    // The limit applies only from the end of the recovery from the previous fault.
+    let margin_ms = run.info.plan.pace().unwrap_or_default().recovery_ms.saturating_add(1_000);
+    // The delay gives the status monitor time to see the new leader.
+    let until = HealTrigger { trigger: TimedFault::SERVED.to_owned(), node: None, delay_ms: 500 };
+    TimedFault { for_ms: margin_ms.saturating_add(limit_ns / 1_000_000), until: Some(until), ..timed.clone() }
 }

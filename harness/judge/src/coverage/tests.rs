@@ -1,3 +1,5 @@
+mod attempts;
+
 use std::time::Duration;
 
 use ordalia_history::verdict::{Budget, Checker, History, HistoryView, VerdictCriteria};
@@ -36,11 +38,15 @@ struct Run {
     schedule: Schedule,
     /// The second at which each write is acknowledged, and the number of its node.
     writes: Vec<(u64, u16)>,
+    /// The same for the writes that fail.
+    failed_writes: Vec<(u64, u16)>,
     /// The seconds at which n1 and n2 take turns as the leader.
     changes_s: Vec<u64>,
     /// The numbers of the faults that have no effect.
     missed: Vec<u64>,
     heal_evidence: Value,
+    /// The workload's requirements, other than an observed write.
+    operations: Vec<CoverageEntry>,
 }
 
 impl Run {
@@ -58,9 +64,11 @@ impl Run {
             info,
             schedule,
             writes: writes.to_vec(),
+            failed_writes: Vec::new(),
             changes_s: Vec::new(),
             missed: Vec::new(),
             heal_evidence: Value::Null,
+            operations: Vec::new(),
         }
     }
 
@@ -127,8 +135,10 @@ impl Run {
 
     fn history(&self, records: &[FaultRecord]) -> History {
         let mut events = Vec::from_iter(records.iter().map(FaultRecord::event));
-        for (second, node) in &self.writes {
-            for (offset_ns, kind) in [(1, EventType::Invoke), (2, EventType::Ok)] {
+        let acknowledged = self.writes.iter().map(|write| (write, EventType::Ok));
+        let failed = self.failed_writes.iter().map(|write| (write, EventType::Fail));
+        for ((second, node), outcome) in acknowledged.chain(failed) {
+            for (offset_ns, kind) in [(1, EventType::Invoke), (2, outcome)] {
                 let event = Event::new(
                     0,
                     second * SECOND_NS + offset_ns,
@@ -163,7 +173,8 @@ impl Run {
             observed: 1,
             ..CoverageEntry::new(Requirement::ObservedWrite, RequirementScope::Run)
         };
-        let coverage = measure(&run, &self.leadership(), &criteria, &judgements, vec![observed]);
+        let operations = [vec![observed], self.operations.clone()].concat();
+        let coverage = measure(&run, &self.leadership(), &criteria, &judgements, operations);
         let shortfall = shortfall(&run, &self.leadership(), &coverage);
         (coverage, shortfall)
     }

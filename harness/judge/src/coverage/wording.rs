@@ -10,7 +10,8 @@ const MAX_CRASH_POINTS: usize = 3;
 impl Coverage {
     /// Returns short descriptions of what the run tested.
     pub fn tested(&self) -> Vec<String> {
-        let mut phrases = tested(&self.requirements, Some((self.faults, self.longest_fault_ns)));
+        let misses = self.failover_attempts.iter().filter(|attempt| attempt.is_miss()).count();
+        let mut phrases = tested(&self.requirements, Some((self.faults, self.longest_fault_ns)), misses);
         if !self.writes_at_risk.is_empty() {
             let counts = Vec::from_iter(self.writes_at_risk.iter().map(|writes| count(*writes)));
             phrases.push(format!("acknowledged writes at risk at each power loss: {}", counts.join("; ")));
@@ -47,8 +48,8 @@ impl Coverage {
 }
 
 /// Describes the entries that are met. `totals` are the number of faults and the length of the longest in nanoseconds. Without
-/// them, the phrases have no numbers.
-pub(super) fn tested(entries: &[CoverageEntry], totals: Option<(u64, u64)>) -> Vec<String> {
+/// them, the phrases have no numbers, except for the number of missed failovers.
+pub(super) fn tested(entries: &[CoverageEntry], totals: Option<(u64, u64)>, misses: usize) -> Vec<String> {
     let mut phrases = Vec::new();
     let mut faults = Vec::new();
     let mut roles = Vec::new();
@@ -68,6 +69,10 @@ pub(super) fn tested(entries: &[CoverageEntry], totals: Option<(u64, u64)>) -> V
             Requirement::Responses(name) if !operations.contains(&name.as_str()) => operations.push(name),
             _ => {}
         }
+    }
+
+    if misses > 0 {
+        phrases.push(many(misses, "missed failover"));
     }
 
     let faults = faults.join(", ");
@@ -100,6 +105,7 @@ pub(super) fn not_tested(entries: &[CoverageEntry]) -> Vec<String> {
             // The verdict names these, and they are not about the system.
             Requirement::Step { .. }
             | Requirement::TriggeredFault(None)
+            | Requirement::DueFailovers
             | Requirement::Profile(_)
             | Requirement::Seeds
             | Requirement::Completion => continue,

@@ -1,28 +1,34 @@
-//! The writes that were acknowledged during the load.
+//! The writes that were acknowledged or failed during the load.
 
 use std::ops::Range;
 
 use ordalia_history::verdict::only_reads;
 use ordalia_history::{FaultEffect, FaultWindow, Outcome};
 use ordalia_node::NodeId;
+use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTION};
 
 use crate::run::Replayed;
 
 /// How long a write may stay in the operating system's cache. Linux writes dirty pages back after 30 s.
 const AT_RISK_NS: u64 = 30_000_000_000;
 
-/// An acknowledged write. Times are in nanoseconds since the start of the load.
+/// The errors that a broken client produces without involving a node.
+const CLIENT_ERRORS: [&str; 3] = [CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTION];
+
+/// A completed write. Times are in nanoseconds since the start of the load.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Write {
     pub completed_ns: u64,
     pub invoked_ns: u64,
-    /// The node that acknowledged it, if the history says.
+    /// The node that received it, if the history says.
     pub node: Option<NodeId>,
 }
 
 pub(super) struct Writes {
     /// The writes in order of acknowledgement.
     acknowledged: Vec<Write>,
+    /// The writes that ended in a server error or a timeout, in order of invocation.
+    failed: Vec<Write>,
     /// False for a workload that only reads. Its faults need no data at risk.
     has_attempts: bool,
     pub load_end_ns: u64,
@@ -32,22 +38,30 @@ impl Writes {
     pub fn new(run: &Replayed<'_>) -> Self {
         let load_end_ns = run.info.phases.first().map_or(u64::MAX, |load| load.end_ns);
         let mut acknowledged = Vec::new();
+        let mut failed = Vec::new();
         let mut has_attempts = false;
         run.history.each(&mut |operation| {
             if only_reads(&operation.f, &operation.input) {
                 return;
             }
             has_attempts |= operation.is_client() && operation.invoked_ns <= load_end_ns;
-            if operation.outcome == Outcome::Ok
-                && let Some(completed_ns) = operation.completed_ns
-                && completed_ns <= load_end_ns
-            {
-                let node = operation.node.as_deref().and_then(|name| name.parse().ok());
-                acknowledged.push(Write { completed_ns, invoked_ns: operation.invoked_ns, node });
+            let Some(completed_ns) = operation.completed_ns.filter(|ns| *ns <= load_end_ns) else { return };
+            let node = operation.node.as_deref().and_then(|name| name.parse().ok());
+            let write = Write { completed_ns, invoked_ns: operation.invoked_ns, node };
+            if operation.outcome == Outcome::Ok {
+                acknowledged.push(write);
+            } else if !operation.is_refused() && !CLIENT_ERRORS.iter().any(|kind| operation.has_error(kind)) {
+                failed.push(write);
             }
         });
         acknowledged.sort_unstable();
-        Self { acknowledged, has_attempts, load_end_ns }
+        Self { acknowledged, failed, has_attempts, load_end_ns }
+    }
+
+    /// The writes that were invoked within a time span, and failed.
+    pub fn failed_within(&self, span_ns: Range<u64>) -> impl Iterator<Item = &Write> {
+        let start = self.failed.partition_point(|write| write.invoked_ns < span_ns.start);
+        self.failed[start..].iter().take_while(move |write| write.invoked_ns < span_ns.end)
     }
 
     /// The time of the first acknowledgement.

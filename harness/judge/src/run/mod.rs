@@ -36,7 +36,7 @@ pub(crate) use final_phase::{advise_on_unread, required_reads};
 use names::RESPONSES;
 pub use names::{ASSERTIONS, CLIENTS, JUDGEMENTS, LIVENESS, REQUIRED_AVAILABILITY, STATUS};
 use ordalia_history::verdict::{
-    Budget, Checker, History, Judgement, Metric, MetricInputs, TestVerdict, Verdict, VerdictCriteria,
+    Budget, Checker, Finding, History, Judgement, Metric, MetricInputs, TestVerdict, Verdict, VerdictCriteria,
 };
 use ordalia_node::Assertions;
 pub use probe::FailingOperationTypes;
@@ -49,7 +49,7 @@ pub use weaker::judge_claim;
 use ordalia_store::record::{PreloadCheck, RunInfo, StatusSample};
 
 use crate::coverage::{self, LeaderChanges, Leadership};
-use crate::{RunVerdict, Stats, TOO_FEW, is_shortage};
+use crate::{Coverage, RunVerdict, Stats, TOO_FEW, is_shortage};
 
 /// Judges a run by checking its history against the workload's criteria and verifying that the run went as
 /// planned. `status` contains the node status samples in chronological order.
@@ -91,7 +91,7 @@ fn conclude(
         judgements.iter().filter(|(_, judgement)| is_short(judgement)).map(|(name, _)| name.clone()),
     );
 
-    let mut verdict = judge_properties(run, loaded_history, &criteria.checkers, judgements);
+    let mut verdict = judge_properties(run, loaded_history, &criteria.checkers, judgements, &coverage);
     let is_excused =
         |name: &String, judgement: &Judgement| judgement.valid == Verdict::Unknown && short.contains(name);
     let may_be_thin = verdict
@@ -117,6 +117,7 @@ fn judge_properties(
     loaded_history: Option<&History>,
     checkers: &[Box<dyn Checker>],
     judgements: BTreeMap<String, Judgement>,
+    coverage: &Coverage,
 ) -> TestVerdict {
     if let Some(judgement) = interference::judge_engine(run.info) {
         return TestVerdict::compose([("run".to_owned(), judgement.with_property("run"))].into());
@@ -163,11 +164,17 @@ fn judge_properties(
     if !run.info.assertions.is_empty() {
         verdict.add(ASSERTIONS, judge_assertions(&run.info.assertions));
     }
-    add_findings(run.info, &mut verdict);
+    for finding in &run.info.findings {
+        add_finding(finding.clone(), &mut verdict);
+    }
 
     // All findings are known now. Revise those that the circumstances of the run explain, and add their context.
     withdraw_unconverged(run.info, checkers, &mut verdict);
     blame::withdraw_explained(run, checkers, &mut verdict);
+    // A failover attempt has already been checked against the circumstances of its own period.
+    if let Some(finding) = coverage::failed_failover(&coverage.failover_attempts) {
+        add_finding(Finding { property: LIVENESS.to_owned(), ..finding }, &mut verdict);
+    }
     early::account_for_early_end(run.info, checkers, &mut verdict);
     interference::doubt_violations(run.info, &mut verdict);
     mark_expected(run.info, &mut verdict);
@@ -194,7 +201,7 @@ fn metrics(info: &RunInfo, loaded_history: Option<&History>, checkers: &[Box<dyn
     metrics
 }
 
-/// Counts the assertions that the run has reached. A single run need not reach them all. `add_findings` adds the violations.
+/// Counts the assertions that the run has reached. A single run need not reach them all. `add_finding` adds the violations.
 fn judge_assertions(assertions: &Assertions) -> Judgement {
     let mut judgement = Judgement::new(Verdict::Valid);
     let missing = assertions.missing().count();
@@ -239,20 +246,23 @@ fn add_context(run: &Replayed<'_>, verdict: &mut TestVerdict) {
         SuspectFaults { windows: &run.history.faults(), records: run.faults, nodes: run.info.nodes };
     for finding in violations {
         let cited = Vec::from_iter(finding.facts.operations.iter().filter_map(|index| operations.get(index)));
-        let ranked = suspects.rank(finding, &cited);
+        // A failed failover already names its fault.
+        let ranked = if finding.kind == coverage::NO_FAILOVER {
+            suspects.windows.iter().filter(|window| finding.faults.contains(&window.fault)).collect()
+        } else {
+            suspects.rank(finding, &cited)
+        };
         finding.faults = ranked.iter().map(|fault| fault.fault).collect();
         finding.suspect = ranked.first().map(|fault| fault.kind.clone());
     }
 }
 
-/// Adds the violations that were found during the run, each to the judgement of its property.
-fn add_findings(info: &RunInfo, verdict: &mut TestVerdict) {
-    for finding in &info.findings {
-        let judged = verdict.checkers.remove(&finding.property);
-        let mut judgement = judged.unwrap_or_else(|| Judgement::new(Verdict::Valid));
-        judgement.add(finding.clone());
-        verdict.add(&finding.property, judgement);
-    }
+/// Adds a violation that no checker reported to the judgement of its property.
+fn add_finding(finding: Finding, verdict: &mut TestVerdict) {
+    let property = finding.property.clone();
+    let mut judgement = verdict.checkers.remove(&property).unwrap_or_else(|| Judgement::new(Verdict::Valid));
+    judgement.add(finding);
+    verdict.add(&property, judgement);
 }
 
 #[cfg(test)]

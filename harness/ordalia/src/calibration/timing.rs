@@ -20,9 +20,6 @@ use crate::{Catalog, Error};
 const NANOS_PER_MS: u64 = 1_000_000;
 /// The load counts as sustained if the system serves this share of it. Then the limit of the system is not known.
 const SUSTAINED_SHARE: f64 = 0.8;
-/// The failover time of a replicated system whose failover was not observed. It keeps the test short. If the test needs a failover
-/// and sees none either, its verdict is unknown. Only the user can declare that there is none.
-const NOMINAL_FAILOVER: Duration = Duration::from_secs(1);
 
 /// What a calibration has measured.
 #[derive(Default)]
@@ -168,7 +165,7 @@ fn from_faults(
     measured.lacks_failover = measured.missed_failover.is_some() && failover_ns.is_none();
     measured.timing.failover_time = Some(match failover_ns {
         Some(time_ns) => FailoverExpectation::After(rounded(time_ns)),
-        None if is_replicated(info) => FailoverExpectation::After(NOMINAL_FAILOVER),
+        None if is_replicated(info) => FailoverExpectation::Unknown,
         None => FailoverExpectation::Never,
     });
     // If no node was restarted or cut off, the start of the cluster is the best estimate of a recovery.
@@ -394,8 +391,8 @@ mod tests {
 
     #[test]
     fn a_replicated_system_is_never_taken_to_have_no_failover() {
-        assert_eq!(failover_time(&[(90, false)]), Some(FailoverExpectation::After(NOMINAL_FAILOVER)));
-        assert_eq!(failover_time(&[]), Some(FailoverExpectation::After(NOMINAL_FAILOVER)));
+        assert_eq!(failover_time(&[(90, false)]), Some(FailoverExpectation::Unknown));
+        assert_eq!(failover_time(&[]), Some(FailoverExpectation::Unknown));
     }
 
     #[test]

@@ -239,7 +239,9 @@ impl<'a> RealTrials<'a> {
 fn lacks_only_failovers(verdict: &TestVerdict) -> bool {
     let Some(coverage) = Coverage::from_verdict(verdict) else { return false };
     coverage.is_thin
-        && coverage.unmet().all(|entry| matches!(entry.requirement, Requirement::Failover { .. }))
+        && coverage.unmet().all(|entry| {
+            matches!(entry.requirement, Requirement::Failover { .. } | Requirement::DueFailovers)
+        })
 }
 
 impl Trials for RealTrials<'_> {

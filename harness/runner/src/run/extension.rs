@@ -2,7 +2,8 @@
 //!
 //! After the last planned fault, the judge reads the records so far. If a requested fault missed or no failover happened, the
 //! fault that was meant to provide that evidence is injected again, for twice as long. If there are too few operations, the load
-//! continues. The extension is bounded in rounds and in time, and ends as soon as the cluster does not recover.
+//! continues. If a failover was due and writes stopped, the fault instead lasts until another node serves or the failover limit
+//! expires. The extension is bounded in rounds and in time, and ends as soon as the cluster does not recover.
 
 use std::io;
 use std::time::Duration;
@@ -84,6 +85,9 @@ impl Test<'_> {
         let mut shortfall = found.unwrap_or_default();
         shortfall.faults.retain(|timed| self.can_repeat(timed));
         shortfall.faults.iter_mut().for_each(accept_any_crash_point);
+        // The user's fault duration is kept, even if it is too short.
+        let has_fixed_duration = self.settings.plan.fault_duration.is_some();
+        shortfall.failover_test.take_if(|timed| has_fixed_duration || !self.can_repeat(timed));
         Ok(shortfall)
     }
 
@@ -93,6 +97,21 @@ impl Test<'_> {
         let has_crash_limit = self.target.info().fault_model.assumes.crash_limit().is_some();
         let is_limited = has_crash_limit && effects.contains(&FaultEffect::EndsProcess);
         !is_limited && !timed.fault.is_lasting() && !effects.contains(&FaultEffect::ChangesVersion)
+    }
+
+    /// Returns the faults of the next round, given the time that remains for the load.
+    fn added_faults(&self, shortfall: &CoverageShortfall, remaining: Duration) -> Vec<TimedFault> {
+        // This fault may decide the verdict, which makes the others unnecessary.
+        if let Some(timed) = &shortfall.failover_test {
+            let available_ms = span::in_ms(remaining.saturating_sub(2 * ROUND_LOAD)).max(MIN_FAULT_MS);
+            return vec![TimedFault { for_ms: timed.for_ms.min(available_ms), ..timed.clone() }];
+        }
+        let mut faults = shortfall.faults.clone();
+        for timed in &mut faults {
+            let doubled_ms = timed.for_ms.saturating_mul(2).max(MIN_FAULT_MS);
+            timed.for_ms = self.settings.plan.fault_duration.map_or(doubled_ms, span::in_ms);
+        }
+        faults
     }
 
     /// Runs one round. Returns false if no further round can help.
@@ -105,27 +124,25 @@ impl Test<'_> {
         let plan = &self.settings.plan;
         let recovery_limit = Duration::from_millis(plan.pace().unwrap_or_default().wait_limit_ms());
         let remaining = || self.load_limit().saturating_sub(Duration::from_millis(driver.now_ms()));
-        for timed in &shortfall.faults {
+        let faults = self.added_faults(shortfall, remaining());
+        for timed in &faults {
             if !driver.wait_for_recovery(recovery_limit, stop).await {
                 return Ok(false);
             }
-            // The user's fault duration is kept, even if it is too short.
-            let for_ms =
-                plan.fault_duration.map_or(timed.for_ms.saturating_mul(2).max(MIN_FAULT_MS), span::in_ms);
-            if Duration::from_millis(for_ms).saturating_add(ROUND_LOAD) > remaining() {
+            if Duration::from_millis(timed.for_ms).saturating_add(ROUND_LOAD) > remaining() {
                 return Ok(false);
             }
-            let length = duration(for_ms.saturating_mul(1_000_000));
+            let length = duration(timed.for_ms.saturating_mul(1_000_000));
             self.observer.note(&format!(
                 "extending the test to gather more evidence: {} for {length}",
                 timed.label(None)
             ));
-            driver.run_added(TimedFault { for_ms, wait: None, ..timed.clone() }, stop.clone()).await?;
+            driver.run_added(TimedFault { wait: None, ..timed.clone() }, stop.clone()).await?;
             self.observer.schedule(&driver.nemesis.borrow().schedule());
             wait(ROUND_LOAD, stop).await;
         }
 
-        if shortfall.faults.is_empty() {
+        if faults.is_empty() {
             if !driver.wait_for_recovery(recovery_limit, stop).await {
                 return Ok(false);
             }

@@ -6,21 +6,27 @@ use std::time::Duration;
 
 use super::{ValueError, span};
 
-/// Whether a system keeps serving after losing its leader, or any single node. Serialized as a duration or
-/// `none`.
+/// Whether a system keeps serving after losing its leader, or any single node. Serialized as a duration,
+/// `none` or `unknown`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FailoverExpectation {
     /// The system waits until the node is back.
     Never,
+    /// The system is replicated, but no failover has been observed. Tests still require one, but its absence is not a violation.
+    Unknown,
     /// The remaining nodes resume serving after this delay.
     After(Duration),
 }
 
 impl FailoverExpectation {
+    /// The time that stands in for an [unknown](Self::Unknown) one. It keeps tests short.
+    const PLACEHOLDER: Duration = Duration::from_secs(1);
+
     /// Returns the failover time, if the system fails over.
     pub fn time(self) -> Option<Duration> {
         match self {
             Self::Never => None,
+            Self::Unknown => Some(Self::PLACEHOLDER),
             Self::After(time) => Some(time),
         }
     }
@@ -33,6 +39,9 @@ impl FromStr for FailoverExpectation {
         if text == "none" {
             return Ok(Self::Never);
         }
+        if text == "unknown" {
+            return Ok(Self::Unknown);
+        }
         span::parse(text)
             .map(Self::After)
             .map_err(|why| ValueError::Invalid(format!("{why}; use `none` for a system without failover")))
@@ -43,6 +52,7 @@ impl fmt::Display for FailoverExpectation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Never => f.write_str("none"),
+            Self::Unknown => f.write_str("unknown"),
             Self::After(time) => f.write_str(&span::text(*time)),
         }
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use ordalia_history::verdict::{Budget, Finding};
+use ordalia_history::verdict::{Budget, Finding, Interval};
 use ordalia_node::{Assertions, NodeId};
 use serde::{Deserialize, Serialize};
 
@@ -232,7 +232,7 @@ pub struct RunInfo {
     pub was_cut_short: bool,
     /// The times at which the controller was stopped or overloaded, in order. Clients, proxies and probes did not run then.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub stalls: Vec<ordalia_history::verdict::Interval>,
+    pub stalls: Vec<Interval>,
     /// The mean lateness of the controller's timers, in microseconds, which increases on a busy machine.
     /// Absent in virtual time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -288,6 +288,26 @@ pub struct RunInfo {
 }
 
 impl RunInfo {
+    /// The [controller delay](Self::controller_delay_us) above which a machine is overloaded. An idle machine has about 1 ms.
+    pub const OVERLOAD_DELAY_US: u64 = 10_000;
+
+    /// Returns true if the machine was too busy for the run's timing to say anything about the system.
+    pub fn was_overloaded(&self) -> bool {
+        self.controller_delay_us > Some(Self::OVERLOAD_DELAY_US)
+    }
+
+    /// Returns how long the controller was stalled within a time window, in nanoseconds.
+    pub fn stalled_ns(&self, window: Interval) -> u64 {
+        let later = &self.stalls[self.stalls.partition_point(|stall| stall.end_ns <= window.start_ns)..];
+        let mut total_ns = 0_u64;
+        for stall in later.iter().take_while(|stall| stall.start_ns < window.end_ns) {
+            let overlap_ns =
+                stall.end_ns.min(window.end_ns).saturating_sub(stall.start_ns.max(window.start_ns));
+            total_ns = total_ns.saturating_add(overlap_ns);
+        }
+        total_ns
+    }
+
     /// Records the groups of the nodes, if there are several.
     #[must_use]
     pub fn with_groups(self, groups: &[ordalia_node::NodeGroup]) -> Self {

@@ -123,14 +123,15 @@ impl<'a> Evidence<'a> {
 
     /// Whether the controller missed a considerable part of a time span.
     pub fn stalled_much(&self, window: Interval) -> bool {
-        let stalled_ns = self.stalled_ns(window);
+        let stalled_ns = self.info.stalled_ns(window);
         stalled_ns > 0
             && stalled_ns.saturating_mul(STALL_REACH) >= window.end_ns.saturating_sub(window.start_ns)
     }
 
     /// Whether the controller missed a considerable part of the probe, whose requests follow the history.
     pub fn stalled_in_probe(&self) -> bool {
-        self.probe().is_some_and(|probe| self.stalled_ns(probe) >= LONG_STALL_NS && self.stalled_much(probe))
+        self.probe()
+            .is_some_and(|probe| self.info.stalled_ns(probe) >= LONG_STALL_NS && self.stalled_much(probe))
     }
 
     fn probe(&self) -> Option<Interval> {
@@ -158,7 +159,7 @@ impl<'a> Evidence<'a> {
     pub fn explain_heal(&self, is_late: bool) -> Option<Cause> {
         let phase = self.info.phases.iter().find(|phase| phase.name == "heal")?;
         let window = Interval { start_ns: phase.start_ns, end_ns: phase.end_ns };
-        let own_ms = self.info.heal.as_ref()?.took_ms.saturating_sub(self.stalled_ns(window) / MS);
+        let own_ms = self.info.heal.as_ref()?.took_ms.saturating_sub(self.info.stalled_ns(window) / MS);
         let was_in_time = is_late && own_ms <= self.info.liveness_ms();
         if was_in_time || self.stalled_much(window) {
             return Some(Cause::Stall);
@@ -227,26 +228,13 @@ impl<'a> Evidence<'a> {
         retry.answered && retry.waited_ms >= self.info.client_timeout_ms()
     }
 
-    fn stalled_ns(&self, window: Interval) -> u64 {
-        let stalls = &self.info.stalls;
-        let later = &stalls[stalls.partition_point(|stall| stall.end_ns <= window.start_ns)..];
-        let overlap = |stall: &Interval| {
-            stall.end_ns.min(window.end_ns).saturating_sub(stall.start_ns.max(window.start_ns))
-        };
-        later
-            .iter()
-            .take_while(|stall| stall.start_ns < window.end_ns)
-            .map(overlap)
-            .fold(0, u64::saturating_add)
-    }
-
     /// The finding that names a cause. It is the same for all judgements, so that it is shown once.
     pub fn finding(&self, cause: Cause) -> Finding {
         let (kind, message) = match cause {
             Cause::Stall => {
                 // Stalls during the probe count too, although it follows the last phase.
                 let end_ns = self.probe().map_or(self.end_ns(), |probe| probe.end_ns);
-                let stalled = span(self.stalled_ns(Interval { start_ns: 0, end_ns }));
+                let stalled = span(self.info.stalled_ns(Interval { start_ns: 0, end_ns }));
                 let total = span(end_ns);
                 let advice = "so the system's timing cannot be judged; use an idle machine, fewer nodes or a \
                      lower rate";

@@ -1,0 +1,186 @@
+//! Failover attempts: the record of each failover that was due, and the rules for missed ones.
+//!
+//! A fixed schedule may end a fault while a correct system is still repeating a split vote, so one miss proves little. Misses
+//! count against a system if they are far longer than any failover that it completed, or if they leave many runs without one.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use ordalia_history::verdict::text::{duration, many};
+use ordalia_nemesis::Outage;
+use ordalia_node::NodeId;
+use serde::{Deserialize, Serialize};
+
+use super::Requirement;
+
+/// A miss may just be a slow failover unless it lasted this many times as long as the slowest completed one.
+const SLOW_FAILOVER_FACTOR: u64 = 2;
+
+/// Misses are frequent if they leave one run in this many without a failover.
+const FREQUENT_ONE_IN: u64 = 4;
+
+/// What to change if the missed failovers are merely slow.
+const ADVICE: &str = "if the system needs more time, raise --failover-time or lengthen the faults";
+
+/// The result of a failover that was due.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum FailoverOutcome {
+    /// Another node took over.
+    Completed,
+    /// No node took over, but the run does not prove a liveness violation. Usually the fault ended too soon for that.
+    Missed,
+    /// No node took over within the failover limit, and writes stopped. This is a liveness violation.
+    Failed,
+    /// No failover was observed, but an overloaded machine or a lack of requests may be the reason.
+    Inconclusive,
+}
+
+/// A fault that removed only the leader, and left the other nodes undisturbed for longer than the failover time.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailoverAttempt {
+    /// The fault's number in the schedule.
+    pub fault: u64,
+    /// The fault's label, such as `kill leader (n2)`.
+    pub label: String,
+    /// How the fault removed the node.
+    pub cause: Outage,
+    /// The removed leader, or any serving node if the target does not identify its leader.
+    pub node: NodeId,
+    /// The group that lost its leader, or `None` for the main leader.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<String>,
+    /// When the other nodes could begin to take over, in nanoseconds since the start of the load.
+    pub start_ns: u64,
+    /// How long the failover took or, if it did not happen, how long it could have taken, in nanoseconds.
+    pub waited_ns: u64,
+    /// Whether another node took over.
+    pub outcome: FailoverOutcome,
+}
+
+impl FailoverAttempt {
+    /// Returns true if the system had a fair chance to fail over, and did not.
+    pub fn is_miss(&self) -> bool {
+        matches!(self.outcome, FailoverOutcome::Missed | FailoverOutcome::Failed)
+    }
+
+    /// Returns the requirement that a completed attempt is evidence for.
+    pub(super) fn requirement(&self) -> Requirement {
+        Requirement::Failover { group: self.group.clone(), cause: Some(self.cause) }
+    }
+}
+
+/// Writes the fault and its timing, as in `kill leader (n2) at 1.20 s, for 3.00 s`.
+impl fmt::Display for FailoverAttempt {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} at {}, for {}", self.label, duration(self.start_ns), duration(self.waited_ns))
+    }
+}
+
+/// The attempts that share a group and a cause.
+#[derive(Clone, Debug, Default)]
+struct Tally {
+    /// The duration of the slowest completed failover, in nanoseconds.
+    slowest_ns: Option<u64>,
+    /// The duration of each miss, in nanoseconds.
+    misses_ns: Vec<u64>,
+    /// The number of runs that had a miss and no completed failover.
+    runs_without: u64,
+}
+
+impl Tally {
+    fn is_unexplained(&self, miss_ns: u64) -> bool {
+        self.slowest_ns.is_none_or(|slowest_ns| miss_ns > slowest_ns.saturating_mul(SLOW_FAILOVER_FACTOR))
+    }
+
+    fn has_repeated_misses(&self, runs: u64) -> bool {
+        let unexplained = self.misses_ns.iter().filter(|miss_ns| self.is_unexplained(**miss_ns)).count();
+        unexplained >= 2 || (self.runs_without >= 2 && self.runs_without * FREQUENT_ONE_IN >= runs)
+    }
+}
+
+/// The failover attempts in one run or in a batch. Crashes and silences are counted separately, because most systems detect
+/// them by different mechanisms.
+#[derive(Clone, Debug, Default)]
+pub(super) struct FailoverTallies(BTreeMap<Requirement, Tally>);
+
+impl FailoverTallies {
+    fn for_run(attempts: &[FailoverAttempt]) -> Self {
+        let mut tallies = BTreeMap::<_, Tally>::new();
+        for attempt in attempts {
+            let tally = tallies.entry(attempt.requirement()).or_default();
+            if attempt.is_miss() {
+                tally.misses_ns.push(attempt.waited_ns);
+            } else if attempt.outcome == FailoverOutcome::Completed {
+                tally.slowest_ns = tally.slowest_ns.max(Some(attempt.waited_ns));
+            }
+            tally.runs_without = u64::from(tally.slowest_ns.is_none() && !tally.misses_ns.is_empty());
+        }
+        Self(tallies)
+    }
+
+    pub fn add_run(&mut self, attempts: &[FailoverAttempt]) {
+        for (requirement, added) in Self::for_run(attempts).0 {
+            let tally = self.0.entry(requirement).or_default();
+            tally.slowest_ns = tally.slowest_ns.max(added.slowest_ns);
+            tally.misses_ns.extend(added.misses_ns);
+            tally.runs_without += added.runs_without;
+        }
+    }
+
+    /// Returns whether adding a run's attempts would change the tallies.
+    pub fn needs(&self, attempts: &[FailoverAttempt]) -> bool {
+        Self::for_run(attempts).0.iter().any(|(requirement, added)| {
+            let slowest_ns = self.0.get(requirement).and_then(|tally| tally.slowest_ns);
+            !added.misses_ns.is_empty() || added.slowest_ns > slowest_ns
+        })
+    }
+
+    /// Returns the total number of misses.
+    pub fn misses(&self) -> usize {
+        self.0.values().map(|tally| tally.misses_ns.len()).sum()
+    }
+
+    /// Describes each kind of failover that a batch of `runs` runs missed repeatedly.
+    pub fn describe_repeated(&self, runs: u64) -> Vec<String> {
+        let mut lines = Vec::new();
+        for (requirement, tally) in self.0.iter().filter(|(_, tally)| tally.has_repeated_misses(runs)) {
+            let longest_ns = tally.misses_ns.iter().max().expect("repeated misses include a miss");
+            let mut line = format!(
+                "missed failovers: {requirement} was due but did not happen {} in {}, despite up to {}",
+                many(tally.misses_ns.len(), "time"),
+                many(runs, "run"),
+                duration(*longest_ns),
+            );
+            if let Some(slowest_ns) = tally.slowest_ns {
+                line += &format!(" (the others took at most {})", duration(slowest_ns));
+            }
+            lines.push(format!("{line}; {ADVICE}"));
+        }
+        lines
+    }
+}
+
+/// Returns the misses that keep a single run from passing: the latest of each kind, if such misses are repeated or no later
+/// failover shows that the system can still fail over. `attempts` must be in chronological order.
+pub(super) fn unresolved_misses(attempts: &[FailoverAttempt]) -> Vec<&FailoverAttempt> {
+    let mut unresolved = Vec::new();
+    for (requirement, tally) in FailoverTallies::for_run(attempts).0 {
+        let mut has_later_failover = false;
+        for attempt in attempts.iter().rev().filter(|attempt| attempt.requirement() == requirement) {
+            has_later_failover |= attempt.outcome == FailoverOutcome::Completed;
+            if attempt.is_miss() && tally.is_unexplained(attempt.waited_ns) {
+                if !has_later_failover || tally.has_repeated_misses(1) {
+                    unresolved.push(attempt);
+                }
+                break;
+            }
+        }
+    }
+    unresolved
+}
+
+/// Explains a run's [unresolved miss](unresolved_misses).
+pub(super) fn advise_on_miss(miss: &FailoverAttempt) -> String {
+    format!("no other node took over during {miss}; {ADVICE}")
+}

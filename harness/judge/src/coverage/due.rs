@@ -1,0 +1,211 @@
+//! Finds the failovers that were due in a run, and decides whether each one happened.
+
+use std::ops::Range;
+
+use ordalia_history::verdict::wording::{at, node, span};
+use ordalia_history::verdict::{Finding, Interval, Verdict, message};
+use ordalia_nemesis::{Injection, PossibleLeader, both_ways};
+use ordalia_node::{NodeGroup, NodeId};
+use ordalia_store::plan::FailoverExpectation;
+use ordalia_store::record::RunInfo;
+
+use super::attempts::{FailoverAttempt, FailoverOutcome};
+use super::derive::failover_groups;
+use super::disturbances::Disturbances;
+use super::failovers::{FailoverEvidence, has_stalled};
+use super::faults::Effective;
+
+/// The kind of liveness finding for a quorum that did not take over.
+pub(crate) const NO_FAILOVER: &str = "no-failover";
+
+/// The failover limit is at least this long, however short the liveness limit is.
+const MIN_LIMIT_NS: u64 = 10_000_000_000;
+
+/// The failover limit is at least this multiple of the expected failover time, and of the slowest observed one.
+const LIMIT_FACTOR: u64 = 3;
+
+/// A machine is unresponsive during a period if the controller stalled for more than one part in this many.
+const STALLED_ONE_IN: u64 = 10;
+
+impl FailoverEvidence<'_> {
+    /// Returns every failover that was due, in chronological order.
+    pub fn attempts(&self, disturbances: &Disturbances) -> Vec<FailoverAttempt> {
+        let groups = self.info.all_groups();
+        // A simulated target needs a majority, so two nodes cannot fail over.
+        if self.info.simulated && !NodeGroup::has_spare_elector(&groups) {
+            return Vec::new();
+        }
+
+        let mut attempts = Vec::new();
+        for group in failover_groups(self.info) {
+            for suspect in PossibleLeader::all(&groups, group.as_deref()) {
+                for fault in self.faults.counted() {
+                    attempts.extend(self.attempt(fault, &suspect, group.as_ref(), disturbances));
+                }
+            }
+        }
+        attempts.sort_by_key(|attempt| attempt.start_ns);
+
+        for position in 0..attempts.len() {
+            let attempt = &attempts[position];
+            if self.limit_ns(attempt, &attempts).is_some_and(|limit_ns| attempt.waited_ns >= limit_ns) {
+                attempts[position].outcome = FailoverOutcome::Failed;
+            }
+        }
+        attempts
+    }
+
+    /// Returns the attempt that a fault caused, or `None` if it made no failover due.
+    fn attempt(
+        &self,
+        fault: &Effective<'_>,
+        suspect: &PossibleLeader,
+        group: Option<&String>,
+        disturbances: &Disturbances,
+    ) -> Option<FailoverAttempt> {
+        let cause = fault.timed.outage()?;
+        let node = match suspect {
+            PossibleLeader::Leader(electing) => self.leadership.leader_at(fault.window.start_ns, electing)?,
+            PossibleLeader::Node(node) => *node,
+        };
+        if !removes_only(fault.injection.as_ref()?, node, self.info.nodes) {
+            return None;
+        }
+        let active_ns = fault.active_ns.start..fault.active_ns.end.min(self.writes.load_end_ns);
+        let gaps = disturbances.gaps(active_ns, Some(fault.timed.id));
+        let mut span_ns = gaps.into_iter().max_by_key(|gap| gap.end - gap.start)?;
+
+        let outcome = match self.takeover_ns(fault, suspect, node, &span_ns) {
+            Some(takeover_ns) => {
+                span_ns = span_ns.start.min(takeover_ns)..takeover_ns.min(span_ns.end);
+                FailoverOutcome::Completed
+            }
+            None if span_ns.end - span_ns.start < due_ns(self.info) => return None,
+            None if self.shows_miss(fault, suspect, node, &span_ns) => FailoverOutcome::Missed,
+            None => FailoverOutcome::Inconclusive,
+        };
+        Some(FailoverAttempt {
+            fault: fault.timed.id,
+            label: fault.window.label.clone(),
+            cause,
+            node,
+            group: group.cloned(),
+            start_ns: span_ns.start,
+            waited_ns: span_ns.end - span_ns.start,
+            outcome,
+        })
+    }
+
+    /// Returns when the other nodes took over from `absent`, or `None` if they did not.
+    fn takeover_ns(
+        &self,
+        fault: &Effective<'_>,
+        suspect: &PossibleLeader,
+        absent: NodeId,
+        span_ns: &Range<u64>,
+    ) -> Option<u64> {
+        if let PossibleLeader::Leader(_) = suspect {
+            let change = self.change_caused_by(fault, absent)?;
+            return (!has_stalled(self.info, change, fault, self.writes)).then_some(change.time_ns);
+        }
+        if !self.continues_without(absent, fault) {
+            return None;
+        }
+        let mut writes = self.writes.within(fault.active_ns.clone()).iter();
+        let first =
+            writes.find(|write| write.invoked_ns >= fault.active_ns.start && write.node != Some(absent));
+        // A workload that only reads has no such write.
+        Some(first.map_or(span_ns.start, |write| write.completed_ns))
+    }
+
+    /// Returns whether the lack of a takeover is evidence against the system.
+    fn shows_miss(
+        &self,
+        fault: &Effective<'_>,
+        suspect: &PossibleLeader,
+        absent: NodeId,
+        span_ns: &Range<u64>,
+    ) -> bool {
+        let stalled_ns = self.info.stalled_ns(Interval { start_ns: span_ns.start, end_ns: span_ns.end });
+        if self.info.was_overloaded() || stalled_ns > (span_ns.end - span_ns.start) / STALLED_ONE_IN {
+            return false;
+        }
+        let mut late_ns = second_half(span_ns);
+        if let PossibleLeader::Leader(_) = suspect {
+            let Some(change) = self.change_caused_by(fault, absent) else { return true };
+            late_ns.start = late_ns.start.max(change.time_ns);
+        }
+        // Only requests can show that the other nodes do not serve.
+        self.writes.failed_within(late_ns).any(|write| write.node != Some(absent))
+    }
+
+    /// Returns how long a miss must last to be a liveness violation, or `None` if no duration would prove one.
+    pub fn limit_ns(&self, miss: &FailoverAttempt, attempts: &[FailoverAttempt]) -> Option<u64> {
+        // One of two nodes is not a quorum.
+        if !miss.is_miss() || self.info.nodes < 3 {
+            return None;
+        }
+        // A system that keeps acknowledging writes is live, whichever node leads.
+        let late_ns = second_half(&(miss.start_ns..miss.start_ns + miss.waited_ns));
+        if !self.writes.within(late_ns.clone()).is_empty()
+            || self.writes.failed_within(late_ns).next().is_none()
+        {
+            return None;
+        }
+
+        // Not every replicated system is meant to fail over, so that needs evidence too.
+        let has_leader = self.info.has_leader;
+        let comparable = attempts.iter().filter(|other| {
+            other.outcome == FailoverOutcome::Completed
+                && other.group == miss.group
+                && (has_leader || other.node == miss.node)
+        });
+        let slowest_ns = comparable.map(|other| other.waited_ns).max();
+        let has_failover_time = matches!(self.info.plan.failover_time, Some(FailoverExpectation::After(_)));
+        if slowest_ns.is_none() && !(has_leader && has_failover_time) {
+            return None;
+        }
+
+        let expected_ns = slowest_ns.into_iter().fold(due_ns(self.info), u64::max);
+        let liveness_ns = self.info.liveness_ms().saturating_mul(1_000_000);
+        Some(expected_ns.saturating_mul(LIMIT_FACTOR).max(liveness_ns).max(MIN_LIMIT_NS))
+    }
+}
+
+/// Returns the liveness violation for the first failed attempt, if there is one.
+pub(crate) fn failed_failover(attempts: &[FailoverAttempt]) -> Option<Finding> {
+    let failed = attempts.iter().find(|attempt| attempt.outcome == FailoverOutcome::Failed)?;
+    let label = &failed.label;
+    let why = message!(
+        "no node took over from {} in the {} after {label} at {}, although all other nodes were up and \
+         connected; if a failover may take that long, raise --failover-time",
+        node(&failed.node.to_string()),
+        span(failed.waited_ns),
+        at(failed.start_ns)
+    );
+    let mut finding = Finding::new(Verdict::Invalid, NO_FAILOVER, why);
+    finding.facts.add_time(failed.start_ns + failed.waited_ns);
+    finding.faults = vec![failed.fault];
+    Some(finding)
+}
+
+/// Returns how long the leader must be gone before a failover is due, in nanoseconds.
+fn due_ns(info: &RunInfo) -> u64 {
+    // Injecting a fault takes a moment, so a fault that was planned with exactly this length is slightly shorter.
+    let planned_ns = info.plan.pace().unwrap_or_default().shortest_failover_ms().saturating_mul(1_000_000);
+    planned_ns - planned_ns / 20
+}
+
+fn second_half(span_ns: &Range<u64>) -> Range<u64> {
+    span_ns.start.midpoint(span_ns.end)..span_ns.end
+}
+
+/// Returns whether an injection removes `absent` completely, and leaves all other nodes up and connected. A one-way cut does
+/// not, because the leader's heartbeats may still arrive.
+fn removes_only(injection: &Injection, absent: NodeId, nodes: u16) -> bool {
+    let mut others = NodeId::all(nodes);
+    let Injection::Links { links, .. } = injection else { return injection.removed(&others) == [absent] };
+    others.retain(|other| *other != absent);
+    let isolation = both_ways(&[absent], &others);
+    links.len() == isolation.len() && isolation.iter().all(|link| links.contains(link))
+}

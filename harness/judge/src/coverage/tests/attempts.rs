@@ -1,0 +1,146 @@
+//! Tests of requirements that were tried and failed.
+
+use ordalia_history::verdict::Interval;
+
+use super::FailoverOutcome::{Completed, Failed, Inconclusive, Missed};
+use super::*;
+
+const LEADER: Targets = Targets::Role(Role::Leader);
+
+/// A run of a system with a failover time of 1 s.
+fn timed(faults: Vec<TimedFault>, writes: &[(u64, u16)]) -> Run {
+    let mut run = Run::new(faults, writes).with_failover();
+    run.info.plan.failover_time = Some(FailoverExpectation::After(Duration::from_secs(1)));
+    run.info.plan.liveness = Some(Duration::from_secs(30));
+    run
+}
+
+/// A run in which the leader is killed at 10 s, and n2 rejects writes until it is back.
+fn stuck(for_s: u64) -> Run {
+    let failed_writes = Vec::from_iter((10..10 + for_s).map(|second| (second, 2)));
+    Run { failed_writes, ..timed(vec![kill(10, for_s, LEADER)], &[(1, 1)]) }
+}
+
+/// A run in which n2 takes over from a killed leader.
+fn failing_over(after_s: u64) -> Run {
+    Run { changes_s: vec![10 + after_s], ..timed(vec![kill(10, 20, LEADER)], &[(1, 1), (11 + after_s, 2)]) }
+}
+
+fn outcomes(run: &Run) -> Vec<FailoverOutcome> {
+    run.coverage().failover_attempts.iter().map(|attempt| attempt.outcome).collect()
+}
+
+/// Judges a batch with so many copies of each run. Like a large batch, it drops the coverage that the pool does not need.
+fn batch(runs: &[(usize, Run)]) -> Verdict {
+    let mut pool = CoveragePool::default();
+    for (copies, run) in runs {
+        let verdict = run.verdict(Verdict::Valid);
+        for _ in 0..*copies {
+            pool.add(verdict.valid, Some(verdict.coverage()).filter(|coverage| pool.needs(coverage)));
+        }
+    }
+    pool.conclude().verdict()
+}
+
+#[test]
+fn a_completed_failover_is_recorded_with_its_fault_and_duration() {
+    let [attempt] = &failing_over(2).coverage().failover_attempts[..] else { panic!() };
+    assert_eq!((attempt.fault, attempt.outcome, attempt.waited_ns), (0, Completed, 2 * SECOND_NS));
+}
+
+#[test]
+fn the_length_of_a_fault_decides_whether_a_failover_was_not_due_missed_or_failed() {
+    assert_eq!([1, 5, 31].map(|for_s| outcomes(&stuck(for_s))), [vec![], vec![Missed], vec![Failed]]);
+}
+
+#[test]
+fn an_overloaded_machine_is_not_a_failed_failover() {
+    let mut run = stuck(31);
+    run.info.controller_delay_us = Some(50_000);
+    assert_eq!(outcomes(&run), [Inconclusive]);
+}
+
+#[test]
+fn a_stalled_controller_is_not_a_failed_failover() {
+    let mut run = stuck(31);
+    run.info.stalls.push(Interval { start_ns: 12 * SECOND_NS, end_ns: 20 * SECOND_NS });
+    assert_eq!(outcomes(&run), [Inconclusive]);
+}
+
+#[test]
+fn a_system_that_was_never_seen_to_fail_over_has_no_violation() {
+    let mut run = stuck(31);
+    run.info.plan.failover_time = Some(FailoverExpectation::Unknown);
+    assert_eq!(outcomes(&run), [Missed]);
+}
+
+#[test]
+fn a_system_that_keeps_acknowledging_writes_has_no_violation() {
+    let run = Run { writes: vec![(1, 1), (35, 3)], failed_writes: vec![(36, 2)], ..stuck(31) };
+    assert_eq!(outcomes(&run), [Missed]);
+}
+
+#[test]
+fn no_failover_is_due_while_a_second_node_is_down() {
+    assert_eq!(outcomes(&timed(vec![kill(9, 40, node(2)), kill(10, 31, LEADER)], &[(1, 1)])), []);
+}
+
+#[test]
+fn a_failover_after_a_kill_is_not_credited_to_the_pause_before_it() {
+    let pause = TimedFault::new(5_000, 5_200, Pause { targets: LEADER });
+    let crash = TimedFault::new(10_400, 9_000, Kill { targets: LEADER });
+    let run = Run { changes_s: vec![11], ..timed(vec![pause, crash], &[(1, 1), (12, 2)]) };
+    assert_eq!(run.unmet(), ["a failover after a partition or pause"]);
+}
+
+#[test]
+fn an_earlier_failover_does_not_cancel_a_missed_one() {
+    let faults = vec![kill(10, 5, LEADER), kill(30, 5, node(2))];
+    let run = Run { changes_s: vec![11], ..timed(faults, &[(1, 1), (12, 2)]) };
+    assert_eq!(run.unmet(), ["the failovers that were due"]);
+}
+
+#[test]
+fn an_extension_holds_a_fault_past_the_limit_after_a_miss() {
+    let test = stuck(5).measure().1.failover_test.unwrap();
+    assert!(test.for_ms > 30_000 && test.until.is_some(), "{test:?}");
+}
+
+#[test]
+fn a_failed_failover_ends_the_extensions() {
+    assert!(stuck(31).measure().1.is_empty());
+}
+
+#[test]
+fn no_number_of_failovers_cancels_repeated_misses() {
+    assert_eq!(batch(&[(100, failing_over(1)), (2, stuck(5))]), Verdict::Unknown);
+}
+
+#[test]
+fn runs_in_which_no_failover_was_due_are_pooled_away() {
+    assert_eq!(batch(&[(2, failing_over(1)), (6, stuck(1))]), Verdict::Valid);
+}
+
+#[test]
+fn rare_misses_within_the_range_of_slow_failovers_pass() {
+    assert_eq!(batch(&[(100, failing_over(1)), (1, failing_over(3)), (2, stuck(5))]), Verdict::Valid);
+}
+
+#[test]
+fn a_slow_failover_does_not_excuse_frequent_misses() {
+    assert_eq!(batch(&[(6, failing_over(3)), (2, stuck(5))]), Verdict::Unknown);
+}
+
+#[test]
+fn operations_that_keep_failing_are_pooled_away_only_if_a_fault_explains_them() {
+    let is_thin = |fault_s| {
+        let responses = CoverageEntry::new(Requirement::Responses("write".to_owned()), RequirementScope::Run);
+        let run = Run {
+            operations: vec![responses],
+            failed_writes: Vec::from_iter((20..80).map(|second| (second, 1))),
+            ..Run::new(vec![kill(10, fault_s, node(2))], &[(1, 1)])
+        };
+        run.verdict(Verdict::Valid).coverage().is_thin
+    };
+    assert_eq!([is_thin(1), is_thin(80)], [false, true]);
+}
