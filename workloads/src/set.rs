@@ -19,7 +19,7 @@ use ordalia_history::verdict::Finding;
 use ordalia_history::verdict::details::VerdictCaveat;
 use ordalia_history::verdict::text::{count, many, time};
 use ordalia_history::{Event, EventType, FaultWindow, Operation, Outcome, Value, fault_windows};
-use ordalia_judge::Stats;
+use ordalia_judge::{LossCount, Stats};
 use ordalia_node::Body;
 
 use crate::register::Register;
@@ -388,7 +388,7 @@ impl Checker for LostWrites {
         }
         judgement.detail("acknowledged", acknowledged);
         judgement.detail("late_count", late);
-        judgement.detail("lost_count", lost.len());
+        judgement.set(&LossCount { lost_count: lost.len() as u64 });
         judgement.detail("unexpected_count", unexpected.len());
         judgement
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use ordalia_history::verdict::details::LinearizabilityFailureKinds;
 use ordalia_history::verdict::{Judgement, LinearizabilityFailure, TestVerdict, Verdict};
-use ordalia_judge::{COVERAGE, Coverage};
+use ordalia_judge::{CONTROLLER_STALLED, COVERAGE, Coverage, violation_size};
 use serde::{Deserialize, Serialize};
 
 use ordalia_store::metrics::Metrics;
@@ -22,6 +22,9 @@ pub struct CheckerVerdict {
     /// The kinds of the checker's findings that have this verdict, such as `stale-read`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub kinds: BTreeSet<String>,
+    /// The number of lost items, failing keys or anomalies in a violation. It is 0 for an unknown verdict.
+    #[serde(default)]
+    pub size: u64,
     /// The first reason that the checker gave. Empty if it gave none.
     pub why: String,
     /// What the checker's main violation is. Absent for an unknown verdict.
@@ -42,12 +45,18 @@ pub struct Diagnosis {
 impl CheckerVerdict {
     /// Creates a verdict that has no associated finding kind.
     pub fn new(checker: &str, verdict: Verdict, why: String) -> Self {
-        Self { checker: checker.to_owned(), verdict, kinds: BTreeSet::new(), why, diagnosis: None }
+        Self { checker: checker.to_owned(), verdict, kinds: BTreeSet::new(), size: 0, why, diagnosis: None }
+    }
+
+    /// Returns true if the checker could not decide only because the controller stalled.
+    pub(crate) fn is_due_to_stall(&self) -> bool {
+        self.kinds.len() == 1 && self.kinds.contains(CONTROLLER_STALLED)
     }
 
     fn from_judgement(checker: &str, judgement: &Judgement) -> Self {
         let why = judgement.main_finding().map(ToString::to_string).unwrap_or_default();
-        let mut checked = Self::new(checker, judgement.valid, why);
+        let mut checked =
+            Self { size: violation_size(judgement), ..Self::new(checker, judgement.valid, why) };
         for finding in &judgement.findings {
             if finding.valid == judgement.valid {
                 checked.kinds.insert(finding.kind.clone());

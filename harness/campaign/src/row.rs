@@ -166,7 +166,10 @@ impl TestResult for JobSummary {
     fn absorb(&mut self, other: &Self) {
         for found in other.not_valid.iter().filter(|found| found.verdict == self.verdict) {
             match self.not_valid.iter_mut().find(|own| own.checker == found.checker) {
-                Some(own) if own.verdict == found.verdict => own.kinds.extend(found.kinds.iter().cloned()),
+                Some(own) if own.verdict == found.verdict => {
+                    own.kinds.extend(found.kinds.iter().cloned());
+                    own.size = own.size.max(found.size);
+                }
                 Some(own) => own.clone_from(found),
                 None => self.not_valid.push(found.clone()),
             }

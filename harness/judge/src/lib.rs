@@ -37,9 +37,11 @@ pub use coverage::{
     FailoverOutcome, Requirement, RequirementScope, RunVerdict, TOO_FEW, is_shortage, may_hide_violation,
     requirements,
 };
-pub use evidence::{Stats, WriteCounts, WriteDetails, judge_opaque_keys, require_observation};
+pub use evidence::{
+    LossCount, Stats, WriteCounts, WriteDetails, judge_opaque_keys, require_observation, violation_size,
+};
 pub use run::{
-    ASSERTIONS, CLIENTS, ClientExceptions, FailingOperationTypes, FaultLimitations, JUDGEMENTS, LIVENESS,
-    REQUIRED_AVAILABILITY, RecordedRun, STATUS, STORE_FULL, StatusCheckCaveats, SuspectFaults,
-    find_shortfall, judge, judge_claim, judge_directory, withdraw_unconverged,
+    ASSERTIONS, CLIENTS, CONTROLLER_STALLED, ClientExceptions, FailingOperationTypes, FaultLimitations,
+    JUDGEMENTS, LIVENESS, REQUIRED_AVAILABILITY, RecordedRun, STATUS, STORE_FULL, StatusCheckCaveats,
+    SuspectFaults, find_shortfall, judge, judge_claim, judge_directory, withdraw_unconverged,
 };

@@ -7,6 +7,7 @@ use ordalia_checker::{Budget, Checker, HistoryView, Judgement, Message, Verdict,
 use ordalia_history::verdict::Finding;
 use ordalia_history::verdict::text::{count, many, time};
 use ordalia_history::{Operation, Outcome};
+use ordalia_judge::LossCount;
 use serde::Deserialize;
 
 use super::Effects;
@@ -240,6 +241,10 @@ impl Checker for JobEffects {
             } else if kind != DUPLICATED || !self.allows_duplicates {
                 judgement.broken(kind, describe_cases(&fates, kind, what).unwrap_or_default());
             }
+        }
+        if judgement.valid == Verdict::Invalid {
+            let lost = fates.anomalies.iter().filter(|(kind, _)| **kind != DUPLICATED);
+            judgement.set(&LossCount { lost_count: lost.map(|(_, cases)| cases.len() as u64).sum() });
         }
         if let Some((job, read)) = fates.unexpected {
             let why = message!(

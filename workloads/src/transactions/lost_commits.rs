@@ -13,6 +13,7 @@ use ordalia_checker::{Budget, Checker, HistoryView, Judgement, Verdict, message}
 use ordalia_generator::MAX_WRITES_PER_KEY;
 use ordalia_history::verdict::text::many;
 use ordalia_history::{Operation, Outcome, Value};
+use ordalia_judge::LossCount;
 use ordalia_vocabulary::txn::{MicroOp, MicroOpType};
 
 use super::plan::read;
@@ -139,6 +140,7 @@ impl Checker for LostCommits {
                 wrong(marker)
             );
             judgement.broken("lost-commit", why);
+            judgement.set(&LossCount { lost_count: lost.len() as u64 });
         } else if let Some((key, _)) = markers.iter().find(|(_, marker)| marker.is_none()) {
             let why = format!(
                 "the final read of key {key} is missing a committed append, and no later append to \

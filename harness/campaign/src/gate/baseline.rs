@@ -4,23 +4,24 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use ordalia_history::verdict::Verdict;
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use crate::Finding;
-use crate::gate::cell_runs::CellRuns;
+use crate::gate::cell_runs::{CellRuns, controller_delay_us};
+use crate::gate::change::{Decision, ValuesBySeed};
+use crate::gate::known::KnownFinding;
 use crate::gate::metric::Metric;
-use crate::gate::noise::ValuesBySeed;
-use crate::gate::rates::{RateChange, RateTest};
-use ordalia_store::metrics::Proportion;
-use ordalia_store::plan::{SettingsTable, TestPlan};
+use crate::gate::strength::TestStrength;
+use ordalia_store::plan::{Command, SettingsTable, TestPlan};
 use ordalia_store::record::{ConfinedPath, RecordError, read_json, write_json};
 
 /// The version of the file format. Other versions are not read.
-pub const VERSION: u32 = 3;
+pub const VERSION: u32 = 4;
 
 /// The expected results of a campaign.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Baseline {
     /// The version of the file's format: [`VERSION`].
     pub version: u32,
@@ -56,23 +57,13 @@ pub struct CellBaseline {
     pub ran: u64,
     /// The number of runs that were not valid. Cells with many of them run first if time is limited.
     pub failed: u64,
+    /// The shortest controller delay in any run, in microseconds, which shows how busy the machine was. Absent in virtual time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub controller_delay_us: Option<u64>,
+    /// How much the runs tested.
+    pub strength: TestStrength,
     /// The metrics for each seed, in repetition order.
     pub metrics: BTreeMap<Metric, ValuesBySeed>,
-}
-
-/// A known violation. An unknown verdict cannot be accepted.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct KnownFinding {
-    /// The name of the checker that reports the finding.
-    pub checker: String,
-    /// Why the finding is accepted.
-    pub reason: String,
-    /// The number of runs with the finding, among the [runs of the cell](CellBaseline::ran).
-    pub count: u64,
-    /// The kinds of the finding, such as `stale-read`, each with the number of runs that had it.
-    pub kinds: BTreeMap<String, u64>,
-    /// The number of runs that produced the finding, by seed.
-    pub seeds: BTreeMap<u64, u64>,
 }
 
 /// Why a baseline cannot be used.
@@ -83,9 +74,9 @@ pub enum BaselineError {
     Record(#[from] RecordError),
     /// The baseline uses a different format version.
     #[error(
-        "{}: expected a baseline of version {VERSION}, found {found}; add --update to this command to \
-         regenerate it",
-        path.display()
+        "{}: expected a baseline of version {VERSION}, found {found}; update it with: {}",
+        path.display(),
+        update_command(path)
     )]
     Version {
         /// The path of the baseline.
@@ -96,9 +87,9 @@ pub enum BaselineError {
     /// The baseline belongs to another matrix.
     #[error(
         "{}: the cells or settings in {campaign} have changed since the baseline was recorded: \
-         expected checksum {plan}, found {found}; add --update to this command to regenerate the \
-         baseline",
-        path.display()
+         expected checksum {plan}, found {found}; update the baseline with: {}",
+        path.display(),
+        update_command(path)
     )]
     Plan {
         /// The path of the baseline.
@@ -120,6 +111,30 @@ pub enum BaselineError {
         /// The name of the checker that reported the finding.
         checker: String,
     },
+}
+
+fn update_command(path: &Path) -> Command {
+    Command::new(["ordalia", "gate", "--baseline", &path.display().to_string(), "--update"])
+}
+
+/// The parts of an outdated baseline that the user supplied, and that an update therefore keeps.
+#[derive(Deserialize)]
+struct Outdated {
+    campaign: String,
+    cells: BTreeMap<String, OutdatedCell>,
+}
+
+#[derive(Deserialize)]
+struct OutdatedCell {
+    #[serde(default)]
+    known: Vec<OutdatedFinding>,
+}
+
+#[derive(Deserialize)]
+struct OutdatedFinding {
+    checker: String,
+    reason: String,
+    kinds: BTreeMap<String, IgnoredAny>,
 }
 
 /// Only the version of a baseline. It is read first, because other versions have other fields.
@@ -148,6 +163,21 @@ impl Baseline {
             }
         }
         Ok(baseline)
+    }
+
+    /// Reads only the campaign's path and the accepted findings from a baseline of another version. Returns `None` if the file
+    /// does not have them.
+    pub fn read_outdated(path: &Path) -> Option<Self> {
+        let outdated: Outdated = read_json(&ConfinedPath::new(path), "a baseline").ok()?;
+        let mut baseline = Self { campaign: outdated.campaign, ..Self::default() };
+        for (name, cell) in outdated.cells {
+            let known = &mut baseline.cells.entry(name).or_default().known;
+            for OutdatedFinding { checker, reason, kinds } in cell.known {
+                let kinds = kinds.into_keys().map(|kind| (kind, ValuesBySeed::new())).collect();
+                known.push(KnownFinding { checker, reason, kinds, sizes: ValuesBySeed::new() });
+            }
+        }
+        Some(baseline)
     }
 
     /// Checks that the baseline belongs to this matrix. `path` is named in the error.
@@ -184,43 +214,27 @@ impl Baseline {
     }
 }
 
-/// A rate of a known violation that is higher than in the baseline.
-pub(super) struct Rise {
-    /// The runs that have the violation now.
-    pub finding: Finding,
-    /// The kind that is more frequent. Absent if all findings of the checker were counted together.
-    pub kind: Option<String>,
-    pub before: Proportion,
-    pub now: Proportion,
-    pub change: RateChange,
-}
-
 impl CellBaseline {
-    /// Builds a cell's baseline from its [decided](CellRuns::decided) runs. `reason` returns the
+    /// Builds a cell's baseline from its runs. `reason` returns the
     /// justification for accepting a violation. Violations without one are omitted, and are treated as new.
     pub fn new(ran: &CellRuns<'_>, reason: impl Fn(&Finding) -> Option<String>) -> Self {
-        let mut cell = Self { ran: ran.count(), failed: ran.failed(), ..Self::default() };
+        let mut cell = Self {
+            ran: ran.count(),
+            failed: ran.failed(),
+            controller_delay_us: ran.runs.values().flatten().filter_map(|run| controller_delay_us(run)).min(),
+            strength: TestStrength::new(ran),
+            ..Self::default()
+        };
         for finding in ran.violations() {
             let Some(reason) = reason(&finding) else { continue };
-            let mut seeds = BTreeMap::new();
-            for seed in &finding.seeds {
-                *seeds.entry(*seed).or_default() += 1;
-            }
-            let kinds = ran.kinds(&finding);
-            cell.known.push(KnownFinding {
-                reason,
-                count: finding.count,
-                kinds,
-                seeds,
-                checker: finding.checker,
-            });
+            cell.known.push(KnownFinding::new(ran, &finding, reason));
         }
         for run in ran.runs.values().flatten().filter(|run| run.verdict == Verdict::Invalid) {
             let undecided = run.not_valid.iter().filter(|checked| checked.verdict == Verdict::Unknown);
             cell.undecided_by_violations.extend(undecided.map(|checked| checked.checker.clone()));
         }
         for metric in Metric::ALL {
-            let values = ran.metric(metric);
+            let values = ran.values(|run| metric.measure(run));
             if !values.is_empty() {
                 cell.metrics.insert(metric, values);
             }
@@ -229,43 +243,17 @@ impl CellBaseline {
     }
 
     /// Returns the reason for accepting a violation in new runs. Returns `None` if the violation is not
-    /// known, has a new kind, has spread to every run of another native seed, or has become more frequent.
+    /// known, has a new kind, or appears to have become more frequent or larger.
     pub fn reason(&self, ran: &CellRuns<'_>, finding: &Finding) -> Option<&str> {
         let known = self.find(&finding.checker)?;
-        let has_new_kind = ran.kinds(finding).keys().any(|kind| !known.kinds.contains_key(kind));
-        let is_new_seed = |same: &[u64]| {
-            !known.seeds.contains_key(&same[0]) && ran.for_seed(same[0]).count() == same.len() as u64
-        };
-        let has_spread = !ran.has_virtual_time() && finding.seeds.chunk_by(u64::eq).any(is_new_seed);
-        let rise = self.largest_rise(known, ran, RateTest::new(known.kinds.len()));
-        let has_risen = rise.is_some_and(|rise| rise.change >= RateChange::Undecided);
-        (!has_new_kind && !has_spread && !has_risen).then_some(known.reason.as_str())
+        let is_worse =
+            known.changes(ran, finding).iter().any(|(_, change)| change.decision >= Decision::Suspected);
+        (known.new_kind(ran, finding).is_none() && !is_worse).then_some(known.reason.as_str())
     }
 
     /// Returns the known violation for a checker.
     pub fn find(&self, checker: &str) -> Option<&KnownFinding> {
         self.known.iter().find(|known| known.checker == checker)
-    }
-
-    /// The rate that has risen most: a known violation's total, or one of its kinds. `None` if all are unchanged.
-    pub(super) fn largest_rise(
-        &self,
-        known: &KnownFinding,
-        ran: &CellRuns<'_>,
-        test: RateTest,
-    ) -> Option<Rise> {
-        let of_kinds = known.kinds.iter().map(|(kind, count)| (Some(kind), *count));
-        let mut rises = Vec::new();
-        for (kind, count) in of_kinds.chain([(None, known.count)]) {
-            let Some(finding) = ran.finding(&known.checker, Verdict::Invalid, kind.map(String::as_str))
-            else {
-                continue;
-            };
-            let before = Proportion::new(count, self.ran);
-            let now = Proportion::new(finding.count, ran.count());
-            rises.push(Rise { finding, kind: kind.cloned(), before, now, change: test.change(before, now) });
-        }
-        rises.into_iter().filter(|rise| rise.change > RateChange::Unchanged).max_by_key(|rise| rise.change)
     }
 }
 

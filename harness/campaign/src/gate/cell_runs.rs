@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::verdict::Verdict;
-use ordalia_judge::{BatchVerdict, CoveragePool};
+use ordalia_judge::{BatchVerdict, CoveragePool, may_hide_violation};
 
-use crate::gate::metric::Metric;
-use crate::gate::noise::ValuesBySeed;
+use crate::gate::change::ValuesBySeed;
 use crate::{CellSummary, CheckerVerdict, Finding, FirstOccurrence, JobResult, Summary};
 use ordalia_store::plan::Mode;
 
@@ -58,48 +57,39 @@ impl<'a> CellRuns<'a> {
         self.runs.values().flatten().filter(|run| run.verdict != Verdict::Valid).count() as u64
     }
 
-    /// Returns a copy containing only the runs that have a definite verdict or are
-    /// [thin](JobResult::is_thin).
-    pub fn decided(&self) -> Self {
+    /// Returns a copy that contains only the matching runs.
+    pub(super) fn filter(&self, keep: impl Fn(&JobResult) -> bool) -> Self {
         let mut runs = self.runs.clone();
         runs.retain(|_, seed_runs| {
-            seed_runs.retain(|run| run.verdict != Verdict::Unknown || run.is_thin());
+            seed_runs.retain(|run| keep(run));
             !seed_runs.is_empty()
         });
         Self { runs, ..*self }
     }
 
-    /// Pools the evidence from one decided run per seed, as a campaign would, preferring a valid run to a
-    /// thin one.
+    /// Returns a copy without the runs that are unknown because the controller stalled. They say nothing about the system, so
+    /// they are the only runs that others may replace.
+    #[must_use]
+    pub fn without_stalled(&self) -> Self {
+        self.filter(|run| {
+            let mut kinds = run.not_valid.iter().flat_map(|checked| &checked.kinds);
+            run.verdict != Verdict::Unknown
+                || !run.not_valid.iter().any(CheckerVerdict::is_due_to_stall)
+                || kinds.any(|kind| may_hide_violation(kind))
+        })
+    }
+
+    /// Pools the evidence from all runs, as a campaign would.
     ///
-    /// Returns `None` if every run has a violation, because a violation may end a run before it has any
-    /// evidence.
+    /// Returns `None` if no run is valid or thin, because a violation or an error may end a run before it has any evidence.
     pub fn coverage(&self) -> Option<BatchVerdict> {
         let mut pool = CoveragePool::default();
         let mut has_passing_run = false;
-        for runs in self.decided().runs.values() {
-            let Some(run) = runs.iter().find(|run| run.verdict == Verdict::Valid).or(runs.last()) else {
-                continue;
-            };
-            has_passing_run |= run.verdict != Verdict::Invalid;
+        for run in self.runs.values().flatten() {
+            has_passing_run |= run.verdict == Verdict::Valid || run.is_thin();
             pool.add(run.verdict, run.coverage.as_ref());
         }
         has_passing_run.then(|| pool.conclude())
-    }
-
-    /// The same cell with equally many runs of each seed. Seeds are rerun because of their results, which would bias a rate.
-    pub(super) fn balanced(mut self) -> Self {
-        let rounds = self.runs.values().map(Vec::len).min().unwrap_or(0);
-        for seed_runs in self.runs.values_mut() {
-            seed_runs.truncate(rounds);
-        }
-        self
-    }
-
-    /// The same cell with only the runs of one seed.
-    pub(super) fn for_seed(&self, seed: u64) -> Self {
-        let runs = self.runs.get(&seed).map(|runs| (seed, runs.clone()));
-        Self { runs: runs.into_iter().collect(), ..*self }
     }
 
     /// Returns the checkers that reported this verdict in any run.
@@ -139,23 +129,20 @@ impl<'a> CellRuns<'a> {
         finding
     }
 
-    /// Counts a finding's runs by finding kind.
-    pub fn kinds(&self, finding: &Finding) -> BTreeMap<String, u64> {
-        let mut kinds = BTreeMap::new();
+    /// Returns the kinds that a finding has in any run.
+    pub fn kinds(&self, finding: &Finding) -> BTreeSet<String> {
+        let mut kinds = BTreeSet::new();
         for (_, _, checked) in self.checker_verdicts() {
             if checked.checker == finding.checker && checked.verdict == finding.verdict {
-                for kind in &checked.kinds {
-                    *kinds.entry(kind.clone()).or_default() += 1;
-                }
+                kinds.extend(checked.kinds.iter().cloned());
             }
         }
         kinds
     }
 
-    /// Returns a metric's values, keyed by seed.
-    pub fn metric(&self, metric: Metric) -> ValuesBySeed {
-        let value = |run: &&JobResult| metric.measure(run);
-        let values = |runs: &Vec<&JobResult>| runs.iter().filter_map(value).collect::<Vec<f64>>();
+    /// Measures each run, omitting those without a value.
+    pub(super) fn values(&self, measure: impl Fn(&JobResult) -> Option<f64>) -> ValuesBySeed {
+        let values = |runs: &Vec<&JobResult>| Vec::from_iter(runs.iter().filter_map(|run| measure(run)));
         let by_seed = self.runs.iter().map(|(seed, runs)| (*seed, values(runs)));
         by_seed.filter(|(_, values)| !values.is_empty()).collect()
     }
@@ -172,4 +159,9 @@ impl<'a> CellRuns<'a> {
         }
         verdicts
     }
+}
+
+/// Returns the mean lateness of the controller's timers in a native run.
+pub(super) fn controller_delay_us(run: &JobResult) -> Option<u64> {
+    run.metrics.as_ref()?.controller_delay_us
 }

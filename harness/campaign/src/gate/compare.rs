@@ -2,286 +2,346 @@
 
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::many;
-use ordalia_judge::{TOO_FEW, may_hide_violation};
+use ordalia_judge::TOO_FEW;
+use ordalia_store::metrics::Proportion;
+use ordalia_store::record::RunInfo;
 
 use crate::gate::baseline::{Baseline, CellBaseline};
-use crate::gate::cell_runs::CellRuns;
-use crate::gate::concern::{GateIssue, GateReport};
-use crate::gate::metric::{Conditions, Metric};
-use crate::gate::noise::{self, MetricChange, SeedLimits};
-use crate::gate::rates::RateTest;
+use crate::gate::cell_runs::{CellRuns, controller_delay_us};
+use crate::gate::change::{Change, Decision, Reference, Sample};
+use crate::gate::concern::{CellChanges, GateIssue, GateReport};
+use crate::gate::known::KnownFinding;
+use crate::gate::metric::Metric;
+use crate::gate::strength::{TestStrength, has_become_rare};
 use crate::{CheckerVerdict, Finding, JobResult, Summary};
-use ordalia_store::metrics::Proportion;
 
-/// The number of runs of a native seed that must all show a change before it is reported.
-pub const CONFIRMATIONS: usize = 5;
+/// The minimum number of runs for a native cell to pass. A regression in a third of the runs then appears 97 % of the time.
+pub(super) const MIN_RUNS: u64 = 9;
 
-/// Compares a campaign's results with a baseline. `again` contains the rounds that reran some of the seeds.
-/// `machine` identifies where the campaign ran; `None` means the baseline's machine.
+/// An undecided cell gets no further round once it has this many runs and [`MIN_ROUNDS`] rounds.
+pub(super) const MAX_RUNS: u64 = 120;
+
+/// The number of rounds that an undecided cell gets, however many seeds it has.
+const MIN_ROUNDS: u64 = 10;
+
+/// The gate gives up on a cell once an overloaded machine has spoiled this many of its runs, and most of them.
+const MAX_SPOILED_RUNS: u64 = 2 * MIN_RUNS;
+
+/// A machine is busier than in the baseline if the controller's delay has grown by this factor. It hardly varies when idle.
+const BUSIER_FACTOR: f64 = 1.1;
+
+/// Compares a campaign's results with a baseline. `again` contains the later rounds. `machine` identifies where the campaign
+/// ran; `None` means the baseline's machine.
 pub fn compare(
     summary: &Summary,
     again: &[Summary],
     baseline: &Baseline,
     machine: Option<&str>,
 ) -> GateReport {
-    let mut report =
-        GateReport { done: summary.totals.done, planned: summary.totals.jobs, ..GateReport::default() };
+    let mut report = GateReport::default();
     let is_same_machine = machine.is_none_or(|machine| machine == baseline.machine);
-    let test = RateTest::new(baseline.known().map(|(_, known)| known.kinds.len().max(1)).sum());
-    for ran in CellRuns::from_rounds(summary, again) {
+    let cells = CellRuns::from_rounds(summary, again);
+    for all in &cells {
         // A cell without a baseline has no known findings and no metrics to compare.
         let nothing = CellBaseline::default();
-        let expected = baseline.cells.get(ran.name()).unwrap_or(&nothing);
-        let repetitions = baseline.repetitions as u64;
-        Comparison { ran: &ran, baseline: expected, repetitions, test, is_same_machine, report: &mut report }
-            .run();
+        let baseline = baseline.cells.get(all.name()).unwrap_or(&nothing);
+        let ran = &all.without_stalled();
+        let measured = &ran.filter(|run| !is_overloaded(run, baseline));
+        let mut comparison = Comparison {
+            all,
+            ran,
+            measured,
+            baseline,
+            is_same_machine,
+            report: &mut report,
+            concerns: Vec::new(),
+            changes: Vec::new(),
+        };
+        comparison.run();
+        comparison.finish();
     }
-    if !is_same_machine {
+    if !is_same_machine && cells.iter().any(|cell| !cell.has_virtual_time()) {
         report.notes.push(format!(
-            "recovery and latency of real runs were not compared: the baseline was measured with a \
+            "recovery time and latency of real runs were not compared: the baseline was measured with a \
              different build profile or on another machine, {}",
             baseline.machine
         ));
+    }
+
+    // One regression decides the gate, so the open questions need no answer.
+    if report.verdict() == Verdict::Invalid {
+        report.reruns.clear();
+        report.concerns.retain(|concern| !concern.needs_more_runs());
     }
     report.concerns.extend(summary.gaps.iter().cloned().map(GateIssue::Gap));
     report.concerns.sort_by_key(|concern| std::cmp::Reverse(concern.verdict()));
     report
 }
 
-/// The comparison of one cell.
-pub(super) struct Comparison<'a> {
-    pub ran: &'a CellRuns<'a>,
-    pub baseline: &'a CellBaseline,
-    /// The number of runs of each native seed in the baseline.
-    pub repetitions: u64,
-    pub test: RateTest,
-    is_same_machine: bool,
-    pub report: &'a mut GateReport,
+/// Returns true if a run's machine was overloaded, and much busier than when the baseline was recorded.
+fn is_overloaded(run: &JobResult, baseline: &CellBaseline) -> bool {
+    let limit_us = baseline.controller_delay_us.map(|delay_us| delay_us.saturating_mul(2));
+    controller_delay_us(run) > limit_us.max(Some(RunInfo::OVERLOAD_DELAY_US))
 }
 
-impl<'a> Comparison<'a> {
+/// The comparison of one cell.
+struct Comparison<'a> {
+    /// Every run of the cell.
+    all: &'a CellRuns<'a>,
+    /// The runs whose verdicts describe the system.
+    ran: &'a CellRuns<'a>,
+    /// The runs whose metrics describe the system.
+    measured: &'a CellRuns<'a>,
+    baseline: &'a CellBaseline,
+    is_same_machine: bool,
+    report: &'a mut GateReport,
+    concerns: Vec<GateIssue>,
+    changes: Vec<(String, Change)>,
+}
+
+impl Comparison<'_> {
+    fn cell(&self) -> String {
+        self.all.name().to_owned()
+    }
+
     fn run(&mut self) {
-        let ran = self.ran;
-        let cell = self.cell();
-        if ran.runs.is_empty() {
-            return self.report.concerns.push(GateIssue::NotRun { cell });
+        if self.all.runs.is_empty() {
+            return self.concerns.push(GateIssue::NotRun { cell: self.cell() });
         }
-        self.report.cells.push(cell.clone());
-        let wall_ms = ran.runs.values().flatten().map(|run| run.wall_ms).fold(0, u64::saturating_add);
-        self.report.wall_ms.insert(cell.clone(), wall_ms);
-        if ran.cell.cell.plan.deterministic {
-            let note =
-                format!("{cell} runs in virtual time, so slowdowns in pure computation are not detected");
-            self.report.notes.push(note);
+        if self.all.cell.cell.plan.deterministic {
+            let note = "runs in virtual time, so slowdowns in pure computation are not detected";
+            self.report.notes.push(format!("{} {note}", self.cell()));
         }
 
-        // A run that ends at a violation has bad metrics, and leaves other checkers undecided.
+        // A run that ends at a new violation has bad metrics, and leaves other checkers undecided.
         self.compare_violations();
-        let has_failed =
-            |concern: &GateIssue| concern.cell() == cell && concern.verdict() == Verdict::Invalid;
-        if self.report.concerns.iter().any(has_failed) {
-            return self.report.reruns.retain(|(name, _)| *name != cell);
+        if self.concerns.iter().any(|concern| matches!(concern, GateIssue::NewFinding { .. })) {
+            return;
         }
-        self.check_coverage();
-        self.compare_undecided();
-        for metric in Metric::OF_SYSTEM {
-            if ran.has_virtual_time() {
-                self.compare_median(metric);
-            } else {
-                self.compare_seeds(metric);
+        self.check_unknown_verdicts();
+        for metric in Metric::ALL {
+            self.compare_metric(metric);
+        }
+        if self.check_sample_size() {
+            self.check_coverage();
+            for known in &self.baseline.known {
+                self.check_recurrence(known);
             }
         }
     }
 
-    /// The name of the cell.
-    pub fn cell(&self) -> String {
-        self.ran.name().to_owned()
-    }
-
-    /// Judges a change seed by seed. `change` returns the concern about a single run, if that run shows the change.
-    ///
-    /// One run without the change clears its seed. A seed whose runs all show it is rerun until there are [`CONFIRMATIONS`] of them.
-    /// Only one seed is reported. `what` describes the change, for the note about seeds that were cleared.
-    pub fn confirm(
-        &mut self,
-        what: &str,
-        runs: impl IntoIterator<Item = (u64, Vec<&'a JobResult>)>,
-        change: impl Fn(u64, &JobResult) -> Option<GateIssue>,
-    ) {
-        let mut cleared = Vec::new();
-        let mut unconfirmed = Vec::new();
-        for (seed, runs) in runs {
-            let concerns: Vec<GateIssue> = runs.iter().filter_map(|run| change(seed, run)).collect();
-            let is_cleared = concerns.len() < runs.len();
-            let Some(concern) = concerns.into_iter().next() else { continue };
-            if is_cleared {
-                cleared.push(seed.to_string());
-            } else if runs.len() >= CONFIRMATIONS || self.ran.has_virtual_time() {
-                return self.report.concerns.push(concern);
-            } else {
-                unconfirmed.push((seed, concern));
-            }
-        }
-
+    /// Adds the cell's results to the report.
+    fn finish(self) {
         let cell = self.cell();
-        if !cleared.is_empty() {
-            let seeds = format!("{} ({})", many(cleared.len(), "seed"), cleared.join(", "));
-            self.report.notes.push(format!(
-                "{what} for {seeds} of {cell}, but not in every run, so this is treated as noise"
-            ));
+        // A round has every seed, because repeating only the suspicious ones would bias the means.
+        if self.needs_another_round() {
+            self.report.reruns.extend(self.all.cell.cell.plan.seeds.iter().map(|seed| (cell.clone(), seed)));
         }
-        self.report.reruns.extend(unconfirmed.iter().map(|(seed, _)| (cell.clone(), *seed)));
-        if let Some((_, concern)) = unconfirmed.into_iter().next() {
-            self.report.concerns.push(GateIssue::Unconfirmed(Box::new(concern)));
+        self.report.concerns.extend(self.concerns);
+        if self.all.runs.is_empty() {
+            return;
         }
+        let wall_ms = self.all.runs.values().flatten().map(|run| run.wall_ms).fold(0, u64::saturating_add);
+        self.report.wall_ms.insert(cell.clone(), wall_ms);
+        self.report.runs += self.all.count();
+        self.report.cells.push(CellChanges { cell, runs: self.measured.count(), changes: self.changes });
     }
 
-    /// The concern about a finding that the baseline does not accept.
-    pub fn new_finding(ran: &CellRuns<'_>, finding: Finding, kind: Option<String>) -> GateIssue {
-        let cell = ran.name().to_owned();
-        GateIssue::NewFinding {
-            cell,
-            target: ran.cell.cell.plan.target.clone(),
+    fn needs_another_round(&self) -> bool {
+        let runs = self.all.count();
+        let is_exhausted = runs >= MAX_RUNS.max(MIN_ROUNDS * self.all.runs.len() as u64);
+        let is_spoiled = runs - self.measured.count() >= MAX_SPOILED_RUNS.max(self.measured.count());
+        if self.all.has_virtual_time() || is_exhausted || is_spoiled {
+            return false;
+        }
+        // A cell that can no longer pass is continued only if it may still turn out to have regressed.
+        if self.concerns.iter().any(|concern| matches!(concern, GateIssue::NewFinding { .. })) {
+            return self.changes.iter().any(|(_, change)| change.decision == Decision::Suspected);
+        }
+        self.concerns.iter().any(GateIssue::needs_more_runs)
+    }
+
+    /// Reports a finding that the baseline does not accept.
+    fn add_finding(&mut self, finding: Finding, kind: Option<String>) {
+        let target = self.all.cell.cell.plan.target.clone();
+        self.concerns.push(GateIssue::NewFinding {
+            cell: self.cell(),
+            target,
             finding,
             kind,
-            runs: ran.count(),
+            runs: self.all.count(),
+        });
+    }
+
+    fn add_change(&mut self, name: String, change: Change) {
+        if change.decision != Decision::Passed {
+            let reproduce = self.all.runs[&change.worst_seed][0].reproduce.clone();
+            self.concerns.push(GateIssue::Worse { cell: self.cell(), name: name.clone(), change, reproduce });
+        }
+        self.changes.push((name, change));
+    }
+
+    /// Reports new violations, and accepted ones that have become more frequent or larger.
+    fn compare_violations(&mut self) {
+        for finding in self.ran.violations() {
+            let Some(known) = self.baseline.find(&finding.checker) else {
+                self.add_finding(finding, None);
+                continue;
+            };
+            if let Some(kind) = known.new_kind(self.ran, &finding) {
+                let of_kind = self.ran.finding(&known.checker, Verdict::Invalid, Some(&kind));
+                self.add_finding(of_kind.expect("a run has this kind"), Some(kind));
+                continue;
+            }
+            for (name, change) in known.changes(self.ran, &finding) {
+                self.add_change(name, change);
+            }
+            self.report.known.push(self.describe_known(&finding, known));
         }
     }
 
-    /// Reports seeds that were not run, and requirements that the runs do not meet together.
+    /// Describes an accepted violation in one line, including its kinds that no longer occur.
+    fn describe_known(&self, finding: &Finding, known: &KnownFinding) -> String {
+        let now = Proportion::new(finding.count, self.ran.count());
+        let before = known.frequency();
+        let cell = self.ran.name();
+        let KnownFinding { checker, reason, .. } = known;
+        let mut line = format!("{checker} is invalid in {now} runs of {cell} (baseline: {before}): {reason}");
+        let kinds_now = self.ran.kinds(finding);
+        for kind in known.kinds.keys().filter(|kind| !kinds_now.contains(*kind)) {
+            line += &format!("; {kind} no longer occurs in any run");
+        }
+        line
+    }
+
+    /// Reports an accepted violation that no run has now.
+    fn check_recurrence(&mut self, known: &KnownFinding) {
+        if self.ran.finding(&known.checker, Verdict::Invalid, None).is_some() {
+            return;
+        }
+        let cell = self.cell();
+        let runs = self.ran.count();
+        let before = known.frequency();
+        // Any change to the program changes all random choices in virtual time, so only native seeds keep their findings.
+        let has_reliable_seed = !self.ran.has_virtual_time() && known.has_reliable_seed();
+        if has_reliable_seed || has_become_rare(before, Proportion::new(0, runs)) {
+            let KnownFinding { checker, reason, .. } = known.clone();
+            self.concerns.push(GateIssue::MissingFinding { cell, checker, reason, runs });
+        } else {
+            self.report.notes.push(format!(
+                "the {} finding in {cell} occurred in {before} runs before and in none of {runs} now, \
+                 which could be due to chance; more seeds would show whether it is gone",
+                known.checker
+            ));
+        }
+    }
+
+    /// Reports the first unknown verdict that neither other runs nor an accepted violation can excuse.
+    fn check_unknown_verdicts(&mut self) {
+        let baseline = self.baseline;
+        let unknown = self.ran.filter(|run| unexcused(run, baseline).is_some());
+        let first = unknown.runs.values().flatten().find_map(|run| unexcused(run, baseline));
+        if let Some(finding) =
+            first.and_then(|checked| unknown.finding(&checked.checker, Verdict::Unknown, None))
+        {
+            self.add_finding(finding, None);
+        }
+    }
+
+    /// Checks that the cell has enough runs to pass, and returns whether it does.
+    fn check_sample_size(&mut self) -> bool {
+        let cell = self.cell();
+        let runs = self.measured.count();
+        let spoiled = self.all.count() - runs;
+        let seeds = Proportion::new(self.measured.runs.len() as u64, self.all.cell.cell.plan.seeds.len());
+        if seeds.complement().count() > 0 || (runs < MIN_RUNS && !self.all.has_virtual_time()) {
+            self.concerns.push(GateIssue::TooFewRuns { cell, seeds, runs, spoiled });
+            return false;
+        }
+        if spoiled > 0 {
+            let spoiled = many(spoiled, "run");
+            self.report.notes.push(format!(
+                "the machine was overloaded during {spoiled} of {cell}, so others took their place"
+            ));
+        }
+        true
+    }
+
+    /// Reports requirements that the runs do not meet together, and whatever only the baseline tested.
     fn check_coverage(&mut self) {
-        let ran = self.ran;
         let cell = self.cell();
-        let seeds = Proportion::new(ran.runs.len() as u64, ran.cell.cell.plan.seeds.len());
-        if seeds.complement().count() > 0 {
-            return self.report.concerns.push(GateIssue::TooFewRuns { cell, seeds });
-        }
-        let Some(coverage) = ran.coverage() else { return };
-        self.report.notes.extend(coverage.describe_thin().map(|thin| format!("{cell} has {thin}")));
-        if coverage.unmet.is_empty() {
-            return;
-        }
-
-        // A busy machine can leave a native run thin, so a rerun may provide the evidence.
-        for (seed, runs) in &ran.runs {
-            if !ran.has_virtual_time()
-                && runs.len() < CONFIRMATIONS
-                && runs.iter().all(|run| run.verdict == Verdict::Unknown)
-            {
-                self.report.reruns.insert((cell.clone(), *seed));
+        if let Some(coverage) = self.ran.coverage() {
+            self.report.notes.extend(coverage.describe_thin().map(|thin| format!("{cell} has {thin}")));
+            if !coverage.unmet.is_empty() {
+                return self.concerns.push(GateIssue::NotCovered { cell, unmet: coverage.unmet });
             }
         }
-        self.report.concerns.push(GateIssue::NotCovered { cell, unmet: coverage.unmet });
-    }
-
-    /// Reports a seed that no run could decide, and any run whose unknown verdict may hide a violation.
-    fn compare_undecided(&mut self) {
-        let ran = self.ran;
-        let baseline = self.baseline;
-        let concern = |seed, checked: &CheckerVerdict| {
-            let first = ran.for_seed(seed).finding(&checked.checker, Verdict::Unknown, None)?.first;
-            let in_all_seeds = ran.finding(&checked.checker, Verdict::Unknown, None)?;
-            Some(Self::new_finding(ran, Finding { first, ..in_all_seeds }, None))
-        };
-
-        let is_lasting =
-            |checked: &&CheckerVerdict| checked.kinds.iter().any(|kind| may_hide_violation(kind));
-        for (seed, runs) in &ran.runs {
-            if let Some(checked) = runs.iter().flat_map(|run| undecided(run, baseline)).find(is_lasting) {
-                return self.report.concerns.extend(concern(*seed, checked));
-            }
+        let shortfalls = TestStrength::new(self.measured).shortfalls(&self.baseline.strength);
+        if !shortfalls.is_empty() {
+            self.concerns.push(GateIssue::Weaker { cell, shortfalls });
         }
-        self.confirm("the verdict was unknown", ran.runs.clone(), |seed, run| {
-            concern(seed, undecided(run, baseline).first()?)
-        });
     }
 
-    /// Compares a metric of native runs.
-    fn compare_seeds(&mut self, metric: Metric) {
-        let Some(limits) = SeedLimits::new(metric, self.baseline) else { return };
-        if !self.is_same_machine && metric != Metric::ResponseRate {
+    fn compare_metric(&mut self, metric: Metric) {
+        let is_exact = self.all.has_virtual_time();
+        if metric.is_duration() && !is_exact && !self.is_same_machine {
             return;
         }
-        let mut runs = self.ran.decided().runs;
-        for seed_runs in runs.values_mut() {
-            seed_runs.retain(|run| metric.measure(run).is_some());
-        }
-        let cell = self.cell();
-        let baseline = self.baseline;
-        let is_same_machine = self.is_same_machine;
-        let is_busier = |seed, run: &JobResult| is_same_machine && noise::is_busier(baseline, seed, run);
-        let busier =
-            runs.iter().flat_map(|(seed, runs)| runs.iter().filter(|run| is_busier(*seed, run))).count();
-        if busier > 0 && metric == Metric::ResponseRate {
-            let runs = many(busier, "run");
-            let note = format!(
-                "in {runs} of {cell}, the machine was busier than when the baseline was recorded, so \
-                 wider limits applied"
-            );
-            self.report.notes.push(note);
-        }
-
-        self.report.compared += 1;
-        self.confirm(&format!("{} regressed", metric.name()), runs, |seed, run| {
-            let is_busier = is_busier(seed, run);
-            let conditions =
-                if is_same_machine && !is_busier { Conditions::Same } else { Conditions::Different };
-            let worsening = limits.exceeded(seed, metric.measure(run)?, conditions)?;
-            // A busy machine can make a system arbitrarily slow, but only an overloaded one makes it lose many more requests.
-            let may_be_load =
-                noise::is_overloaded(baseline, seed, run) || (is_busier && metric != Metric::ResponseRate);
-            Some(GateIssue::Worse {
-                cell: cell.clone(),
-                metric,
-                seed: Some(seed),
-                worsening,
-                may_be_load,
-                reproduce: Some(run.reproduce.clone()),
-            })
-        });
-    }
-
-    /// Compares a metric of runs in virtual time.
-    fn compare_median(&mut self, metric: Metric) {
         let Some(before) = self.baseline.metrics.get(&metric) else { return };
-        let cell = self.cell();
-        match noise::simulated(metric, before, &self.ran.decided().metric(metric)) {
-            MetricChange::Noise => self.report.compared += 1,
-            MetricChange::Worse(worsening) => {
-                self.report.compared += 1;
-                self.report.concerns.push(GateIssue::Worse {
-                    cell,
-                    metric,
-                    seed: None,
-                    worsening,
-                    may_be_load: false,
-                    reproduce: None,
-                });
-            }
-            MetricChange::Unknown(why) => {
-                let note = format!("not all metrics of {cell} were compared: {why}");
-                if !self.report.notes.contains(&note) {
-                    self.report.notes.push(note);
-                }
+        let Some(reference) = Reference::new(metric.scale(), before, is_exact) else { return };
+
+        let mut samples = Vec::new();
+        for (&seed, runs) in &self.measured.runs {
+            for run in runs {
+                let Some(value) = metric.measure(run) else { continue };
+                let allowance = match self.added_delay_ms(run) {
+                    Some(delay_ms) => metric.machine_allowance(reference.value(seed), delay_ms),
+                    None => 0.0,
+                };
+                samples.push(Sample { seed, value, allowance });
             }
         }
+        if let Some(change) = reference.compare(&samples) {
+            self.add_change(metric.name().to_owned(), change);
+        }
+
+        let busier = samples.iter().filter(|sample| sample.allowance > 0.0).count();
+        if metric == Metric::P50Ms && busier > 0 {
+            self.report.notes.push(format!(
+                "in {} of {}, the machine was busier than in the baseline, so moderate slowdowns were \
+                 attributed to it",
+                many(busier, "run"),
+                self.cell()
+            ));
+        }
+    }
+
+    /// Returns how much later the controller's timers fired than in the baseline, or `None` if the conditions were the same.
+    fn added_delay_ms(&self, run: &JobResult) -> Option<f64> {
+        if self.all.has_virtual_time() {
+            return None;
+        }
+        if !self.is_same_machine {
+            return Some(0.0);
+        }
+        let before_ms = self.baseline.controller_delay_us? as f64 / 1e3;
+        let now_ms = controller_delay_us(run)? as f64 / 1e3;
+        (now_ms > BUSIER_FACTOR * before_ms).then_some(now_ms - before_ms)
     }
 }
 
-/// The unknown judgements of a run that neither other seeds nor a known violation can excuse.
-fn undecided<'r>(run: &'r JobResult, baseline: &CellBaseline) -> Vec<&'r CheckerVerdict> {
+/// Returns an unknown judgement of a run, unless the run is thin or an accepted violation explains it.
+fn unexcused<'r>(run: &'r JobResult, baseline: &CellBaseline) -> Option<&'r CheckerVerdict> {
     if run.is_thin() {
-        return Vec::new();
+        return None;
     }
     let is_excused = |checked: &CheckerVerdict| {
         run.verdict == Verdict::Invalid
             && (baseline.undecided_by_violations.contains(&checked.checker)
-                || checked.kinds.contains(TOO_FEW))
+                || checked.kinds.contains(TOO_FEW)
+                || checked.is_due_to_stall())
     };
-    run.not_valid
-        .iter()
-        .filter(|checked| checked.verdict == Verdict::Unknown && !is_excused(checked))
-        .collect()
+    run.not_valid.iter().find(|checked| checked.verdict == Verdict::Unknown && !is_excused(checked))
 }
 
 #[cfg(test)]

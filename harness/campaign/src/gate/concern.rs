@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::verdict::Verdict;
 
-use crate::gate::metric::Metric;
-use crate::gate::noise::MetricRegression;
+use crate::gate::change::{Change, Decision};
 use crate::shard::MissingResults;
 use crate::{Finding, JobId, link_to_run};
 use ordalia_store::metrics::Proportion;
@@ -26,42 +25,23 @@ pub enum GateIssue {
         /// The number of runs of the cell.
         runs: u64,
     },
-    /// A known finding occurs in a larger fraction of runs.
-    MoreFrequent {
-        /// The name of the cell.
-        cell: String,
-        /// The runs that have the finding now.
-        finding: Finding,
-        /// The kind that is more frequent. Absent if all findings of the checker were counted together.
-        kind: Option<String>,
-        /// The runs of the baseline that had the finding.
-        before: Proportion,
-        /// The runs that have it now.
-        now: Proportion,
-        /// False if there are too few runs to rule out chance, in which case the result is unknown.
-        is_significant: bool,
-    },
-    /// Every run of a seed has a known violation, which that seed never had in the baseline.
-    Spread {
-        /// The name of the cell.
-        cell: String,
-        /// The runs of that seed.
-        finding: Finding,
-    },
-    /// A metric is worse by more than the noise.
+    /// A metric or an accepted finding has regressed, or the runs do not rule that out.
     Worse {
         /// The name of the cell.
         cell: String,
-        /// The metric that regressed.
-        metric: Metric,
-        /// The seed that regressed. Absent in virtual time, where the median across all seeds is used.
-        seed: Option<u64>,
+        /// What was compared, such as `error rate`.
+        name: String,
         /// The values before and now.
-        worsening: MetricRegression,
-        /// Whether the regression could be caused by machine load rather than by the system under test.
-        may_be_load: bool,
-        /// The command that reproduces the run of that seed.
-        reproduce: Option<String>,
+        change: Change,
+        /// The command that reproduces the worst run.
+        reproduce: String,
+    },
+    /// The runs tested less than the baseline's did.
+    Weaker {
+        /// The name of the cell.
+        cell: String,
+        /// What has become rare, each with its counts before and now.
+        shortfalls: Vec<String>,
     },
     /// A known finding was expected to recur, but did not.
     MissingFinding {
@@ -74,19 +54,21 @@ pub enum GateIssue {
         /// The number of runs of the cell.
         runs: u64,
     },
-    /// A seed's result changed, but the budget ran out before reruns could confirm the change.
-    Unconfirmed(Box<GateIssue>),
     /// No run of a cell was completed: the time limit was too short, or the campaign was interrupted.
     NotRun {
         /// The name of the cell.
         cell: String,
     },
-    /// Some seeds of a cell were not run, so a regression may have been missed.
+    /// A cell lacks some seeds or has too few runs, so a regression may have been missed.
     TooFewRuns {
         /// The name of the cell.
         cell: String,
         /// The seeds that were run, among all seeds of the cell.
         seeds: Proportion,
+        /// The number of runs that count.
+        runs: u64,
+        /// The number of runs that do not count because the machine was overloaded.
+        spoiled: u64,
     },
     /// The runs of a cell do not meet its requirements, even together.
     NotCovered {
@@ -105,12 +87,9 @@ impl GateIssue {
     pub fn verdict(&self) -> Verdict {
         match self {
             Self::NewFinding { finding, .. } => finding.verdict,
-            Self::MoreFrequent { is_significant: true, .. }
-            | Self::Spread { .. }
-            | Self::Worse { may_be_load: false, .. } => Verdict::Invalid,
-            Self::MoreFrequent { .. }
-            | Self::Worse { .. }
-            | Self::Unconfirmed(_)
+            Self::Worse { change, .. } if change.decision == Decision::Regressed => Verdict::Invalid,
+            Self::Worse { .. }
+            | Self::Weaker { .. }
             | Self::MissingFinding { .. }
             | Self::NotRun { .. }
             | Self::TooFewRuns { .. }
@@ -119,21 +98,35 @@ impl GateIssue {
         }
     }
 
+    /// Returns true if this is an open question that more runs could answer.
+    pub(super) fn needs_more_runs(&self) -> bool {
+        matches!(self, Self::Worse { .. } | Self::TooFewRuns { .. }) && self.verdict() == Verdict::Unknown
+    }
+
     /// Returns the name of the affected cell, or `shards` for a gap.
     pub fn cell(&self) -> &str {
         match self {
             Self::NewFinding { cell, .. }
-            | Self::MoreFrequent { cell, .. }
-            | Self::Spread { cell, .. }
+            | Self::Weaker { cell, .. }
             | Self::TooFewRuns { cell, .. }
             | Self::NotCovered { cell, .. }
             | Self::Worse { cell, .. }
             | Self::MissingFinding { cell, .. }
             | Self::NotRun { cell } => cell,
-            Self::Unconfirmed(concern) => concern.cell(),
             Self::Gap(_) => "shards",
         }
     }
+}
+
+/// Everything that was compared in one cell.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct CellChanges {
+    /// The name of the cell.
+    pub cell: String,
+    /// The number of runs that count.
+    pub runs: u64,
+    /// Each compared quantity, with its name.
+    pub changes: Vec<(String, Change)>,
 }
 
 /// The result of a comparison with a baseline.
@@ -143,18 +136,14 @@ pub struct GateReport {
     pub concerns: Vec<GateIssue>,
     /// The seeds that must be run again before the comparison is final, with their cells.
     pub reruns: BTreeSet<JobId>,
-    /// One line per finding that occurred about as often as the baseline allows.
+    /// One line per accepted finding that occurred.
     pub known: Vec<String>,
-    /// Notes about what was not compared, and about changes that were noise.
+    /// Notes about what was not compared, and about the machine's load.
     pub notes: Vec<String>,
     /// The cells with completed runs, in order.
-    pub cells: Vec<String>,
-    /// The number of compared metrics.
-    pub compared: usize,
-    /// The number of completed runs.
-    pub done: u64,
-    /// The number of runs in the campaign.
-    pub planned: u64,
+    pub cells: Vec<CellChanges>,
+    /// The number of completed runs in all rounds.
+    pub runs: u64,
     /// The time of the runs of each cell, in milliseconds.
     pub wall_ms: BTreeMap<String, u64>,
     /// The path or URL of the results directory, used for links to reports.
@@ -164,13 +153,7 @@ pub struct GateReport {
 impl GateReport {
     /// The link to the report of a finding, if its run is stored.
     pub(crate) fn link(&self, concern: &GateIssue) -> Option<String> {
-        let finding = match concern {
-            GateIssue::NewFinding { finding, .. }
-            | GateIssue::MoreFrequent { finding, .. }
-            | GateIssue::Spread { finding, .. } => finding,
-            GateIssue::Unconfirmed(concern) => return self.link(concern),
-            _ => return None,
-        };
+        let GateIssue::NewFinding { finding, .. } = concern else { return None };
         let path = link_to_run(finding.first.directory.as_ref()?, Some(&finding.checker));
         Some(format!("{}/{path}", self.results.trim_end_matches('/')))
     }

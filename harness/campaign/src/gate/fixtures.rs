@@ -6,7 +6,7 @@ use ordalia_history::verdict::Verdict;
 use ordalia_judge::{Coverage, CoverageEntry, Requirement, RequirementScope};
 
 use crate::gate::baseline::{Baseline, VERSION};
-use crate::gate::concern::GateIssue;
+use crate::gate::concern::{CellChanges, GateIssue};
 use crate::{
     CampaignOutcome, CampaignStopReason, Cell, CheckerVerdict, Finding, FirstOccurrence, Job, JobResult,
     Plan, PlanRecord, Run, Summary,
@@ -100,4 +100,9 @@ pub fn new_violation(cell: &str, checker: &str, why: &str) -> GateIssue {
     let verdict = Verdict::Invalid;
     let finding = Finding { checker, verdict, seeds: vec![7], count: 1, first };
     GateIssue::NewFinding { cell: cell.to_owned(), target: "kv".to_owned(), finding, kind: None, runs: 3 }
+}
+
+/// Cells with these names, each with nine runs and nothing to compare.
+pub fn compared(names: &[&str]) -> Vec<CellChanges> {
+    names.iter().map(|name| CellChanges { cell: (*name).to_owned(), runs: 9, changes: Vec::new() }).collect()
 }

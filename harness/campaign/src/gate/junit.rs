@@ -12,7 +12,7 @@ use crate::junit::TestCase;
 pub fn test_cases(report: &GateReport) -> Vec<TestCase> {
     let mut cells: BTreeMap<&str, Vec<&GateIssue>> = BTreeMap::new();
     for cell in &report.cells {
-        cells.insert(cell, Vec::new());
+        cells.insert(&cell.cell, Vec::new());
     }
     for concern in &report.concerns {
         cells.entry(concern.cell()).or_default().push(concern);
@@ -42,11 +42,11 @@ pub fn test_cases(report: &GateReport) -> Vec<TestCase> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::gate::fixtures::new_violation;
+    use crate::gate::fixtures::{compared, new_violation};
 
     #[test]
     fn each_cell_is_a_case() {
-        let mut found = GateReport { cells: vec!["bad".into(), "good".into()], ..GateReport::default() };
+        let mut found = GateReport { cells: compared(&["bad", "good"]), ..GateReport::default() };
         found.concerns.push(new_violation("bad", "linearizable", "stale"));
         found.concerns.push(GateIssue::NotRun { cell: "late".into() });
         let cases = test_cases(&found);

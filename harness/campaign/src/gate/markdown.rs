@@ -3,9 +3,9 @@
 use std::fmt::Write;
 
 use ordalia_history::verdict::Verdict;
-use ordalia_history::verdict::text::{count, many};
+use ordalia_history::verdict::text::many;
 
-use crate::gate::concern::{GateIssue, GateReport};
+use crate::gate::concern::{CellChanges, GateIssue, GateReport};
 use crate::gate::words::{Words, short};
 
 /// The number of concerns with details.
@@ -42,20 +42,19 @@ pub fn markdown(report: &GateReport) -> String {
     }
 
     // Summarize the runs, and list the accepted findings and the notes.
-    let metrics = match report.compared {
-        0 => "no metrics were compared".to_owned(),
-        compared => {
-            format!("{} within baseline noise or better", many(compared - worse(report), "metric"))
+    let runs = many(report.runs, "run");
+    let cells = many(report.cells.len(), "cell");
+    let _ = writeln!(text, "{runs} across {cells} took {:.0} s.", report.seconds(None));
+    if report.verdict() == Verdict::Valid {
+        let _ = writeln!(
+            text,
+            "\n<details><summary>What this pass could have missed (95 % confidence)</summary>\n"
+        );
+        for cell in &report.cells {
+            sensitivity(&mut text, cell);
         }
-    };
-    let _ = writeln!(
-        text,
-        "{} of {} across {}; {metrics}. The runs took {:.0} s.",
-        count(report.done),
-        many(report.planned, "run"),
-        many(report.cells.len(), "cell"),
-        report.seconds(None)
-    );
+        let _ = writeln!(text, "\n</details>");
+    }
     if !report.known.is_empty() {
         let _ = writeln!(text, "\nThe baseline accepts these findings:\n");
         for line in &report.known {
@@ -109,12 +108,20 @@ fn section(text: &mut String, concern: &GateIssue) {
     }
 }
 
-fn worse(report: &GateReport) -> usize {
-    let is_worse = |concern: &&GateIssue| match concern {
-        GateIssue::Unconfirmed(inner) => matches!(**inner, GateIssue::Worse { .. }),
-        _ => matches!(concern, GateIssue::Worse { .. }),
-    };
-    report.concerns.iter().filter(is_worse).count()
+/// Adds the largest regressions that a cell's runs do not rule out.
+fn sensitivity(text: &mut String, cell: &CellChanges) {
+    // A more frequent regression would have appeared in at least one run, 19 times out of 20.
+    let percent = (100.0 * (1.0 - 0.05_f64.powf((cell.runs as f64).recip()))).ceil();
+    let runs = many(cell.runs, "run");
+    let _ = writeln!(text, "- `{}` ({runs}): any regression in under {percent} % of runs", plain(&cell.cell));
+    for (name, change) in &cell.changes {
+        let [before, now] = [change.before, change.now].map(|value| change.unit.text(value));
+        let bound = match change.bound {
+            Some(bound) => format!("{} at worst", change.unit.text(bound)),
+            None => "too few runs for a bound".to_owned(),
+        };
+        let _ = writeln!(text, "  - {}: {before} before, {now} now, {bound}", plain(name));
+    }
 }
 
 /// Escapes Markdown in a text, which may come from histories and nodes.

@@ -5,14 +5,11 @@
 //! checks a new run of the campaign against it:
 //!
 //! - A new violation fails the gate, even if it occurs in only one run.
-//! - Native runs use the same schedules as the baseline, so they are compared seed by seed. A seed whose
-//!   result changed is rerun, and the change is reported only if every run shows it. This applies to unknown
-//!   verdicts, known violations and metrics ([`noise`]).
-//! - In virtual time a rerun would be identical, but any code change reshuffles the seeds, so these cells are
-//!   compared as statistical samples.
-//! - A cell's runs pool their evidence, as in a campaign. An unmet requirement results in an unknown verdict.
-//! - A known violation fails the gate if it becomes significantly more frequent. If it disappears, either the
-//!   defect was fixed or the checks no longer work.
+//! - Metrics, and the frequency and size of each known violation, are compared as distributions (`change.rs`). Every run counts.
+//!   A native cell is repeated, one round of all its seeds at a time, until each comparison is decided.
+//! - A cell's runs pool their evidence, as in a campaign. The verdict is unknown if a requirement is unmet, or if the runs
+//!   tested less than the baseline's did (`strength.rs`).
+//! - If a known violation disappears, either the defect was fixed or the checks no longer work.
 //!
 //! [`markdown`], [`junit`] and [`annotations`] format the report. [`order`] decides which jobs run first if
 //! time is limited.
@@ -20,21 +17,24 @@
 pub mod annotations;
 mod baseline;
 mod cell_runs;
+mod change;
 mod compare;
 mod concern;
-mod findings;
 #[cfg(test)]
 mod fixtures;
 pub mod junit;
+mod known;
 pub mod markdown;
 mod metric;
-pub mod noise;
 pub mod order;
-mod rates;
+mod strength;
 mod words;
 
-pub use baseline::{Baseline, BaselineError, CellBaseline, KnownFinding, VERSION};
+pub use baseline::{Baseline, BaselineError, CellBaseline, VERSION};
 pub use cell_runs::CellRuns;
-pub use compare::{CONFIRMATIONS, compare};
-pub use concern::{GateIssue, GateReport};
+pub use change::{Change, Decision, ValuesBySeed};
+pub use compare::compare;
+pub use concern::{CellChanges, GateIssue, GateReport};
+pub use known::KnownFinding;
 pub use metric::Metric;
+pub use strength::TestStrength;

@@ -3,9 +3,9 @@
 use ordalia_history::verdict::text::{many, shorten};
 use ordalia_history::verdict::{self, Verdict};
 
+use crate::gate::change::{Change, Decision};
+use crate::gate::compare::MIN_RUNS;
 use crate::gate::concern::GateIssue;
-use crate::gate::metric::Metric;
-use crate::gate::noise::MetricRegression;
 use crate::{Finding, FirstOccurrence};
 
 /// The text of a concern.
@@ -24,18 +24,30 @@ impl Words {
             GateIssue::NewFinding { finding, kind, runs, .. } => {
                 Self::new_finding(finding, kind.as_deref(), *runs)
             }
-            GateIssue::MoreFrequent { finding, kind, before, now, is_significant, .. } => {
-                let rates = format!("it occurred in {before} runs before and in {now} now");
-                Self::more_frequent(finding, kind.as_deref(), &rates, *is_significant)
+            GateIssue::Worse { name, change, reproduce, .. } => {
+                Self { reproduce: Some(reproduce.clone()), ..Self::worse(name, change) }
             }
-            GateIssue::Spread { finding, .. } => Self::spread(finding),
-            GateIssue::Unconfirmed(concern) => Self::new(concern).unconfirmed(),
-            GateIssue::Worse { metric, seed, worsening, may_be_load, reproduce, .. } => {
-                Self { reproduce: reproduce.clone(), ..Self::worse(*metric, *seed, *worsening, *may_be_load) }
+            GateIssue::Weaker { shortfalls, .. } => {
+                let why = format!(
+                    "if that is intended, run with --update. It now has less of: {}",
+                    shortfalls.join("; ")
+                );
+                Self::plain("the test is weaker than its baseline", why)
             }
             GateIssue::NotCovered { unmet, .. } => Self::plain("a requirement is unmet", unmet.join(". ")),
-            GateIssue::TooFewRuns { seeds, .. } => {
-                Self::plain("too few runs", format!("only {seeds} seeds were run; allow a larger --budget"))
+            GateIssue::TooFewRuns { seeds, runs, spoiled, .. } => {
+                let found = match seeds.complement().count() {
+                    0 => format!("a pass requires {MIN_RUNS} runs, found {runs}"),
+                    _ => format!("only {seeds} seeds were tested"),
+                };
+                let remedy = match spoiled {
+                    0 => "allow a larger --budget".to_owned(),
+                    _ => format!(
+                        "the machine was overloaded during {}, so use an idle one or a lower rate",
+                        many(*spoiled, "other run")
+                    ),
+                };
+                Self::plain("too few runs", format!("{found}; {remedy}"))
             }
             GateIssue::MissingFinding { checker, reason, runs, .. } => {
                 let why = format!(
@@ -74,71 +86,16 @@ impl Words {
         Self { title, why, reproduce: Some(reproduce.clone()) }
     }
 
-    fn more_frequent(finding: &Finding, kind: Option<&str>, rates: &str, is_significant: bool) -> Self {
-        let name = match kind {
-            Some(kind) => format!("the known {kind} finding from {}", finding.checker),
-            None => format!("the known {} finding", finding.checker),
-        };
-        let example = format!("Seed {}: {}", finding.first.seed, finding.first.why);
-        let reproduce = Some(finding.first.reproduce.clone());
-        if is_significant {
-            return Self {
-                title: format!("{name} regressed"),
-                why: format!("{rates}. {example}"),
-                reproduce,
-            };
+    fn worse(name: &str, change: &Change) -> Self {
+        let [before, now] = [change.before, change.now].map(|value| change.unit.text(value));
+        let scope = change.seed.map_or(String::new(), |seed| format!(" of seed {seed}"));
+        let why = format!("{before} before, {now} now, on average over {}{scope}", many(change.runs, "run"));
+        if change.decision == Decision::Regressed {
+            return Self::plain(format!("{name} regressed"), why);
         }
-        let remedy = "There are too few runs to rule out chance, so add more seeds to the cell";
-        Self {
-            title: format!("{name} may have regressed"),
-            why: format!("{rates}. {remedy}. {example}"),
-            reproduce,
-        }
-    }
-
-    fn spread(finding: &Finding) -> Self {
-        let FirstOccurrence { seed, why, reproduce, .. } = &finding.first;
-        Self {
-            title: format!("the known {} finding has spread to another seed", finding.checker),
-            why: format!(
-                "seed {seed} never triggered it in the baseline, but now does in every run ({}): {why}",
-                finding.count
-            ),
-            reproduce: Some(reproduce.clone()),
-        }
-    }
-
-    fn unconfirmed(self) -> Self {
-        let remedy = "The gate stopped before reruns could confirm or rule out this change, so allow a larger \
-             --budget";
-        Self { title: format!("unconfirmed: {}", self.title), why: format!("{remedy}: {}", self.why), ..self }
-    }
-
-    fn worse(metric: Metric, seed: Option<u64>, worsening: MetricRegression, may_be_load: bool) -> Self {
-        let scope = seed.map_or(String::new(), |seed| format!("in each run of seed {seed}: "));
-        let why = format!(
-            "{scope}{} before, {} now: worse by {}; the limit is {}",
-            metric.text(worsening.before),
-            metric.text(worsening.now),
-            difference(metric, (worsening.before - worsening.now).abs()),
-            difference(metric, worsening.allowed)
-        );
-        if !may_be_load {
-            return Self::plain(format!("{} regressed", metric.name()), why);
-        }
-        let why = format!(
-            "{why}. However, the machine was busier than when the baseline was recorded, so rerun the \
-             gate on an idle machine. If it was already idle, the system now uses more CPU time"
-        );
-        Self::plain(format!("{} may have regressed", metric.name()), why)
-    }
-}
-
-/// Formats a difference of a metric with its unit.
-fn difference(metric: Metric, value: f64) -> String {
-    match metric {
-        Metric::ResponseRate => format!("{:.2} percentage points", value * 100.0),
-        Metric::RecoveryMs | Metric::P99Ms | Metric::ControllerDelayMs => metric.text(value),
+        let remedy =
+            "That is too few runs to decide; allow a larger --budget if it ran out, or add seeds to the cell";
+        Self::plain(format!("{name} may have regressed"), format!("{why}. {remedy}"))
     }
 }
 

@@ -42,7 +42,7 @@ fn the_gate_passes_without_a_change_and_reports_a_planted_bug() {
     assert_eq!(status(&unchanged), 0, "{}{}", said(&unchanged), stderr_of(&unchanged));
     assert!(said(&unchanged).starts_with("## Ordalia: no regression"), "{}", said(&unchanged));
     assert!(
-        said(&unchanged).contains("8 of 8 runs across 1 cell; 3 metrics within baseline noise"),
+        said(&unchanged).contains("(8 runs): any regression in under 32 % of runs"),
         "{}",
         said(&unchanged)
     );
@@ -79,7 +79,8 @@ fn a_known_finding_needs_a_reason_and_must_be_found_again() {
     // A finding in the baseline that no longer occurs.
     let mut text = json(&baseline);
     let cell = text["cells"].as_object_mut().unwrap().values_mut().next().unwrap();
-    let lost = serde_json::json!({"checker": "lost", "reason": "known", "count": 2, "kinds": {}, "seeds": {"0": 1, "1": 1}});
+    let lost =
+        serde_json::json!({"checker": "lost", "reason": "known", "kinds": {}, "sizes": {"0": [1], "1": [1]}});
     cell["known"].as_array_mut().unwrap().push(lost);
     fs::write(&baseline, text.to_string()).unwrap();
     let vanished = gate(&baseline, &[]);
@@ -100,8 +101,8 @@ fn wrong_baselines_and_flags_are_errors() {
         assert_eq!(status(&output), 254, "{}", stderr_of(&output));
         assert!(stderr_of(&output).contains(expected), "{}", stderr_of(&output));
     };
-    refusal(&[], "expected a baseline of version 3, found 7");
-    let empty = r#"{"version": 3, "campaign": "ci.toml", "plan": "00000000", "ordalia": "0.1.0", "machine": "",
+    refusal(&[], "expected a baseline of version 4, found 7");
+    let empty = r#"{"version": 4, "campaign": "ci.toml", "plan": "00000000", "ordalia": "0.1.0", "machine": "",
         "repetitions": 5, "cells": {}}"#;
     fs::write(&baseline, empty).unwrap();
     refusal(&[], "found 00000000;");

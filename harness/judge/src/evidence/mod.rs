@@ -3,10 +3,12 @@
 mod imported;
 mod keys;
 mod late;
+mod loss;
 mod opaque_keys;
 mod shapes;
 mod stats;
 
 pub use imported::require_observation;
+pub use loss::{LossCount, violation_size};
 pub use opaque_keys::judge_opaque_keys;
 pub use stats::{Stats, WriteCounts, WriteDetails};

@@ -26,7 +26,7 @@ mod weaker;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use blame::withdraw_unconverged;
+pub use blame::{CONTROLLER_STALLED, withdraw_unconverged};
 pub use capacity::STORE_FULL;
 pub use clients::ClientExceptions;
 pub use directory::{find_shortfall, judge_directory};

@@ -7,6 +7,7 @@ use ordalia_history::verdict::{Judgement, Verdict, message};
 use ordalia_store::record::{PreloadCheck, PreloadKeys, PreloadReads, RunInfo};
 
 use super::probe::ERROR_LENGTH;
+use crate::LossCount;
 
 /// Judges the preloaded data. Returns `None` for a run without any.
 pub(super) fn judge_preload(info: &RunInfo) -> Option<Judgement> {
@@ -63,6 +64,9 @@ fn judge_reads(check: &PreloadCheck, judgement: &mut Judgement) {
             );
             judgement.unknown("unread", why);
         }
+    }
+    if let Some(lost_count) = check.nodes.iter().filter_map(|reads| Some(reads.lost.as_ref()?.count)).max() {
+        judgement.set(&LossCount { lost_count });
     }
     if check.unread > 0 && judgement.valid == Verdict::Valid {
         let advice = check.nodes.first().map(advice).unwrap_or_default();

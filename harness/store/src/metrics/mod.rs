@@ -17,6 +17,7 @@ mod load;
 mod proportion;
 mod run;
 pub mod statistics;
+mod steady;
 mod stored;
 
 pub use faults::{FaultImpact, FaultTransition};
@@ -24,4 +25,5 @@ pub use latencies::Latencies;
 pub use latency::{Latency, Quantiles, quantiles};
 pub use proportion::Proportion;
 pub use run::{MAX_MEDIAN_LAG, MIN_GAP, Metrics, RunRecord, metrics};
+pub use steady::SteadyState;
 pub use stored::metrics_of;

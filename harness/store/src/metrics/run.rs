@@ -10,6 +10,7 @@ use crate::metrics::elections::Elections;
 use crate::metrics::faults::{FaultImpact, after};
 use crate::metrics::latency::Latency;
 use crate::metrics::load::Load;
+use crate::metrics::steady::{SteadyState, SteadyStateMeter};
 use crate::record::{DiskTotals, LinkTotals, RunInfo, StatusSample};
 
 /// The minimum length of an unavailable time span. Verdicts use half a second, but most elections are shorter, and
@@ -50,6 +51,9 @@ pub struct Metrics {
     pub ok_per_s: f64,
     /// The latency of the ok operations. `None` if there were none.
     pub latency: Option<Latency>,
+    /// The error rate and latency between faults. `None` if too few requests were sent then.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub steady: Option<SteadyState>,
     /// Total unavailability in milliseconds: the sum of all periods of at least [`MIN_GAP`] in which a client
     /// was waiting and no client received a response. A rejection caused by the object's state counts as a
     /// response.
@@ -99,11 +103,13 @@ impl Metrics {
 pub fn metrics(run: &RunRecord<'_>) -> Metrics {
     let faults = run.history.faults();
     let mut load = Load::new(run.info, run.history.operation_count());
+    let mut steady = SteadyStateMeter::new(run.info, &faults, run.history.operation_count());
     // These are of the whole run: the last faults are healed after the load, and the final phase shows the recovery.
     let mut answers = ResponsesAfterFaults::after(&faults);
     let mut all_ok = 0_u64;
     run.history.each_of_clients(&mut |operation| {
         load.add(operation);
+        steady.add(operation);
         answers.add(operation);
         all_ok += u64::from(operation.outcome == Outcome::Ok);
     });
@@ -130,6 +136,7 @@ pub fn metrics(run: &RunRecord<'_>) -> Metrics {
         load_s,
         ok_per_s: ok as f64 / load_s,
         latency,
+        steady: steady.finish(),
         unavailable_ms: lengths().sum::<u64>() / 1_000_000,
         longest_outage_ms: lengths().max().unwrap_or(0) / 1_000_000,
         availability: if answered == 0 {

@@ -30,16 +30,11 @@ fn a_baseline_is_read_as_written_and_only_for_its_matrix() {
 #[test]
 fn other_versions_and_findings_without_a_reason_are_refused() {
     let other = refusal(r#"{"version": 9, "whatever": 1}"#);
-    assert!(other.contains("expected a baseline of version 3, found 9"), "{other}");
+    assert!(other.contains("expected a baseline of version 4, found 9"), "{other}");
+    assert!(other.contains("ordalia gate --baseline") && other.ends_with("ci.json --update"), "{other}");
     assert!(refusal("[]").contains("expected a baseline with a version field"));
     let mut silent = baseline();
-    let known = KnownFinding {
-        checker: "stats".into(),
-        reason: " ".into(),
-        count: 1,
-        kinds: BTreeMap::new(),
-        seeds: BTreeMap::new(),
-    };
+    let known = KnownFinding { checker: "stats".into(), reason: " ".into(), ..KnownFinding::default() };
     silent.cells.entry("a".into()).or_default().known.push(known);
     let text = serde_json::to_string(&silent).unwrap();
     assert!(refusal(&text).contains("expected a reason for accepting the stats finding in \"a\""));
@@ -60,7 +55,23 @@ fn repetitions_keep_all_values_and_how_often_each_seed_had_a_finding() {
         ValuesBySeed::from([(1, vec![0.9, 0.7]), (2, vec![0.8, 0.6])])
     );
     assert_eq!(cell.known.len(), 1);
-    assert_eq!(cell.known[0].seeds, BTreeMap::from([(1, 1), (2, 2)]));
-    assert_eq!(cell.known[0].kinds["stale-read"], 3);
+    assert_eq!(cell.known[0].sizes, ValuesBySeed::from([(1, vec![1.0, 0.0]), (2, vec![1.0, 1.0])]));
     assert!(CellBaseline::new(ran, |_| None).known.is_empty());
+}
+
+#[test]
+fn an_update_keeps_the_reasons_of_an_outdated_baseline() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("ci.json");
+    let known =
+        serde_json::json!({"checker": "set", "reason": "by design", "count": 1, "kinds": {"stale-read": 1}});
+    let outdated =
+        serde_json::json!({"version": 3, "campaign": "ci.toml", "cells": {"a": {"known": [known]}}});
+    std::fs::write(&path, outdated.to_string()).unwrap();
+
+    let now =
+        summary(vec![cell("a", Mode::Real, &[1])], vec![run("a", 1, 0.9, Some(("set", Verdict::Invalid)))]);
+    let ran = &CellRuns::from_rounds(&now, &[])[0];
+    let baseline = Baseline::read_outdated(&path).unwrap();
+    assert_eq!(baseline.cells["a"].reason(ran, &ran.violations()[0]), Some("by design"));
 }

@@ -3,6 +3,8 @@
 use super::*;
 use crate::gate::fixtures::{baseline, cell, coverage, run, summary};
 use crate::{CheckerVerdict, Run};
+use ordalia_judge::{CONTROLLER_STALLED, CoverageEntry, Requirement, RequirementScope};
+use ordalia_store::metrics::SteadyState;
 use ordalia_store::plan::Mode;
 
 const SEEDS: [u64; 4] = [0, 1, 2, 3];
@@ -74,11 +76,19 @@ fn gate(mode: Mode, before: System<'_>, now: System<'_>) -> GateReport {
 }
 
 #[test]
-fn an_unchanged_system_passes_without_reruns() {
-    for mode in Mode::ALL {
-        let (report, reruns) = gate_on(None, mode, &losing(1), &losing(1));
-        assert!(report.concerns.is_empty() && reruns.is_empty(), "{report:?}");
+fn an_unchanged_system_passes_with_the_minimum_number_of_runs() {
+    for (mode, runs) in [(Mode::Sim, 4), (Mode::Real, 12)] {
+        let report = gate(mode, &losing(1), &losing(1));
+        assert!(report.concerns.is_empty() && report.runs == runs, "{report:?}");
     }
+}
+
+/// Returns the name of the only regression in a report.
+#[track_caller]
+fn regression(report: &GateReport) -> &str {
+    let [GateIssue::Worse { name, .. }] = &report.concerns[..] else { panic!("{report:?}") };
+    assert_eq!(report.verdict(), Verdict::Invalid, "{report:?}");
+    name
 }
 
 #[test]
@@ -91,9 +101,7 @@ fn a_new_violation_fails_even_if_only_one_run_has_it() {
 
 #[test]
 fn a_violation_in_a_rerun_fails() {
-    let now = |seed, round| {
-        finding_if(seed == 2, seed, if round == 0 { Verdict::Unknown } else { Verdict::Invalid })
-    };
+    let now = |seed, round| finding_if(seed == 2 && round == 1, seed, Verdict::Invalid);
     assert_eq!(gate(Mode::Real, &correct, &now).verdict(), Verdict::Invalid);
 }
 
@@ -116,7 +124,9 @@ fn a_new_kind_of_a_known_violation_fails() {
 #[test]
 fn a_pass_names_the_findings_that_it_accepts_and_their_vanished_kinds() {
     let mut baseline = record(Mode::Sim, &losing(4));
-    baseline.cells.get_mut("kv").unwrap().known[0].kinds.insert("future-read".to_owned(), 1);
+    baseline.cells.get_mut("kv").unwrap().known[0]
+        .kinds
+        .insert("future-read".to_owned(), [(0, vec![1.0])].into());
     let report = compare(&round(Mode::Sim, &SEEDS, &losing(4), 0), &[], &baseline, None);
     let [line] = &report.known[..] else { panic!("{report:?}") };
     assert!(line.contains("4 of 4 runs") && line.contains("future-read"), "{line}");
@@ -139,10 +149,21 @@ fn a_rare_violation_may_stay_away_by_chance() {
 
 #[test]
 fn a_known_violation_that_spreads_to_one_more_seed_fails() {
-    let (report, reruns) = gate_on(None, Mode::Real, &losing(1), &losing(2));
-    let [GateIssue::Spread { finding, .. }] = &report.concerns[..] else { panic!("{report:?}") };
-    assert_eq!((report.verdict(), finding.first.seed), (Verdict::Invalid, 1));
-    assert_eq!(reruns, [[1]; CONFIRMATIONS - 1]);
+    assert_eq!(
+        regression(&gate(Mode::Real, &losing(1), &losing(2))),
+        "frequency of the accepted set finding"
+    );
+}
+
+#[test]
+fn an_accepted_loss_that_grows_fails_on_any_machine() {
+    let larger = |seed, round| {
+        let mut run = losing(4)(seed, round);
+        run.result.not_valid[0].size = 10;
+        run
+    };
+    let (report, _) = gate_on(Some("another"), Mode::Real, &losing(4), &larger);
+    assert_eq!(regression(&report), "size of the accepted set finding");
 }
 
 #[test]
@@ -154,10 +175,9 @@ fn a_known_violation_that_another_seed_has_only_once_passes() {
 #[test]
 fn an_occasional_violation_that_comes_in_every_run_fails() {
     let occasional = |seed, round| finding_if(round == 0, seed, Verdict::Invalid);
-    let report = gate(Mode::Real, &occasional, &losing(4));
-    assert!(
-        matches!(&report.concerns[..], [GateIssue::MoreFrequent { is_significant: true, .. }]),
-        "{report:?}"
+    assert_eq!(
+        regression(&gate(Mode::Real, &occasional, &losing(4))),
+        "frequency of the accepted set finding"
     );
 }
 
@@ -179,20 +199,31 @@ fn an_update_keeps_a_reason_only_at_the_known_rate_and_seeds() {
 }
 
 #[test]
-fn an_unknown_verdict_is_cleared_by_a_valid_rerun_of_its_seed() {
-    let now = |seed, round| finding_if(seed == 2 && round < 2, seed, Verdict::Unknown);
-    let (report, reruns) = gate_on(None, Mode::Real, &correct, &now);
-    assert_eq!((report.verdict(), reruns), (Verdict::Valid, vec![vec![2]; 2]));
-    assert!(report.notes[0].contains("unknown for 1 seed (2)"), "{:?}", report.notes);
+fn a_valid_run_does_not_cancel_an_unknown_one() {
+    let now = |seed, round| finding_if(seed == 2 && round == 1, seed, Verdict::Unknown);
+    assert_eq!(gate(Mode::Real, &correct, &now).verdict(), Verdict::Unknown);
 }
 
 #[test]
-fn no_rerun_clears_a_checker_timeout_an_injector_failure_or_an_unreadable_key() {
+fn a_run_with_a_stalled_controller_is_replaced() {
+    let now = |seed, round| {
+        let mut run = finding_if(round == 0, seed, Verdict::Unknown);
+        for checked in &mut run.result.not_valid {
+            checked.kinds = [CONTROLLER_STALLED.to_owned()].into();
+        }
+        run
+    };
+    let report = gate(Mode::Real, &correct, &now);
+    assert_eq!((report.verdict(), report.runs), (Verdict::Valid, 16));
+}
+
+#[test]
+fn a_stall_does_not_excuse_a_checker_timeout_an_injector_failure_or_an_unreadable_key() {
     for kind in ["exhausted", "no-effect", "final-read-failed"] {
         let now = |seed, round| {
             let mut run = finding_if(seed == 2 && round == 0, seed, Verdict::Unknown);
             for checked in &mut run.result.not_valid {
-                checked.kinds.insert(kind.to_owned());
+                checked.kinds = [kind.to_owned(), CONTROLLER_STALLED.to_owned()].into();
             }
             run
         };
@@ -205,7 +236,7 @@ fn a_seed_that_stays_unknown_blocks_the_gate() {
     let now = |seed, _| finding_if(seed == 2, seed, Verdict::Unknown);
     for mode in Mode::ALL {
         let report = gate(mode, &correct, &now);
-        assert!(matches!(&report.concerns[..], [GateIssue::NewFinding { .. }]), "{report:?}");
+        assert!(matches!(&report.concerns[..], [GateIssue::NewFinding { .. }, ..]), "{report:?}");
         assert_eq!(report.verdict(), Verdict::Unknown);
     }
 }
@@ -222,10 +253,10 @@ fn a_known_violation_excuses_only_the_checkers_that_it_left_undecided_in_the_bas
     assert_eq!(gate(Mode::Sim, &correct, &cut_short).concerns.len(), 1);
 }
 
-/// A run with only two of the ten responses that it needs.
+/// A run with none of the ten responses that it needs.
 fn thin(seed: u64, _: usize) -> Run {
     let mut run = run("kv", seed, 0.9, Some(("coverage", Verdict::Unknown)));
-    run.result.coverage = Some(coverage(2));
+    run.result.coverage = Some(coverage(0));
     run
 }
 
@@ -233,8 +264,8 @@ fn thin(seed: u64, _: usize) -> Run {
 fn a_thin_run_is_shown_but_does_not_block_a_covered_cell() {
     let now = |seed, round| if seed == 2 { thin(seed, round) } else { correct(seed, round) };
     let (report, reruns) = gate_on(None, Mode::Real, &correct, &now);
-    assert_eq!((report.verdict(), reruns.len()), (Verdict::Valid, 0));
-    assert!(report.notes[0].contains("1 run with insufficient evidence"), "{:?}", report.notes);
+    assert_eq!((report.verdict(), reruns.len()), (Verdict::Valid, 2));
+    assert!(report.notes[0].contains("3 runs with insufficient evidence"), "{:?}", report.notes);
 }
 
 #[test]
@@ -264,25 +295,64 @@ fn one_slow_seed(seed: u64, _: usize) -> Run {
 
 #[test]
 fn a_metric_that_is_worse_in_every_run_of_one_seed_fails() {
-    let (report, reruns) = gate_on(None, Mode::Real, &correct, &one_slow_seed);
-    assert!(
-        matches!(report.concerns[..], [GateIssue::Worse { seed: Some(2), reproduce: Some(_), .. }]),
-        "{report:?}"
-    );
-    assert_eq!(reruns, [[2]; CONFIRMATIONS - 1]);
+    let report = gate(Mode::Real, &correct, &one_slow_seed);
+    let [GateIssue::Worse { change, .. }] = &report.concerns[..] else { panic!("{report:?}") };
+    assert_eq!((change.decision, change.seed), (Decision::Regressed, Some(2)));
 }
 
 #[test]
-fn one_good_rerun_clears_a_metric() {
-    let now = |seed, round| if round < 3 { one_slow_seed(seed, round) } else { correct(seed, round) };
-    assert_eq!(gate(Mode::Real, &correct, &now).verdict(), Verdict::Valid);
+fn good_runs_do_not_cancel_an_intermittent_regression() {
+    let now = |seed, round| answering(seed, if (seed + round as u64).is_multiple_of(3) { 0.3 } else { 0.9 });
+    assert_eq!(regression(&gate(Mode::Real, &correct, &now)), "response rate");
+}
+
+#[test]
+fn errors_are_compared_on_any_machine() {
+    let failing = |error_rate| {
+        move |seed, round| {
+            let mut run = correct(seed, round);
+            run.result.metrics.as_mut().unwrap().steady =
+                Some(SteadyState { error_rate, ..SteadyState::default() });
+            run
+        }
+    };
+    let (report, _) = gate_on(Some("another"), Mode::Real, &failing(0.0), &failing(0.05));
+    assert_eq!(regression(&report), "error rate");
+}
+
+#[test]
+fn a_test_that_lost_a_fault_kind_does_not_pass() {
+    let stronger = |seed, round| {
+        let mut run = correct(seed, round);
+        let entry =
+            CoverageEntry::new(Requirement::Effect("power losses".to_owned()), RequirementScope::Optional);
+        run.result.coverage.as_mut().unwrap().requirements.push(CoverageEntry { observed: 1, ..entry });
+        run
+    };
+    let report = gate(Mode::Real, &stronger, &correct);
+    let [GateIssue::Weaker { shortfalls, .. }] = &report.concerns[..] else { panic!("{report:?}") };
+    assert_eq!(shortfalls, &["power losses (12 of 12 runs before, 0 of 12 now)"]);
+}
+
+#[test]
+fn a_test_with_far_fewer_operations_does_not_pass() {
+    let lighter = |seed, round| {
+        let mut run = correct(seed, round);
+        run.result.metrics.as_mut().unwrap().ok = 20;
+        run
+    };
+    let report = gate(Mode::Real, &correct, &lighter);
+    assert!(matches!(report.concerns[..], [GateIssue::Weaker { .. }]), "{report:?}");
 }
 
 #[test]
 fn a_changed_seed_that_could_not_be_rerun_is_unknown() {
     let report =
         compare(&round(Mode::Real, &SEEDS, &one_slow_seed, 0), &[], &record(Mode::Real, &correct), None);
-    assert!(matches!(report.concerns[..], [GateIssue::Unconfirmed(_)]), "{report:?}");
+    assert!(
+        matches!(report.concerns[..], [GateIssue::Worse { .. }, GateIssue::TooFewRuns { .. }]),
+        "{report:?}"
+    );
     assert_eq!(report.verdict(), Verdict::Unknown);
 }
 
@@ -300,7 +370,7 @@ fn a_busier_machine_excuses_a_small_worsening_but_not_a_large_one() {
 #[test]
 fn a_large_worsening_on_an_overloaded_machine_is_unknown() {
     let before = |seed, _| with_delay(answering(seed, 0.9), 1_000);
-    let now = |seed, _| with_delay(answering(seed, 0.3), 8_000);
+    let now = |seed, _| with_delay(answering(seed, 0.3), 20_000);
     for machine in [None, Some("another")] {
         assert_eq!(gate_on(machine, Mode::Real, &before, &now).0.verdict(), Verdict::Unknown);
     }

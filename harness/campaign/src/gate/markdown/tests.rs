@@ -1,30 +1,34 @@
 //! Tests of the Markdown summary.
 
 use super::*;
-use crate::gate::fixtures::new_violation;
-use crate::gate::metric::Metric;
-use crate::gate::noise::MetricRegression;
+use crate::gate::fixtures::{compared, new_violation};
+use crate::gate::{Change, Decision};
+use ordalia_store::metrics::comparison::MetricUnit;
+
+fn change(now: f64, decision: Decision) -> Change {
+    let bound = Some(now - 0.02);
+    Change {
+        unit: MetricUnit::Fraction,
+        before: 0.95,
+        now,
+        bound,
+        runs: 9,
+        seed: None,
+        worst_seed: 2,
+        decision,
+    }
+}
 
 #[test]
 fn the_summary_says_what_is_wrong_where_and_how_to_repeat_it() {
-    let mut found = GateReport {
-        cells: vec!["sim raft-kv · register".into(), "real raft-kv".into()],
-        compared: 5,
-        done: 23,
-        planned: 25,
-        ..GateReport::default()
-    };
+    let cells = compared(&["sim raft-kv · register", "real raft-kv"]);
+    let mut found = GateReport { cells, runs: 23, ..GateReport::default() };
     found.concerns.push(new_violation("sim raft-kv · register", "linearizable", "key k9: <b>stale</b> read"));
-    let worsening = MetricRegression { before: 0.95, now: 0.8, allowed: 0.03 };
-    let cell = "real raft-kv".to_owned();
-    let metric = Metric::ResponseRate;
     found.concerns.push(GateIssue::Worse {
-        cell,
-        metric,
-        seed: None,
-        worsening,
-        may_be_load: false,
-        reproduce: None,
+        cell: "real raft-kv".to_owned(),
+        name: "response rate".to_owned(),
+        change: change(0.8, Decision::Regressed),
+        reproduce: "ordalia run raft-kv --seed 2".to_owned(),
     });
     assert_eq!(markdown(&found), include_str!("two_regressions.md"));
 }
@@ -42,13 +46,11 @@ fn the_summary_is_short() {
 }
 
 #[test]
-fn without_concerns_the_summary_has_two_lines() {
-    let text =
-        markdown(&GateReport { done: 3, planned: 3, cells: vec!["a".into()], ..GateReport::default() });
-    assert_eq!(
-        text,
-        "## Ordalia: no regression\n\n3 of 3 runs across 1 cell; no metrics were compared. The runs took 0 s.\n"
-    );
+fn a_pass_states_what_it_could_have_missed() {
+    let mut cells = compared(&["a"]);
+    cells[0].changes.push(("response rate".to_owned(), change(0.94, Decision::Passed)));
+    let text = markdown(&GateReport { runs: 9, cells, ..GateReport::default() });
+    assert!(text.contains("under 29 % of runs") && text.contains("94.00 % now, 92.00 % at worst"), "{text}");
 }
 
 #[test]

@@ -14,7 +14,7 @@ use ordalia::Catalog;
 use ordalia::Error;
 use ordalia::campaign::{Campaign, read};
 use ordalia_campaign::gate::order::order;
-use ordalia_campaign::gate::{Baseline, BaselineError, CONFIRMATIONS, GateReport, compare};
+use ordalia_campaign::gate::{Baseline, BaselineError, GateReport, compare};
 use ordalia_campaign::{FailFast, Job, JobId, Limits, Plan, Summary};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
@@ -27,9 +27,6 @@ use crate::commands::campaign::{self, Display, INTERRUPTED};
 use crate::commands::interrupt;
 use crate::exit::Outcome;
 use crate::streams::note;
-
-/// The maximum number of rounds of reruns. A run with an unknown verdict confirms nothing, so it needs a spare round.
-const MAX_RERUNS: usize = 2 * CONFIRMATIONS;
 
 /// Runs the campaign of a baseline and compares the two, or writes a new baseline.
 pub fn gate(catalog: &Catalog, args: &GateArgs) -> Outcome {
@@ -106,7 +103,7 @@ fn too_large(jobs: u64) -> Error {
     ))
 }
 
-/// Runs the jobs, and reruns the seeds that differ from the baseline. `run` gets the jobs of a round and its budget. Returns the
+/// Runs the jobs, and adds rounds until every cell is decided. `run` gets the jobs of a round and its budget. Returns the
 /// comparison with the baseline, and whether a round was interrupted.
 fn rounds(
     plan: &Plan,
@@ -123,20 +120,16 @@ fn rounds(
     loop {
         let found = compare(&summary, &again, baseline, here.as_deref());
         let left = args.batch.limits.budget.map(|budget| budget.saturating_sub(begun.elapsed()));
-        if found.reruns.is_empty()
-            || is_interrupted
-            || left == Some(Duration::ZERO)
-            || again.len() == MAX_RERUNS
-        {
+        if found.reruns.is_empty() || is_interrupted || left == Some(Duration::ZERO) {
             return Ok((found, is_interrupted));
         }
-        note!(
-            "rerunning {} to confirm a change (round {})",
-            many(found.reruns.len(), "seed"),
-            again.len() + 2
-        );
+        note!("adding {} to reach a decision (round {})", many(found.reruns.len(), "run"), again.len() + 2);
         let round = run(jobs_of(plan, &found.reruns), left)?;
         is_interrupted = round.interrupted;
+        // The rest of the budget may be too short for another run.
+        if round.runs.is_empty() {
+            return Ok((found, is_interrupted));
+        }
         again.push(round);
     }
 }
@@ -171,7 +164,7 @@ fn round<'a>(
 ) -> Campaign<'a> {
     let limits = Limits { fail_fast: FailFast::Never, ..campaign::within(plan, &args.batch.limits, budget) };
     let whole = campaign::new(catalog, plan, &args.batch.limits, &outputs_of(args));
-    Campaign { text, order, limits, fresh: true, ..whole }
+    Campaign { text, order, limits, fresh: true, has_fixed_schedules: true, ..whole }
 }
 
 /// Plants bugs in all targets that have them. The cells keep their names, so they are compared with the same cells of

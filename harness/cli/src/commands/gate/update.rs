@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use ordalia::Catalog;
 use ordalia::Error;
 use ordalia::campaign::{Campaign, read};
-use ordalia_campaign::gate::{Baseline, CONFIRMATIONS, CellBaseline, CellRuns, VERSION};
+use ordalia_campaign::gate::{Baseline, CellBaseline, CellRuns, VERSION};
 use ordalia_campaign::{Finding, JobId, Summary};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
@@ -19,9 +19,12 @@ use crate::commands::interrupt;
 use crate::exit::Outcome;
 use crate::streams::note;
 
+/// How many runs of one seed are repeated because the controller stalled.
+const MAX_STALLED_RUNS: usize = 5;
+
 /// Runs the campaign, its native tests several times, and writes the baseline.
 ///
-/// Each violation needs a reason, from the old baseline or from `--accept`, each seed needs a definite verdict or a thin run,
+/// Each violation needs a reason, from the old baseline or from `--accept`, each run must have a definite verdict or be thin,
 /// and each cell must meet its requirements. Otherwise nothing is written.
 pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
     let former = former(args)?;
@@ -53,7 +56,7 @@ pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
     let mut unexplained = Vec::new();
     let mut undecided = Vec::new();
     for all in CellRuns::from_rounds(&summaries[0], &summaries[1..]) {
-        let ran = all.decided();
+        let ran = all.without_stalled();
         let reason =
             |finding: &Finding| former_reason(former.as_ref(), &ran, finding).or(args.accept.clone());
         for finding in ran.violations() {
@@ -68,15 +71,15 @@ pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
         {
             unexplained.push(format!("{}: {calibration}", ran.name()));
         }
-        undecided.extend(describe_undecided(&all, args.repetitions.into()));
-        for unmet in all.coverage().map(|coverage| coverage.unmet).unwrap_or_default() {
+        undecided.extend(describe_undecided(&all));
+        for unmet in ran.coverage().map(|coverage| coverage.unmet).unwrap_or_default() {
             undecided.push(format!("{}: {unmet}", all.name()));
         }
         let timing = timings.get(ran.name()).cloned().map(SettingsTable);
         cells.insert(ran.name().to_owned(), CellBaseline { timing, ..CellBaseline::new(&ran, reason) });
     }
     if !unexplained.is_empty() {
-        refuse("these findings are new or more frequent", &unexplained);
+        refuse("these findings are new, more frequent or larger", &unexplained);
         note!("add --accept REASON to accept them");
         return Ok(Some(Verdict::Invalid));
     }
@@ -106,14 +109,16 @@ fn refuse(why: &str, lines: &[String]) {
     }
 }
 
-/// The native seeds that have fewer than `repetitions` definite verdicts, unless they have been unknown too often.
+/// The native seeds that have fewer than `repetitions` runs. There are none once a run has ruled out a baseline.
 fn seeds_to_repeat(summaries: &[Summary], repetitions: usize) -> BTreeSet<JobId> {
     let mut seeds = BTreeSet::new();
     for all in CellRuns::from_rounds(&summaries[0], &summaries[1..]) {
-        let ran = all.decided();
-        for (seed, runs) in &all.runs {
-            let decided = ran.runs.get(seed).map_or(0, Vec::len);
-            if !all.has_virtual_time() && decided < repetitions && runs.len() - decided < CONFIRMATIONS {
+        if describe_undecided(&all).is_some() {
+            return BTreeSet::new();
+        }
+        let ran = all.without_stalled();
+        for seed in all.runs.keys() {
+            if !all.has_virtual_time() && ran.runs.get(seed).map_or(0, Vec::len) < repetitions {
                 seeds.insert((all.name().to_owned(), *seed));
             }
         }
@@ -121,23 +126,32 @@ fn seeds_to_repeat(summaries: &[Summary], repetitions: usize) -> BTreeSet<JobId>
     seeds
 }
 
-/// Describes the first seed of a cell that lacks definite verdicts.
-fn describe_undecided(all: &CellRuns<'_>, repetitions: usize) -> Option<String> {
-    let needed = if all.has_virtual_time() { 1 } else { repetitions };
-    let ran = all.decided();
-    let (seed, runs) = all.runs.iter().find(|(seed, _)| ran.runs.get(seed).map_or(0, Vec::len) < needed)?;
-    let checked =
-        runs.iter().find(|run| run.verdict == Verdict::Unknown && !run.is_thin())?.not_valid.first()?;
-    Some(format!("{}, seed {seed}: {}: {}", all.name(), checked.checker, checked.why))
+/// Describes the first run of a cell that is unknown, and that no other run can replace.
+fn describe_undecided(all: &CellRuns<'_>) -> Option<String> {
+    let ran = all.without_stalled();
+    for (seed, runs) in &all.runs {
+        let counted = ran.runs.get(seed).map_or(&[][..], Vec::as_slice);
+        let unknown = if runs.len() - counted.len() < MAX_STALLED_RUNS {
+            counted.iter().find(|run| run.verdict == Verdict::Unknown && !run.is_thin())
+        } else {
+            runs.last()
+        };
+        if let Some(checked) = unknown.and_then(|run| run.not_valid.first()) {
+            return Some(format!("{}, seed {seed}: {}: {}", all.name(), checked.checker, checked.why));
+        }
+    }
+    None
 }
 
-/// The old baseline, if there is one. A baseline of another version is ignored.
+/// The old baseline, if there is one. Of a baseline of another version, only the user's choices are kept.
 fn former(args: &GateArgs) -> Result<Option<Baseline>, Error> {
     if !args.baseline.exists() {
         return Ok(None);
     }
     match Baseline::read(&args.baseline) {
-        Err(ordalia_campaign::gate::BaselineError::Version { .. }) => Ok(None),
+        Err(ordalia_campaign::gate::BaselineError::Version { .. }) => {
+            Ok(Baseline::read_outdated(&args.baseline))
+        }
         read => read.map(Some).map_err(super::as_usage),
     }
 }

@@ -14,6 +14,9 @@ use ordalia_nemesis::{Fault, Schedule, TimedFault};
 
 use ordalia_store::record::{CLIENT_ENDED, Retry, RunInfo};
 
+/// The kind of finding that replaces a timing finding if the controller was suspended or overloaded.
+pub const CONTROLLER_STALLED: &str = "controller-stalled";
+
 const MS: u64 = 1_000_000;
 /// A stall explains what went wrong in a time span of up to this multiple of its length.
 const STALL_REACH: u64 = 4;
@@ -239,7 +242,7 @@ impl<'a> Evidence<'a> {
                 let advice = "so the system's timing cannot be judged; use an idle machine, fewer nodes or a \
                      lower rate";
                 (
-                    "controller-stalled",
+                    CONTROLLER_STALLED,
                     message!(
                         "the controller was suspended or overloaded for {} out of {}, {advice}",
                         stalled,

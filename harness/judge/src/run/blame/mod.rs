@@ -9,6 +9,7 @@ mod cause;
 #[cfg(test)]
 mod tests;
 
+pub use cause::CONTROLLER_STALLED;
 use cause::{Cause, Evidence, Unanswered};
 use ordalia_history::verdict::wording::span;
 use ordalia_history::verdict::{Checker, Finding, Interval, Judgement, TestVerdict, Verdict, message};

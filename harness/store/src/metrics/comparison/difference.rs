@@ -70,7 +70,7 @@ impl Difference {
         };
 
         let mean = differences.iter().sum::<f64>() / pairs.len() as f64;
-        let radius = radius(&differences, mean, error_rate);
+        let radius = confidence_radius(&differences, error_rate);
         let decision = match radius {
             Some(radius) if mean.abs() + radius <= margin => SignificanceResult::Equivalent,
             Some(radius) if mean > radius => SignificanceResult::Higher,
@@ -122,9 +122,11 @@ impl Difference {
     }
 }
 
-/// The half-width of the confidence sequence for the mean. `None` while it is unbounded.
-fn radius(values: &[f64], mean: f64, error_rate: f64) -> Option<f64> {
+/// Returns the half-width of the confidence sequence for the mean of `values`, or `None` while it is unbounded. `error_rate`
+/// bounds the probability that the interval ever misses the true mean, however often it is recomputed with more values.
+pub fn confidence_radius(values: &[f64], error_rate: f64) -> Option<f64> {
     let count = values.len() as f64;
+    let mean = values.iter().sum::<f64>() / count;
     let variance = values.iter().map(|value| (value - mean).powi(2)).sum::<f64>() / count;
     let precision = count + PRIOR_PRECISION;
     let threshold = (error_rate.powi(2) * PRIOR_PRECISION / precision).powf(count.recip());

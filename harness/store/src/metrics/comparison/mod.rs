@@ -14,7 +14,7 @@ mod difference;
 mod table;
 
 pub use alike::{ComparisonInput, IncomparableRunsError, SharedSettings};
-pub use difference::{Difference, MIN_PAIRS, SignificanceResult};
+pub use difference::{Difference, MIN_PAIRS, SignificanceResult, confidence_radius};
 use ordalia_history::verdict::text::many;
 pub use ordalia_history::verdict::{MetricDirection, MetricUnit};
 use ordalia_history::verdict::{TestVerdict, Verdict};

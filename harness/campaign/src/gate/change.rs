@@ -1,0 +1,275 @@
+//! Decides whether a quantity has regressed, from its values in the baseline and in any number of new runs.
+//!
+//! Each new run is paired with the baseline's mean for its seed. The differences feed the same [confidence sequence] that
+//! comparisons use, so the gate may look at the result after every round without inflating its error rate. It compares means,
+//! because a median would hide a regression that affects a minority of runs.
+//!
+//! New runs cannot make the baseline more precise. A regression must therefore also exceed the baseline's own standard error.
+//!
+//! [confidence sequence]: confidence_radius
+
+use std::collections::BTreeMap;
+
+use ordalia_store::metrics::comparison::{MetricUnit, confidence_radius};
+use ordalia_store::metrics::statistics::median;
+
+/// The two-sided error rate of the confidence sequence. Each decision uses one side, which has 95 % confidence.
+const ERROR_RATE: f64 = 0.1;
+
+/// The number of standard errors by which the baseline's mean may be too good.
+const BASELINE_ERRORS: f64 = 2.5;
+
+/// A pass need not rule out a regression smaller than this many standard deviations. That would take too many runs.
+const RESOLVED_DEVIATIONS: f64 = 2.0;
+
+/// However noisy a fraction is, a pass must rule out a change of this size.
+const MAX_FRACTION_RESOLUTION: f64 = 0.5;
+
+/// A single seed is examined separately if its median is worse by this many standard deviations.
+const OUTLIER_DEVIATIONS: f64 = 4.0;
+
+/// A quantity's values for each seed, in the order of the runs.
+pub type ValuesBySeed = BTreeMap<u64, Vec<f64>>;
+
+/// Maps values to scores, which are higher if the value is worse and whose differences are comparable.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Transform {
+    Identity,
+    Negation,
+    /// The logarithm after adding an offset, which keeps tiny values from having large ratios.
+    Logarithm {
+        offset: f64,
+    },
+}
+
+impl Transform {
+    pub fn score(self, value: f64) -> f64 {
+        match self {
+            Self::Identity => value,
+            Self::Negation => -value,
+            Self::Logarithm { offset } => (value + offset).ln(),
+        }
+    }
+
+    fn value(self, score: f64) -> f64 {
+        match self {
+            Self::Identity => score.clamp(0.0, 1.0),
+            Self::Negation => (-score).clamp(0.0, 1.0),
+            Self::Logarithm { offset } => (score.exp() - offset).max(0.0),
+        }
+    }
+}
+
+/// How a quantity is compared.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Scale {
+    pub unit: MetricUnit,
+    pub transform: Transform,
+    /// A mean score that rises by less than this is never a regression.
+    pub tolerance: f64,
+    /// A pass must rule out that the mean score has risen by this much.
+    pub resolution: f64,
+}
+
+impl Scale {
+    /// Returns the scale for a fraction that should be low. The thresholds are differences.
+    pub const fn fraction(tolerance: f64, resolution: f64) -> Self {
+        Self { unit: MetricUnit::Fraction, transform: Transform::Identity, tolerance, resolution }
+    }
+
+    /// Returns the scale for a duration or a count. The thresholds are factors.
+    pub fn ratio(unit: MetricUnit, offset: f64, tolerance: f64, resolution: f64) -> Self {
+        let transform = Transform::Logarithm { offset };
+        Self { unit, transform, tolerance: tolerance.ln(), resolution: resolution.ln() }
+    }
+}
+
+/// A quantity's value in one new run.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Sample {
+    pub seed: u64,
+    pub value: f64,
+    /// The largest difference in score that the machine could have caused. A difference within it counts as none.
+    pub allowance: f64,
+}
+
+/// What the runs so far show about a quantity.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Decision {
+    /// Any regression is small.
+    Passed,
+    /// The quantity looks unchanged, but varies too much to rule out a large regression.
+    Undecided,
+    /// The quantity looks worse, but chance could still explain that.
+    Suspected,
+    /// The quantity is worse than chance explains.
+    Regressed,
+}
+
+/// The comparison of one quantity with its baseline. Durations and counts have geometric means.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Change {
+    /// The unit of the values.
+    pub unit: MetricUnit,
+    /// The mean in the baseline.
+    pub before: f64,
+    /// The mean in the new runs.
+    pub now: f64,
+    /// The worst mean that the new runs do not rule out, or `None` if they are too few to bound it.
+    pub bound: Option<f64>,
+    /// The number of new runs that measured the quantity.
+    pub runs: usize,
+    /// The only seed that these numbers describe, or `None` if they describe all seeds.
+    pub seed: Option<u64>,
+    /// The seed of the run that differs most from its baseline.
+    pub worst_seed: u64,
+    /// The conclusion.
+    pub decision: Decision,
+}
+
+/// A quantity's scores in the baseline.
+pub(super) struct Reference {
+    scale: Scale,
+    /// Whether a rerun of a seed would be identical, as in virtual time.
+    is_exact: bool,
+    seed_means: BTreeMap<u64, f64>,
+    mean: f64,
+    /// The standard deviation between repetitions or, without repetitions, between seeds.
+    deviation: f64,
+    runs: usize,
+}
+
+impl Reference {
+    /// Summarizes a baseline's values. Returns `None` if there are none.
+    pub fn new(scale: Scale, values: &ValuesBySeed, is_exact: bool) -> Option<Self> {
+        let mut seed_means = BTreeMap::new();
+        let mut all = Vec::new();
+        let mut squares = 0.0;
+        for (seed, values) in values {
+            let mut scores = Vec::from_iter(values.iter().map(|value| scale.transform.score(*value)));
+            scores.retain(|score| score.is_finite());
+            if !scores.is_empty() {
+                seed_means.insert(*seed, mean(&scores));
+                squares += sum_of_squares(&scores);
+                all.extend(scores);
+            }
+        }
+        let runs = all.len();
+        let deviation = match (runs, runs - seed_means.len()) {
+            (0, _) => return None,
+            // One or two values say nothing about their spread.
+            (1 | 2, _) => scale.resolution / RESOLVED_DEVIATIONS,
+            (_, 0 | 1) => (sum_of_squares(&all) / (runs - 1) as f64).sqrt(),
+            (_, degrees_of_freedom) => (squares / degrees_of_freedom as f64).sqrt(),
+        };
+        Some(Self { scale, is_exact, seed_means, mean: mean(&all), deviation, runs })
+    }
+
+    /// Returns the baseline's mean value for a seed.
+    pub fn value(&self, seed: u64) -> f64 {
+        self.scale.transform.value(self.score(seed))
+    }
+
+    /// Returns the mean score of a seed, or of all seeds if that one never measured the quantity.
+    fn score(&self, seed: u64) -> f64 {
+        self.seed_means.get(&seed).copied().unwrap_or(self.mean)
+    }
+
+    fn difference(&self, sample: &Sample) -> f64 {
+        let difference = self.scale.transform.score(sample.value) - self.score(sample.seed);
+        if difference.abs() <= sample.allowance { 0.0 } else { difference }
+    }
+
+    /// Compares new runs, sorted by seed, with the baseline. Returns `None` if there are none.
+    pub fn compare(&self, samples: &[Sample]) -> Option<Change> {
+        let mut change = self.compare_mean(samples, self.runs)?;
+        if self.is_exact {
+            return Some(change);
+        }
+        // Many healthy seeds would dilute a regression that only one fault schedule provokes.
+        let outlier = self.scale.resolution.max(OUTLIER_DEVIATIONS * self.deviation);
+        for same_seed in samples.chunk_by(|a, b| a.seed == b.seed) {
+            let differences = Vec::from_iter(same_seed.iter().map(|sample| self.difference(sample)));
+            if median(&differences) > Some(outlier) {
+                let of_seed = self.compare_mean(same_seed, self.runs / self.seed_means.len())?;
+                if of_seed.decision > change.decision {
+                    change = Change { seed: Some(of_seed.worst_seed), ..of_seed };
+                }
+            }
+        }
+        Some(change)
+    }
+
+    /// Compares the mean of some samples with a baseline mean that rests on `baseline_runs` runs.
+    fn compare_mean(&self, samples: &[Sample], baseline_runs: usize) -> Option<Change> {
+        let worst = samples.iter().max_by(|a, b| self.difference(a).total_cmp(&self.difference(b)))?;
+        let mean_of = |value: &dyn Fn(&Sample) -> f64| mean(&Vec::from_iter(samples.iter().map(value)));
+        let differences = Vec::from_iter(samples.iter().map(|sample| self.difference(sample)));
+        let estimate = mean(&differences);
+        let radius = confidence_radius(&differences, ERROR_RATE);
+
+        // If each baseline run is used once, the differences already include the baseline's noise.
+        let is_paired =
+            self.is_exact && samples.iter().all(|sample| self.seed_means.contains_key(&sample.seed));
+        let baseline_error =
+            if is_paired { 0.0 } else { BASELINE_ERRORS * self.deviation / (baseline_runs as f64).sqrt() };
+
+        // The bound is for the observed values, including whatever was attributed to the machine.
+        let transform = self.scale.transform;
+        let before = mean_of(&|sample| self.score(sample.seed));
+        let observed = Vec::from_iter(
+            samples.iter().map(|sample| transform.score(sample.value) - self.score(sample.seed)),
+        );
+        let now = before + mean(&observed);
+        let bound = confidence_radius(&observed, ERROR_RATE).map(|radius| now + radius + baseline_error);
+        Some(Change {
+            unit: self.scale.unit,
+            before: transform.value(before),
+            now: transform.value(now),
+            bound: bound.map(|bound| transform.value(bound)),
+            runs: samples.len(),
+            seed: None,
+            worst_seed: worst.seed,
+            decision: self.decide(estimate, radius, baseline_error),
+        })
+    }
+
+    /// Decides from the estimated rise in the mean score and the radius of its confidence sequence.
+    fn decide(&self, estimate: f64, radius: Option<f64>, baseline_error: f64) -> Decision {
+        let tolerance = self.scale.tolerance + baseline_error;
+        if estimate > tolerance && radius.is_some_and(|radius| estimate - radius > baseline_error) {
+            return Decision::Regressed;
+        }
+
+        let mut noise = RESOLVED_DEVIATIONS * self.deviation;
+        if self.scale.unit == MetricUnit::Fraction {
+            noise = noise.min(MAX_FRACTION_RESOLUTION);
+        }
+        // The resolution exceeds the tolerance, so enough runs always reach a decision.
+        let resolution = self.scale.resolution.max(noise).max(1.5 * tolerance);
+        if self.is_exact {
+            // No runs can be added, so only a large change withholds the pass.
+            return if estimate > resolution { Decision::Suspected } else { Decision::Passed };
+        }
+        if estimate > tolerance {
+            Decision::Suspected
+        } else if radius.is_some_and(|radius| estimate + radius > resolution) {
+            Decision::Undecided
+        } else {
+            Decision::Passed
+        }
+    }
+}
+
+fn mean(values: &[f64]) -> f64 {
+    assert!(!values.is_empty(), "a mean requires a value");
+    values.iter().sum::<f64>() / values.len() as f64
+}
+
+fn sum_of_squares(values: &[f64]) -> f64 {
+    let mean = mean(values);
+    values.iter().map(|value| (value - mean).powi(2)).sum()
+}
+
+#[cfg(test)]
+mod tests;
