@@ -130,6 +130,10 @@ impl FailoverEvidence<'_> {
         if self.info.was_overloaded() || stalled_ns > (span_ns.end - span_ns.start) / STALLED_ONE_IN {
             return false;
         }
+        // The status monitor can overlook a leader that the next fault removes at once.
+        if self.faults.ended_at_failover(fault.timed) {
+            return false;
+        }
         let mut late_ns = second_half(span_ns);
         if let PossibleLeader::Leader(_) = suspect {
             let Some(change) = self.change_caused_by(fault, absent) else { return true };

@@ -153,6 +153,16 @@ impl<'a> FaultEvidence<'a> {
         self.lacked_recovery(id).then(|| why.to_owned())
     }
 
+    /// Whether a fault was healed because the injector saw another node lead or serve.
+    pub fn ended_at_failover(&self, timed: &TimedFault) -> bool {
+        let mut records = self.records.get(&timed.id).into_iter().flatten();
+        timed
+            .until
+            .as_ref()
+            .is_some_and(|until| [TimedFault::NEW_LEADER, TimedFault::SERVED].contains(&&*until.trigger))
+            && records.any(|record| record.evidence[HealTrigger::FIRED] == true)
+    }
+
     /// Whether a fault timed out waiting for the cluster to recover from the previous one.
     pub fn lacked_recovery(&self, id: u64) -> bool {
         self.records.get(&id).into_iter().flatten().any(|record| {
