@@ -9,7 +9,6 @@ use ordalia_history::verdict::Interval;
 use ordalia_history::{FaultWindow, Name, Operation, Outcome};
 use serde::{Deserialize, Serialize};
 
-use crate::metrics::load::end_ns;
 use crate::metrics::{Latencies, Quantiles};
 use crate::record::{CLIENT_ENDED, RunInfo};
 
@@ -59,7 +58,7 @@ impl<'a> SteadyStateMeter<'a> {
     pub fn new(info: &'a RunInfo, faults: &'a [FaultWindow], operations: usize) -> Self {
         Self {
             info,
-            load_end_ns: end_ns(info).unwrap_or(u64::MAX),
+            load_end_ns: info.phases.first().map_or(u64::MAX, |load| load.end_ns),
             upcoming: faults,
             healed_ns: 0,
             recovered: BTreeMap::new(),
