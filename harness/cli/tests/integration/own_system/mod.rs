@@ -10,6 +10,7 @@ mod credentials;
 mod default_workload;
 mod disks_and_clocks;
 mod examples;
+mod failovers;
 mod failure_modes;
 mod full_disk;
 mod gossip_glomers;
