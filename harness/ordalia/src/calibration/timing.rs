@@ -328,7 +328,7 @@ pub fn slowest(timings: &[TestPlan]) -> TestPlan {
     if failover_time == Some(FailoverExpectation::Never)
         && timings.iter().any(|plan| plan.failover_time.is_none())
     {
-        failover_time = Some(FailoverExpectation::After(NOMINAL_FAILOVER));
+        failover_time = Some(FailoverExpectation::Unknown);
     }
     TestPlan {
         first_write_time: timings.iter().filter_map(|plan| plan.first_write_time).max(),
