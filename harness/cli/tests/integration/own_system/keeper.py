@@ -37,10 +37,11 @@ def write_under_timer():
     """Ends the process at an error that such a write never has. The writes of Python itself would be repeated."""
     sink, write = os.open(os.devnull, os.O_WRONLY), ctypes.CDLL(None).write
     signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGALRM])
-    signal.setitimer(signal.ITIMER_REAL, 0.0005, 0.0005)
-    if any(write(sink, b"x", 1) != 1 for _ in range(100)):
-        os._exit(1)
+    signal.setitimer(signal.ITIMER_REAL, 0.001, 0.001)
+    was_interrupted = any(write(sink, b"x", 1) != 1 for _ in range(100))
     signal.setitimer(signal.ITIMER_REAL, 0)
+    if was_interrupted:
+        os._exit(1)
 
 if flaw == "has-untraced-timer":
     # The supervisor does not trace a program that is named like a shell.
