@@ -248,10 +248,10 @@ fn a_merged_gate_is_that_of_one_machine_and_fails_without_a_shard() {
     };
     for (flags, expected) in [("", 0), ("--bug ack-before-commit", 1)] {
         let command = format!("gate --baseline ci.json {flags}");
-        expect_in(here, &format!("{command} --junit gate.xml"), expected, "4 of 4 runs");
+        expect_in(here, &format!("{command} --junit gate.xml"), expected, "4 runs across 1 cell");
         let local = junit();
         assert_eq!(run_shards::<2>(here, &command).into_iter().max(), Some(expected));
-        expect_in(here, "results merge 1 2 --junit gate.xml", expected, "4 of 4 runs");
+        expect_in(here, "results merge 1 2 --junit gate.xml", expected, "4 runs across 1 cell");
         assert_eq!(junit(), local);
         // The cell has runs in the other shard, which would be enough under a budget.
         expect_in(
