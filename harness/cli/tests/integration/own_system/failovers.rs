@@ -19,7 +19,7 @@ fn directory() -> TempDir {
 #[test]
 fn a_quorum_that_never_takes_over_violates_liveness() {
     let command = "run store.toml --defect no-failover=1 --liveness 10s --seed 1";
-    expect_in(directory().path(), command, 1, "no node took over from n1");
+    expect_in(directory().path(), command, 1, "INVALID: no-failover");
 }
 
 #[needs("python3")]
