@@ -43,7 +43,7 @@ use ordalia_supervisor::{Skew, SyscallFault};
 use processes::Processes;
 pub(crate) use supervised::keeps_names;
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, sleep_until};
 pub(crate) use watchdog::watchdog;
 
 use crate::placement::allow_many_files;
@@ -110,10 +110,13 @@ async fn finish_all(
     }
 }
 
-/// Even a sleep of no time lasts until the next millisecond, which would add up for many faults that begin together.
-async fn sleep_unless_zero(wait: Duration) {
-    if !wait.is_zero() {
-        sleep(wait).await;
+/// Sleeps until [`LEAD_TIME`] before a fault's start. It does not read the clock, because each reading advances the time in the
+/// deterministic engine, and a fault must not affect what precedes it.
+async fn sleep_until_lead_time(load_start: Instant, at_ms: u64) {
+    let offset = Duration::from_millis(at_ms).saturating_sub(LEAD_TIME);
+    // Even a sleep that is already due may last until the next millisecond.
+    if !offset.is_zero() {
+        sleep_until(load_start + offset).await;
     }
 }
 
@@ -226,7 +229,6 @@ impl<'a> FaultInjector<'a> {
                 FaultStartTime::WithPrevious => {}
                 FaultStartTime::AfterEarlier => finish_all(&mut running, &mut outcome).await,
                 FaultStartTime::AtMs(at_ms) => {
-                    let wait = Duration::from_millis(at_ms).saturating_sub(self.start.elapsed() + LEAD_TIME);
                     let run_earlier = async {
                         finish_all(&mut running, &mut outcome).await;
                         std::future::pending().await
@@ -235,7 +237,7 @@ impl<'a> FaultInjector<'a> {
                         biased;
                         () = run_earlier => {}
                         _ = stop.wait_for(|stop| *stop) => {}
-                        () = sleep_unless_zero(wait) => {}
+                        () = sleep_until_lead_time(self.start, at_ms) => {}
                     }
                 }
             }
