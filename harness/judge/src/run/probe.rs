@@ -22,6 +22,9 @@ pub(super) const ERROR_LENGTH: usize = 120;
 /// The kind of finding for an operation type that succeeded earlier, and fails at every node at the end.
 pub(super) const KIND_NOT_RECOVERED: &str = "kind-not-recovered";
 
+/// The kind of finding for a node that served requests before the faults, but not in the probe.
+pub(super) const NODE_NOT_RECOVERED: &str = "node-not-recovered";
+
 /// The operations that were still failing at the end of a run. The [`LIVENESS`](crate::LIVENESS) judgement
 /// includes these details if there were any.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -165,7 +168,7 @@ impl<'a> Shortfall<'a> {
             text.push(message!(". {}", last));
         }
         if self.has_stopped && !self.may_be_follower {
-            return judgement.broken("node-not-recovered", text);
+            return judgement.broken(NODE_NOT_RECOVERED, text);
         }
         text.push(match self.may_be_follower {
             true => {

@@ -116,6 +116,11 @@ impl<'a> Evidence<'a> {
         self.info.phases.last().map_or(0, |phase| phase.end_ns)
     }
 
+    /// The end of the probe, or of the last phase if there was no probe.
+    pub fn probe_end_ns(&self) -> u64 {
+        self.probe().map_or(self.end_ns(), |probe| probe.end_ns)
+    }
+
     pub fn timeout_ns(&self) -> u64 {
         self.info.client_timeout_ms().saturating_mul(MS)
     }
@@ -236,7 +241,7 @@ impl<'a> Evidence<'a> {
         let (kind, message) = match cause {
             Cause::Stall => {
                 // Stalls during the probe count too, although it follows the last phase.
-                let end_ns = self.probe().map_or(self.end_ns(), |probe| probe.end_ns);
+                let end_ns = self.probe_end_ns();
                 let stalled = span(self.info.stalled_ns(Interval { start_ns: 0, end_ns }));
                 let total = span(end_ns);
                 let advice = "so the system's timing cannot be judged; use an idle machine, fewer nodes or a \

@@ -18,6 +18,7 @@ use ordalia_store::record::RunInfo;
 use super::completion::NETWORK_NOT_HEALED;
 use super::liveness::{NOT_SETTLED, SETTLED_LATE};
 use super::names::{LIVENESS, REQUIRED_AVAILABILITY};
+use super::probe::{KIND_NOT_RECOVERED, NODE_NOT_RECOVERED};
 use super::recorded::Replayed;
 use crate::Stats;
 
@@ -155,5 +156,7 @@ fn explain_by_retries(finding: &Finding, unanswered: &Unanswered, evidence: &Evi
 /// Returns the time span from the beginning of a finding, or from `from_ns` if that is earlier, to the end of the run.
 fn window(finding: &Finding, from_ns: u64, evidence: &Evidence<'_>) -> Interval {
     let start_ns = finding.facts.interval.map_or(from_ns, |interval| interval.start_ns.min(from_ns));
-    Interval { start_ns, end_ns: evidence.end_ns() }
+    // The final phase can be over in milliseconds, and these findings rest on the probe that follows it.
+    let is_from_probe = [KIND_NOT_RECOVERED, NODE_NOT_RECOVERED].contains(&finding.kind.as_str());
+    Interval { start_ns, end_ns: if is_from_probe { evidence.probe_end_ns() } else { evidence.end_ns() } }
 }

@@ -108,6 +108,15 @@ fn a_stall_explains_the_failures_of_the_probe() {
 }
 
 #[test]
+fn a_stall_in_a_brief_final_phase_does_not_explain_the_failures_of_a_long_probe() {
+    let probe =
+        Some(ordalia_history::verdict::LivenessProbeResults { took_ns: 3_000 * MS, ..Default::default() });
+    let mut info = RunInfo { probe, ..info(10_100, &[(10_100, 10_400)]) };
+    info.phases.last_mut().unwrap().end_ns = 10_400 * MS;
+    assert_eq!(kind_after(&info, (LIVENESS, "kind-not-recovered")), "kind-not-recovered");
+}
+
+#[test]
 fn what_is_missing_is_excused_only_with_the_failure_to_recover() {
     let missing = ("progress", "missing");
     let stalled = info(25_000, &[(10_000, 25_000)]);
