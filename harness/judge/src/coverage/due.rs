@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use ordalia_history::verdict::wording::{at, node, span};
 use ordalia_history::verdict::{Finding, Interval, Verdict, message};
-use ordalia_nemesis::{Injection, PossibleLeader, both_ways};
+use ordalia_nemesis::{Injection, Outage, PossibleLeader, both_ways};
 use ordalia_node::{NodeGroup, NodeId};
 use ordalia_store::plan::FailoverExpectation;
 use ordalia_store::record::RunInfo;
@@ -179,15 +179,19 @@ impl FailoverEvidence<'_> {
 /// Returns the liveness violation for the first failed attempt, if there is one.
 pub(crate) fn failed_failover(attempts: &[FailoverAttempt]) -> Option<Finding> {
     let failed = attempts.iter().find(|attempt| attempt.outcome == FailoverOutcome::Failed)?;
-    let label = &failed.label;
+    let absent = match failed.cause {
+        Outage::Crash => "down",
+        Outage::Silence => "unreachable",
+    };
     let why = message!(
-        "no node took over from {} in the {} after {label} at {}, although all other nodes were up and \
+        "{} was {absent} for {} from {}, but no other node took over, although all of them were up and \
          connected; if a failover may take that long, raise --failover-time",
         node(&failed.node.to_string()),
         span(failed.waited_ns),
         at(failed.start_ns)
     );
     let mut finding = Finding::new(Verdict::Invalid, NO_FAILOVER, why);
+    finding.rule = Some("a connected quorum takes over from a leader that has failed".to_owned());
     finding.facts.add_time(failed.start_ns + failed.waited_ns);
     finding.faults = vec![failed.fault];
     Some(finding)

@@ -246,12 +246,7 @@ fn add_context(run: &Replayed<'_>, verdict: &mut TestVerdict) {
         SuspectFaults { windows: &run.history.faults(), records: run.faults, nodes: run.info.nodes };
     for finding in violations {
         let cited = Vec::from_iter(finding.facts.operations.iter().filter_map(|index| operations.get(index)));
-        // A failed failover already names its fault.
-        let ranked = if finding.kind == coverage::NO_FAILOVER {
-            suspects.windows.iter().filter(|window| finding.faults.contains(&window.fault)).collect()
-        } else {
-            suspects.rank(finding, &cited)
-        };
+        let ranked = suspects.rank(finding, &cited);
         finding.faults = ranked.iter().map(|fault| fault.fault).collect();
         finding.suspect = ranked.first().map(|fault| fault.kind.clone());
     }

@@ -11,6 +11,8 @@ use ordalia_nemesis::{CrashPointHit, FaultRecord, Injection};
 use ordalia_node::NodeId;
 use serde::Deserialize;
 
+use crate::coverage::NO_FAILOVER;
+
 /// A power loss is an unlikely cause if another one has discarded this many times as much of the data at risk.
 const NEGLIGIBLE_RATIO: u64 = 10;
 
@@ -43,6 +45,10 @@ impl<'a> SuspectFaults<'a> {
     /// Returns the faults that could have caused a finding, most likely first. `cited` contains the finding's
     /// operations.
     pub fn rank(&self, finding: &Finding, cited: &[&Operation]) -> Vec<&'a FaultWindow> {
+        // A failed failover already names its fault.
+        if finding.kind == NO_FAILOVER {
+            return self.windows.iter().filter(|window| finding.faults.contains(&window.fault)).collect();
+        }
         let mut faults = Vec::from_iter(self.windows.iter().filter(|fault| finding.can_be_caused_by(fault)));
         faults.retain(|fault| !self.has_missed(fault));
 

@@ -135,13 +135,13 @@ impl<'a> Explanation<'a> {
         format::sentence(&format!("{text} ({})", self.checker))
     }
 
-    /// What the catalog says about the checker. A checker of the user says that itself, as the rule of its findings.
+    /// The finding's own rule or, for a built-in checker, its description in the catalog.
     fn demand<'r>(&'r self, reporter: &Reporter<'r>) -> Option<&'r str> {
         let rule = self.finding.rule.as_deref();
-        // It may have the name of a built-in checker that the workload does not use.
+        // A custom checker may have the name of a built-in checker that the workload does not use.
         let is_own =
             self.loaded.info.as_ref().is_some_and(|info| info.programs.checkers.contains_key(self.checker));
-        if is_own { rule } else { reporter.promises.get(self.checker).copied().or(rule) }
+        if is_own { rule } else { rule.or(reporter.promises.get(self.checker).copied()) }
     }
 
     /// What holds instead, as sentences. `None` unless the finding violates a claim that has weaker ones.

@@ -194,6 +194,17 @@ fn the_violation_in_a_long_history_is_shown_without_loading_it() {
 }
 
 #[test]
+fn the_rule_of_a_finding_takes_precedence_over_the_description_of_its_checker() {
+    let mut loaded = violations("k", ["a", "b"]).remove(0);
+    let name = Explanation::new(&loaded).unwrap().checker.to_owned();
+    for finding in &mut loaded.verdict.as_mut().unwrap().checkers.get_mut(&name).unwrap().findings {
+        finding.rule = Some("a quorum takes over".to_owned());
+    }
+    let reporter = Reporter { promises: [(name.as_str(), "something else")].into(), ..Reporter::default() };
+    assert!(Explanation::new(&loaded).unwrap().promise(&reporter).starts_with("A quorum takes over"));
+}
+
+#[test]
 fn the_promise_of_a_checker_of_the_user_is_its_own_rule() {
     let mut loaded = violations("k", ["a", "b"]).remove(0);
     let name = Explanation::new(&loaded).unwrap().checker.to_owned();
