@@ -3,7 +3,7 @@
 MODE is "correct", or one of these:
 - "refuse-large": responds with an error to a large value.
 - "crash-large": aborts on a large value.
-- "skip-oldest": skips the oldest records of its log when it restarts.
+- "skip-oldest": skips the oldest record of its log when it restarts.
 - "hang": accepts connections after a restart, but never responds.
 """
 
@@ -18,7 +18,7 @@ lock = threading.Lock()
 log = open(f"{data}/log", "a+")
 log.seek(0)
 records = [line[:-1].split(" ", 1) for line in log if line.endswith("\n")]
-values = dict(records[5:] if mode == "skip-oldest" else records)
+values = dict(records[1:] if mode == "skip-oldest" else records)
 if mode == "hang" and is_restart:
     lock.acquire()
 

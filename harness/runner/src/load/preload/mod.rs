@@ -20,8 +20,14 @@ use crate::world::World;
 
 /// The length of each value, in bytes. It fits into a URL, and into the default limits of common stores.
 const VALUE_BYTES: u64 = 4_000;
-/// The length of the first value, in bytes. Any system that stores text can store it.
+/// The length of the first text value, in bytes. Any system that stores text can store it.
 const SHORT_VALUE_BYTES: u64 = 8;
+/// The key whose value is a small number. It is written first.
+const NUMBER_KEY: u64 = 0;
+/// The key whose value is a short text.
+const SHORT_KEY: u64 = 1;
+/// The first of the keys with large values.
+const FIRST_LARGE_KEY: u64 = 2;
 /// The number of writes that are under way at a time.
 const WRITERS: u64 = 6;
 /// The longest time for which one request is repeated, once the cluster has acknowledged a write.
@@ -64,12 +70,14 @@ impl<'w> Preloader<'w> {
         // A small number comes first, so that a cluster that does not serve yet is not taken for one that refuses large values.
         // A short text then shows that the client and the system preserve text, so that a changed value is the system's fault.
         let mut first = Writer::new(self.world, self.timeout);
-        let short = padded(0, SHORT_VALUE_BYTES);
-        first.call(&write(0, &0.into()), limit, is_ok).await?;
-        first.call(&write(0, &short), PATIENCE, is_ok).await?;
-        let has_short =
-            |reply: &Reply| matches!(reply, Reply::Response(answer) if answer.get("value") == Some(&short));
-        first.call(&read(0), PATIENCE, has_short).await?;
+        first.call(&write(NUMBER_KEY), limit, is_ok).await?;
+        first.call(&write(SHORT_KEY), PATIENCE, is_ok).await?;
+        first.call(&read(SHORT_KEY), PATIENCE, |reply| has_value(reply, SHORT_KEY)).await?;
+        self.acknowledged.borrow_mut().push(SHORT_KEY);
+        // A client that returns numbers as text would make this value look changed.
+        if first.call(&read(NUMBER_KEY), Duration::ZERO, |reply| has_value(reply, NUMBER_KEY)).await.is_ok() {
+            self.acknowledged.borrow_mut().push(NUMBER_KEY);
+        }
 
         let Err(error) = self.write_large(&mut first, bytes, limit).await else { return Ok(()) };
         // The watchdog does not run yet, so even a node that counts on it stays down.
@@ -77,7 +85,7 @@ impl<'w> Preloader<'w> {
             return Err(PreloadError::Exited(*node));
         }
         // A system that refuses large values still serves other requests.
-        match first.call(&read(0), limit, Reply::is_handled).await {
+        match first.call(&read(SHORT_KEY), limit, Reply::is_handled).await {
             Ok(()) => Err(error),
             Err(exited @ PreloadError::Exited(_)) => Err(exited),
             Err(other) => Err(PreloadError::Stuck(Box::new(other))),
@@ -90,24 +98,21 @@ impl<'w> Preloader<'w> {
         bytes: u64,
         limit: Duration,
     ) -> Result<(), PreloadError> {
-        first.call(&write(1, &value(1)), PATIENCE, is_ok).await?;
-        self.acknowledged.borrow_mut().push(1);
+        first.call(&write(FIRST_LARGE_KEY), PATIENCE, is_ok).await?;
         // The client may be unable to read such a value. Any response is judged at the end, even an error.
         let is_response = |reply: &Reply| matches!(reply, Reply::Response(_) | Reply::Refused(_));
-        if let Err(error) = first.call(&read(1), PATIENCE, is_response).await {
-            self.acknowledged.borrow_mut().clear();
-            return Err(error);
-        }
+        first.call(&read(FIRST_LARGE_KEY), PATIENCE, is_response).await?;
+        self.acknowledged.borrow_mut().push(FIRST_LARGE_KEY);
 
-        let last = bytes.div_ceil(VALUE_BYTES);
-        let taken = Cell::new(1);
+        let last = SHORT_KEY + bytes.div_ceil(VALUE_BYTES);
+        let taken = Cell::new(FIRST_LARGE_KEY);
         let write_some = async |_| {
             let mut writer = Writer { position: first.position, ..Writer::new(self.world, self.timeout) };
             while taken.get() < last {
                 let number = taken.get() + 1;
                 taken.set(number);
                 // The cluster may be electing a leader, so these writes get more time than the first one.
-                writer.call(&write(number, &value(number)), limit, is_ok).await?;
+                writer.call(&write(number), limit, is_ok).await?;
                 self.acknowledged.borrow_mut().push(number);
             }
             Ok(())
@@ -127,17 +132,21 @@ fn key(number: u64) -> String {
     format!("preload-{number}")
 }
 
-/// The large value of a key.
+/// The only value that a key ever has. No write is overwritten, so the loss of any of them can be detected.
 fn value(number: u64) -> Value {
-    padded(number, VALUE_BYTES)
+    match number {
+        NUMBER_KEY => 0.into(),
+        SHORT_KEY => padded(number, SHORT_VALUE_BYTES),
+        _ => padded(number, VALUE_BYTES),
+    }
 }
 
 fn padded(number: u64, bytes: u64) -> Value {
     LoadShape { value_bytes: Some(bytes), ..LoadShape::default() }.padded(number.into())
 }
 
-fn write(number: u64, value: &Value) -> Body {
-    Body::new(&json!({"type": "write", "key": key(number), "value": value}))
+fn write(number: u64) -> Body {
+    Body::new(&json!({"type": "write", "key": key(number), "value": value(number)}))
 }
 
 fn read(number: u64) -> Body {
@@ -146,6 +155,10 @@ fn read(number: u64) -> Body {
 
 fn is_ok(reply: &Reply) -> bool {
     matches!(reply, Reply::Response(_))
+}
+
+fn has_value(reply: &Reply, number: u64) -> bool {
+    matches!(reply, Reply::Response(response) if response.get("value") == Some(&value(number)))
 }
 
 /// Says why a reply is not the expected one.
