@@ -248,8 +248,9 @@ impl Reference {
         // The resolution exceeds the tolerance, so enough runs always reach a decision.
         let resolution = self.scale.resolution.max(noise).max(1.5 * tolerance);
         if self.is_exact {
-            // No runs can be added, so only a large change withholds the pass.
-            return if estimate > resolution { Decision::Suspected } else { Decision::Passed };
+            // No runs can be added, so only a large change withholds the pass, unless the seeds are too few to bound it.
+            let limit = if radius.is_some() { resolution } else { tolerance };
+            return if estimate > limit { Decision::Suspected } else { Decision::Passed };
         }
         if estimate > tolerance {
             Decision::Suspected

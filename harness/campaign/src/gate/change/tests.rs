@@ -68,3 +68,14 @@ fn errors_on_one_request_in_twenty_regress() {
     let errors: Distribution = |rng| (0..100).filter(|_| rng.random_ratio(1, 20)).count() as f64 / 100.0;
     expect(Decision::Regressed, 99, Metric::ErrorRate, |_| 0.0, errors);
 }
+
+#[test]
+fn a_moderate_change_in_too_few_simulated_seeds_does_not_pass() {
+    let before = ValuesBySeed::from_iter((0..3).map(|seed| (seed, vec![10.0])));
+    let reference = Reference::new(Metric::P50Ms.scale(), &before, true).unwrap();
+    let decide = |value| {
+        let samples = Vec::from_iter((0..3).map(|seed| Sample { seed, value, allowance: 0.0 }));
+        reference.compare(&samples).unwrap().decision
+    };
+    assert_eq!([decide(11.0), decide(15.0)], [Decision::Passed, Decision::Suspected]);
+}

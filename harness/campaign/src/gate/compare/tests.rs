@@ -193,8 +193,8 @@ fn an_update_keeps_a_reason_only_at_the_known_rate_and_seeds() {
         let ran = &CellRuns::from_rounds(&summary, &[])[0];
         record(mode, &losing(before)).cells["kv"].reason(ran, &ran.violations()[0]).is_some()
     };
-    assert!(is_accepted(Mode::Sim, 1, 2));
-    assert!(!is_accepted(Mode::Sim, 1, 4));
+    assert!(is_accepted(Mode::Sim, 1, 1));
+    assert!(!is_accepted(Mode::Sim, 1, 2));
     assert!(!is_accepted(Mode::Real, 1, 2));
 }
 
