@@ -241,21 +241,7 @@ impl Test<'_> {
         self.info.damaged = world.damages.names(&world.nodes);
         self.info.interference = world.interference().await;
         recorder.sync().map_err(recording(&path))?;
-
-        // An exit after which the node is expected to be restarted is recorded apart from the other deaths.
-        for death in world.deaths(recorder.start()).await {
-            if world.is_restart_expected(&death) {
-                self.info.restarts.push(death);
-            } else {
-                self.info.deaths.push(death);
-            }
-        }
-        if !self.info.restarts.is_empty() {
-            self.observer.note(&format!(
-                "the watchdog restarted nodes after {}",
-                many(self.info.restarts.len(), "exit")
-            ));
-        }
+        self.record_exits(world, &recorder).await;
 
         self.observer.phase(if self.is_adopted() {
             "leaving the cluster as it is"
@@ -281,6 +267,24 @@ impl Test<'_> {
         self.info.assertions = assertions;
         self.info.findings.extend(violated);
         outcome
+    }
+
+    /// Records the nodes that exited by themselves.
+    async fn record_exits(&mut self, world: &World<'_>, recorder: &Recorder) {
+        // An exit after which the node is expected to be restarted is recorded apart from the other deaths.
+        for death in world.deaths(recorder.start()).await {
+            if world.is_restart_expected(&death) {
+                self.info.restarts.push(death);
+            } else {
+                self.info.deaths.push(death);
+            }
+        }
+        if !self.info.restarts.is_empty() {
+            self.observer.note(&format!(
+                "the watchdog restarted nodes after {}",
+                many(self.info.restarts.len(), "exit")
+            ));
+        }
     }
 
     async fn start_cluster(&mut self, world: &mut World<'_>) -> Result<(), RunError> {
