@@ -151,7 +151,9 @@ impl<'w> ConvergenceReads<'w> {
     /// Sends each read only once to a node that is up to date. By default, a short list of reads is sent several times.
     #[must_use]
     pub fn without_extra_reads(mut self) -> Self {
-        self.nodes.iter_mut().for_each(NodeState::cancel_confirmations);
+        for node in &mut self.nodes {
+            node.cancel_confirmations();
+        }
         self
     }
 

@@ -73,7 +73,7 @@ pub struct Campaign<'a> {
     /// Timings that real cells use instead of calibrating, keyed by cell name.
     pub timings: BTreeMap<String, TestPlan>,
     /// True if real tests are never extended to gather evidence, so that their faults depend only on the seed and the timing.
-    /// Runs can then be compared with those of another campaign.
+    /// Its runs can then be compared with another campaign's.
     pub has_fixed_schedules: bool,
     /// Whether simulated runs that are not valid are stored with their reports.
     pub stores_simulated: bool,

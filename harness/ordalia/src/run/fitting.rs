@@ -242,7 +242,10 @@ pub(crate) fn fit_script(plan: &TestPlan, schedule: &mut Schedule) -> Duration {
 /// Returns the length of a resolved test whose load must end at a time that is known in advance.
 pub(crate) fn fixed_time_limit(plan: &TestPlan, schedule: &Schedule) -> Duration {
     let is_script = plan.schedule.as_deref().is_some_and(Script::is_script);
-    let Some(tail_ms) = schedule.tail_ms.filter(|_| is_script) else { return plan.time_limit() };
+    let tail_ms = match schedule.tail_ms {
+        Some(tail_ms) if is_script => tail_ms,
+        _ => return plan.time_limit(),
+    };
 
     // A script's own limit assumes that every wait times out. Here each wait gets as long as the tail, which covers a recovery.
     let waits = schedule.faults.iter().filter(|timed| timed.wait.is_some()).count() as u64;

@@ -84,7 +84,9 @@ impl Test<'_> {
         // If the records cannot be read, the final verdict reports that.
         let mut shortfall = found.unwrap_or_default();
         shortfall.faults.retain(|timed| self.can_repeat(timed));
-        shortfall.faults.iter_mut().for_each(accept_any_crash_point);
+        for timed in &mut shortfall.faults {
+            accept_any_crash_point(timed);
+        }
         // The user's fault duration is kept, even if it is too short.
         let has_fixed_duration = self.settings.plan.fault_duration.is_some();
         shortfall.failover_test.take_if(|timed| has_fixed_duration || !self.can_repeat(timed));

@@ -71,7 +71,7 @@ pub fn withdraw_unconverged(info: &RunInfo, checkers: &[Box<dyn Checker>], verdi
         return;
     }
     for checker in checkers {
-        let not_awaited = not_awaited.as_ref().filter(|_| checker.is_eventual());
+        let not_awaited = if checker.is_eventual() { not_awaited.as_ref() } else { None };
         let Some(finding) = still_arriving.as_ref().or(not_awaited) else { continue };
         let Some(judgement) = verdict.checkers.get_mut(checker.name()) else { continue };
         let before = judgement.findings.len();
