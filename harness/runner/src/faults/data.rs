@@ -7,7 +7,7 @@
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
-use ordalia_nemesis::{Fault, Schedule};
+use ordalia_nemesis::{Fault, Schedule, Upgrade};
 use ordalia_node::NodeId;
 
 use super::supervised;
@@ -65,10 +65,8 @@ pub(crate) async fn protect_existing(
     world: &World<'_>,
     settings: &TestSettings,
 ) -> Result<Vec<String>, RunError> {
-    let has_crash_points =
-        supervised::watched(&settings.schedule, world).is_some_and(|watched| watched.steps);
     // The deterministic engine keeps all writes in memory.
-    if settings.plan.deterministic || !(has_crash_points || is_modified(world, &settings.schedule)) {
+    if settings.plan.deterministic || !is_at_risk(world, &settings.schedule) {
         return Ok(Vec::new());
     }
     let directories = custom_directories(world);
@@ -100,6 +98,14 @@ pub(crate) async fn protect_existing(
         });
     }
     Ok(notes)
+}
+
+/// Returns whether a fault could damage data, directly or through a node's reaction. A new version may migrate the data
+/// irreversibly, and a clock jump may make it expire.
+fn is_at_risk(world: &World<'_>, schedule: &Schedule) -> bool {
+    let upgrades = super::has(schedule, |fault| matches!(fault, Fault::Upgrade(Upgrade { to: Some(_), .. })));
+    let watched = supervised::watched(schedule, world).unwrap_or_default();
+    upgrades || watched.steps || watched.clock || is_modified(world, schedule)
 }
 
 async fn use_working_copy(world: &World<'_>, node: NodeId) -> io::Result<()> {
