@@ -11,7 +11,7 @@ use ordalia_nemesis::Schedule;
 use ordalia_runner::target::Target;
 use ordalia_runner::{BuiltInTarget, Observer, TestSettings, check_test, run_test};
 use ordalia_store::plan::{Command, FailoverExpectation, TestPlan};
-use ordalia_store::record::{DiskFull, JudgeError, RunDirectory};
+use ordalia_store::record::{DiskFull, JudgeError, Redactor, RunDirectory};
 use tokio::sync::watch;
 
 use super::cluster::{Cluster, default_nodes};
@@ -336,7 +336,15 @@ impl RealTest {
     pub(super) fn judge(&self, directory: &RunDirectory) -> Result<RunVerdict, Error> {
         let plan = &self.settings.plan;
         let criteria = self.workload.criteria(plan.claim.as_deref(), &self.target.info().settings.options);
-        judge_run(directory, &criteria, &plan.budget())
+        judge_run(directory, &criteria, &plan.budget()).map_err(|error| self.without_secrets(error))
+    }
+
+    /// Redacts the failure of a custom model or checker. It quotes the program's output, and batches store it.
+    fn without_secrets(&self, error: Error) -> Error {
+        let Error::Usage(_) = error else { return error };
+        let original = error.to_string();
+        let shown = Redactor::new(self.target.inspector().secrets()).redact(original.clone());
+        if shown == original { error } else { Error::usage(shown) }
     }
 
     /// Like [`run`](Self::run), for the many variants of a test that has been cross-checked already.

@@ -143,13 +143,20 @@ pub fn create_run(
 ) -> Result<(RunDirectory, RunInfo), RunError> {
     check::check_test(target, settings)?;
     let info = describe(target, settings);
-    workload.prepare().map_err(|why| RunError::Target(TargetError::Other(why)))?;
+    workload.prepare().map_err(|why| preparation_error(target, why))?;
 
     let name = format!("{}.{}", info.target.name, info.workload);
     let directory = RunDirectory::create(&settings.results, &name, &time_stamp(), settings.seed())?;
     directory.write_info(&info)?;
     write_json(&directory.schedule(), &settings.schedule)?;
     Ok((directory, info))
+}
+
+/// Redacts the failure of a custom program to start, which quotes that program's output.
+fn preparation_error(target: &dyn Target, why: ordalia_node::BoxError) -> RunError {
+    let original = why.to_string();
+    let shown = ordalia_store::record::Redactor::new(target.inspector().secrets()).redact(original.clone());
+    RunError::Target(if shown == original { TargetError::Other(why) } else { TargetError::Protocol(shown) })
 }
 
 impl Test<'_> {

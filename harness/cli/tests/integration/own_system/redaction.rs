@@ -71,6 +71,13 @@ fn the_error_of_a_failed_command_is_redacted() {
     assert_no_secret_is_stored(system.path());
 }
 
+#[needs("python3")]
+#[test]
+fn the_error_of_a_custom_checker_is_redacted() {
+    let system = leaky_system(&format!("{FILE}checkers.leaky.command = \"sh -c 'cat password >&2'\""));
+    assert!(!expect_in(system.path(), "run leaky.toml", 254, "***").contains(MARKER));
+}
+
 #[cfg(target_arch = "x86_64")]
 #[needs("python3 namespaces")]
 #[test]
