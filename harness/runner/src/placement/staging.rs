@@ -30,7 +30,7 @@ const COPY_INTERVAL: Duration = Duration::from_millis(50);
 /// The maximum number of chunks per log in a flush. A server that outlives the test may never stop writing.
 const MAX_FLUSH_CHUNKS: usize = 4096;
 /// A shorter secret, such as `true`, could be part of the syntax of an assertion file.
-const MIN_BYTES_IN_JSON: usize = 6;
+pub(crate) const MIN_BYTES_IN_JSON: usize = 6;
 
 /// A private temporary directory. It is removed when it is dropped, or when this process is killed.
 #[derive(Debug)]

@@ -270,7 +270,10 @@ impl Test<'_> {
             staging.flush().map_err(recording(self.directory.root()))?;
         }
         merge_node_events(&self.directory, &self.info.deaths)?;
-        let (assertions, violated) = read_assertions(&self.directory, self.info.nodes, recorder.now_ns())?;
+        // The deterministic engine has no staging directory, so its files are not redacted yet.
+        let redactor = world.redactor.with_min_length(crate::placement::MIN_BYTES_IN_JSON);
+        let (assertions, violated) =
+            read_assertions(&self.directory, self.info.nodes, recorder.now_ns(), &redactor)?;
         self.info.assertions = assertions;
         self.info.findings.extend(violated);
         outcome

@@ -4,7 +4,7 @@ use ordalia_history::verdict::{Message, Verdict, wording};
 use ordalia_node::assertion::{AssertionLine, FILES};
 use ordalia_node::{Assertions, NodeId};
 
-use crate::record::{Finding, RecordError, RunDirectory, each_line};
+use crate::record::{Finding, RecordError, Redactor, RunDirectory, each_line};
 
 /// The name of the check that node assertions hold. It is reported only for runs whose nodes make assertions.
 pub const ASSERTIONS: &str = "assertions";
@@ -27,6 +27,7 @@ pub fn read_assertions(
     directory: &RunDirectory,
     nodes: u16,
     now_ns: u64,
+    redactor: &Redactor,
 ) -> Result<(Assertions, Vec<Finding>), RecordError> {
     let mut assertions = Assertions::default();
     let mut findings = Vec::new();
@@ -39,7 +40,9 @@ pub fn read_assertions(
             let mut file =
                 AssertionFile { node, name: &name, now_ns, violations: Vec::new(), damaged_line: None };
             each_line(&path.join(&name), |number, line| {
-                file.add_line(number, line, &mut assertions);
+                let mut line = line.to_vec();
+                redactor.mask(&mut line);
+                file.add_line(number, &line, &mut assertions);
                 Ok(())
             })?;
             findings.extend(file.damage());
@@ -146,7 +149,7 @@ mod tests {
         let path = directory.node(NodeId::new(1));
         fs::create_dir_all(&path).unwrap();
         fs::write(path.join(name), text).unwrap();
-        read_assertions(&directory, 1, 9).unwrap().1
+        read_assertions(&directory, 1, 9, &Redactor::default()).unwrap().1
     }
 
     #[test]
@@ -203,7 +206,7 @@ mod tests {
         write(1, "assertions-2.jsonl", &[declared, long(true)]);
         write(2, "assertions-1.jsonl", &[line("reachability", "no vote is lost", true, false)]);
         write(2, "log", &["no JSON".to_owned()]);
-        let (all, findings) = read_assertions(&directory, 3, 9).unwrap();
+        let (all, findings) = read_assertions(&directory, 3, 9, &Redactor::default()).unwrap();
         assert_eq!(all.missing().collect::<Vec<_>>(), [("elected", "never reached")]);
         assert_eq!(all.iter().len(), 3);
         let [finding] = &findings[..] else { panic!("{findings:?}") };
