@@ -302,6 +302,10 @@ impl RealTest {
         let test = async || run_test(target, workload, &self.settings, observer, interrupted.clone()).await;
         let directory = block_on(target, test)?.map_err(as_usage)?;
         DiskFull::check(directory.root())?;
+        let info = super::info_of(&directory)?;
+        if !info.deaths.is_empty() || !info.unresponsive.is_empty() {
+            DiskFull::check_after_node_failure(directory.root())?;
+        }
         Ok(directory)
     }
 

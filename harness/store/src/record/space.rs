@@ -34,6 +34,18 @@ impl DiskFull {
         Ok(())
     }
 
+    /// Checks that a lack of space does not explain why a node has exited or has never responded.
+    ///
+    /// # Errors
+    /// Fails if the file system has too little room for a preallocated file.
+    pub fn check_after_node_failure(results: &Path) -> Result<(), Self> {
+        if has_less_than(results, LOW_BYTES) {
+            let symptom = "a node failed, possibly because it could not allocate a file".to_owned();
+            return Err(Self { results: results.to_owned(), symptom });
+        }
+        Ok(())
+    }
+
     /// Returns `Some` if a lack of space explains the error that has just ended a test.
     pub fn diagnose(error: &(dyn Error + 'static), results: &Path) -> Option<Self> {
         let mut is_full = has_less_than(results, LOW_BYTES);
