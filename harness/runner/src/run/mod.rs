@@ -186,6 +186,11 @@ impl Test<'_> {
         if let Err(error) = world.placement.release().await {
             self.observer.note(&error.to_string());
         }
+        // Staged nodes keep their data in $TMPDIR, and dropping the world frees that space again.
+        if world.staging.is_some() {
+            let room = ordalia_store::record::DiskFull::check(&std::env::temp_dir());
+            room.map_err(|full| RunError::Target(TargetError::other(full)))?;
+        }
         outcome
     }
 
