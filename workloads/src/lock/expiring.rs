@@ -25,6 +25,11 @@ pub(super) const ABOUT: &str =
 /// A lock may expire early by one part in this many, because the nodes' clocks may run fast.
 const DRIFT_DIVISOR: u64 = 10;
 
+/// The shortest time for which a lock with this TTL must last.
+pub(super) fn min_lifetime_ns(ttl_ns: u64) -> u64 {
+    ttl_ns - ttl_ns / DRIFT_DIVISOR
+}
+
 /// Checks locks that expire and have no fencing tokens.
 pub(super) struct ExpiringMutex {
     /// The time after which a lock expires. If it is unknown, an expired lock cannot be told from a lost one.
@@ -121,7 +126,7 @@ impl Checker for ExpiringMutex {
 
     fn judge(&self, seen: &HistoryView<'_>, _: &Budget) -> Judgement {
         let mut findings = FindingCollector::new(&["two-holders"]);
-        let lifetime_ns = self.ttl_ns.map_or(0, |ttl_ns| ttl_ns - ttl_ns / DRIFT_DIVISOR);
+        let lifetime_ns = self.ttl_ns.map_or(0, min_lifetime_ns);
         let mut protected = 0;
         for lock in by_key(&seen.operations) {
             let holds = holds(&lock.operations);

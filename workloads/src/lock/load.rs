@@ -14,6 +14,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use ordalia_generator::{Context, Generator, NextOp, Op, Thread};
 use ordalia_history::{Event, EventType, Process, Value};
 
+use super::expiring::min_lifetime_ns;
 use super::held::HeldLocks;
 use crate::shared::keys::{OperationSampler, keyed};
 use crate::shared::settings::RETRY_NS;
@@ -31,6 +32,8 @@ struct Client {
     sampler: OperationSampler,
     /// The earliest time for retrying a failed release.
     retry_ns: u64,
+    /// When the thread's last acquire was invoked.
+    requested_ns: u64,
 }
 
 /// A long hold, from the invocation of its acquire.
@@ -74,7 +77,7 @@ impl Load {
         has_ended: Arc<AtomicBool>,
     ) -> Self {
         Self {
-            clients: samplers.map(|sampler| Client { sampler, retry_ns: 0 }).collect(),
+            clients: samplers.map(|sampler| Client { sampler, retry_ns: 0, requested_ns: 0 }).collect(),
             held,
             ttl_ns,
             has_ended,
@@ -91,13 +94,22 @@ impl Load {
         self.ttl_ns.map_or(DEFAULT_HOLD_NS, |ttl_ns| (ttl_ns / 5 * 4).min(MAX_HOLD_NS))
     }
 
+    /// Whether a thread's lock may have reached its TTL. At a low rate or between bursts, a release waits that long for its
+    /// turn. A prompt release is never late, because it is the only evidence under a nominal TTL such as 1 ms.
+    fn is_release_late(&self, thread: Thread, now_ns: u64) -> bool {
+        let age_ns = now_ns.saturating_sub(self.clients[thread].requested_ns);
+        self.ttl_ns.is_some_and(|ttl_ns| age_ns >= min_lifetime_ns(ttl_ns).max(RETRY_NS))
+    }
+
     /// Returns a thread's release and its due time, or `None` if the thread has nothing to release.
-    fn release(&mut self, thread: Thread) -> Option<(Op, u64)> {
+    fn release(&mut self, thread: Thread, now_ns: u64) -> Option<(Op, u64)> {
         let lock = self.held.newest(thread)?;
         let long_hold = self.long_hold.as_ref().filter(|hold| hold.thread == thread);
         // Many systems acknowledge the release of an expired lock. That must not count as a second holder if the
         // workload itself may have waited beyond the TTL.
-        let may_have_expired = lock.failures > 0 || (long_hold.is_some() && self.ttl_ns.is_none());
+        let may_have_expired = lock.failures > 0
+            || (long_hold.is_some() && self.ttl_ns.is_none())
+            || self.is_release_late(thread, now_ns);
         if lock.is_taken_over && may_have_expired {
             self.held.abandon(thread);
             return None;
@@ -108,6 +120,7 @@ impl Load {
 
     /// Returns the next acquire for a thread that holds no lock.
     fn acquire(&mut self, thread: Thread, now_ns: u64) -> Op {
+        self.clients[thread].requested_ns = now_ns;
         if self.long_hold.take_if(|hold| hold.thread == thread).is_some() {
             self.next_hold_ns = None;
             // The other threads may have moved on to new keys, where this one must contend with them.
@@ -187,7 +200,7 @@ impl Generator for Load {
             context.free.split_at(context.free.partition_point(|thread| *thread < self.turn));
         let mut until: Option<u64> = None;
         for &thread in after.iter().chain(before) {
-            let op = match self.release(thread) {
+            let op = match self.release(thread, context.time) {
                 Some((_, due_ns)) if context.time < due_ns => {
                     until = Some(until.map_or(due_ns, |earliest| earliest.min(due_ns)));
                     continue;

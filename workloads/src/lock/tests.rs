@@ -85,6 +85,14 @@ fn locks_that_last_for_their_ttl_are_valid_without_tokens() {
 }
 
 #[test]
+fn a_release_that_a_low_rate_delays_beyond_the_ttl_is_not_blamed_on_the_system() {
+    let workload: &dyn Workload = &Lock::new(&WorkloadSettings { rate: Some(5.0), ..settings(Some(200)) });
+    let history = History::new(Service::run(workload, Some(SECOND / 5)).events).unwrap();
+    let checkers = workload.criteria(Some("expiring-mutex"), &BTreeMap::new()).checkers;
+    assert_eq!(checkers[0].check(&history, &Budget::default()).valid, Verdict::Valid);
+}
+
+#[test]
 fn a_long_hold_exposes_a_lock_that_is_lost_before_its_ttl() {
     assert_eq!(judged("expiring-mutex", Some(10_000), 7 * SECOND).valid, Verdict::Invalid);
 }
