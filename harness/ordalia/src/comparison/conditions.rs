@@ -3,14 +3,16 @@
 //! This module only merges what the sides declare. The [`Generator`] then resolves the merged plan, as it does for a single
 //! target.
 
-use ordalia_nemesis::{FaultKind, Profile, Schedule};
+use ordalia_nemesis::Schedule;
 use ordalia_store::plan::{Mode, PreloadSize, SETTINGS, TestPlan};
 use ordalia_store::record::{UNOPTIMISED_NOTE, is_optimised};
 
 use super::faults::{self, SideFaults};
 use super::side::Side;
 use crate::calibration::{slowest, without_timing};
-use crate::run::{Cluster, Generator, check_schedule, default_nodes, fitting, resolve};
+use crate::run::{
+    Cluster, Generator, SimTests, check_schedule, default_nodes, fitting, resolve, sample_schedule,
+};
 use crate::{Catalog, Error};
 
 /// The conditions that all sides share.
@@ -22,6 +24,17 @@ pub struct Conditions {
     /// Notes for the reader of the comparison.
     pub notes: Vec<String>,
     cluster: Cluster,
+    source: FaultSource,
+}
+
+/// Where the faults of a seed come from.
+enum FaultSource {
+    /// The plan has a list of faults or a schedule.
+    Plan,
+    /// Each seed samples its faults, as with `run --randomize`.
+    Randomized,
+    /// Each seed gets the faults of its simulated test, as with `sim`.
+    Simulator(Box<SimTests>),
 }
 
 impl Conditions {
@@ -49,28 +62,89 @@ impl Conditions {
             }
             clusters.push(cluster);
         }
-        let cluster = Cluster::common(&clusters, nodes);
+        let mut cluster = Cluster::common(&clusters, nodes);
+        let has_open_faults = merged.faults.is_none() && merged.schedule.is_none();
+        let is_sampled = has_open_faults && samples_faults(&merged, sides, &clusters, &mut notes);
         if merged.schedule.is_none() {
             let mut own = Vec::new();
             for ((side, cluster), declared) in sides.iter().zip(&clusters).zip(&declared) {
                 own.push(own_faults(side, cluster, declared, merged.direct));
             }
-            merged.faults = Some(faults::select(&own, &cluster.scope, given.faults.is_some(), &mut notes)?);
+            if is_sampled {
+                faults::limit_sampling(&own, &mut cluster.scope, &mut notes);
+            } else {
+                merged.faults =
+                    Some(faults::select(&own, &cluster.scope, given.faults.is_some(), &mut notes)?);
+            }
         }
 
-        let timed = merged.or_defaults(&slowest(&declared));
+        let mut timed = merged.or_defaults(&slowest(&declared));
+        if is_sampled && timed.mode == Mode::Sim {
+            // The simulator fits its samples into any time limit, so the default faults need not fit.
+            timed.faults = Some("none".to_owned());
+        }
         let (plan, schedule) = complete(catalog, &cluster, &sides[0], &timed)?;
         // All sides run for the same time, and none gets additional faults.
         let time_limit = Some(fitting::fixed_time_limit(&plan, &schedule));
-        let plan = TestPlan { time_limit, ..plan };
+        let mut plan = TestPlan { time_limit, ..plan };
         notes.extend(caveats(&plan, &clusters));
-        Ok(Self { plan, merged, notes, cluster })
+        // Otherwise each side would sample its own options and load.
+        plan.randomize = false;
+
+        let mut source = FaultSource::Plan;
+        if is_sampled {
+            plan.faults = None;
+            plan.fault_interval = merged.fault_interval;
+            source = match plan.mode {
+                Mode::Real => FaultSource::Randomized,
+                Mode::Sim => FaultSource::Simulator(Box::new(
+                    simulated_tests(catalog, sides, &plan)?.within(&cluster.scope),
+                )),
+            };
+        }
+        Ok(Self { plan, merged, notes, cluster, source })
     }
 
     /// Returns the fault schedule of a seed. A script names the nodes and groups of the `first` side.
     pub fn schedule(&self, catalog: &Catalog, first: &Side, seed: u64) -> Result<Schedule, Error> {
-        Ok(complete(catalog, &self.cluster, first, &self.plan.with_seed(seed))?.1)
+        let plan = self.plan.with_seed(seed);
+        let unsampled = || complete(catalog, &self.cluster, first, &plan).map(|(_, schedule)| schedule);
+        match &self.source {
+            FaultSource::Plan => unsampled(),
+            FaultSource::Randomized => {
+                let target = first.entry.make(&first.plan(&plan))?;
+                // All seeds have the same time limit. The default faults fit into it, but a sample may not.
+                sample_schedule(target.as_ref(), &self.cluster, &plan, seed).or_else(|_| unsampled())
+            }
+            FaultSource::Simulator(tests) => Ok(self.cluster.scope.fit(tests.test(seed).settings.schedule)),
+        }
     }
+}
+
+/// Whether each seed samples the faults that the plan leaves open. The simulator's samples rely on one target's groups,
+/// triggers and assumptions, so they could exceed what another target tolerates.
+fn samples_faults(plan: &TestPlan, sides: &[Side], clusters: &[Cluster], notes: &mut Vec<String>) -> bool {
+    if plan.mode == Mode::Real {
+        return plan.randomize;
+    }
+    let target = sides[0].plan(plan).target;
+    let first = &clusters[0].subject;
+    let are_alike = sides.iter().zip(clusters).all(|(side, Cluster { subject, .. })| {
+        side.plan(plan).target == target
+            && subject.groups == first.groups
+            && subject.triggers == first.triggers
+            && subject.byzantine_nodes == first.byzantine_nodes
+    });
+    if !are_alike {
+        notes.push("The sides have different targets or clusters, so they get the default faults of `run` instead of sampled ones.".to_owned());
+    }
+    are_alike
+}
+
+/// Returns the simulated tests whose faults all sides get. A planted bug may need particular faults, so its side is preferred.
+fn simulated_tests(catalog: &Catalog, sides: &[Side], plan: &TestPlan) -> Result<SimTests, Error> {
+    let side = sides.iter().find(|side| !side.plan(plan).bugs.is_empty()).unwrap_or(&sides[0]);
+    SimTests::new(catalog, &side.plan(plan))
 }
 
 /// Resolves the shared plan, and returns it with the schedule of its first seed.
@@ -126,17 +200,9 @@ fn merge_defaults(given: &TestPlan, declared: &[TestPlan], notes: &mut Vec<Strin
 
 /// Returns the faults that a side would get if it were tested alone.
 fn own_faults<'a>(side: &'a Side, cluster: &'a Cluster, declared: &TestPlan, direct: bool) -> SideFaults<'a> {
-    let list = match (&declared.faults, declared.mode) {
-        (Some(list), _) => list.clone(),
-        (None, Mode::Real) => {
-            Generator { cluster, is_sampled: false }.default_faults(&TestPlan { direct, ..declared.clone() })
-        }
-        // The simulator samples its faults per seed, so it has no default list.
-        (None, Mode::Sim) => {
-            let kinds = [FaultKind::Kill, FaultKind::Partition];
-            Profile::new(kinds.into_iter().filter(|kind| cluster.scope.claimed.contains(kind))).to_string()
-        }
-    };
+    let list = declared.faults.clone().unwrap_or_else(|| {
+        Generator { cluster, is_sampled: false }.default_faults(&TestPlan { direct, ..declared.clone() })
+    });
     SideFaults { name: &side.name, scope: &cluster.scope, list, is_default: declared.faults.is_none() }
 }
 
@@ -162,7 +228,10 @@ fn caveats(plan: &TestPlan, clusters: &[Cluster]) -> Vec<String> {
         notes.push("The preload is omitted for all sides, because at least one side has none.".to_owned());
     }
     if plan.randomize {
-        notes.push("--randomize does not vary the fault kinds, clients or rate of a comparison.".to_owned());
+        notes.push(
+            "--randomize varies only the faults of a comparison, and only if they are not specified."
+                .to_owned(),
+        );
     }
     if plan.mode == Mode::Real && !is_optimised() {
         notes.push(format!("Latency and throughput were {UNOPTIMISED_NOTE}."));

@@ -96,6 +96,29 @@ pub(super) fn select(
     Ok(unchanged.map_or_else(|| Vec::from_iter(kept).join(","), |side| side.list.clone()))
 }
 
+/// Limits `common` to the kinds that seeds may sample for all sides, and adds a note about the others.
+pub(super) fn limit_sampling(sides: &[SideFaults<'_>], common: &mut AllowedFaults, notes: &mut Vec<String>) {
+    let mut omitted = Vec::new();
+    for &kind in FaultKind::ALL {
+        let variants = |side: &SideFaults<'_>| {
+            let mut faults = expand("all", side.scope);
+            faults.retain(|fault| fault.split(':').next() == Some(kind.name()));
+            faults
+        };
+        if sides.iter().all(|side| variants(side) == variants(&sides[0])) {
+            continue;
+        }
+        common.claimed.retain(|claimed| *claimed != kind);
+        omitted.push(match sides.iter().find(|side| variants(side).is_empty()) {
+            Some(side) => format!("{kind} (not tolerated by {})", side.name),
+            None => format!("{kind} (defined differently by the sides)"),
+        });
+    }
+    if !omitted.is_empty() {
+        notes.push(format!("These faults are omitted for all sides: {}.", omitted.join(", ")));
+    }
+}
+
 /// Returns the kinds, variants and mixes that a list stands for. An invalid list stands for none.
 fn expand(list: &str, scope: &AllowedFaults) -> BTreeSet<String> {
     match Profile::parse_for(list, scope) {

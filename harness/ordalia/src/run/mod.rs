@@ -44,6 +44,8 @@ pub(crate) use resolve::{Resolved, resolve_simulated};
 #[cfg(feature = "real")]
 pub use runner::{as_usage, block_on, runtime};
 #[cfg(feature = "real")]
+pub(crate) use sampling::sample_schedule;
+#[cfg(feature = "real")]
 pub(crate) use scope::real as real_scope;
 pub(crate) use scope::{check_schedule, simulated as simulated_scope};
 pub use shrinking::{fault_lines, shrink, shrink_if};

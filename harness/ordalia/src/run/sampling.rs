@@ -6,7 +6,7 @@
 use ordalia_nemesis::FaultKind;
 use std::time::Duration;
 
-use ordalia_nemesis::Profile;
+use ordalia_nemesis::{Profile, Schedule};
 use ordalia_runner::check_rotate_leaders;
 use ordalia_runner::target::Target;
 use ordalia_store::plan::{
@@ -93,34 +93,8 @@ pub(super) fn sample_plan(
     let cluster = plan.clone();
     let allowed = Allowed::new(target.as_ref(), entry, &cluster);
 
-    // The seeds take turns with the profiles whose required faults are possible. If the faults are given, the profile does
-    // not choose them, so every profile is allowed.
     let has_faults = plan.faults.is_some() || plan.schedule.is_some();
-    let is_allowed =
-        |profile: &&TestProfile| has_faults || profile.needs.iter().all(|name| allowed.has(name));
-    let slowest = plan.failover_time.and_then(|failover| failover.time()).max(plan.recovery_time);
-    let turns = if has_faults || slowest > Some(MAX_QUICK_TIME) { SLOW_TURNS } else { QUICK_TURNS };
-    let mut profiles =
-        Vec::from_iter(turns.iter().filter_map(|name| TestProfile::find(name)).filter(is_allowed));
-    if slowest > Some(MAX_REPEATED_TIME) {
-        let mut seen = std::collections::BTreeSet::new();
-        profiles.retain(|profile| seen.insert(profile.name));
-    }
-    let profile = profiles[(seed % profiles.len() as u64) as usize];
-
-    // Choose the faults and their interval.
-    if !has_faults {
-        plan.faults = Some(allowed.faults(profile, draws));
-    }
-    if plan.schedule.is_none() {
-        plan.fault_interval =
-            plan.fault_interval.or(draws.millis("fault-interval", profile.fault_intervals_ms));
-    }
-
-    // If the optional faults crowd the required ones out of the schedule, keep only the required ones.
-    if !has_faults && !allowed.has_room(profile, &plan, seed) {
-        plan.faults = Some(profile.needs.join(","));
-    }
+    let (profile, profiles) = sample_faults(&mut plan, &allowed, seed);
 
     // `--rotate-leaders` cuts links, so it is not added to faults that were given.
     let leads_in_turn = draws.pick("rotate-leaders", profile.real.rotate_leaders) == Some(true);
@@ -146,6 +120,63 @@ pub(super) fn sample_plan(
     let left_out = if has_faults { Vec::new() } else { allowed.left_out() };
     let name = |profile: &TestProfile| if has_faults { profile.real.name } else { profile.name };
     Ok((plan, Chosen { profile: name(profile), among: profiles.into_iter().map(name).collect(), left_out }))
+}
+
+/// Samples only the faults of a plan, as [`sample_plan`] does, and generates their schedule for `cluster`.
+///
+/// # Errors
+/// Fails if the sampled faults do not fit into the time limit.
+pub(crate) fn sample_schedule(
+    target: &dyn Target,
+    cluster: &Cluster,
+    plan: &TestPlan,
+    seed: u64,
+) -> Result<Schedule, Error> {
+    let nodes = plan.nodes.expect("the caller has chosen the size of the cluster");
+    let allowed = Allowed::within(target, cluster.clone(), nodes, plan);
+    let mut sampled = plan.clone();
+    sample_faults(&mut sampled, &allowed, seed);
+    Generator { cluster, is_sampled: true }.generate(&sampled, seed)
+}
+
+/// Samples the faults and their interval, unless the plan has them. Returns the seed's profile, and the profiles that it was
+/// chosen from.
+fn sample_faults(
+    plan: &mut TestPlan,
+    allowed: &Allowed<'_>,
+    seed: u64,
+) -> (&'static TestProfile, Vec<&'static TestProfile>) {
+    let draws = SettingSampler(seed);
+
+    // The seeds take turns with the profiles whose required faults are possible. If the faults are given, the profile does
+    // not choose them, so every profile is allowed.
+    let has_faults = plan.faults.is_some() || plan.schedule.is_some();
+    let is_allowed =
+        |profile: &&TestProfile| has_faults || profile.needs.iter().all(|name| allowed.has(name));
+    let slowest = plan.failover_time.and_then(|failover| failover.time()).max(plan.recovery_time);
+    let turns = if has_faults || slowest > Some(MAX_QUICK_TIME) { SLOW_TURNS } else { QUICK_TURNS };
+    let mut profiles =
+        Vec::from_iter(turns.iter().filter_map(|name| TestProfile::find(name)).filter(is_allowed));
+    if slowest > Some(MAX_REPEATED_TIME) {
+        let mut seen = std::collections::BTreeSet::new();
+        profiles.retain(|profile| seen.insert(profile.name));
+    }
+    let profile = profiles[(seed % profiles.len() as u64) as usize];
+
+    // Choose the faults and their interval.
+    if !has_faults {
+        plan.faults = Some(allowed.faults(profile, draws));
+    }
+    if plan.schedule.is_none() {
+        plan.fault_interval =
+            plan.fault_interval.or(draws.millis("fault-interval", profile.fault_intervals_ms));
+    }
+
+    // If the optional faults crowd the required ones out of the schedule, keep only the required ones.
+    if !has_faults && !allowed.has_room(profile, plan, seed) {
+        plan.faults = Some(profile.needs.join(","));
+    }
+    (profile, profiles)
 }
 
 /// Samples the clients and their keys. Settings that are already in the plan take precedence.
@@ -209,7 +240,10 @@ struct Allowed<'a> {
 impl<'a> Allowed<'a> {
     fn new(target: &'a dyn Target, entry: &RunnableTarget, plan: &'a TestPlan) -> Self {
         let nodes = plan.nodes.unwrap_or(entry.nodes());
-        let mut cluster = Cluster::real(target, nodes, entry.nodes(), plan);
+        Self::within(target, Cluster::real(target, nodes, entry.nodes(), plan), nodes, plan)
+    }
+
+    fn within(target: &'a dyn Target, mut cluster: Cluster, nodes: u16, plan: &'a TestPlan) -> Self {
         let scope = &mut cluster.scope;
         scope.claimed.retain(|kind| !(plan.direct && kind.is_of_links()));
         let all_kinds = Profile::parse_for("all", scope).map(|profile| profile.kinds).unwrap_or_default();

@@ -8,6 +8,8 @@ use anyhow::Context;
 use ordalia_checker::{Budget, History};
 use ordalia_generator::Workload;
 use ordalia_judge::RunVerdict;
+#[cfg(feature = "real")]
+use ordalia_nemesis::AllowedFaults;
 use ordalia_nemesis::{FaultKind, Profile, Schedule, TimedFault};
 use ordalia_sim::{RecordingOptions, SimRun, SimSettings, SimStats, Swarm, first_difference};
 use ordalia_store::metrics::{Metrics, RunRecord, metrics};
@@ -356,6 +358,18 @@ impl SimTests {
                 *size = nodes.min(*size);
             }
         }
+        self
+    }
+
+    /// Limits the faults to the kinds that `scope` allows, and keeps the target's options at their defaults.
+    #[cfg(feature = "real")]
+    pub(crate) fn within(mut self, scope: &AllowedFaults) -> Self {
+        let swarm = &mut self.swarm;
+        swarm.options = &[];
+        swarm.scope.claimed.retain(|kind| scope.claimed.contains(kind));
+        // The faults that are suggested for a planted bug may be outside the scope.
+        let profile = swarm.plan.faults.as_deref().map(|faults| Profile::parse_for(faults, &swarm.scope));
+        swarm.profile = profile.and_then(Result::ok);
         self
     }
 

@@ -1,5 +1,6 @@
 //! Every command resolves the same target and settings into the same test.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
@@ -10,7 +11,7 @@ use ordalia::catalog::TargetFileSupport;
 use ordalia::comparison::{ComparisonRequest, SimEnvironment};
 use ordalia::run::RealTest;
 use ordalia_campaign::{CampaignObserver, Cell, FailFast, Job, JobResult, Limits};
-use ordalia_nemesis::Schedule;
+use ordalia_nemesis::{FaultKind, Schedule};
 use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_tiers::needs;
 use serde_json::{Value, json};
@@ -112,10 +113,14 @@ fn campaign_test(
 
 /// Returns a comparison's shared plan, its schedule and its notes.
 fn comparison(sides: &[String], settings: &[(&str, &str)]) -> (TestPlan, Schedule, String) {
+    comparison_with(sides, plan(settings))
+}
+
+fn comparison_with(sides: &[String], plan: TestPlan) -> (TestPlan, Schedule, String) {
     let request = ComparisonRequest {
         catalog: &catalog(),
         sides,
-        plan: plan(settings),
+        plan,
         warm_up: None,
         environment: SimEnvironment::default(),
         results: Path::new("results"),
@@ -165,6 +170,21 @@ fn all_commands_resolve_the_same_test() {
             assert_eq!(shared.with_target(target).unwrap(), expected.plan, "comparison: {case}");
             assert_eq!(schedule, fixed, "comparison: {case}");
         }
+    }
+}
+
+#[test]
+fn a_comparison_samples_the_faults_that_both_sides_tolerate() {
+    let sides = ["raft-kv", "raft-kv --reads lease"].map(str::to_owned);
+    let real = plan(&[("time-limit", "30s")]);
+    for given in [TestPlan { randomize: true, ..real.clone() }, TestPlan { mode: Mode::Sim, ..real }] {
+        let mut kinds = BTreeSet::new();
+        for seed in 0..20 {
+            let (shared, schedule, _) = comparison_with(&sides, given.with_seed(seed));
+            assert!(!shared.randomize);
+            kinds.extend(schedule.faults.iter().map(|timed| timed.fault.kind()));
+        }
+        assert!(kinds.contains(&FaultKind::Pause) && !kinds.contains(&FaultKind::Clock), "{kinds:?}");
     }
 }
 
