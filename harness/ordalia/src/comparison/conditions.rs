@@ -88,6 +88,7 @@ impl Conditions {
         let time_limit = Some(fitting::fixed_time_limit(&plan, &schedule));
         let mut plan = TestPlan { time_limit, ..plan };
         notes.extend(caveats(&plan, &clusters));
+        align_loads(&mut plan, &clusters, &mut notes);
         // Otherwise each side would sample its own options and load.
         plan.randomize = false;
 
@@ -204,6 +205,22 @@ fn own_faults<'a>(side: &'a Side, cluster: &'a Cluster, declared: &TestPlan, dir
         Generator { cluster, is_sampled: false }.default_faults(&TestPlan { direct, ..declared.clone() })
     });
     SideFaults { name: &side.name, scope: &cluster.scope, list, is_default: declared.faults.is_none() }
+}
+
+/// Keeps the sides without a custom model or checker from adding the load that the shared plan omits for the others. No value
+/// size stands for unpadded values, so that difference can only be reported.
+fn align_loads(plan: &mut TestPlan, clusters: &[Cluster], notes: &mut Vec<String>) {
+    if clusters.iter().all(|cluster| cluster.has_programs == clusters[0].has_programs) {
+        return;
+    }
+    plan.write_once.get_or_insert(0);
+    if plan.value_size.is_none() && plan.preload.is_some_and(|preload| preload.0 > 0) {
+        notes.push(
+            "The loads differ, because only the sides without a custom workload, model or checker write padded \
+             values. Set --value-size or --preload none to make them equal."
+                .to_owned(),
+        );
+    }
 }
 
 /// Returns what a reader must know in order to interpret the results.

@@ -224,6 +224,13 @@ fn a_comparison_uses_the_lower_default_rate_and_says_so() {
     assert!(notes.contains("all of them use rate = 20."), "{notes}");
 }
 
+#[test]
+fn a_comparison_says_if_a_custom_checker_makes_the_loads_differ() {
+    let (plan, notes) = compare_files(("", QUICK), ("checkers.own.command = 'sh checker'", QUICK));
+    assert_eq!(plan.write_once, Some(0));
+    assert!(notes.contains("The loads differ"), "{notes}");
+}
+
 /// The load, the faults and the requirements of a stored run.
 fn recorded_test(run: &Path) -> Value {
     let mut plan = support::json(&run.join("run.json"))["plan"].take();
