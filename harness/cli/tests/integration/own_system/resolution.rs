@@ -266,4 +266,11 @@ fn all_commands_record_the_same_test() {
     for command in ["campaign ci.toml", "compare store.toml store.toml --seeds 1..2"] {
         assert_eq!(record(command), expected, "{command}");
     }
+
+    // The gate gets its timing from the baseline, whereas an update measures it.
+    let update = "gate --baseline ci.json --update --repetitions 3 --accept test";
+    assert_eq!(record(update), expected, "{update}");
+    assert!(directory.join("ci.json").exists(), "the baseline was refused");
+    fs::remove_dir_all(directory.join("gate")).unwrap();
+    assert_eq!(record("gate --baseline ci.json --budget 20s"), expected, "gate");
 }
