@@ -11,6 +11,7 @@ use thiserror::Error;
 use crate::Finding;
 use crate::gate::cell_runs::{CellRuns, controller_delay_us};
 use crate::gate::change::{Decision, ValuesBySeed};
+use crate::gate::declarations::Declarations;
 use crate::gate::known::KnownFinding;
 use crate::gate::metric::Metric;
 use crate::gate::strength::TestStrength;
@@ -47,6 +48,9 @@ pub struct CellBaseline {
     /// instead of recalibrating. Absent if the cell needs no calibration.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timing: Option<SettingsTable>,
+    /// The parts of the test that the target defines.
+    #[serde(default, skip_serializing_if = "Declarations::is_empty")]
+    pub declared: Declarations,
     /// The known violations.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub known: Vec<KnownFinding>,
@@ -86,21 +90,42 @@ pub enum BaselineError {
     },
     /// The baseline belongs to another matrix.
     #[error(
-        "{}: the cells or settings in {campaign} have changed since the baseline was recorded: \
-         expected checksum {plan}, found {found}; update the baseline with: {}",
+        "{}: the cells or settings in {} differ from the baseline's: expected checksum {expected}, found \
+         {found}; update the baseline with: {} --campaign {}",
         path.display(),
-        update_command(path)
+        campaign.display(),
+        update_command(path),
+        Command::new([campaign.display().to_string().as_str()])
     )]
     Plan {
         /// The path of the baseline.
         path: PathBuf,
-        /// The name of the campaign.
-        campaign: String,
+        /// The path of the campaign file.
+        campaign: PathBuf,
         /// The checksum in the baseline.
-        found: String,
+        expected: String,
         /// The checksum of the campaign.
-        plan: String,
+        found: String,
     },
+    /// A target now defines a different test.
+    #[error(
+        "{}: the target of {cell:?} defines a different test than in the baseline: {}; if that is intended, \
+         update the baseline with: {}",
+        path.display(),
+        differences.join("; "),
+        update_command(path)
+    )]
+    Declarations {
+        /// The path of the baseline.
+        path: PathBuf,
+        /// The name of the cell.
+        cell: String,
+        /// A description of each difference.
+        differences: Vec<String>,
+    },
+    /// The baseline file does not exist.
+    #[error("{}: expected a baseline, found no such file; record one with: {}", .0.display(), update_command(.0))]
+    Missing(PathBuf),
     /// A known finding has no reason.
     #[error("{}: expected a reason for accepting the {checker} finding in {cell:?}, found none", path.display())]
     Reason {
@@ -149,6 +174,9 @@ impl Baseline {
     /// # Errors
     /// Fails if the file cannot be read, has another version, or lists a finding without a reason.
     pub fn read(path: &Path) -> Result<Self, BaselineError> {
+        if matches!(path.try_exists(), Ok(false)) {
+            return Err(BaselineError::Missing(path.to_owned()));
+        }
         let Versioned { version: found } =
             read_json(&ConfinedPath::new(path), "a baseline with a version field")?;
         if found != VERSION {
@@ -180,18 +208,38 @@ impl Baseline {
         Some(baseline)
     }
 
-    /// Checks that the baseline belongs to this matrix. `path` is named in the error.
+    /// Checks that the baseline at `path` belongs to the matrix in the `campaign` file, which has this `checksum`.
     ///
     /// # Errors
     /// Fails if the baseline belongs to another matrix.
-    pub fn check_plan(&self, path: &Path, plan: &str) -> Result<(), BaselineError> {
-        if self.plan == plan {
+    pub fn check_plan(&self, path: &Path, campaign: &Path, checksum: &str) -> Result<(), BaselineError> {
+        if self.plan == checksum {
             return Ok(());
         }
-        let campaign = self.campaign.clone();
-        let found = self.plan.clone();
-        let plan = plan.to_owned();
-        Err(BaselineError::Plan { path: path.to_owned(), campaign, found, plan })
+        Err(BaselineError::Plan {
+            path: path.to_owned(),
+            campaign: campaign.to_owned(),
+            expected: self.plan.clone(),
+            found: checksum.to_owned(),
+        })
+    }
+
+    /// Checks that a cell's target still defines the test that the baseline at `path` measured.
+    ///
+    /// # Errors
+    /// Fails if a default setting has changed, or if a custom check is gone.
+    pub fn check_declarations(
+        &self,
+        path: &Path,
+        cell: &str,
+        now: &Declarations,
+    ) -> Result<(), BaselineError> {
+        let Some(before) = self.cells.get(cell) else { return Ok(()) };
+        let differences = now.differences_from(&before.declared);
+        if differences.is_empty() {
+            return Ok(());
+        }
+        Err(BaselineError::Declarations { path: path.to_owned(), cell: cell.to_owned(), differences })
     }
 
     /// Writes the baseline atomically.

@@ -20,6 +20,7 @@ mod cell_runs;
 mod change;
 mod compare;
 mod concern;
+mod declarations;
 #[cfg(test)]
 mod fixtures;
 pub mod junit;
@@ -35,6 +36,7 @@ pub use cell_runs::CellRuns;
 pub use change::{Change, Decision, ValuesBySeed};
 pub use compare::compare;
 pub use concern::{CellChanges, GateIssue, GateReport};
+pub use declarations::Declarations;
 pub use known::KnownFinding;
 pub use metric::Metric;
 pub use strength::TestStrength;

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use executor::LocalExecutor;
+use ordalia_campaign::gate::Declarations;
 use ordalia_campaign::{
     CampaignDirectory, CampaignError, CampaignObserver, CampaignRunner, Cell, FileError, Job, Journal,
     JournalState, Limits, Plan, PlanRecord, SchedulerSettings, StoredCampaign, Summary, open_journal,
@@ -39,6 +40,19 @@ pub fn read(catalog: &Catalog, file: &Path) -> Result<(Plan, String), Error> {
 /// Fails for the same reasons as [`read`].
 pub fn schedulers(catalog: &Catalog, file: &Path) -> Result<SchedulerSettings, Error> {
     read_schedulers(file, catalog).map_err(file_failure)
+}
+
+/// Returns the parts of a cell's test that its target defines. A simulated target defines them in code, so it has none.
+///
+/// # Errors
+/// Fails if the cell's target cannot be loaded.
+pub fn declarations(catalog: &Catalog, cell: &Cell) -> Result<Declarations, Error> {
+    if cell.plan.mode == Mode::Sim {
+        return Ok(Declarations::default());
+    }
+    let entry = catalog.startable_with(&cell.plan.target, &cell.plan.options)?;
+    let test = RealTest::new(catalog, &cell.plan, Path::new("results"))?;
+    Ok(Declarations::new(&cell.plan, &entry.with_defaults(cell.plan.clone()), &test.target().info().programs))
 }
 
 fn file_failure(error: FileError) -> Error {

@@ -22,9 +22,16 @@ fn a_baseline_is_read_as_written_and_only_for_its_matrix() {
     written.write(&path).unwrap();
     let read = Baseline::read(&path).unwrap();
     assert_eq!(read, written);
-    assert!(read.check_plan(&path, "01234567").is_ok());
-    let refused = read.check_plan(&path, "89abcdef").unwrap_err().to_string();
-    assert!(refused.contains("expected checksum 89abcdef, found 01234567"), "{refused}");
+    assert!(read.check_plan(&path, Path::new("ci.toml"), "01234567").is_ok());
+    let refused = read.check_plan(&path, Path::new("new.toml"), "89abcdef").unwrap_err().to_string();
+    assert!(refused.contains("expected checksum 01234567, found 89abcdef"), "{refused}");
+    assert!(refused.ends_with("--update --campaign new.toml"), "{refused}");
+}
+
+#[test]
+fn a_missing_baseline_is_reported_with_the_command_that_records_it() {
+    let missing = tempfile::tempdir().unwrap().path().join("ci.json");
+    assert!(Baseline::read(&missing).unwrap_err().to_string().ends_with("ci.json --update"));
 }
 
 #[test]

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use machine::machine;
 use ordalia::Catalog;
 use ordalia::Error;
-use ordalia::campaign::{Campaign, read};
+use ordalia::campaign::{Campaign, declarations, read};
 use ordalia_campaign::gate::order::order;
 use ordalia_campaign::gate::{Baseline, BaselineError, GateReport, compare};
 use ordalia_campaign::{FailFast, Job, JobId, Limits, Plan, Summary};
@@ -39,7 +39,12 @@ pub fn gate(catalog: &Catalog, args: &GateArgs) -> Outcome {
         None => relative_to(&args.baseline, &baseline.campaign),
     };
     let (mut plan, text) = read(catalog, &file)?;
-    baseline.check_plan(&args.baseline, &plan.portable_checksum(&file)).map_err(as_usage)?;
+    baseline.check_plan(&args.baseline, &file, &plan.portable_checksum(&file)).map_err(as_usage)?;
+    for cell in &plan.cells {
+        baseline
+            .check_declarations(&args.baseline, &cell.name, &declarations(catalog, cell)?)
+            .map_err(as_usage)?;
+    }
     plant(catalog, &mut plan, &args.bugs)?;
     check_plan(&plan)?;
     if !args.batch.is_local() {

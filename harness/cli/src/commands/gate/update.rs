@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use ordalia::Catalog;
 use ordalia::Error;
-use ordalia::campaign::{Campaign, read};
+use ordalia::campaign::{Campaign, declarations, read};
 use ordalia_campaign::gate::{Baseline, CellBaseline, CellRuns, VERSION};
 use ordalia_campaign::{Finding, JobId, Summary};
 use ordalia_checker::Verdict;
@@ -76,7 +76,11 @@ pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
             undecided.push(format!("{}: {unmet}", all.name()));
         }
         let timing = timings.get(ran.name()).cloned().map(SettingsTable);
-        cells.insert(ran.name().to_owned(), CellBaseline { timing, ..CellBaseline::new(&ran, reason) });
+        let declared = declarations(catalog, &ran.cell.cell)?;
+        cells.insert(
+            ran.name().to_owned(),
+            CellBaseline { timing, declared, ..CellBaseline::new(&ran, reason) },
+        );
     }
     if !unexplained.is_empty() {
         refuse("these findings are new, more frequent or larger", &unexplained);
