@@ -119,6 +119,8 @@ pub struct Change {
     pub bound: Option<f64>,
     /// The number of new runs that measured the quantity.
     pub runs: usize,
+    /// The number of those runs that are worse than their baseline by more than the resolution.
+    pub far_worse_runs: usize,
     /// The only seed that these numbers describe, or `None` if they describe all seeds.
     pub seed: Option<u64>,
     /// The seed of the run that differs most from its baseline.
@@ -228,6 +230,10 @@ impl Reference {
             now: transform.value(now),
             bound: bound.map(|bound| transform.value(bound)),
             runs: samples.len(),
+            far_worse_runs: differences
+                .iter()
+                .filter(|difference| **difference > self.scale.resolution)
+                .count(),
             seed: None,
             worst_seed: worst.seed,
             decision: self.decide(estimate, radius, baseline_error),

@@ -10,7 +10,7 @@ use crate::gate::baseline::{Baseline, CellBaseline};
 use crate::gate::cell_runs::{CellRuns, controller_delay_us};
 use crate::gate::change::{Change, Decision, Reference, Sample};
 use crate::gate::concern::{CellChanges, GateIssue, GateReport};
-use crate::gate::known::KnownFinding;
+use crate::gate::known::{KnownFinding, violation_size};
 use crate::gate::metric::Metric;
 use crate::gate::strength::{TestStrength, has_become_rare};
 use crate::{CheckerVerdict, Finding, JobResult, Summary};
@@ -131,11 +131,16 @@ impl Comparison<'_> {
     }
 
     /// Adds the cell's results to the report.
-    fn finish(self) {
+    fn finish(mut self) {
         let cell = self.cell();
         // A round has every seed, because repeating only the suspicious ones would bias the means.
         if self.needs_another_round() {
             self.report.reruns.extend(self.all.cell.cell.plan.seeds.iter().map(|seed| (cell.clone(), seed)));
+            for concern in &mut self.concerns {
+                if let GateIssue::Worse { is_cut_short, .. } = concern {
+                    *is_cut_short = true;
+                }
+            }
         }
         self.report.concerns.extend(self.concerns);
         if self.all.runs.is_empty() {
@@ -173,10 +178,19 @@ impl Comparison<'_> {
         });
     }
 
-    fn add_change(&mut self, name: String, change: Change) {
+    /// Records a comparison. `score` is higher for a worse run.
+    fn add_change(&mut self, name: String, change: Change, score: impl Fn(&JobResult) -> f64) {
         if change.decision != Decision::Passed {
-            let reproduce = self.all.runs[&change.worst_seed][0].reproduce.clone();
-            self.concerns.push(GateIssue::Worse { cell: self.cell(), name: name.clone(), change, reproduce });
+            let runs = self.ran.runs[&change.worst_seed].iter();
+            let worst = runs.max_by(|a, b| score(a).total_cmp(&score(b))).expect("the worst seed has a run");
+            self.concerns.push(GateIssue::Worse {
+                cell: self.cell(),
+                name: name.clone(),
+                change,
+                reproduce: worst.reproduce.clone(),
+                directory: worst.directory.clone(),
+                is_cut_short: false,
+            });
         }
         self.changes.push((name, change));
     }
@@ -194,7 +208,7 @@ impl Comparison<'_> {
                 continue;
             }
             for (name, change) in known.changes(self.ran, &finding) {
-                self.add_change(name, change);
+                self.add_change(name, change, |run| violation_size(run, &known.checker));
             }
             self.report.known.push(self.describe_known(&finding, known));
         }
@@ -302,7 +316,10 @@ impl Comparison<'_> {
             }
         }
         if let Some(change) = reference.compare(&samples) {
-            self.add_change(metric.name().to_owned(), change);
+            let transform = metric.scale().transform;
+            let score =
+                |run: &JobResult| metric.measure(run).map_or(f64::MIN, |value| transform.score(value));
+            self.add_change(metric.name().to_owned(), change, score);
         }
 
         let busier = samples.iter().filter(|sample| sample.allowance > 0.0).count();

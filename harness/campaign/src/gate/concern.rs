@@ -35,6 +35,10 @@ pub enum GateIssue {
         change: Change,
         /// The command that reproduces the worst run.
         reproduce: String,
+        /// The directory of the worst run, if it is stored.
+        directory: Option<String>,
+        /// Whether the gate would have added runs, given more time.
+        is_cut_short: bool,
     },
     /// The runs tested less than the baseline's did.
     Weaker {
@@ -151,10 +155,15 @@ pub struct GateReport {
 }
 
 impl GateReport {
-    /// The link to the report of a finding, if its run is stored.
+    /// The link to the report of a concern's run, if that run is stored.
     pub(crate) fn link(&self, concern: &GateIssue) -> Option<String> {
-        let GateIssue::NewFinding { finding, .. } = concern else { return None };
-        let path = link_to_run(finding.first.directory.as_ref()?, Some(&finding.checker));
+        let path = match concern {
+            GateIssue::NewFinding { finding, .. } => {
+                link_to_run(finding.first.directory.as_ref()?, Some(&finding.checker))
+            }
+            GateIssue::Worse { directory, .. } => link_to_run(directory.as_ref()?, None),
+            _ => return None,
+        };
         Some(format!("{}/{path}", self.results.trim_end_matches('/')))
     }
 

@@ -37,8 +37,7 @@ impl KnownFinding {
                 |run: &JobResult| violation(run, &checker).is_some_and(|found| found.kinds.contains(&kind));
             kinds.insert(kind.clone(), ran.values(|run| Some(has_kind(run).into())));
         }
-        let sizes =
-            ran.values(|run| Some(violation(run, &checker).map_or(0.0, |found| found.size.max(1) as f64)));
+        let sizes = ran.values(|run| Some(violation_size(run, &checker)));
         Self { checker, reason, sizes, kinds }
     }
 
@@ -95,6 +94,11 @@ impl KnownFinding {
         }
         mapped
     }
+}
+
+/// Returns the size of a checker's violation in a run, or 0 if the run has none.
+pub(super) fn violation_size(run: &JobResult, checker: &str) -> f64 {
+    violation(run, checker).map_or(0.0, |found| found.size.max(1) as f64)
 }
 
 fn violation<'r>(run: &'r JobResult, checker: &str) -> Option<&'r CheckerVerdict> {

@@ -113,11 +113,15 @@ fn sensitivity(text: &mut String, cell: &CellChanges) {
     // A more frequent regression would have appeared in at least one run, 19 times out of 20.
     let percent = (100.0 * (1.0 - 0.05_f64.powf((cell.runs as f64).recip()))).ceil();
     let runs = many(cell.runs, "run");
-    let _ = writeln!(text, "- `{}` ({runs}): any regression in under {percent} % of runs", plain(&cell.cell));
+    let _ = writeln!(
+        text,
+        "- `{}` ({runs}): a regression that affects fewer than {percent} % of runs",
+        plain(&cell.cell)
+    );
     for (name, change) in &cell.changes {
         let [before, now] = [change.before, change.now].map(|value| change.unit.text(value));
         let bound = match change.bound {
-            Some(bound) => format!("{} at worst", change.unit.text(bound)),
+            Some(bound) => format!("and the true mean may be as bad as {}", change.unit.text(bound)),
             None => "too few runs for a bound".to_owned(),
         };
         let _ = writeln!(text, "  - {}: {before} before, {now} now, {bound}", plain(name));

@@ -24,8 +24,8 @@ impl Words {
             GateIssue::NewFinding { finding, kind, runs, .. } => {
                 Self::new_finding(finding, kind.as_deref(), *runs)
             }
-            GateIssue::Worse { name, change, reproduce, .. } => {
-                Self { reproduce: Some(reproduce.clone()), ..Self::worse(name, change) }
+            GateIssue::Worse { name, change, reproduce, is_cut_short, .. } => {
+                Self { reproduce: Some(reproduce.clone()), ..Self::worse(name, change, *is_cut_short) }
             }
             GateIssue::Weaker { shortfalls, .. } => {
                 let why = format!(
@@ -86,15 +86,22 @@ impl Words {
         Self { title, why, reproduce: Some(reproduce.clone()) }
     }
 
-    fn worse(name: &str, change: &Change) -> Self {
+    fn worse(name: &str, change: &Change, is_cut_short: bool) -> Self {
         let [before, now] = [change.before, change.now].map(|value| change.unit.text(value));
         let scope = change.seed.map_or(String::new(), |seed| format!(" of seed {seed}"));
-        let why = format!("{before} before, {now} now, on average over {}{scope}", many(change.runs, "run"));
+        let mut why =
+            format!("{before} before, {now} now, on average over {}{scope}", many(change.runs, "run"));
+        if (1..change.runs).contains(&change.far_worse_runs) {
+            why += &format!("; {} of them far worse than the baseline", change.far_worse_runs);
+        }
         if change.decision == Decision::Regressed {
             return Self::plain(format!("{name} regressed"), why);
         }
-        let remedy =
-            "That is too few runs to decide; allow a larger --budget if it ran out, or add seeds to the cell";
+        let remedy = if is_cut_short {
+            "The gate was stopped before it could decide; allow a larger --budget"
+        } else {
+            "That is too few runs to decide; add seeds to the cell"
+        };
         Self::plain(format!("{name} may have regressed"), format!("{why}. {remedy}"))
     }
 }

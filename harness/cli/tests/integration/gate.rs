@@ -42,7 +42,7 @@ fn the_gate_passes_without_a_change_and_reports_a_planted_bug() {
     assert_eq!(status(&unchanged), 0, "{}{}", said(&unchanged), stderr_of(&unchanged));
     assert!(said(&unchanged).starts_with("## Ordalia: no regression"), "{}", said(&unchanged));
     assert!(
-        said(&unchanged).contains("(8 runs): any regression in under 32 % of runs"),
+        said(&unchanged).contains("(8 runs): a regression that affects fewer than 32 % of runs"),
         "{}",
         said(&unchanged)
     );

@@ -13,6 +13,7 @@ fn change(now: f64, decision: Decision) -> Change {
         now,
         bound,
         runs: 9,
+        far_worse_runs: 3,
         seed: None,
         worst_seed: 2,
         decision,
@@ -29,6 +30,8 @@ fn the_summary_says_what_is_wrong_where_and_how_to_repeat_it() {
         name: "response rate".to_owned(),
         change: change(0.8, Decision::Regressed),
         reproduce: "ordalia run raft-kv --seed 2".to_owned(),
+        directory: Some("raft-kv/2".to_owned()),
+        is_cut_short: false,
     });
     assert_eq!(markdown(&found), include_str!("two_regressions.md"));
 }
@@ -50,7 +53,7 @@ fn a_pass_states_what_it_could_have_missed() {
     let mut cells = compared(&["a"]);
     cells[0].changes.push(("response rate".to_owned(), change(0.94, Decision::Passed)));
     let text = markdown(&GateReport { runs: 9, cells, ..GateReport::default() });
-    assert!(text.contains("under 29 % of runs") && text.contains("94.00 % now, 92.00 % at worst"), "{text}");
+    assert!(text.contains("fewer than 29 % of runs") && text.contains("may be as bad as 92.00 %"), "{text}");
 }
 
 #[test]
