@@ -6,6 +6,10 @@ use clap::Args;
 
 use super::BatchArgs;
 
+/// The options that conflict with `--update`. Clap waives a requirement for `--update` in their presence, so the options that
+/// require it must conflict with them too.
+const NOT_FOR_UPDATES: [&str; 7] = ["budget", "junit", "markdown", "github", "bugs", "shard", "on"];
+
 /// The arguments of `gate`.
 #[derive(Debug, Args)]
 pub struct GateArgs {
@@ -27,12 +31,12 @@ pub struct GateArgs {
     /// Record a new baseline instead of comparing against the existing one
     #[arg(
         long,
-        conflicts_with_all = ["budget", "junit", "markdown", "github", "bugs", "shard", "on"],
+        conflicts_with_all = NOT_FOR_UPDATES,
         help_heading = "Baseline"
     )]
     pub update: bool,
     /// Accept new violations into the baseline, recording the given reason
-    #[arg(long, value_name = "REASON", requires = "update", help_heading = "Baseline")]
+    #[arg(long, value_name = "REASON", requires = "update", conflicts_with_all = NOT_FOR_UPDATES, help_heading = "Baseline")]
     pub accept: Option<String>,
     /// Number of times to repeat real-process runs to estimate measurement noise (minimum 3)
     #[arg(
@@ -41,6 +45,7 @@ pub struct GateArgs {
         default_value_t = 5,
         value_parser = clap::value_parser!(u16).range(3..=100),
         requires = "update",
+        conflicts_with_all = NOT_FOR_UPDATES,
         help_heading = "Baseline"
     )]
     pub repetitions: u16,
