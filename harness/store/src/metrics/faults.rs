@@ -1,7 +1,7 @@
 //! Unavailability and recovery after each fault and each heal.
 
-use ordalia_history::FaultWindow;
 use ordalia_history::verdict::{AvailabilityGap, ResponsesAfterFaults, recoveries};
+use ordalia_history::{FaultEffect, FaultWindow};
 use serde::{Deserialize, Serialize};
 
 /// The start or the heal of a fault.
@@ -31,6 +31,7 @@ pub struct FaultImpact {
     pub unavailable_ms: f64,
     /// The time until the first response to an operation invoked after this event, in milliseconds. For a
     /// heal, it is measured from the end of the last active fault. `None` if the next fault started first.
+    /// For a power loss or a crash point, which strikes some time after its start, it is the length of the outage.
     pub recovery_ms: Option<f64>,
 }
 
@@ -43,7 +44,8 @@ pub(crate) fn after(
 ) -> Vec<FaultImpact> {
     let mut marks: Vec<(u64, FaultTransition, &FaultWindow, Option<u64>)> = Vec::new();
     for (window, recovery) in windows.iter().zip(recoveries(windows, answers)) {
-        marks.push((window.start_ns, FaultTransition::Start, window, after_start(window, windows, answers)));
+        let recovery_ns = delayed_outage_ns(window, gaps).or_else(|| after_start(window, windows, answers));
+        marks.push((window.start_ns, FaultTransition::Start, window, recovery_ns));
         marks.extend(window.end_ns.map(|end| (end, FaultTransition::Heal, window, recovery.recovery_ns)));
     }
     marks.sort_by_key(|(time, mark, window, _)| (*time, *mark, window.fault));
@@ -73,6 +75,17 @@ fn after_start(window: &FaultWindow, windows: &[FaultWindow], answers: &Response
     next.is_none_or(|next| answered <= next).then(|| answered - window.start_ns)
 }
 
+/// The length of the outage caused by a fault that waits for its moment, such as a power loss that waits for a write. The node
+/// keeps responding until then, which is no recovery.
+fn delayed_outage_ns(window: &FaultWindow, gaps: &[AvailabilityGap]) -> Option<u64> {
+    if !window.has(FaultEffect::LosesUnsyncedData) && !window.has(FaultEffect::InterruptsStep) {
+        return None;
+    }
+    let active_ns = window.start_ns..window.end_ns?;
+    let gap = gaps.iter().find(|gap| active_ns.contains(&gap.start_ns))?;
+    Some(gap.length_ns())
+}
+
 /// The total length of the gaps between two times.
 fn within(gaps: &[AvailabilityGap], from: u64, until: u64) -> u64 {
     gaps.iter().map(|gap| gap.end_ns.min(until).saturating_sub(gap.start_ns.max(from))).sum()
@@ -80,4 +93,22 @@ fn within(gaps: &[AvailabilityGap], from: u64, until: u64) -> u64 {
 
 fn milliseconds(ns: u64) -> f64 {
     ns as f64 / 1e6
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{from_value, json};
+
+    use super::*;
+
+    #[test]
+    fn the_recovery_from_a_power_loss_covers_its_delayed_outage() {
+        let window = json!({
+            "fault": 0, "kind": "power-loss", "label": "", "effects": ["loses-unsynced-data"], "start_ns": 0, "end_ns": 900_000_000,
+        });
+        let windows = [from_value(window).unwrap()];
+        let gaps = [AvailabilityGap { start_ns: 300_000_000, end_ns: 800_000_000, during_faults: vec![0] }];
+        let impacts = after(&windows, &ResponsesAfterFaults::after(&windows), &gaps, 1_000_000_000);
+        assert_eq!(impacts[0].recovery_ms, Some(500.0));
+    }
 }
