@@ -42,6 +42,7 @@ pub use evidence::{
 };
 pub use run::{
     ASSERTIONS, CLIENTS, CONTROLLER_STALLED, ClientExceptions, FailingOperationTypes, FaultLimitations,
-    JUDGEMENTS, LIVENESS, REQUIRED_AVAILABILITY, RecordedRun, STATUS, STORE_FULL, StatusCheckCaveats,
-    SuspectFaults, find_shortfall, judge, judge_claim, judge_directory, withdraw_unconverged,
+    JUDGEMENTS, LIVENESS, REQUIRED_AVAILABILITY, RESPONSES, RecordedRun, STATUS, STORE_FULL,
+    StatusCheckCaveats, SuspectFaults, find_shortfall, judge, judge_claim, judge_directory,
+    withdraw_unconverged,
 };

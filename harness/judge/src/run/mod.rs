@@ -33,8 +33,7 @@ pub use directory::{find_shortfall, judge_directory};
 pub use faults::FaultLimitations;
 use final_phase::FinalPhase;
 pub(crate) use final_phase::{advise_on_unread, required_reads};
-use names::RESPONSES;
-pub use names::{ASSERTIONS, CLIENTS, JUDGEMENTS, LIVENESS, REQUIRED_AVAILABILITY, STATUS};
+pub use names::{ASSERTIONS, CLIENTS, JUDGEMENTS, LIVENESS, REQUIRED_AVAILABILITY, RESPONSES, STATUS};
 use ordalia_history::verdict::{
     Budget, Checker, Finding, History, Judgement, Metric, MetricInputs, TestVerdict, Verdict, VerdictCriteria,
 };

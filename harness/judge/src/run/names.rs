@@ -45,7 +45,7 @@ pub const STATUS: &str = "status";
 pub const LIVENESS: &str = "liveness";
 
 /// The name of the malformed-response judgement, which appears only in runs with such responses.
-pub(super) const RESPONSES: &str = "responses";
+pub const RESPONSES: &str = "responses";
 /// The name of the judgement on a client program's assertions and exceptions.
 pub const CLIENTS: &str = "clients";
 

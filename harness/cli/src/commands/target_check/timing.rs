@@ -4,6 +4,7 @@ use ordalia::calibration::{is_turned_off, lines};
 use ordalia::run::RealTest;
 use ordalia::{Catalog, Error};
 use ordalia_history::verdict::Verdict;
+use ordalia_judge::RESPONSES;
 use ordalia_runner::Observer;
 use ordalia_runner::placement::Site;
 use ordalia_store::plan::TestPlan;
@@ -54,6 +55,13 @@ pub(super) fn print(catalog: &Catalog, test: &RealTest) -> Result<Checked, Error
         }
         line("", format!("to reproduce it: {}", violation.command));
         if !is_complete {
+            return Ok(Checked::Problem(Verdict::Invalid));
+        }
+        if violation.verdict.checkers.contains_key(RESPONSES) {
+            line(
+                "PROBLEM",
+                "some responses could not be interpreted; if they are legitimate, list them in [errors]",
+            );
             return Ok(Checked::Problem(Verdict::Invalid));
         }
     }
