@@ -45,6 +45,9 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
     };
     // Before any thread: a side may need a user namespace, which only a single thread can enter.
     sides.prepare();
+    if args.by.is_none() {
+        sides.check_sides()?;
+    }
 
     let size = BatchSize { count: sides.plan.seeds.len(), unit: "seed" };
     let assignment = batch::assignment(&args.batch, &outputs, size)?;

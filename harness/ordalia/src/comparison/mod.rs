@@ -63,6 +63,14 @@ impl ComparisonRequest<'_> {
         drop(side::sides(self, 1));
     }
 
+    /// Checks that there is something to compare, so that no time is spent on calibration otherwise.
+    ///
+    /// # Errors
+    /// Fails if a side is not a valid target, or if fewer than two sides are available.
+    pub fn check_sides(&self) -> Result<(), Error> {
+        side::sides(self, 2).map(drop)
+    }
+
     /// Applies the slowest side's timing to all sides, so that one schedule suits them all. If an `observer`
     /// is provided, sides that do not declare their timing are calibrated.
     ///
