@@ -37,7 +37,8 @@ pub(super) fn section(summary: &Summary, labels: &CellLabels) -> Markup {
                 (scrolling(&table(summary, labels, &columns)))
                 p.note {
                     "Each value is the median across a cell's runs, with its 95 % confidence interval \
-                     below. Simulated and deterministic runs use virtual time, so their metrics do not \
+                     below. With fewer than six runs, that interval understates the uncertainty. \
+                     Simulated and deterministic runs use virtual time, so their metrics do not \
                      reflect this machine's performance."
                 }
             }

@@ -106,7 +106,11 @@ fn because(summary: &Summary, labels: &CellLabels) -> String {
     let worst = worst.max_by_key(|(_, finding)| finding.count);
     let found = worst.map_or(String::new(), |(cell, finding)| {
         let runs = format::many(finding.count, "run");
-        format!(" Most frequent finding: {} in {}, {runs}.", finding.checker, labels.label(&cell.cell.name))
+        format!(
+            " Most frequent finding in one cell: {} in {}, {runs}.",
+            finding.checker,
+            labels.label(&cell.cell.name)
+        )
     });
     let runs = |count: u64| format::many(count, "run");
     let left = match (&summary.stopped, jobs - done) {
