@@ -115,7 +115,7 @@ impl<'a> FailoverEvidence<'a> {
     /// Whether a change of leader is credited to a fault. If several faults could have caused it, the credit goes to the latest
     /// one that removed the old leader.
     fn has_caused(&self, fault: &Effective<'_>, change: &LeaderChange) -> bool {
-        if !may_have_caused(fault, change) {
+        if !may_have_caused(fault, change) || self.has_awaited_heal(fault, change) {
             return false;
         }
         let cluster = NodeId::all(self.info.nodes);
@@ -124,6 +124,16 @@ impl<'a> FailoverEvidence<'a> {
             (removed.is_some_and(|removed| removed.contains(&change.previous)), fault.window.start_ns)
         };
         !self.faults.effective.iter().any(|other| may_have_caused(other, change) && rank(other) > rank(fault))
+    }
+
+    /// Whether nothing shows that a change of leader happened before a fault ended. It may then have depended on the old leader's
+    /// return. The status monitor sees a change with some delay, so a write at another node is evidence too.
+    fn has_awaited_heal(&self, fault: &Effective<'_>, change: &LeaderChange) -> bool {
+        change.time_ns > fault.active_ns.end
+            && !self.faults.ended_at_failover(fault.timed)
+            && !self.writes.any_within(fault.active_ns.clone(), |write| {
+                write.invoked_ns >= fault.active_ns.start && write.node != Some(change.previous)
+            })
     }
 
     /// Whether a node that could not reach `absent` during a fault acknowledged a write. The write must also have been invoked

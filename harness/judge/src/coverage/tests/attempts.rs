@@ -94,6 +94,20 @@ fn a_failover_after_a_kill_is_not_credited_to_the_pause_before_it() {
 }
 
 #[test]
+fn an_election_that_waits_for_the_old_leader_is_a_miss() {
+    let crash = TimedFault::new(10_000, 4_500, Kill { targets: LEADER });
+    let run = Run { changes_s: vec![15], ..timed(vec![crash], &[(1, 1), (16, 2)]) };
+    assert_eq!(outcomes(&run), [Missed]);
+}
+
+#[test]
+fn a_write_during_the_fault_confirms_a_failover_that_is_seen_late() {
+    let crash = TimedFault::new(10_000, 4_500, Kill { targets: LEADER });
+    let run = Run { changes_s: vec![15], ..timed(vec![crash], &[(1, 1), (14, 2), (16, 2)]) };
+    assert_eq!(outcomes(&run), [Completed]);
+}
+
+#[test]
 fn an_earlier_failover_does_not_cancel_a_missed_one() {
     let faults = vec![kill(10, 5, LEADER), kill(30, 5, node(2))];
     let run = Run { changes_s: vec![11], ..timed(faults, &[(1, 1), (12, 2)]) };
