@@ -7,8 +7,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use ordalia_history::verdict::text::{duration, many};
-use ordalia_nemesis::Outage;
+use ordalia_nemesis::{Outage, PossibleLeader};
 use ordalia_node::NodeId;
+use ordalia_store::record::RunInfo;
 use serde::{Deserialize, Serialize};
 
 use super::Requirement;
@@ -93,13 +94,12 @@ impl Tally {
         self.slowest_ns.is_none_or(|slowest_ns| miss_ns > slowest_ns.saturating_mul(SLOW_FAILOVER_FACTOR))
     }
 
-    fn has_repeated_misses(&self, runs: u64) -> bool {
-        let unexplained = self.misses_ns.iter().filter(|miss_ns| self.is_unexplained(**miss_ns)).count();
-        unexplained >= 2 || (self.runs_without >= 2 && self.runs_without * FREQUENT_ONE_IN >= runs)
+    fn unexplained(&self) -> usize {
+        self.misses_ns.iter().filter(|miss_ns| self.is_unexplained(**miss_ns)).count()
     }
 }
 
-/// The failover attempts in one run or in a batch. Crashes and silences are counted separately, because most systems detect
+/// The failover attempts in one run or in a batch. Crashes and silences are timed separately, because most systems detect
 /// them by different mechanisms.
 #[derive(Clone, Debug, Default)]
 pub(super) struct FailoverTallies(BTreeMap<Requirement, Tally>);
@@ -141,10 +141,17 @@ impl FailoverTallies {
         self.0.values().map(|tally| tally.misses_ns.len()).sum()
     }
 
+    /// Returns whether the misses in one of the tallies count against a batch of `runs` runs.
+    fn has_repeated_misses(&self, tally: &Tally, runs: u64) -> bool {
+        let all_unexplained: usize = self.0.values().map(Tally::unexplained).sum();
+        let is_frequent = tally.runs_without >= 2 && tally.runs_without * FREQUENT_ONE_IN >= runs;
+        (tally.unexplained() > 0 && all_unexplained >= 2) || is_frequent
+    }
+
     /// Describes each kind of failover that a batch of `runs` runs missed repeatedly.
     pub fn describe_repeated(&self, runs: u64) -> Vec<String> {
         let mut lines = Vec::new();
-        for (requirement, tally) in self.0.iter().filter(|(_, tally)| tally.has_repeated_misses(runs)) {
+        for (requirement, tally) in self.0.iter().filter(|(_, tally)| self.has_repeated_misses(tally, runs)) {
             let longest_ns = tally.misses_ns.iter().max().expect("repeated misses include a miss");
             let mut line = format!(
                 "missed failovers: {requirement} was due but did not happen {} in {}, despite up to {}",
@@ -161,23 +168,42 @@ impl FailoverTallies {
     }
 }
 
-/// Returns the misses that keep a single run from passing: the latest of each kind, if such misses are repeated or no later
-/// failover shows that the system can still fail over. `attempts` must be in chronological order.
-pub(super) fn unresolved_misses(attempts: &[FailoverAttempt]) -> Vec<&FailoverAttempt> {
+/// Returns the misses that keep a single run from passing: the latest of each kind, if misses are repeated or nothing later
+/// shows that the system can still fail over. `attempts` must be in chronological order.
+pub(super) fn unresolved_misses<'a>(
+    info: &RunInfo,
+    attempts: &'a [FailoverAttempt],
+) -> Vec<&'a FailoverAttempt> {
+    let tallies = FailoverTallies::for_run(attempts);
     let mut unresolved = Vec::new();
-    for (requirement, tally) in FailoverTallies::for_run(attempts).0 {
-        let mut has_later_failover = false;
-        for attempt in attempts.iter().rev().filter(|attempt| attempt.requirement() == requirement) {
-            has_later_failover |= attempt.outcome == FailoverOutcome::Completed;
-            if attempt.is_miss() && tally.is_unexplained(attempt.waited_ns) {
-                if !has_later_failover || tally.has_repeated_misses(1) {
-                    unresolved.push(attempt);
-                }
-                break;
-            }
+    for (requirement, tally) in &tallies.0 {
+        let latest = attempts.iter().rposition(|attempt| {
+            attempt.requirement() == *requirement
+                && attempt.is_miss()
+                && tally.is_unexplained(attempt.waited_ns)
+        });
+        let Some(position) = latest else { continue };
+        let miss = &attempts[position];
+        if tallies.has_repeated_misses(tally, 1) || !has_failed_over(info, miss, &attempts[position + 1..]) {
+            unresolved.push(miss);
         }
     }
     unresolved
+}
+
+/// Returns whether the `later` attempts include a failover of the kind that was missed. If the leader is unknown, the removal
+/// of a follower also looks like one. Only removing every node in succession is then certain to include the leader.
+fn has_failed_over(info: &RunInfo, miss: &FailoverAttempt, later: &[FailoverAttempt]) -> bool {
+    let suspects = PossibleLeader::all(&info.all_groups(), miss.group.as_deref());
+    let is_comparable = |attempt: &FailoverAttempt| {
+        attempt.outcome == FailoverOutcome::Completed && attempt.requirement() == miss.requirement()
+    };
+    later.split(|attempt| !is_comparable(attempt)).any(|succession| {
+        suspects.iter().all(|suspect| match suspect {
+            PossibleLeader::Leader(_) => !succession.is_empty(),
+            PossibleLeader::Node(node) => succession.iter().any(|attempt| attempt.node == *node),
+        })
+    })
 }
 
 /// Explains a run's [unresolved miss](unresolved_misses).

@@ -69,14 +69,14 @@ pub(crate) fn measure(
         evidence.record(entry);
         mark_if_failed(run, &disturbances, entry);
     }
-    require_due_failovers(&mut coverage);
+    require_due_failovers(run.info, &mut coverage);
     coverage
 }
 
 /// Keeps a run's other failovers from cancelling a missed one.
-fn require_due_failovers(coverage: &mut Coverage) {
+fn require_due_failovers(info: &RunInfo, coverage: &mut Coverage) {
     let is_reported = coverage.unmet().any(|entry| matches!(entry.requirement, Requirement::Failover { .. }));
-    if !is_reported && let Some(miss) = unresolved_misses(&coverage.failover_attempts).first() {
+    if !is_reported && let Some(miss) = unresolved_misses(info, &coverage.failover_attempts).first() {
         let mut entry = CoverageEntry::new(Requirement::DueFailovers, RequirementScope::Run);
         entry.record(0, || advise_on_miss(miss));
         coverage.requirements.push(entry);

@@ -18,14 +18,14 @@ pub struct CoverageShortfall {
     pub needs_load: bool,
     /// The distinct scheduled faults that were intended to satisfy an unmet requirement.
     pub faults: Vec<TimedFault>,
-    /// A fault that tells a slow failover from a failed one. It lasts until another node serves, or until the failover limit.
-    pub failover_test: Option<TimedFault>,
+    /// Faults that tell a slow failover from a failed one. Each lasts until another node serves, or until the failover limit.
+    pub failover_tests: Vec<TimedFault>,
 }
 
 impl CoverageShortfall {
     /// Returns whether there is nothing to gain from extending the test.
     pub fn is_empty(&self) -> bool {
-        !self.needs_load && self.faults.is_empty() && self.failover_test.is_none()
+        !self.needs_load && self.faults.is_empty() && self.failover_tests.is_empty()
     }
 
     /// Adds the longest of some faults.
@@ -58,11 +58,12 @@ pub(crate) fn shortfall(
     if attempts.iter().any(|attempt| attempt.outcome == FailoverOutcome::Failed) {
         return shortfall;
     }
-    for miss in unresolved_misses(attempts) {
-        let Some(timed) = repetition(run, miss) else { continue };
-        match failovers.limit_ns(miss, attempts) {
-            Some(limit_ns) => shortfall.failover_test = Some(failover_test(run, timed, limit_ns)),
-            None => shortfall.add_longest([timed]),
+    for miss in unresolved_misses(run.info, attempts) {
+        for timed in repetitions(run, miss) {
+            match failovers.limit_ns(miss, attempts) {
+                Some(limit_ns) => shortfall.failover_tests.push(failover_test(run, timed, limit_ns)),
+                None => shortfall.add_longest([timed]),
+            }
         }
     }
     for entry in coverage.unmet() {
@@ -94,16 +95,21 @@ pub(crate) fn shortfall(
     shortfall
 }
 
-/// Returns a generated fault that removes the current leader in the same way as the fault of a missed failover.
-fn repetition<'a>(run: &Replayed<'a>, miss: &FailoverAttempt) -> Option<&'a TimedFault> {
-    run.schedule.request.as_ref()?;
+/// Returns generated faults that remove the current leader in the same way as the fault of a missed failover. If the leader is
+/// unknown, there is one for each node that it may be.
+fn repetitions<'a>(run: &Replayed<'a>, miss: &FailoverAttempt) -> Vec<&'a TimedFault> {
+    if run.schedule.request.is_none() {
+        return Vec::new();
+    }
     let groups = run.info.all_groups();
-    let mut suspects = PossibleLeader::all(&groups, miss.group.as_deref());
-    suspects.retain(|suspect| !matches!(suspect, PossibleLeader::Node(node) if *node != miss.node));
-    let candidates = run.schedule.faults.iter().filter(|timed| {
-        timed.outage() == Some(miss.cause) && suspects.iter().any(|suspect| timed.removes(suspect, &groups))
-    });
-    candidates.max_by_key(|timed| (timed.id == miss.fault, timed.for_ms))
+    let mut faults = Vec::new();
+    for suspect in PossibleLeader::all(&groups, miss.group.as_deref()) {
+        let scheduled = run.schedule.faults.iter();
+        let candidates =
+            scheduled.filter(|timed| timed.outage() == Some(miss.cause) && timed.removes(&suspect, &groups));
+        faults.extend(candidates.max_by_key(|timed| (timed.id == miss.fault, timed.for_ms)));
+    }
+    faults
 }
 
 /// Returns a copy of a fault that lasts until another node serves, or until just after the failover limit.

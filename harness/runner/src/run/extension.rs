@@ -89,7 +89,7 @@ impl Test<'_> {
         }
         // The user's fault duration is kept, even if it is too short.
         let has_fixed_duration = self.settings.plan.fault_duration.is_some();
-        shortfall.failover_test.take_if(|timed| has_fixed_duration || !self.can_repeat(timed));
+        shortfall.failover_tests.retain(|timed| !has_fixed_duration && self.can_repeat(timed));
         Ok(shortfall)
     }
 
@@ -101,12 +101,11 @@ impl Test<'_> {
         !is_limited && !timed.fault.is_lasting() && !effects.contains(&FaultEffect::ChangesVersion)
     }
 
-    /// Returns the faults of the next round, given the time that remains for the load.
-    fn added_faults(&self, shortfall: &CoverageShortfall, remaining: Duration) -> Vec<TimedFault> {
-        // This fault may decide the verdict, which makes the others unnecessary.
-        if let Some(timed) = &shortfall.failover_test {
-            let available_ms = span::in_ms(remaining.saturating_sub(2 * ROUND_LOAD)).max(MIN_FAULT_MS);
-            return vec![TimedFault { for_ms: timed.for_ms.min(available_ms), ..timed.clone() }];
+    /// Returns the faults of the next round.
+    fn added_faults(&self, shortfall: &CoverageShortfall) -> Vec<TimedFault> {
+        // These faults may decide the verdict, which makes the others unnecessary.
+        if !shortfall.failover_tests.is_empty() {
+            return shortfall.failover_tests.clone();
         }
         let mut faults = shortfall.faults.clone();
         for timed in &mut faults {
@@ -126,10 +125,15 @@ impl Test<'_> {
         let plan = &self.settings.plan;
         let recovery_limit = Duration::from_millis(plan.pace().unwrap_or_default().wait_limit_ms());
         let remaining = || self.load_limit().saturating_sub(Duration::from_millis(driver.now_ms()));
-        let faults = self.added_faults(shortfall, remaining());
-        for timed in &faults {
+        let mut faults = self.added_faults(shortfall);
+        for timed in &mut faults {
             if !driver.wait_for_recovery(recovery_limit, stop).await {
                 return Ok(false);
+            }
+            // A failover test usually ends early, so it is worth starting even if its limit does not fit.
+            if !shortfall.failover_tests.is_empty() {
+                let available_ms = span::in_ms(remaining().saturating_sub(2 * ROUND_LOAD));
+                timed.for_ms = timed.for_ms.min(available_ms.max(MIN_FAULT_MS));
             }
             if Duration::from_millis(timed.for_ms).saturating_add(ROUND_LOAD) > remaining() {
                 return Ok(false);

@@ -114,9 +114,49 @@ fn an_earlier_failover_does_not_cancel_a_missed_one() {
     assert_eq!(run.unmet(), ["the failovers that were due"]);
 }
 
+/// A run without a known leader. After one crash of each node, it misses a failover of n1, and then survives these crashes.
+fn leaderless_miss(later: &[u16]) -> Run {
+    let mut faults = Vec::new();
+    let mut writes = vec![(1, 1)];
+    for (position, number) in (0..).zip([1, 2, 3, 1].iter().chain(later)) {
+        let start_s = 10 + 10 * position;
+        faults.push(kill(start_s, 5, node(*number)));
+        if position != 3 {
+            writes.extend([(start_s, number % 3 + 1), (start_s + 4, number % 3 + 1)]);
+        }
+    }
+    let mut run = Run { failed_writes: vec![(44, 2)], ..timed(faults, &writes) };
+    run.info.has_leader = false;
+    run
+}
+
+#[test]
+fn removing_a_follower_does_not_resolve_a_miss_of_an_unknown_leader() {
+    assert_eq!(leaderless_miss(&[1, 2]).unmet(), ["the failovers that were due"]);
+}
+
+#[test]
+fn removing_every_node_resolves_a_miss_of_an_unknown_leader() {
+    assert!(leaderless_miss(&[1, 2, 3]).unmet().is_empty());
+}
+
+#[test]
+fn an_extension_removes_every_node_after_a_miss_of_an_unknown_leader() {
+    assert_eq!(leaderless_miss(&[]).measure().1.failover_tests.len(), 3);
+}
+
+#[test]
+fn misses_with_different_causes_add_up() {
+    let pause = |at_s: u64| TimedFault::new(at_s * 1_000, 9_000, Pause { targets: LEADER });
+    let silent = timed(vec![pause(10)], &[(1, 1)]);
+    let silent_failover = Run { changes_s: vec![11], ..timed(vec![pause(10)], &[(1, 1), (12, 2)]) };
+    let runs = [(50, failing_over(1)), (50, silent_failover), (1, stuck(5)), (1, silent)];
+    assert_eq!([batch(&runs[..3]), batch(&runs)], [Verdict::Valid, Verdict::Unknown]);
+}
+
 #[test]
 fn an_extension_holds_a_fault_past_the_limit_after_a_miss() {
-    let test = stuck(5).measure().1.failover_test.unwrap();
+    let [test] = &stuck(5).measure().1.failover_tests[..] else { panic!() };
     assert!(test.for_ms > 30_000 && test.until.is_some(), "{test:?}");
 }
 
