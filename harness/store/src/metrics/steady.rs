@@ -18,8 +18,10 @@ const MIN_REQUESTS: u64 = 10;
 /// A longer sequence of errors at one node is an outage, which availability measures. Only its first errors count here.
 const MAX_CONSECUTIVE_ERRORS: u64 = 3;
 
-/// Timeouts count as errors only if the client timeout is this many times the p99 latency. Otherwise the machine may be too slow.
-const TIMEOUT_HEADROOM: f64 = 10.0;
+/// Timeouts count as errors only if the client timeout is this many times the median latency and the p99 latency. On a machine
+/// that is merely slow, successful requests come close to the timeout as well.
+const MEDIAN_HEADROOM: f64 = 10.0;
+const P99_HEADROOM: f64 = 2.0;
 
 /// The requests in the load phase that overlapped no fault, at nodes that had served a request since the previous fault.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -121,7 +123,8 @@ impl<'a> SteadyStateMeter<'a> {
     /// Returns `None` if the steady state had too few requests.
     pub fn finish(self) -> Option<SteadyState> {
         let latency = Quantiles::new(&self.latencies)?;
-        let has_headroom = TIMEOUT_HEADROOM * latency.p99_us <= 1e3 * self.info.client_timeout_ms() as f64;
+        let min_timeout_us = f64::max(MEDIAN_HEADROOM * latency.p50_us, P99_HEADROOM * latency.p99_us);
+        let has_headroom = min_timeout_us <= 1e3 * self.info.client_timeout_ms() as f64;
         let errors = if has_headroom { self.errors + self.timeouts } else { self.errors };
         let requests = self.responses + errors;
         (requests >= MIN_REQUESTS)
@@ -151,6 +154,41 @@ mod tests {
         let mut meter = SteadyStateMeter::new(&info, &faults, 101);
         History::new(events).unwrap().each(&mut |operation| meter.add(operation));
         meter.finish().unwrap().error_rate
+    }
+
+    /// The error rate with a client timeout of 1 s, if every tenth request hangs and every ninth takes `tail_ms`.
+    fn error_rate_with_hangs(tail_ms: u64) -> f64 {
+        let mut events = Vec::new();
+        for number in 0..=100 {
+            let (latency_ms, outcome) = match number {
+                _ if number % 10 == 5 => (1_000, EventType::Info),
+                _ if number % 9 == 0 => (tail_ms, EventType::Ok),
+                _ => (5, EventType::Ok),
+            };
+            let start_ms = 2_000 * number;
+            for (index, ms, kind) in
+                [(2 * number, start_ms, EventType::Invoke), (2 * number + 1, start_ms + latency_ms, outcome)]
+            {
+                events.push(Event::new(
+                    index,
+                    ms * 1_000_000,
+                    Process::Client(number),
+                    kind,
+                    "write".into(),
+                    1.into(),
+                ));
+            }
+        }
+        let mut info = RunInfo::default();
+        info.plan.client_timeout = Some(std::time::Duration::from_secs(1));
+        let mut meter = SteadyStateMeter::new(&info, &[], 101);
+        History::new(events).unwrap().each(&mut |operation| meter.add(operation));
+        meter.finish().unwrap().error_rate
+    }
+
+    #[test]
+    fn hangs_count_unless_successful_requests_approach_the_timeout() {
+        assert_eq!([300, 700].map(error_rate_with_hangs), [0.1, 0.0]);
     }
 
     #[test]
