@@ -78,7 +78,7 @@ impl Metric {
     /// `delay_ms` is how much later than in the baseline the controller's timers fired, on average.
     pub(super) fn machine_allowance(self, before: f64, delay_ms: f64) -> f64 {
         // A busy machine gives a process a smaller share of a processor, and makes it wait for its turn.
-        let slower = before * (3.0 + delay_ms);
+        let slower = before * (2.0 + 2.0 * delay_ms);
         let worst = match self {
             Self::ErrorRate | Self::MissedFailovers => before,
             // Requests fail for as long as a node takes to restart.
