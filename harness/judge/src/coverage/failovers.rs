@@ -293,8 +293,9 @@ fn served_changes(info: &RunInfo, changes: &[LeaderChange], writes: &Writes) -> 
 
 /// Collects the moments at which a node has taken the place of another leader of its replica set.
 ///
-/// A deposed leader may continue to claim leadership, and not all systems have terms. So a change is the moment at which a node *begins* to
-/// claim it.
+/// A deposed leader may continue to claim leadership, and not all systems have terms. So a change is the moment at
+/// which a node *begins* to claim it, or still claims it after the latest leader has stepped down. The latter happens if a node
+/// restarts and takes over again between two samples.
 pub(crate) struct LeaderChanges<'a> {
     info: &'a RunInfo,
     /// The nodes that claimed leadership in their last response, and the nodes that have ever responded.
@@ -321,18 +322,24 @@ impl<'a> LeaderChanges<'a> {
         let Some(status) = &sample.status else { return };
         let node = sample.node;
         // In a multi-leader system, each leader claims leadership in its first response.
-        let is_first_answer = self.known.insert(node);
+        let is_first_response = self.known.insert(node);
         if !status.is_leader() {
             self.claimants.remove(&node);
-        } else if self.claimants.insert(node) {
-            let previous = self.leaders.insert(self.info.replica_set_of(node), node);
-            match previous {
-                None => self.found.first.push(node),
-                Some(previous) if previous != node && !is_first_answer => {
-                    self.found.changes.push(LeaderChange { time_ns: sample.time, previous, leader: node });
-                }
-                Some(_) => {}
+            return;
+        }
+
+        let replica_set = self.info.replica_set_of(node);
+        let is_new_claim = self.claimants.insert(node);
+        let is_vacant = self.leaders.get(replica_set).is_some_and(|leader| !self.claimants.contains(leader));
+        if !is_new_claim && !is_vacant {
+            return;
+        }
+        match self.leaders.insert(replica_set, node) {
+            None => self.found.first.push(node),
+            Some(previous) if previous != node && !is_first_response => {
+                self.found.changes.push(LeaderChange { time_ns: sample.time, previous, leader: node });
             }
+            Some(_) => {}
         }
     }
 }

@@ -442,6 +442,22 @@ fn a_deposed_leader_that_still_claims_leadership_is_no_second_failover() {
 }
 
 #[test]
+fn a_restarted_leader_that_is_never_seen_as_a_follower_takes_over_again() {
+    let info = RunInfo::default();
+    let mut changes = LeaderChanges::new(&info);
+    let roles = [(1, "leader"), (2, "follower"), (2, "leader"), (2, "follower"), (1, "leader")];
+    for (time, (node, role)) in (0..).zip(roles) {
+        changes.add(&StatusSample {
+            time,
+            node: NodeId::new(node),
+            status: Some(Status::new(role)),
+            pid: None,
+        });
+    }
+    assert_eq!(changes.found.leader_at(5, &NodeId::all(2)), Some(NodeId::new(1)));
+}
+
+#[test]
 fn an_extension_repeats_only_the_fault_whose_failover_is_missing() {
     let (_, shortfall) = kills_in_turn(&[(1, 1), (15, 2), (55, 1)]).measure();
     assert_eq!(Vec::from_iter(shortfall.faults.iter().map(|timed| timed.id)), [1]);
