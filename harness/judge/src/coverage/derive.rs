@@ -157,12 +157,15 @@ fn add_failovers(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<Coverage
         let is_timed =
             need == RequirementScope::Run && schedule.request.is_some() && info.plan.failover_time.is_some();
         for cause in [Outage::Crash, Outage::Silence] {
-            if is_timed && is_planned(info, schedule, &groups, &group, Some(cause)) {
-                entries.push(CoverageEntry::new(
-                    Requirement::Failover { group: group.clone(), cause: Some(cause) },
-                    need,
-                ));
+            if !is_timed || schedule.faults.iter().all(|timed| timed.outage() != Some(cause)) {
+                continue;
             }
+            // A short test may have room for only one long fault. Its summary then names the other cause as not tested.
+            let is_required = is_planned(info, schedule, &groups, &group, Some(cause));
+            entries.push(CoverageEntry::new(
+                Requirement::Failover { group: group.clone(), cause: Some(cause) },
+                if is_required { need } else { RequirementScope::Optional },
+            ));
         }
     }
 }

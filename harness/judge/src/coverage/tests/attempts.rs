@@ -108,6 +108,14 @@ fn a_write_during_the_fault_confirms_a_failover_that_is_seen_late() {
 }
 
 #[test]
+fn a_cause_whose_faults_are_all_too_short_is_named_as_not_tested() {
+    let pause = TimedFault::new(10_000, 9_000, Pause { targets: LEADER });
+    let run = Run { changes_s: vec![11], ..timed(vec![pause, kill(30, 1, node(3))], &[(1, 1), (12, 2)]) };
+    assert!(run.unmet().is_empty());
+    assert!(run.coverage().not_tested().contains(&"a failover after a crash".to_owned()));
+}
+
+#[test]
 fn an_earlier_failover_does_not_cancel_a_missed_one() {
     let faults = vec![kill(10, 5, LEADER), kill(30, 5, node(2))];
     let run = Run { changes_s: vec![11], ..timed(faults, &[(1, 1), (12, 2)]) };
