@@ -79,3 +79,8 @@ fn a_moderate_change_in_too_few_simulated_seeds_does_not_pass() {
     };
     assert_eq!([decide(11.0), decide(15.0)], [Decision::Passed, Decision::Suspected]);
 }
+
+#[test]
+fn a_certain_change_within_the_tolerance_passes() {
+    expect(Decision::Passed, 100, Metric::ErrorRate, |_| 0.0, |_| 0.005);
+}

@@ -384,3 +384,18 @@ fn another_machine_excuses_a_small_worsening_but_not_a_large_one() {
     assert!(slower.notes[0].contains("another machine, 2 processors"), "{:?}", slower.notes);
     assert_eq!(report(&one_slow_seed).verdict(), Verdict::Invalid);
 }
+
+#[test]
+fn latency_is_compared_only_on_the_machine_of_the_baseline() {
+    let taking = |p50_us| {
+        move |seed, round| {
+            let mut run = correct(seed, round);
+            let mut steady = SteadyState::default();
+            steady.latency.p50_us = p50_us;
+            run.result.metrics.as_mut().unwrap().steady = Some(steady);
+            run
+        }
+    };
+    let verdict = |machine| gate_on(machine, Mode::Real, &taking(1e3), &taking(1e5)).0.verdict();
+    assert_eq!([verdict(None), verdict(Some("another"))], [Verdict::Invalid, Verdict::Valid]);
+}

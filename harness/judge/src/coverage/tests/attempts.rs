@@ -94,6 +94,28 @@ fn a_failover_after_a_kill_is_not_credited_to_the_pause_before_it() {
 }
 
 #[test]
+fn a_failover_during_two_faults_is_credited_to_the_later_one() {
+    let pause = TimedFault::new(5_000, 9_000, Pause { targets: LEADER });
+    let run = Run { changes_s: vec![11], ..timed(vec![pause, kill(10, 9, LEADER)], &[(1, 1), (12, 2)]) };
+    assert_eq!(run.unmet(), ["a failover after a partition or pause"]);
+}
+
+#[test]
+fn one_of_two_nodes_is_not_a_quorum_that_must_take_over() {
+    let mut run = stuck(31);
+    run.info.nodes = 2;
+    assert_eq!(outcomes(&run), [Missed]);
+}
+
+#[test]
+fn misses_in_runs_that_pass_on_their_own_still_count_in_a_batch() {
+    let faults = vec![kill(10, 5, LEADER), kill(30, 20, LEADER)];
+    let recovering = Run { changes_s: vec![31], ..timed(faults, &[(1, 1), (32, 2)]) };
+    assert!(recovering.unmet().is_empty());
+    assert_eq!(batch(&[(1, failing_over(1)), (2, recovering)]), Verdict::Unknown);
+}
+
+#[test]
 fn an_election_that_waits_for_the_old_leader_is_a_miss() {
     let crash = TimedFault::new(10_000, 4_500, Kill { targets: LEADER });
     let run = Run { changes_s: vec![15], ..timed(vec![crash], &[(1, 1), (16, 2)]) };
