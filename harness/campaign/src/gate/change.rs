@@ -223,7 +223,12 @@ impl Reference {
             samples.iter().map(|sample| transform.score(sample.value) - self.score(sample.seed)),
         );
         let now = before + mean(&observed);
-        let bound = confidence_radius(&observed, ERROR_RATE).map(|radius| now + radius + baseline_error);
+        let mut observed_radius = confidence_radius(&observed, ERROR_RATE);
+        // Native runs that all agree, such as runs without any error, do not rule out an arbitrarily small change.
+        if !self.is_exact && observed_radius == Some(0.0) {
+            observed_radius = Some(self.scale.resolution);
+        }
+        let bound = observed_radius.map(|radius| now + radius + baseline_error);
         Some(Change {
             unit: self.scale.unit,
             before: transform.value(before),

@@ -121,10 +121,10 @@ fn sensitivity(text: &mut String, cell: &CellChanges) {
     for (name, change) in &cell.changes {
         let [before, now] = [change.before, change.now].map(|value| change.unit.text(value));
         let bound = match change.bound {
-            Some(bound) => format!("and the true mean may be as bad as {}", change.unit.text(bound)),
+            Some(bound) => format!("{} is not ruled out", change.unit.text(bound)),
             None => "too few runs for a bound".to_owned(),
         };
-        let _ = writeln!(text, "  - {}: {before} before, {now} now, {bound}", plain(name));
+        let _ = writeln!(text, "  - {}: {before} before, {now} now; {bound}", plain(name));
     }
 }
 

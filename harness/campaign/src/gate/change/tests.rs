@@ -84,3 +84,11 @@ fn a_moderate_change_in_too_few_simulated_seeds_does_not_pass() {
 fn a_certain_change_within_the_tolerance_passes() {
     expect(Decision::Passed, 100, Metric::ErrorRate, |_| 0.0, |_| 0.005);
 }
+
+#[test]
+fn runs_without_errors_do_not_rule_out_a_small_error_rate() {
+    let before = ValuesBySeed::from([(0, vec![0.0; 5])]);
+    let reference = Reference::new(Metric::ErrorRate.scale(), &before, false).unwrap();
+    let samples = [Sample { seed: 0, value: 0.0, allowance: 0.0 }; 9];
+    assert_eq!(reference.compare(&samples).unwrap().bound, Some(0.03));
+}

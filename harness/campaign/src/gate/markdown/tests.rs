@@ -53,7 +53,7 @@ fn a_pass_states_what_it_could_have_missed() {
     let mut cells = compared(&["a"]);
     cells[0].changes.push(("response rate".to_owned(), change(0.94, Decision::Passed)));
     let text = markdown(&GateReport { runs: 9, cells, ..GateReport::default() });
-    assert!(text.contains("fewer than 29 % of runs") && text.contains("may be as bad as 92.00 %"), "{text}");
+    assert!(text.contains("fewer than 29 % of runs") && text.contains("92.00 % is not ruled out"), "{text}");
 }
 
 #[test]
