@@ -137,7 +137,9 @@ fn samples_faults(plan: &TestPlan, sides: &[Side], clusters: &[Cluster], notes: 
             && subject.byzantine_nodes == first.byzantine_nodes
     });
     if !are_alike {
-        notes.push("The sides have different targets or clusters, so they get the default faults of `run` instead of sampled ones.".to_owned());
+        let note = "The sides have different targets or clusters, so they get the default faults of `run` instead \
+                    of sampled ones.";
+        notes.push(note.to_owned());
     }
     are_alike
 }

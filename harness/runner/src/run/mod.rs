@@ -23,11 +23,12 @@ use ordalia_history::verdict::text::many;
 use ordalia_history::verdict::{FinalReadResults, NodeFinalReads};
 use ordalia_judge::LIVENESS;
 use ordalia_nemesis::Schedule;
+use ordalia_node::BoxError;
 use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::{
-    DeterministicRunInfo, Finding, ForwardedData, NodeEventsInfo, NodeLog, PlacementKind, RunDirectory,
-    RunInfo, binary_checksum, is_optimised, merge_node_events, read_assertions, time_stamp, time_text,
-    write_json, write_json_lines,
+    DeterministicRunInfo, DiskFull, Finding, ForwardedData, NodeEventsInfo, NodeLog, PlacementKind, Redactor,
+    RunDirectory, RunInfo, binary_checksum, is_optimised, merge_node_events, read_assertions, time_stamp,
+    time_text, write_json, write_json_lines,
 };
 use tokio::sync::watch;
 
@@ -37,6 +38,7 @@ use crate::blame::timeouts::Timeouts;
 use crate::faults::first_start::{self, Crashed};
 use crate::load::Load;
 use crate::load::clients::Clients;
+use crate::placement::MIN_BYTES_IN_JSON;
 use crate::recording::journal::Journal;
 use crate::recording::logs::compact_logs;
 use crate::run::engine::ProcessEngine;
@@ -153,9 +155,9 @@ pub fn create_run(
 }
 
 /// Redacts the failure of a custom program to start, which quotes that program's output.
-fn preparation_error(target: &dyn Target, why: ordalia_node::BoxError) -> RunError {
+fn preparation_error(target: &dyn Target, why: BoxError) -> RunError {
     let original = why.to_string();
-    let shown = ordalia_store::record::Redactor::new(target.inspector().secrets()).redact(original.clone());
+    let shown = Redactor::new(target.inspector().secrets()).redact(original.clone());
     RunError::Target(if shown == original { TargetError::Other(why) } else { TargetError::Protocol(shown) })
 }
 
@@ -188,7 +190,7 @@ impl Test<'_> {
         }
         // Staged nodes keep their data in $TMPDIR, and dropping the world frees that space again.
         if world.staging.is_some() {
-            let room = ordalia_store::record::DiskFull::check(&std::env::temp_dir());
+            let room = DiskFull::check(&std::env::temp_dir());
             room.map_err(|full| RunError::Target(TargetError::other(full)))?;
         }
         outcome
@@ -276,7 +278,7 @@ impl Test<'_> {
         }
         merge_node_events(&self.directory, &self.info.deaths)?;
         // The deterministic engine has no staging directory, so its files are not redacted yet.
-        let redactor = world.redactor.with_min_length(crate::placement::MIN_BYTES_IN_JSON);
+        let redactor = world.redactor.with_min_length(MIN_BYTES_IN_JSON);
         let (assertions, violated) =
             read_assertions(&self.directory, self.info.nodes, recorder.now_ns(), &redactor)?;
         self.info.assertions = assertions;

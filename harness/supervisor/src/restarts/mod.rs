@@ -5,6 +5,9 @@
 //! or `accept`. Instead, a thread traces each process that has such a handler. The process stops when it
 //! receives a signal, but not at system calls, and the tracer tells the kernel to restart the call after the
 //! handler. To the program, the signal appears to have arrived just before the call.
+//!
+//! Tracing has one side effect: even a signal that the process ignores interrupts calls such as `epoll_wait`. A program with
+//! such a handler must already expect `EINTR` from them.
 
 mod tracee;
 
