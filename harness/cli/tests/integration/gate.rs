@@ -105,7 +105,7 @@ fn wrong_baselines_and_flags_are_errors() {
     let empty = r#"{"version": 4, "campaign": "ci.toml", "plan": "00000000", "ordalia": "0.1.0", "machine": "",
         "repetitions": 5, "cells": {}}"#;
     fs::write(&baseline, empty).unwrap();
-    refusal(&[], "found 00000000;");
+    refusal(&[], "expected checksum 00000000, found");
     refusal(&["--update", "--budget", "1m"], "cannot be used with");
     refusal(&["--accept", "why"], "--update");
     fs::write(&baseline, empty.replace("ci.toml", "none.toml")).unwrap();
