@@ -80,7 +80,6 @@ fn no_trait_method_or_public_function_returns_a_string_error() {
         sources(&Path::new(ROOT).join(directory), &mut files);
     }
     files.retain(|file| file.extension().is_some_and(|extension| extension == "rs"));
-    files.retain(|file| !file.starts_with(Path::new(ROOT).join("harness/tools/blackbox")));
     assert!(files.len() > 200, "{}", files.len());
 
     let mut found = Vec::new();

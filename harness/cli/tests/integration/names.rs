@@ -116,8 +116,6 @@ fn the_harness_names_no_target_and_no_term_of_a_workload() {
     });
     // The bugs of the benchmark are patches of the targets.
     files.retain(|file| !file.starts_with(harness.join("tools/mutate/benchmark")));
-    // The subjects of the black-box benchmark are systems under test.
-    files.retain(|file| !file.starts_with(harness.join("tools/blackbox")));
     // The CI scripts run tests of specific targets.
     files.retain(|file| !file.starts_with(harness.join("tools/checks")));
     assert!(files.len() > 200, "{}", files.len());

@@ -119,7 +119,7 @@ pub fn processes_of(directory: &Path) -> Vec<u32> {
     entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).filter(names_directory).collect()
 }
 
-/// Finds the sources in a directory of this repository, without tests.
+/// Finds the sources in a directory of this repository, without tests and the subjects of the black-box benchmark.
 pub fn sources(directory: &Path, found: &mut Vec<PathBuf>) {
     for entry in fs::read_dir(directory).unwrap() {
         let path = entry.unwrap().path();
@@ -128,7 +128,7 @@ pub fn sources(directory: &Path, found: &mut Vec<PathBuf>) {
             continue;
         }
         if path.is_dir() {
-            if !["docs", "examples", "tests", "benches", "target"].contains(&name) {
+            if !["docs", "examples", "tests", "benches", "blackbox", "target"].contains(&name) {
                 sources(&path, found);
             }
         } else if !["tests.rs", "fixtures.rs", "build.rs"].contains(&name) && !name.ends_with(".md") {
