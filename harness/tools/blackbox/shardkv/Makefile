@@ -1,0 +1,3 @@
+build/shardkv: $(wildcard src/*.rs)
+	mkdir -p build
+	rustc --edition 2024 -O src/main.rs -o $@
