@@ -10,9 +10,11 @@ INDEFINITE = 13
 
 
 def perform(store, request):
+    # The sample `add` of `ordalia target check` has no key.
+    key = request.get("key", "counter")
     if request["type"] == "add":
-        return {"type": "add_ok", "value": store.incrby(request["key"], request["delta"])}
-    return {"type": "total_ok", "value": int(store.get(request["key"]) or 0)}
+        return {"type": "add_ok", "value": store.incrby(key, request["delta"])}
+    return {"type": "total_ok", "value": int(store.get(key) or 0)}
 
 
 def send(message):
