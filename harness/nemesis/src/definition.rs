@@ -52,12 +52,22 @@ pub(crate) struct Variant {
     pub lasting: bool,
     /// Whether it changes files, which the simulator does not have.
     pub needs_files: bool,
+    /// Whether only a target that claims to be durable must tolerate it.
+    pub needs_durability: bool,
 }
 
 impl Variant {
     /// A variant for clusters of at least `min_nodes` nodes.
     pub const fn new(name: &'static str, min_nodes: u16, about: &'static str) -> Self {
-        Self { name, about, min_nodes, leader: false, lasting: false, needs_files: false }
+        Self {
+            name,
+            about,
+            min_nodes,
+            leader: false,
+            lasting: false,
+            needs_files: false,
+            needs_durability: false,
+        }
     }
 }
 

@@ -59,6 +59,12 @@ pub enum UnsupportedFaultError {
     /// The fault changes files.
     #[error("this fault modifies files, which simulated disks do not have; use ordalia run")]
     NoFiles,
+    /// The fault tests durability, which the target does not claim.
+    #[error(
+        "transient disk errors test durability, which this target does not claim; set `durable = true` in its \
+         target file, or pass --beyond-assumptions"
+    )]
+    NotDurable,
     /// The target supports the fault kind, but not this variant. The string describes the missing capability.
     #[error("this target's simulator cannot {0}")]
     UnsupportedVariant(&'static str),
@@ -225,10 +231,12 @@ impl AllowedFaults {
 
     /// Checks whether a variant may be requested by name.
     pub(crate) fn check_variant(&self, kind: FaultKind, variant: &str) -> Result<(), UnsupportedFaultError> {
-        if self.support.is_simulated
-            && kind.info().variants.iter().any(|known| known.name == variant && known.needs_files)
-        {
+        let known = kind.info().variants.iter().find(|known| known.name == variant);
+        if self.support.is_simulated && known.is_some_and(|known| known.needs_files) {
             return Err(UnsupportedFaultError::NoFiles);
+        }
+        if known.is_some_and(|known| known.needs_durability) {
+            self.check_durability()?;
         }
         self.support.variants.check_name(kind, variant)?;
         if kind == FaultKind::Upgrade {
@@ -239,6 +247,15 @@ impl AllowedFaults {
             && kind.crashes()
             && (of_many || ["all", "majority"].contains(&variant));
         if is_over { Err(self.too_many()) } else { Ok(()) }
+    }
+
+    /// A built-in target supports disk faults only if it is durable. A target file must claim that.
+    fn check_durability(&self) -> Result<(), UnsupportedFaultError> {
+        let is_claimed = self.support.declared.iter().any(|kind| kind.is_of_disks());
+        if is_claimed || self.is_beyond || !self.support.is_external {
+            return Ok(());
+        }
+        Err(UnsupportedFaultError::NotDurable)
     }
 
     pub(crate) fn check_versions(&self, needed: UpgradeSupport) -> Result<(), UnsupportedFaultError> {
@@ -285,6 +302,7 @@ impl AllowedFaults {
             Fault::Disk(disk) if self.support.is_simulated && disk.fault.needs_files() => {
                 Err(UnsupportedFaultError::NoFiles)
             }
+            Fault::Disk(disk) if disk.fault.is_transient() => self.check_durability(),
             Fault::Upgrade(Upgrade { to: Some(Version::New), .. }) => self.check_versions(UpgradeSupport::Up),
             Fault::Upgrade(Upgrade { to: Some(Version::Old), .. }) => {
                 self.check_versions(UpgradeSupport::UpAndDown)
@@ -375,6 +393,40 @@ mod tests {
         let kills = AllowedFaults::new(&[FaultKind::Kill], SystemAssumptions::ASYNCHRONOUS, true);
         assert_eq!(refused("loss", &kills), "loss faults are not supported by this target");
         assert!(refused("churn", &kills).starts_with("partition faults are not supported"));
+    }
+
+    const TRANSIENT: [&str; 4] =
+        ["disk:failed-write", "disk:failed-sync", "disk:brief-full", "disk:short-write"];
+
+    fn external(declared: &[FaultKind]) -> AllowedFaults {
+        let declared = declared.to_vec();
+        real().supporting(FaultCapabilities { declared, is_external: true, ..FaultCapabilities::default() })
+    }
+
+    #[test]
+    fn transient_disk_errors_need_files_and_a_claim_of_durability() {
+        let durable = external(&[FaultKind::PowerLoss]);
+        let simulated = real().supporting(FaultCapabilities::for_simulator());
+        for name in TRANSIENT {
+            let schedule = crate::generate(1, 1, 10_000, &Profile::parse_for(name, &durable).unwrap());
+            assert_eq!(durable.check_schedule(&schedule), Ok(()));
+            for (scope, why) in [
+                (&external(&[]), UnsupportedFaultError::NotDurable),
+                (&simulated, UnsupportedFaultError::NoFiles),
+            ] {
+                assert_eq!(scope.check_schedule(&schedule).unwrap_err().1, why);
+                assert_eq!(Profile::parse_for(name, scope), Err(why.into()));
+            }
+        }
+    }
+
+    #[test]
+    fn transient_disk_errors_are_generated_only_on_request() {
+        let is_transient =
+            |timed: &TimedFault| matches!(&timed.fault, Fault::Disk(disk) if disk.fault.is_transient());
+        for profile in [Profile::parse("disk").unwrap(), Profile::new([FaultKind::Disk])] {
+            assert!(!crate::generate(1, 3, 300_000, &profile).faults.iter().any(is_transient));
+        }
     }
 
     #[test]

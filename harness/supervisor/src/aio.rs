@@ -61,8 +61,13 @@ impl AioRequest {
         };
         let length =
             if opcode == PWRITEV { Length::Vectors { address: buffer, count } } else { Length::Bytes(count) };
-        let write =
-            Write { descriptor, offset: Offset::At(offset), length, flags: (key_and_flags >> 32) as i32 };
+        let write = Write {
+            descriptor,
+            offset: Offset::At(offset),
+            length,
+            flags: (key_and_flags >> 32) as i32,
+            source: None,
+        };
         Ok(Self { descriptor, opcode, operation, write, address })
     }
 

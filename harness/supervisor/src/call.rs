@@ -170,7 +170,9 @@ impl Call {
         // These are the six arguments of the system call, in the order of its manual page.
         let [a, b, c, d, e, f] = arguments;
         let write = |descriptor: u64, offset, length, flags: u64| {
-            Self::Write(Write { descriptor: descriptor as i32, offset, length, flags: flags as i32 })
+            let is_copy = [SENDFILE, libc::SYS_splice, libc::SYS_copy_file_range].contains(&number);
+            let source = (!is_copy).then_some(b);
+            Self::Write(Write { descriptor: descriptor as i32, offset, length, flags: flags as i32, source })
         };
         let vectors = Length::Vectors { address: b, count: c };
         match number {

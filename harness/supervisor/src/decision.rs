@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use nix::errno::Errno;
 use serde::{Deserialize, Serialize};
 
+use crate::access::Access;
 use crate::call::{Call, ContentChange, FileName};
 use crate::caller::Caller;
 use crate::clock::{FileTimes, Patch, Progress, Reading, Skew, Stat, Wait, true_time_ns};
@@ -15,9 +16,12 @@ use crate::crash_points::{CrashCountdown, CrashPointFilter, Step, Steps};
 use crate::data::path_of;
 use crate::interruptions::Interruptions;
 use crate::seccomp::{Notification, SyscallResponse};
-use crate::unsynced::Unsynced;
+use crate::transient::{SinceError, TransientError, TransientProgress};
+use crate::unsynced::{Descriptor, Unsynced};
 use crate::write::Write;
-use crate::{AioOperation, AioRequest, DataDirectory, InterceptOptions, SupervisorError, restarts};
+use crate::{
+    AioOperation, AioRequest, DataDirectory, InterceptOptions, SupervisorError, restarts, short_write,
+};
 
 /// A fault that alters a running node's system calls. Disk faults apply only to the node's data directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,6 +34,8 @@ pub enum SyscallFault {
     FailingWrites,
     /// Syncs and synchronous writes fail with `EIO`, leaving the data unsynced.
     FailingSyncs,
+    /// A few calls fail or are short, and then the disk works again.
+    Transient(TransientError),
     /// The wall clock is skewed.
     Clock(Skew),
     /// Once the node reaches a crash point, all intercepted calls block. The caller must then kill the node.
@@ -39,7 +45,7 @@ pub enum SyscallFault {
 /// The observed effect of a [`SyscallFault`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SyscallFaultEffect {
-    /// The number of calls that were delayed, failed, read the skewed clock, or timed out according to it.
+    /// The number of calls that were delayed, failed, were short, read the skewed clock, or timed out according to it.
     pub calls: u64,
     /// The last skewed time that the node read, in milliseconds since the Unix epoch.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -50,6 +56,9 @@ pub struct SyscallFaultEffect {
     /// The crash point at which the node has stopped, such as `after rename(log.tmp, log), before fsync(.)`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub point: Option<String>,
+    /// What the node has done since a transient error. Absent until a call has been affected.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub since_error: Option<SinceError>,
 }
 
 #[derive(Debug)]
@@ -57,9 +66,39 @@ struct InForce {
     disturbance: SyscallFault,
     since: Instant,
     effect: SyscallFaultEffect,
+    transient: TransientProgress,
 }
 
 impl InForce {
+    fn new(disturbance: SyscallFault) -> Self {
+        Self {
+            disturbance,
+            since: Instant::now(),
+            effect: SyscallFaultEffect::default(),
+            transient: TransientProgress::default(),
+        }
+    }
+
+    fn effect(&self) -> SyscallFaultEffect {
+        SyscallFaultEffect { since_error: self.transient.since_error(), ..self.effect.clone() }
+    }
+
+    /// The error with which this fault fails an access, if any.
+    fn fail(&mut self, access: Access) -> Option<Errno> {
+        match self.disturbance {
+            SyscallFault::FullDisk if access.needs_space() => Some(Errno::ENOSPC),
+            SyscallFault::FailingWrites if access.writes() => Some(Errno::EIO),
+            SyscallFault::FailingSyncs if access.syncs() && access != Access::SilentSync => Some(Errno::EIO),
+            SyscallFault::Transient(error) => self.transient.fail(error, access),
+            _ => None,
+        }
+    }
+
+    /// Whether this fault shortens the next write.
+    fn shortens(&mut self) -> bool {
+        matches!(self.disturbance, SyscallFault::Transient(error) if self.transient.shortens(error))
+    }
+
     /// How far this fault sets the wall clock ahead now, in nanoseconds.
     fn ahead_ns(&self) -> i64 {
         match self.disturbance {
@@ -80,17 +119,6 @@ const CONTINUE: Decision = Decision::SyscallResponse(SyscallResponse::Continue);
 /// How long a call of a stopped node is held before it is decided again.
 const HOLD: Duration = Duration::from_secs(3600);
 
-/// What a call does with the disk.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Access {
-    Write,
-    DurableWrite,
-    Sync,
-    /// A sync that has no way to report an error.
-    SilentSync,
-    Allocation,
-}
-
 /// All that the supervisor and its thread share.
 #[derive(Debug)]
 pub(crate) struct State {
@@ -104,6 +132,8 @@ pub(crate) struct State {
     patch: Option<Patch>,
     /// Why the clock of a process could not be changed.
     unpatched: Option<String>,
+    /// Why a write could not be shortened.
+    unshortened: Option<String>,
     file_times: FileTimes,
     /// What the node has given a deadline that follows only the true clock.
     true_timer: Option<&'static str>,
@@ -123,6 +153,7 @@ impl State {
             faults: BTreeMap::new(),
             patch: watched.clock.then(Patch::new).transpose()?,
             unpatched: None,
+            unshortened: None,
             file_times: FileTimes::default(),
             true_timer: None,
             failure: None,
@@ -134,14 +165,11 @@ impl State {
         if let SyscallFault::Clock(skew) = disturbance {
             self.file_times.begin(fault, skew);
         }
-        self.faults.insert(
-            fault,
-            InForce { disturbance, since: Instant::now(), effect: SyscallFaultEffect::default() },
-        );
+        self.faults.insert(fault, InForce::new(disturbance));
     }
 
     pub(crate) fn effect(&self, fault: u64) -> SyscallFaultEffect {
-        self.faults.get(&fault).map(|fault| fault.effect.clone()).unwrap_or_default()
+        self.faults.get(&fault).map(InForce::effect).unwrap_or_default()
     }
 
     pub(crate) fn end(&mut self, fault: u64) -> Result<SyscallFaultEffect, SupervisorError> {
@@ -159,7 +187,13 @@ impl State {
                 return Err(SupervisorError::Deadline(name));
             }
         }
-        Ok(ended.effect)
+        if matches!(ended.disturbance, SyscallFault::Transient(TransientError::ShortWrites(_)))
+            && ended.effect.calls == 0
+            && let Some(why) = self.unshortened.take()
+        {
+            return Err(SupervisorError::ShortWrite(why));
+        }
+        Ok(ended.effect())
     }
 
     /// See [`Supervisor::interference`](crate::Supervisor::interference).
@@ -272,7 +306,24 @@ impl State {
             return Ok(decision);
         }
         self.unsynced.write(caller, &file, extent);
+        if file.is_data
+            && let Some(length) = self.shorten(caller, write)
+        {
+            return Ok(Decision::SyscallResponse(SyscallResponse::Return(length as i64)));
+        }
         Ok(CONTINUE)
+    }
+
+    /// Carries out a part of a write if a fault demands that, and returns the length of that part.
+    fn shorten(&mut self, caller: Caller, write: Write) -> Option<usize> {
+        let fault = self.faults.values_mut().find_map(|fault| fault.shortens().then_some(fault))?;
+        let length = short_write::perform(caller, write).unwrap_or_else(|error| {
+            self.unshortened = Some(error.to_string());
+            None
+        })?;
+        fault.effect.calls += 1;
+        fault.transient.note_error();
+        Some(length)
     }
 
     /// The completion of an asynchronous request cannot be seen. So one that syncs makes its whole file durable when it is
@@ -363,11 +414,13 @@ impl State {
 
     fn sync(&mut self, caller: Caller, descriptor: i32, since: Option<Instant>) -> io::Result<Decision> {
         let Some(opened) = self.unsynced.look_up(caller.link(descriptor))? else { return Ok(CONTINUE) };
+        let descriptor = || Some(Descriptor { process: caller.process()?, number: descriptor });
         if opened.is_data
-            && let Some(decision) = self.disturb_sync(&[opened.inode.number], since)
+            && let Some(decision) = self.disturb_sync(&[opened.inode.number], descriptor, since)
         {
             return Ok(decision);
         }
+        self.unsynced.skip_failed_writes(opened.inode, descriptor);
         self.unsynced.sync(&opened);
         Ok(CONTINUE)
     }
@@ -383,7 +436,7 @@ impl State {
         let mut inodes = Vec::from_iter(parts.iter().map(|(inode, _)| *inode));
         inodes.retain(|inode| self.unsynced.is_mapped_data(*inode));
         if !inodes.is_empty()
-            && let Some(decision) = self.disturb_sync(&inodes, since)
+            && let Some(decision) = self.disturb_sync(&inodes, || None, since)
         {
             return Ok(decision);
         }
@@ -394,33 +447,34 @@ impl State {
     }
 
     /// What the faults do with a sync of the inodes with these numbers; `None` if it takes place now.
-    fn disturb_sync(&mut self, inodes: &[u64], since: Option<Instant>) -> Option<Decision> {
-        let decision = self.disturb(Access::Sync, since)?;
+    fn disturb_sync(
+        &mut self,
+        inodes: &[u64],
+        descriptor: impl FnOnce() -> Option<Descriptor>,
+        since: Option<Instant>,
+    ) -> Option<Decision> {
+        let access = if self.unsynced.has_data_in(inodes) { Access::Writeback } else { Access::Sync };
+        let decision = self.disturb(access, since)?;
         if let Decision::SyscallResponse(SyscallResponse::Fail(_)) = decision {
-            self.unsynced.note_failed_sync(inodes);
+            self.unsynced.note_failed_sync(inodes, descriptor());
         }
         Some(decision)
     }
 
     /// What the faults do with an access; `None` if it takes place now.
     fn disturb(&mut self, access: Access, since: Option<Instant>) -> Option<Decision> {
-        let writes = matches!(access, Access::Write | Access::DurableWrite);
-        let syncs = matches!(access, Access::Sync | Access::SilentSync | Access::DurableWrite);
         let mut delay = Duration::ZERO;
         for fault in self.faults.values_mut() {
-            let errno = match fault.disturbance {
-                SyscallFault::FullDisk if writes || access == Access::Allocation => Errno::ENOSPC,
-                SyscallFault::FailingWrites if writes => Errno::EIO,
-                SyscallFault::FailingSyncs if syncs && access != Access::SilentSync => Errno::EIO,
-                SyscallFault::SlowSyncs(more) if syncs => {
-                    delay = delay.saturating_add(more);
-                    fault.effect.calls += u64::from(since.is_none());
-                    continue;
-                }
-                _ => continue,
-            };
-            fault.effect.calls += 1;
-            return Some(Decision::SyscallResponse(SyscallResponse::Fail(errno)));
+            if let Some(errno) = fault.fail(access) {
+                fault.effect.calls += 1;
+                return Some(Decision::SyscallResponse(SyscallResponse::Fail(errno)));
+            }
+            if let SyscallFault::SlowSyncs(more) = fault.disturbance
+                && access.syncs()
+            {
+                delay = delay.saturating_add(more);
+                fault.effect.calls += u64::from(since.is_none());
+            }
         }
         let now = Instant::now();
         since.unwrap_or(now).checked_add(delay).filter(|until| *until > now).map(Decision::Wait)

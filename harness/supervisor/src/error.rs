@@ -54,6 +54,12 @@ pub enum SupervisorError {
     /// A process has a deadline that cannot follow its skewed clock.
     #[error("it used {0} with a wall-clock deadline, which cannot follow the skewed clock")]
     Deadline(&'static str),
+    /// The supervisor cannot write on behalf of a process.
+    #[error(
+        "cannot shorten a write ({0}); this requires Linux 5.6 or later and permission to call \
+         pidfd_getfd, which a container has only with CAP_SYS_PTRACE"
+    )]
+    ShortWrite(String),
     /// The supervisor thread has exited.
     #[error("the supervisor failed: {0}")]
     Ended(String),

@@ -11,6 +11,7 @@
 //! | `watched`, `seccomp` | the calls to intercept, the seccomp filter and the kernel interface |
 //! | `call`, `write`, `caller`, `memory`, `mappings` | decoding calls, and accessing the calling thread's files and memory |
 //! | `service`, `decision` | the supervisor thread and its responses |
+//! | `access`, `transient`, `short_write` | disk errors, including those that pass by themselves |
 //! | `untraced` | the supervisor's own calls that the deterministic engine does not intercept |
 //! | `unsynced` | tracking what a power loss may undo |
 //! | `crash_points` | stopping the node between file operations and sends |
@@ -25,6 +26,7 @@
 //! between the node and its signals. A thread can also keep track of unsynced data across a kill, as the
 //! kernel does.
 
+mod access;
 mod aio;
 mod call;
 mod caller;
@@ -40,6 +42,8 @@ mod memory;
 mod restarts;
 mod seccomp;
 mod service;
+mod short_write;
+mod transient;
 mod unsynced;
 mod untraced;
 mod watched;
@@ -62,6 +66,7 @@ pub use error::SupervisorError;
 pub use mappings::Mapping;
 pub use memory::{Buffers, Memory};
 pub use seccomp::{AttachHandle, bpf};
+pub use transient::{SinceError, TransientError};
 pub use unsynced::{DataLossMode, PowerLossReport};
 pub use watched::InterceptOptions;
 
@@ -178,6 +183,19 @@ impl Supervisor {
         seed: u64,
     ) -> io::Result<PowerLossReport> {
         lock(&self.state).unsynced.lose(loss, directories, seed)
+    }
+
+    /// Discards the data that failed syncs have left only in the page cache. Call this before each start of the node, because a
+    /// new process would otherwise recover data that is not on disk, and has no way of knowing that.
+    ///
+    /// # Errors
+    /// Fails if a file cannot be modified.
+    pub fn evict_failed_writes(&self) -> io::Result<()> {
+        let unsynced = &mut lock(&self.state).unsynced;
+        if unsynced.has_failed_syncs() {
+            unsynced.lose(DataLossMode::OfFailedSyncs, false, 0)?;
+        }
+        Ok(())
     }
 
     /// Damages the node's data, or returns `None` if there is nothing to damage. The node must not be

@@ -10,7 +10,7 @@
 use std::ffi::CString;
 use std::fs::File;
 use std::io;
-use std::os::fd::{AsRawFd, FromRawFd, RawFd};
+use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
@@ -30,7 +30,7 @@ pub(crate) struct Stat {
     pub length: u64,
 }
 
-/// The kernel ignores the upper half of a descriptor argument, but a seccomp filter sees it.
+/// The kernel ignores the upper half of a descriptor or a process ID, but a seccomp filter sees it.
 fn marked(descriptor: RawFd) -> u64 {
     u64::from(UNTRACED) << 32 | u64::from(descriptor.cast_unsigned())
 }
@@ -76,6 +76,17 @@ pub(crate) fn read_at(file: &File, buffer: &mut [u8], offset: u64) -> io::Result
         libc::syscall(libc::SYS_pread64, marked(file.as_raw_fd()), buffer.as_mut_ptr(), buffer.len(), offset)
     };
     Ok(Errno::result(result)? as usize)
+}
+
+/// Duplicates a descriptor of another process into this one; see `pidfd_getfd(2)`.
+pub(crate) fn copy_descriptor(process: i32, descriptor: RawFd) -> io::Result<OwnedFd> {
+    // SAFETY: both calls take only integers, and return a new descriptor that nothing else owns.
+    unsafe {
+        let handle = Errno::result(libc::syscall(libc::SYS_pidfd_open, marked(process), 0))?;
+        let handle = OwnedFd::from_raw_fd(handle as RawFd);
+        let copy = libc::syscall(libc::SYS_pidfd_getfd, marked(handle.as_raw_fd()), descriptor, 0);
+        Ok(OwnedFd::from_raw_fd(Errno::result(copy)? as RawFd))
+    }
 }
 
 /// Reads a structure from a non-blocking socket. Fails with `ENOENT` if none is there.

@@ -25,6 +25,8 @@ pub(crate) struct Write {
     pub length: Length,
     /// The flags of `pwritev2`.
     pub flags: i32,
+    /// The address of the buffer or the vectors. `None` for an asynchronous write, or a copy from another descriptor.
+    pub source: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

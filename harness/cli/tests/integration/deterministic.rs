@@ -78,6 +78,15 @@ fn a_power_loss_takes_unsynced_writes_inside_of_the_engine() {
 
 #[needs("python3 namespaces")]
 #[test]
+fn an_ignored_short_write_is_found_inside_of_the_engine() {
+    let directory = log_kv();
+    let command = "run log-kv.toml -w set --faults disk:short-write --fault-duration 500ms --failover-time none -t 2s -r 30 --seed 1 \
+                   --deterministic";
+    expect_in(directory.path(), command, 1, "reproduced exactly");
+}
+
+#[needs("python3 namespaces")]
+#[test]
 fn a_repeat_names_the_program_that_has_changed() {
     let directory = log_kv();
     let here = directory.path();

@@ -77,8 +77,10 @@ const PASSING_REQUESTS: [u32; 5] = [
 ];
 
 /// The calls that pass if the supervisor has marked them with [`UNTRACED`].
-const MARKABLE: [i64; 5] =
-    [libc::SYS_read, libc::SYS_write, libc::SYS_pread64, libc::SYS_openat, libc::SYS_newfstatat];
+const MARKABLE: &[i64] = {
+    use libc::*;
+    &[SYS_read, SYS_write, SYS_pread64, SYS_openat, SYS_newfstatat, SYS_pidfd_open, SYS_pidfd_getfd]
+};
 
 /// The `maxevents`, `timeout` and `sigmask` of the `epoll_pwait` that Go's scheduler makes whenever it looks for work. It is never
 /// a busy wait, so it passes.
@@ -87,11 +89,11 @@ const GO_POLL: [(u32, u32); 3] = [(argument(2), 128), (argument(3), 0), (argumen
 const PASS: u32 = libc::SECCOMP_RET_ALLOW;
 const STOP: u32 = libc::SECCOMP_RET_TRACE;
 
-/// Lets a call pass if the words at these offsets have these values, and stops it otherwise.
-fn pass_if(number: i64, conditions: &[(u32, u32)]) -> Vec<sock_filter> {
+/// Lets a call pass if the words at these offsets have these values, and takes another action otherwise.
+fn pass_if(number: i64, conditions: &[(u32, u32)], otherwise: u32) -> Vec<sock_filter> {
     let mut body = Vec::new();
     for &(offset, value) in conditions {
-        body.extend([load(offset), skip_if(value, 1), statement(BPF_RET, STOP)]);
+        body.extend([load(offset), skip_if(value, 1), statement(BPF_RET, otherwise)]);
     }
     body.push(statement(BPF_RET, PASS));
     body.insert(0, skip_unless(number as u32, body.len() as u8));
@@ -107,9 +109,10 @@ pub(super) fn compile() -> Vec<sock_filter> {
 
     let upper_half = argument(0) + 4;
     for number in MARKABLE {
-        program.extend(pass_if(number, &[(upper_half, UNTRACED)]));
+        let unmarked = if PROBED.contains(number) { fail(libc::ENOSYS) } else { STOP };
+        program.extend(pass_if(*number, &[(upper_half, UNTRACED)], unmarked));
     }
-    program.extend(pass_if(libc::SYS_epoll_pwait, &GO_POLL));
+    program.extend(pass_if(libc::SYS_epoll_pwait, &GO_POLL, STOP));
 
     let by_argument = [
         (libc::SYS_fcntl, WAITING_LOCKS.map(|command| command as u32).to_vec(), STOP, PASS),

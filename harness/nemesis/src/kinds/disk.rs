@@ -3,6 +3,9 @@
 //! A slow disk blocks a node in the middle of a step. After an I/O error, a node may exit, but must not
 //! respond as if the write had succeeded. If its data is corrupt, it may refuse to start, but must not serve
 //! incorrect data.
+//!
+//! A lasting error hides the code that handles it, because the node is restarted before the disk works again. A *transient*
+//! error passes at the start of its fault, so that a retry succeeds and the process continues with whatever the error has left.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
@@ -45,6 +48,23 @@ pub enum DiskFault {
     /// Syncs fail with `EIO`. A node whose sync failed is restarted when the fault is healed, and loses that
     /// sync's data.
     SyncError,
+    /// One write fails with `EIO`.
+    FailedWrite {
+        /// The number of writes that succeed first.
+        skip: u64,
+    },
+    /// One sync fails with `EIO`. As on Linux, a later sync does not save its data unless the node writes it again.
+    FailedSync {
+        /// The number of syncs that succeed first.
+        skip: u64,
+    },
+    /// The disk fills up in the middle of the next write, and then writes fail with `ENOSPC` for a moment.
+    BriefFull {
+        /// Milliseconds until there is space again.
+        full_ms: u64,
+    },
+    /// For a moment, writes store and report only a part of their bytes.
+    ShortWrite,
     /// The process is killed, a stored bit is flipped, and the process is restarted when the fault is healed.
     /// A simulated node refuses to start and stays down. If a real process refuses to start, its data is
     /// repaired and it is restarted again.
@@ -60,8 +80,24 @@ pub enum DiskFault {
 impl DiskFault {
     /// Returns true if the fault requires real files. Simulated disks store only records.
     pub fn needs_files(self) -> bool {
-        matches!(self, Self::Truncate | Self::Wipe | Self::Rollback)
+        matches!(self, Self::Truncate | Self::Wipe | Self::Rollback) || self.is_transient()
     }
+
+    /// Returns true if the error passes by itself. Healing restarts a node only if it has not recovered from the error.
+    pub fn is_transient(self) -> bool {
+        matches!(
+            self,
+            Self::FailedWrite { .. } | Self::FailedSync { .. } | Self::BriefFull { .. } | Self::ShortWrite
+        )
+    }
+}
+
+/// A transient error lets fewer calls than this succeed first. A commit rarely takes more.
+const SKIPPED_CALLS: usize = 4;
+
+/// A variant whose error passes by itself.
+const fn transient(name: &'static str, about: &'static str) -> Variant {
+    Variant { needs_files: true, needs_durability: true, ..Variant::new(name, 1, about) }
 }
 
 /// A variant that damages data. A majority must remain, unless the target says otherwise.
@@ -81,6 +117,22 @@ pub(crate) const INFO: KindInfo = KindInfo {
         Variant::new("restart", 1, "kills the process and immediately restarts it with a slow disk"),
         Variant::new("full", 1, "fails writes with ENOSPC; the node may exit, and is restarted afterwards"),
         Variant::new("error", 1, "fails writes or syncs with EIO (opt-in for built-in targets)"),
+        transient(
+            "failed-write",
+            "fails one write with EIO, without a restart (opt-in; real processes only)",
+        ),
+        transient(
+            "failed-sync",
+            "fails one sync with EIO; later syncs do not save its data (opt-in; real processes only)",
+        ),
+        transient(
+            "brief-full",
+            "fills the disk for a moment, without a restart (opt-in; real processes only)",
+        ),
+        transient(
+            "short-write",
+            "makes writes store only a part of their bytes (opt-in; real processes only)",
+        ),
         damage(
             "flip",
             false,
@@ -101,6 +153,11 @@ pub(crate) const INFO: KindInfo = KindInfo {
         weighted("truncate", 0, 100, 1000),
         weighted("wipe", 0, 100, 1000),
         weighted("rollback", 0, 1000, 2500),
+        // Most of this time passes after the error, and shows whether the node has recovered.
+        weighted("failed-write", 0, 1000, 2000),
+        weighted("failed-sync", 0, 1000, 2000),
+        weighted("brief-full", 0, 1000, 2000),
+        weighted("short-write", 0, 1000, 2000),
     ],
     draw: |variant, draw| {
         let (targets, fault) = match variant {
@@ -117,6 +174,16 @@ pub(crate) const INFO: KindInfo = KindInfo {
                 draw.some_targets(),
                 if draw.rng.one_in(2) { DiskFault::WriteError } else { DiskFault::SyncError },
             ),
+            "failed-write" => {
+                (draw.some_targets(), DiskFault::FailedWrite { skip: draw.rng.index(SKIPPED_CALLS) as u64 })
+            }
+            "failed-sync" => {
+                (draw.some_targets(), DiskFault::FailedSync { skip: draw.rng.index(SKIPPED_CALLS) as u64 })
+            }
+            "brief-full" => {
+                (draw.some_targets(), DiskFault::BriefFull { full_ms: draw.one_of(&[20, 100, 250]) })
+            }
+            "short-write" => (draw.some_targets(), DiskFault::ShortWrite),
             "truncate" => (draw.damaged_node(), DiskFault::Truncate),
             "wipe" => (draw.damaged_node(), DiskFault::Wipe),
             "rollback" => (draw.damaged_node(), DiskFault::Rollback),
@@ -140,6 +207,10 @@ impl Definition for Disk {
             DiskFault::Full => "is full".to_owned(),
             DiskFault::WriteError => "fails to write".to_owned(),
             DiskFault::SyncError => "fails to sync".to_owned(),
+            DiskFault::FailedWrite { .. } => "fails one write".to_owned(),
+            DiskFault::FailedSync { .. } => "fails one sync".to_owned(),
+            DiskFault::BriefFull { full_ms } => format!("is full for {full_ms} ms"),
+            DiskFault::ShortWrite => "cuts writes short".to_owned(),
             DiskFault::Flip => "has a bit flipped".to_owned(),
             DiskFault::Truncate => "has a file truncated".to_owned(),
             DiskFault::Wipe => "is wiped".to_owned(),
@@ -162,6 +233,6 @@ impl Definition for Disk {
     }
 
     fn is_lasting(&self) -> bool {
-        self.fault == DiskFault::Flip || self.fault.needs_files()
+        matches!(self.fault, DiskFault::Flip | DiskFault::Truncate | DiskFault::Wipe | DiskFault::Rollback)
     }
 }

@@ -4,6 +4,10 @@
 //! A node is right to refuse corrupt data, but the run needs that node to show that the cluster recovers.
 //! Only the corruption itself is undone, because restoring an older copy of the files would discard the
 //! node's later writes.
+//!
+//! # A node that may not have recovered from a transient error is restarted
+//! It may rightly have stopped writing, even if it still serves requests by forwarding them. A needless restart is harmless,
+//! whereas a node that is left in that state would be blamed for it later.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -11,13 +15,22 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use ordalia_nemesis::{DiskFault, Outcome};
 use ordalia_node::NodeId;
-use ordalia_supervisor::{Damage, DataLossMode, SyscallFault};
+use ordalia_supervisor::{Damage, DataLossMode, SinceError, SyscallFault, TransientError};
 use serde_json::json;
 
 use super::processes::{Processes, without_proof};
 use super::supervised::{self, order, order_all, shown};
 use crate::placement::{MachineRequest, MachineResponse};
 use crate::world::World;
+
+/// How long writes are short.
+const SHORT_WRITES: Duration = Duration::from_millis(250);
+
+/// A node that has synced new data this often since an error is doing more than cleaning up.
+const SYNCS_AFTER_RECOVERY: u64 = 5;
+
+/// Says whether a node has served its clients within a period that ends now.
+type HasServed<'a> = &'a dyn Fn(NodeId, Duration) -> bool;
 
 pub(super) async fn begin(
     processes: &Processes<'_>,
@@ -31,6 +44,7 @@ pub(super) async fn begin(
     }
     let disturb = |disturbance| supervised::begin(world, fault, nodes, disturbance);
     let slow = |delay_ms| disturb(SyscallFault::SlowSyncs(Duration::from_millis(delay_ms)));
+    let transient = |error| disturb(SyscallFault::Transient(error));
     match what {
         DiskFault::Slow { delay_ms } => slow(delay_ms).await,
         DiskFault::Restart { delay_ms } => Outcome::gather(vec![
@@ -41,6 +55,12 @@ pub(super) async fn begin(
         DiskFault::Full => disturb(SyscallFault::FullDisk).await,
         DiskFault::WriteError => disturb(SyscallFault::FailingWrites).await,
         DiskFault::SyncError => disturb(SyscallFault::FailingSyncs).await,
+        DiskFault::FailedWrite { skip } => transient(TransientError::FailedWrite { skip }).await,
+        DiskFault::FailedSync { skip } => transient(TransientError::FailedSync { skip }).await,
+        DiskFault::BriefFull { full_ms } => {
+            transient(TransientError::BriefFull(Duration::from_millis(full_ms))).await
+        }
+        DiskFault::ShortWrite => transient(TransientError::ShortWrites(SHORT_WRITES)).await,
         DiskFault::Flip | DiskFault::Truncate | DiskFault::Wipe => {
             damage(processes, fault, nodes, what).await
         }
@@ -48,7 +68,13 @@ pub(super) async fn begin(
     }
 }
 
-pub(super) async fn end(processes: &Processes<'_>, fault: u64, nodes: &[NodeId], what: DiskFault) -> Outcome {
+pub(super) async fn end(
+    processes: &Processes<'_>,
+    fault: u64,
+    nodes: &[NodeId],
+    what: DiskFault,
+    has_served: HasServed<'_>,
+) -> Outcome {
     let world = processes.world;
     match what {
         DiskFault::Slow { .. } | DiskFault::Restart { .. } => {
@@ -56,6 +82,13 @@ pub(super) async fn end(processes: &Processes<'_>, fault: u64, nodes: &[NodeId],
         }
         DiskFault::Full | DiskFault::WriteError | DiskFault::SyncError => {
             end_errors(processes, fault, nodes).await
+        }
+        DiskFault::FailedWrite { .. }
+        | DiskFault::FailedSync { .. }
+        | DiskFault::BriefFull { .. }
+        | DiskFault::ShortWrite => {
+            let ends = nodes.iter().map(|node| end_transient(processes, fault, *node, has_served));
+            Outcome::gather(join_all(ends).await)
         }
         DiskFault::Flip | DiskFault::Truncate | DiskFault::Wipe => {
             start_damaged(processes, fault, nodes).await
@@ -85,6 +118,33 @@ async fn end_errors(processes: &Processes<'_>, fault: u64, nodes: &[NodeId]) -> 
     outcomes.extend(supervised::end(world, fault, nodes).await);
     outcomes.push(processes.restart_now(fault, &hit).await);
     Outcome::gather(outcomes)
+}
+
+/// Ends a transient error, and restarts the node unless it has clearly recovered.
+async fn end_transient(
+    processes: &Processes<'_>,
+    fault: u64,
+    node: NodeId,
+    has_served: HasServed<'_>,
+) -> Outcome {
+    let world = processes.world;
+    let effect = match order(world, node, MachineRequest::End(fault)).await {
+        Ok(MachineResponse::Effect(effect)) => effect,
+        other => return other.err().unwrap_or_default(),
+    };
+    let Some(SinceError { elapsed_ms, syncs }) = effect.since_error else {
+        return shown(node, false, &effect);
+    };
+    let has_recovered = world.placement.pid(node).is_some()
+        && syncs >= SYNCS_AFTER_RECOVERY
+        && has_served(node, Duration::from_millis(elapsed_ms));
+
+    let mut outcome = shown(node, true, &effect);
+    outcome.evidence["restarted"] = json!(!has_recovered);
+    if has_recovered {
+        return outcome;
+    }
+    Outcome::gather(vec![outcome, processes.restart_now(fault, &[node]).await])
 }
 
 /// A directory for a copy of the data of a node.

@@ -322,6 +322,12 @@ impl<'a> FaultInjector<'a> {
         }
     }
 
+    /// Whether a node has served its clients within the last `period`.
+    fn has_served(&self, node: NodeId, period: Duration) -> bool {
+        let since_ns = nanos(self.start.elapsed().saturating_sub(period));
+        self.service.is_some_and(|service| service.borrow().serves(node, since_ns))
+    }
+
     /// Whether client responses since `since_ns` show recovery, or there are no clients.
     fn serves_again(&self, since_ns: u64) -> bool {
         let Some(service) = self.service else { return true };
@@ -491,7 +497,10 @@ impl<'a> FaultInjector<'a> {
             Injection::Byzantine { nodes, strategy } => {
                 byzantine::end(self.world, nodes, ByzantineDirective { fault, strategy: *strategy }).await
             }
-            Injection::Disk { nodes, fault: what } => disks::end(&self.processes, fault, nodes, *what).await,
+            Injection::Disk { nodes, fault: what } => {
+                let has_served = |node, period| self.has_served(node, period);
+                disks::end(&self.processes, fault, nodes, *what, &has_served).await
+            }
             Injection::Clock { nodes, .. } if self.world.is_external() => {
                 Outcome::gather(supervised::end(self.world, fault, nodes).await)
             }

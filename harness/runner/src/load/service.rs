@@ -111,10 +111,11 @@ impl Service {
     ///
     /// A node that fails only some operation types or keys has short streaks by chance. So a short streak must contain each usual
     /// type, and be much longer than the streaks that a failure has ended.
-    fn serves(&self, node: NodeId, since_ns: u64) -> bool {
+    pub(crate) fn serves(&self, node: NodeId, since_ns: u64) -> bool {
+        let Some(requests) = self.requests.get(&node) else { return false };
         let mut streak = Streak::default();
         let mut longest_broken = 0;
-        for (_, &(f, fate)) in self.requests[&node].range(since_ns..) {
+        for (_, &(f, fate)) in requests.range(since_ns..) {
             if fate == Fate::Unanswered {
                 longest_broken = longest_broken.max(streak.length);
                 streak = Streak::default();

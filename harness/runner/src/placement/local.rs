@@ -87,7 +87,7 @@ impl LocalPlacement {
         })
     }
 
-    /// The way to the supervisor of a node, which is started with its first process.
+    /// Prepares a node's supervisor for the next process. The supervisor is started with the first one.
     pub(crate) fn entrance(
         &self,
         node: NodeId,
@@ -100,7 +100,9 @@ impl LocalPlacement {
             let supervisor = Supervisor::start(&spec.data_directory, watched)?;
             supervisors.insert(node, Arc::new(Supervised { supervisor, damages: Mutex::default() }));
         }
-        Ok(supervisors.get(&node).map(|supervised| supervised.supervisor.entrance()))
+        let Some(supervised) = supervisors.get(&node) else { return Ok(None) };
+        supervised.supervisor.evict_failed_writes()?;
+        Ok(Some(supervised.supervisor.entrance()))
     }
 
     async fn use_working_copy(&self, node: NodeId, data: PathBuf) -> io::Result<MachineResponse> {

@@ -21,10 +21,10 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use rustix::fs::{OFlags, fcntl_getfl, fstat};
 use tracee::{Event, Tracee};
 
-use crate::InterceptOptions;
 use crate::call::{self, Call, FileName};
 use crate::caller::{Caller, is_shell};
 use crate::seccomp::Rule;
+use crate::{InterceptOptions, untraced};
 
 /// Starts tracing the caller's process and its future children, if that is possible. A process is traced until
 /// it exits or executes another program.
@@ -130,7 +130,7 @@ fn blocks(caller: Caller, descriptor: i32, readiness: PollFlags) -> io::Result<b
         return Ok(false);
     }
     // If the state of a pipe or socket is unknown, `EINTR` is a documented result, whereas a restart could hang.
-    let copy = caller.process().and_then(|process| Tracee(process.0).copy_descriptor(descriptor).ok());
+    let copy = caller.process().and_then(|process| untraced::copy_descriptor(process.0, descriptor).ok());
     let Some(copy) = copy else { return Ok(true) };
     if fcntl_getfl(&copy)?.contains(OFlags::NONBLOCK) {
         return Ok(false);

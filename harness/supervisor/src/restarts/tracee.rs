@@ -3,7 +3,6 @@
 #![expect(unsafe_code, reason = "nix supports neither real-time signals nor PTRACE_LISTEN")]
 
 use std::io;
-use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
 
 use nix::errno::Errno;
 use nix::libc::{self, c_long};
@@ -92,18 +91,6 @@ impl Tracee {
     /// Makes the kernel restart the [interrupted call](Self::interrupted_call) after the handler.
     pub fn restart_call(self) -> io::Result<()> {
         self.request(libc::PTRACE_POKEUSER, RESULT, ERESTARTNOINTR)
-    }
-
-    /// Duplicates a descriptor into this process. The tracee must be its process's main thread.
-    pub fn copy_descriptor(self, descriptor: i32) -> io::Result<OwnedFd> {
-        // SAFETY: both calls take only integers, and return a new descriptor that nothing else owns.
-        unsafe {
-            let process = Errno::result(libc::syscall(libc::SYS_pidfd_open, self.0, 0))?;
-            let process = OwnedFd::from_raw_fd(process as RawFd);
-            let copy =
-                Errno::result(libc::syscall(libc::SYS_pidfd_getfd, process.as_raw_fd(), descriptor, 0))?;
-            Ok(OwnedFd::from_raw_fd(copy as RawFd))
-        }
     }
 
     fn register(self, offset: i64) -> io::Result<i64> {

@@ -11,6 +11,7 @@ use super::attributes;
 use super::disk::{Disk, IsLost};
 use super::image::{Image, MAX_COPIED_BYTES};
 use super::synced_parts::SyncedParts;
+use super::unwritten::{Descriptor, Unwritten};
 use crate::caller::Extent;
 use crate::data::path_of;
 use crate::untraced;
@@ -28,10 +29,12 @@ pub(super) enum Undo {
     Torn(u64),
     /// Half of the blocks. The random number chooses them.
     Blocks(u64),
+    /// Only what failed syncs have left unwritten, which the other variants include.
+    Unwritten,
 }
 
 /// A write that was not synced.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Write {
     /// The position among all writes of the node.
     pub number: u64,
@@ -39,6 +42,15 @@ pub(super) struct Write {
     pub length_before: u64,
     /// The bytes that it has replaced. There are none beyond `length_before`.
     pub replaced: Vec<u8>,
+}
+
+impl Write {
+    /// The part of this write at some of its offsets.
+    pub(super) fn part(&self, offsets: Range<u64>) -> Self {
+        let index = |offset: u64| ((offset - self.offsets.start) as usize).min(self.replaced.len());
+        let replaced = self.replaced[index(offsets.start)..index(offsets.end)].to_vec();
+        Self { number: self.number, offsets, length_before: self.length_before, replaced }
+    }
 }
 
 /// A change of the length that was not synced.
@@ -75,8 +87,12 @@ pub(super) struct UnsyncedFile {
     image: Option<Image>,
     /// Whether it was truncated since its last full sync in a way that cannot be undone.
     pub has_kept_truncation: bool,
-    /// Whether its last sync has failed.
-    pub has_failed: bool,
+    /// If its last sync has failed: the number of writes that the log had then.
+    failed_writes: Option<usize>,
+    /// The descriptor through which the last failure was reported.
+    failed_descriptor: Option<Descriptor>,
+    /// What earlier syncs have failed to write.
+    unwritten: Unwritten,
     /// Whether it was in the data directory at one of the calls in this log.
     pub is_data: bool,
 }
@@ -92,7 +108,9 @@ impl UnsyncedFile {
             synced: SyncedParts::default(),
             image: None,
             has_kept_truncation: false,
-            has_failed: false,
+            failed_writes: None,
+            failed_descriptor: None,
+            unwritten: Unwritten::default(),
             is_data,
         }
     }
@@ -118,7 +136,7 @@ impl UnsyncedFile {
     /// The memory of the log.
     pub(super) fn bytes(&self) -> usize {
         let image_bytes = self.image.as_ref().map_or(0, Image::bytes);
-        self.write_bytes + self.synced.bytes() + self.resize_bytes + image_bytes
+        self.write_bytes + self.synced.bytes() + self.resize_bytes + image_bytes + self.unwritten.bytes()
     }
 
     /// The numbers of the unsynced writes, in order.
@@ -132,7 +150,52 @@ impl UnsyncedFile {
 
     /// Whether the file may have unsynced changes.
     pub(super) fn has_changes(&self) -> bool {
-        self.is_mapped() || !self.writes.is_empty() || !self.resizes.is_empty()
+        self.has_dirty_pages() || !self.resizes.is_empty() || !self.unwritten.parts().is_empty()
+    }
+
+    /// Whether a sync may have contents to write.
+    pub(super) fn has_dirty_pages(&self) -> bool {
+        self.is_mapped() || !self.writes.is_empty()
+    }
+
+    pub(super) fn has_last_sync_failed(&self) -> bool {
+        self.failed_writes.is_some()
+    }
+
+    /// Whether a failed sync may have left data only in the page cache.
+    pub(super) fn has_failed_sync(&self) -> bool {
+        self.has_last_sync_failed() || !self.unwritten.parts().is_empty()
+    }
+
+    pub(super) fn note_failed_sync(&mut self, descriptor: Option<Descriptor>) {
+        self.failed_writes = Some(self.writes.len());
+        self.failed_descriptor = descriptor;
+    }
+
+    /// Excludes the writes of a failed sync from the successful sync through `descriptor` that is about to follow.
+    pub(super) fn skip_failed_writes(&mut self, descriptor: Option<Descriptor>) {
+        // Linux would report the failure once through each other descriptor, so a success there must be true.
+        let was_informed = descriptor.is_some() && descriptor == self.failed_descriptor;
+        // Otherwise the log does not show what was written again.
+        let is_complete = !self.is_mapped() && self.synced.is_empty();
+        if !was_informed || !is_complete {
+            return self.forget_failures();
+        }
+        let Some(count) = self.failed_writes.take() else { return };
+        let (failed, later) = self.writes.split_at(count);
+        self.unwritten.add(failed);
+        for write in later {
+            self.unwritten.remove(&write.offsets);
+        }
+        for resize in self.resizes.iter().filter(|resize| !resize.tail.is_empty()) {
+            self.unwritten.remove(&(resize.length_before - resize.tail.len() as u64..u64::MAX));
+        }
+    }
+
+    /// Treats the writes of failed syncs like other writes. A failed writeback may have reached the disk.
+    pub(super) fn forget_failures(&mut self) {
+        self.failed_writes = None;
+        self.unwritten = Unwritten::default();
     }
 
     /// Whether the kernel syncs each write to this file.
@@ -148,6 +211,7 @@ impl UnsyncedFile {
         if offsets.is_empty() {
             return Ok(());
         }
+        self.unwritten.remove(&offsets);
         let replaced = self.read(start..offsets.end.min(length_before))?;
         self.write_bytes += size_of::<Write>() + replaced.len();
         self.writes.push(Write { number, offsets, length_before, replaced });
@@ -160,6 +224,7 @@ impl UnsyncedFile {
         if length == length_before {
             return Ok(());
         }
+        self.unwritten.remove(&(length.min(length_before)..u64::MAX));
         // The order of stores through a mapping is not known, and a part that was synced alone must not be cut off again.
         if self.is_mapped() || !self.synced.is_empty() || self.syncs_writes() {
             self.has_kept_truncation |= length < length_before && !self.syncs_writes();
@@ -188,6 +253,7 @@ impl UnsyncedFile {
         self.note_length(length);
         self.keep_resizes();
         if self.image.is_none() {
+            self.unwritten = Unwritten::default();
             self.image.insert(Image::default()).update(&self.file, &(0..length))?;
         }
         Ok(())
@@ -198,7 +264,7 @@ impl UnsyncedFile {
         let length = self.length()?;
         self.note_length(length);
         self.keep_resizes();
-        self.has_failed = false;
+        self.failed_writes = None;
         let start = offsets.start - offsets.start % MAX_PAGE_BYTES;
         let end = offsets.end.min(length).next_multiple_of(MAX_PAGE_BYTES).min(length);
         if start == 0 && end == length {
@@ -218,6 +284,7 @@ impl UnsyncedFile {
     /// Forgets what is beyond the present length, because a truncation of a mapped or partly synced file stays.
     fn note_length(&mut self, length: u64) {
         self.synced.length = self.synced.length.min(length);
+        self.unwritten.remove(&(length..u64::MAX));
         if let Some(image) = &mut self.image {
             image.truncate(length);
         }
@@ -275,6 +342,10 @@ impl UnsyncedFile {
                     lost += disk.undo_blocks(write, &is_lost)?;
                 }
             }
+            (Undo::Unwritten, _) => {}
+        }
+        for part in self.unwritten.parts().iter().rev() {
+            lost += disk.undo_blocks(part, &|_| true)?;
         }
         Ok(lost)
     }

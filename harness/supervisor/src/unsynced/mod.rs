@@ -23,6 +23,7 @@ mod names;
 mod power_loss;
 mod synced_parts;
 mod unfollowed;
+mod unwritten;
 mod writer;
 
 use std::collections::{BTreeMap, HashMap};
@@ -38,6 +39,7 @@ use names::Names;
 use nix::libc;
 pub use power_loss::{DataLossMode, PowerLossReport};
 use unfollowed::Unfollowed;
+pub(crate) use unwritten::Descriptor;
 use writer::Writer;
 
 use crate::caller::{Caller, Extent};
@@ -279,11 +281,47 @@ impl Unsynced {
         }
     }
 
-    /// A sync of the inodes with these numbers fails.
-    pub(crate) fn note_failed_sync(&mut self, numbers: &[u64]) {
-        for (inode, file) in &mut self.files {
-            file.has_failed |= numbers.contains(&inode.number);
+    /// Whether one of the inodes with these numbers may have unsynced contents.
+    pub(crate) fn has_data_in(&self, numbers: &[u64]) -> bool {
+        self.files.iter().any(|(inode, file)| numbers.contains(&inode.number) && file.has_dirty_pages())
+    }
+
+    /// A sync of the inodes with these numbers fails. There is no descriptor for `msync`.
+    pub(crate) fn note_failed_sync(&mut self, numbers: &[u64], descriptor: Option<Descriptor>) {
+        for (_, file) in self.files.iter_mut().filter(|(inode, _)| numbers.contains(&inode.number)) {
+            file.note_failed_sync(descriptor);
         }
+    }
+
+    /// Whether a failed sync may have left data only in the page cache.
+    pub(crate) fn has_failed_syncs(&self) -> bool {
+        self.files.values().any(UnsyncedFile::has_failed_sync)
+    }
+
+    /// A file is about to be synced through a descriptor. That does not save what an earlier sync has failed to write.
+    pub(crate) fn skip_failed_writes(
+        &mut self,
+        inode: Inode,
+        descriptor: impl FnOnce() -> Option<Descriptor>,
+    ) {
+        if !self.files.get(&inode).is_some_and(UnsyncedFile::has_failed_sync) {
+            return;
+        }
+        if self.note_returns_from(inode) {
+            return self.forget_failures(inode);
+        }
+        self.change(inode, |file| {
+            file.skip_failed_writes(descriptor());
+            Ok(())
+        });
+    }
+
+    /// A file changes in a way that its log does not show, which may replace what a sync has failed to write.
+    fn forget_failures(&mut self, inode: Inode) {
+        self.change(inode, |file| {
+            file.forget_failures();
+            Ok(())
+        });
     }
 
     /// A call is about to be carried out that may make anything durable.
@@ -308,6 +346,7 @@ impl Unsynced {
     fn sync_all_except(&mut self, unsynced: &[Inode]) {
         for inode in Vec::from_iter(self.files.keys().copied()) {
             if !unsynced.contains(&inode) {
+                self.forget_failures(inode);
                 self.sync_file(inode, &WHOLE_FILE);
             }
         }
@@ -332,6 +371,7 @@ impl Unsynced {
     }
 
     fn begin_syncing(&mut self, caller: Caller, syncing: Syncing) {
+        self.forget_failures(syncing.inode);
         // Threads that share a descriptor can overtake each other, so the earlier calls may end up further back too.
         for earlier in self.syncing.values_mut().filter(|earlier| earlier.inode == syncing.inode) {
             earlier.offsets.end = u64::MAX;

@@ -29,7 +29,8 @@ pub enum DataLossMode {
     /// Each 4096-byte block, with probability one half. A lost block at the end of a file is filled with
     /// zeros.
     Blocks,
-    /// All unsynced data in files whose last sync failed. Linux does not retry writing such data.
+    /// All unsynced data in files whose last sync failed, and what earlier syncs failed to write. Linux does not retry writing
+    /// such data, so the other modes discard it too.
     OfFailedSyncs,
 }
 
@@ -139,7 +140,7 @@ impl Unsynced {
     ) -> io::Result<Vec<Victim<'a>>> {
         let mut victims = Vec::new();
         for (inode, file) in std::mem::take(&mut self.files) {
-            if loss == DataLossMode::OfFailedSyncs && !file.has_failed {
+            if loss == DataLossMode::OfFailedSyncs && !file.has_failed_sync() {
                 self.files.insert(inode, file);
                 continue;
             }
@@ -187,7 +188,9 @@ fn undo(
     let mut losses = Vec::new();
     for (file, path) in victims {
         let bytes = file.undo(match loss {
-            DataLossMode::Everything | DataLossMode::OfFailedSyncs => Undo::Everything(resizes),
+            _ if file.has_last_sync_failed() => Undo::Everything(resizes),
+            DataLossMode::Everything => Undo::Everything(resizes),
+            DataLossMode::OfFailedSyncs => Undo::Unwritten,
             DataLossMode::Suffix => Undo::From(first_lost),
             DataLossMode::Torn => Undo::Torn(rng.random()),
             DataLossMode::Blocks => Undo::Blocks(rng.random()),

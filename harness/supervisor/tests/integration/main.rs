@@ -16,3 +16,4 @@ mod machine;
 mod names;
 mod signals;
 mod sqlite;
+mod transient;

@@ -132,6 +132,46 @@ fn a_node_may_end_on_an_error_of_its_disk_but_not_ignore_it() {
     Keeper::under(r#""kind":"disk","fault":"sync-error""#).run("--flaw ignores-errors", 1, "lost");
 }
 
+const FAILED_SYNC: &str = r#""kind":"disk","fault":{"failed-sync":{"skip":0}}"#;
+
+#[needs("python3")]
+#[test]
+fn a_node_that_retries_a_failed_sync_keeps_running_and_loses_the_write_at_its_next_start() {
+    let keeper = Keeper::under_repeated(FAILED_SYNC, &[(200, 1400), (1650, 50)]);
+    let path = keeper.0.path().join("fault.json");
+    let schedule = fs::read_to_string(&path).unwrap();
+    let (first, last) = schedule.rsplit_once(FAILED_SYNC).unwrap();
+    fs::write(&path, format!(r#"{first}"kind":"kill"{last}"#)).unwrap();
+    assert!(keeper.run("--flaw retries-sync", 1, "lost").contains(r#""restarted":false"#));
+}
+
+#[needs("python3")]
+#[test]
+fn a_node_that_rejects_writes_after_a_transient_error_is_restarted_without_blame() {
+    let faults = Keeper::under(FAILED_SYNC).run("--flaw turns-read-only", 0, "VALID");
+    assert!(faults.contains(r#""restarted":true"#), "{faults}");
+}
+
+#[needs("python3")]
+#[nightly]
+#[test]
+fn a_node_may_exit_on_a_transient_error_but_not_ignore_it() {
+    for fault in [FAILED_SYNC, r#""kind":"disk","fault":{"failed-write":{"skip":1}}"#] {
+        Keeper::under(fault).run("", 0, "VALID");
+    }
+    // The fault is too short for the node to show that it has recovered.
+    let keeper =
+        Keeper::under_repeated(r#""kind":"disk","fault":{"brief-full":{"full_ms":900}}"#, &[(700, 600)]);
+    keeper.run("--flaw ignores-errors", 1, "INVALID");
+}
+
+#[needs("python3")]
+#[nightly]
+#[test]
+fn a_transient_error_that_no_call_receives_has_no_effect() {
+    Keeper::under(FAILED_SYNC).run("--in elsewhere", 2, "had no effect");
+}
+
 #[needs("python3")]
 #[nightly]
 #[test]

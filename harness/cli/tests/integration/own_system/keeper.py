@@ -12,7 +12,7 @@ values, lock, last_id = {}, threading.Lock(), [0, 0]
 for checksum, _, record in (line.partition(b" ") for line in lines):
     if checksum == b"%d" % zlib.crc32(record):
         values.update([record.split(b" ")])
-    elif flaw != "skips-damage":
+    elif flaw not in ("skips-damage", "retries-sync"):
         sys.exit("the log is damaged")
 
 def roll_over():
@@ -63,7 +63,12 @@ def put(key, value):
         else:
             os.fsync(log.fileno())
     except OSError:
-        if flaw != "ignores-errors":
+        if flaw == "retries-sync":
+            os.fsync(log.fileno())
+        elif flaw == "turns-read-only":
+            log.close()
+            raise
+        elif flaw != "ignores-errors":
             os._exit(1)
     values[key] = value
     if flaw == "has-timer" and not lines:

@@ -37,9 +37,13 @@ impl World<'_> {
                 let hit: Vec<NodeId> = nodes.iter().copied().filter(|id| damage(id)).collect();
                 Outcome::on(&hit, "damaged")
             }
-            DiskFault::Truncate | DiskFault::Wipe | DiskFault::Rollback => {
-                Outcome::failed(&UnsupportedFaultError::NoFiles)
-            }
+            DiskFault::Truncate
+            | DiskFault::Wipe
+            | DiskFault::Rollback
+            | DiskFault::FailedWrite { .. }
+            | DiskFault::FailedSync { .. }
+            | DiskFault::BriefFull { .. }
+            | DiskFault::ShortWrite => Outcome::failed(&UnsupportedFaultError::NoFiles),
         }
     }
 
@@ -67,7 +71,13 @@ impl World<'_> {
                 Outcome::on(&self.start_ended(fault, nodes), "ended_on_a_write")
             }
             DiskFault::Flip => self.end_kill(fault, nodes),
-            DiskFault::Truncate | DiskFault::Wipe | DiskFault::Rollback => Outcome::default(),
+            DiskFault::Truncate
+            | DiskFault::Wipe
+            | DiskFault::Rollback
+            | DiskFault::FailedWrite { .. }
+            | DiskFault::FailedSync { .. }
+            | DiskFault::BriefFull { .. }
+            | DiskFault::ShortWrite => Outcome::default(),
         }
     }
 
