@@ -3,7 +3,7 @@
 use ordalia_history::FaultEffect;
 use ordalia_node::NodeId;
 
-use crate::{Fault, Injection, Role, Roles, Targets, Upgrade};
+use crate::{Fault, Injection, Role, Roles, Targets, UnsyncedDataLoss, Upgrade};
 
 impl Fault {
     /// Returns the name of the fault kind, or the target-defined name of a custom fault.
@@ -23,13 +23,17 @@ impl Fault {
         }
     }
 
-    /// Returns the fault's effects, as recorded in the history. They are determined by its kind, except that
-    /// a rolling restart keeps the version and a crash may lose data.
+    /// Returns the fault's effects, as recorded in the history. They are those of its kind, with a few
+    /// exceptions: for example, a rolling restart keeps the version, and a crash may lose data.
     pub fn effects(&self) -> &'static [FaultEffect] {
         match self {
             Self::Upgrade(Upgrade { to: None, .. }) => &[FaultEffect::EndsProcess],
             Self::Crash(crash) if crash.loses.is_some() => {
                 &[FaultEffect::EndsProcess, FaultEffect::InterruptsStep, FaultEffect::LosesUnsyncedData]
+            }
+            // The nodes keep running until a file grows.
+            Self::PowerLoss(loss) if loss.loses == UnsyncedDataLoss::Growth => {
+                &[FaultEffect::EndsProcess, FaultEffect::LosesUnsyncedData]
             }
             other => other.kind().effects(),
         }

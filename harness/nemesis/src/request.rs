@@ -116,7 +116,7 @@ impl PossibleLeader {
 impl TimedFault {
     /// Returns how this fault removes its nodes, or `None` if they remain reachable.
     pub fn outage(&self) -> Option<Outage> {
-        let effects = self.fault.kind().effects();
+        let effects = self.fault.effects();
         if effects.contains(&FaultEffect::KeepsDown) {
             return Some(Outage::Crash);
         }

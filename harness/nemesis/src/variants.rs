@@ -22,6 +22,7 @@ impl Default for SupportedFaultVariants {
                 UnsyncedDataLoss::Suffix,
                 UnsyncedDataLoss::Torn,
                 UnsyncedDataLoss::Blocks,
+                UnsyncedDataLoss::Growth,
             ],
             always_loses_names: false,
         }
@@ -64,6 +65,7 @@ impl SupportedFaultVariants {
         match (kind, variant) {
             (FaultKind::PowerLoss, "torn") => self.check_loss(UnsyncedDataLoss::Torn),
             (FaultKind::PowerLoss, "blocks") => self.check_loss(UnsyncedDataLoss::Blocks),
+            (FaultKind::PowerLoss, "growth") => self.check_loss(UnsyncedDataLoss::Growth),
             _ => Ok(()),
         }
     }

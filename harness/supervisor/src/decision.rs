@@ -13,7 +13,7 @@ use crate::call::{Call, ContentChange, FileName};
 use crate::caller::Caller;
 use crate::clock::{FileTimes, Patch, Progress, Reading, Skew, Stat, Wait, true_time_ns};
 use crate::crash_points::{CrashCountdown, CrashPointFilter, Step, Steps};
-use crate::data::path_of;
+use crate::data::{Inode, path_of};
 use crate::interruptions::Interruptions;
 use crate::seccomp::{Notification, SyscallResponse};
 use crate::transient::{SinceError, TransientError, TransientProgress};
@@ -28,6 +28,8 @@ use crate::{
 pub enum SyscallFault {
     /// Every sync and synchronous write is delayed by this duration.
     SlowSyncs(Duration),
+    /// The sync of a file that has both grown and been overwritten since its last sync blocks until the fault ends.
+    HeldGrowth,
     /// Writes and allocations fail with `ENOSPC`.
     FullDisk,
     /// Writes fail with `EIO`.
@@ -116,7 +118,7 @@ pub(crate) enum Decision {
 
 const CONTINUE: Decision = Decision::SyscallResponse(SyscallResponse::Continue);
 
-/// How long a call of a stopped node is held before it is decided again.
+/// How long a blocked call is held before it is decided again.
 const HOLD: Duration = Duration::from_secs(3600);
 
 /// All that the supervisor and its thread share.
@@ -414,6 +416,9 @@ impl State {
 
     fn sync(&mut self, caller: Caller, descriptor: i32, since: Option<Instant>) -> io::Result<Decision> {
         let Some(opened) = self.unsynced.look_up(caller.link(descriptor))? else { return Ok(CONTINUE) };
+        if opened.is_data && self.holds_growth(opened.inode, since) {
+            return Ok(Decision::Wait(Instant::now() + HOLD));
+        }
         let descriptor = || Some(Descriptor { process: caller.process()?, number: descriptor });
         if opened.is_data
             && let Some(decision) = self.disturb_sync(&[opened.inode.number], descriptor, since)
@@ -423,6 +428,16 @@ impl State {
         self.unsynced.skip_failed_writes(opened.inode, descriptor);
         self.unsynced.sync(&opened);
         Ok(CONTINUE)
+    }
+
+    /// Whether a [`SyscallFault::HeldGrowth`] blocks the sync of this file.
+    fn holds_growth(&mut self, inode: Inode, since: Option<Instant>) -> bool {
+        let fault = self.faults.values_mut().find(|fault| fault.disturbance == SyscallFault::HeldGrowth);
+        let Some(fault) = fault.filter(|_| self.unsynced.has_growth_and_overwrite(inode)) else {
+            return false;
+        };
+        fault.effect.calls += u64::from(since.is_none());
+        true
     }
 
     fn sync_memory(

@@ -40,6 +40,9 @@ pub enum UnsyncedDataLoss {
     Torn,
     /// A random half of the blocks.
     Blocks,
+    /// The growth of each file, while later overwrites of its existing part survive. The fault first waits up to a few seconds
+    /// for the sync of a file that has both.
+    Growth,
 }
 
 pub(crate) const INFO: KindInfo = KindInfo {
@@ -57,6 +60,11 @@ pub(crate) const INFO: KindInfo = KindInfo {
         Variant::new("torn", 1, "all nodes; the last write to each file is torn"),
         Variant::new("blocks", 1, "all nodes; random unsynced blocks are lost, leaving holes (opt-in)"),
         Variant::new(
+            "growth",
+            1,
+            "all nodes; files keep their overwrites but lose their new length (opt-in)",
+        ),
+        Variant::new(
             "directories",
             1,
             "all nodes; unsynced directory entries are lost too, even if the target file disables this \
@@ -71,11 +79,13 @@ pub(crate) const INFO: KindInfo = KindInfo {
         weighted("torn", 0, 100, 300),
         weighted("blocks", 0, 100, 300),
         weighted("directories", 0, 100, 300),
+        weighted("growth", 0, 100, 300),
     ],
     draw: |variant, draw| {
         let (selection, loses) = match variant {
             "torn" => (NodeSelection::All, UnsyncedDataLoss::Torn),
             "blocks" => (NodeSelection::All, UnsyncedDataLoss::Blocks),
+            "growth" => (NodeSelection::All, UnsyncedDataLoss::Growth),
             "directories" => (NodeSelection::All, UnsyncedDataLoss::Everything),
             _ => {
                 let common_losses = [UnsyncedDataLoss::Suffix, UnsyncedDataLoss::Torn];
@@ -105,6 +115,7 @@ impl Definition for PowerLoss {
             UnsyncedDataLoss::Suffix => Some("later writes"),
             UnsyncedDataLoss::Torn => Some("torn writes"),
             UnsyncedDataLoss::Blocks => Some("random blocks"),
+            UnsyncedDataLoss::Growth => Some("file growth"),
         };
         let names =
             self.directories.map(|are_lost| if are_lost { "directories" } else { "directories intact" });

@@ -149,7 +149,7 @@ fn make_fault(step: &ScriptStep, name: &Name<'_>, draw: &mut FaultSampler) -> Re
     // A person who writes "cut off" or "power loss" means the plain form.
     match &mut fault {
         Fault::Partition(partition) => partition.mode = CutMode::Drop,
-        Fault::PowerLoss(loss) if !["torn", "blocks"].contains(&variant) => {
+        Fault::PowerLoss(loss) if !["torn", "blocks", "growth"].contains(&variant) => {
             loss.loses = UnsyncedDataLoss::Everything
         }
         _ => {}

@@ -25,6 +25,9 @@ const LAST_MOMENTS: Duration = Duration::from_millis(50);
 /// The longest wait for that sync.
 const FIRST_SYNC: Duration = Duration::from_millis(200);
 
+/// The longest wait for a file to grow. Databases extend their files in large steps, so a random moment rarely follows one.
+const FIRST_GROWTH: Duration = Duration::from_secs(3);
+
 /// Longer than any kill takes.
 const FOR_GOOD: Duration = Duration::from_secs(3600);
 
@@ -132,10 +135,16 @@ pub(super) async fn cut_power(
     (loses, directories): (UnsyncedDataLoss, bool),
 ) -> Outcome {
     let world = processes.world;
+    if loses == UnsyncedDataLoss::Growth && world.is_external() {
+        // If this fails, so does the next order, which replaces it.
+        begin(world, fault, nodes, SyscallFault::HeldGrowth).await;
+        wait_for_hit(world, fault, nodes, FIRST_GROWTH).await;
+    }
     let begun = begin(world, fault, nodes, SyscallFault::SlowSyncs(FOR_GOOD)).await;
     // The host of a built-in node sends nothing during a sync, and its events end with the start of the fault.
     if world.is_external() {
-        wait_for_last_syncs(world, fault, nodes).await;
+        wait_for_hit(world, fault, nodes, FIRST_SYNC).await;
+        sleep(LAST_MOMENTS).await;
     }
     let killed = kill_silently(processes, fault, nodes).await;
     let losses = join_all(nodes.iter().map(|node| lose(world, fault, *node, (loses, directories)))).await;
@@ -163,12 +172,12 @@ pub(super) async fn kill_silently(processes: &Processes<'_>, fault: u64, nodes: 
     }
 }
 
-async fn wait_for_last_syncs(world: &World<'_>, fault: u64, nodes: &[NodeId]) {
+/// Waits until a disturbance has changed a call of one of the nodes, but no longer than `limit`.
+async fn wait_for_hit(world: &World<'_>, fault: u64, nodes: &[NodeId], limit: Duration) {
     let begun = Instant::now();
-    while hit(world, fault, nodes).await.is_empty() && begun.elapsed() < FIRST_SYNC {
+    while hit(world, fault, nodes).await.is_empty() && begun.elapsed() < limit {
         sleep(POLL_INTERVAL).await;
     }
-    sleep(LAST_MOMENTS).await;
 }
 
 /// Lets the disk of a node that is down lose unsynced data.
@@ -186,6 +195,7 @@ pub(super) async fn lose(
         UnsyncedDataLoss::Suffix => DataLossMode::Suffix,
         UnsyncedDataLoss::Torn => DataLossMode::Torn,
         UnsyncedDataLoss::Blocks => DataLossMode::Blocks,
+        UnsyncedDataLoss::Growth => DataLossMode::Growth,
     };
     let seed = world.seed_of(fault, node);
     let MachineResponse::Lost(lost) =

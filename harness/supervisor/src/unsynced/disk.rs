@@ -40,6 +40,15 @@ impl Disk<'_> {
         Ok(length.abs_diff(resize.length_before))
     }
 
+    /// Cuts off what lies beyond a length.
+    pub(super) fn cut(&self, length: u64) -> io::Result<u64> {
+        let excess = self.length()?.saturating_sub(length);
+        if excess > 0 {
+            self.file.set_len(length)?;
+        }
+        Ok(excess)
+    }
+
     /// Undoes a write from an offset on.
     pub(super) fn undo_from(&self, write: &Write, from: u64) -> io::Result<u64> {
         let length = self.length()?;

@@ -29,6 +29,8 @@ pub(super) enum Undo {
     Torn(u64),
     /// Half of the blocks. The random number chooses them.
     Blocks(u64),
+    /// The extensions of the file, but no overwrites.
+    Growth,
     /// Only what failed syncs have left unwritten, which the other variants include.
     Unwritten,
 }
@@ -156,6 +158,20 @@ impl UnsyncedFile {
     /// Whether a sync may have contents to write.
     pub(super) fn has_dirty_pages(&self) -> bool {
         self.is_mapped() || !self.writes.is_empty()
+    }
+
+    /// Whether the file has both grown and been overwritten since its last sync.
+    pub(super) fn has_growth_and_overwrite(&self) -> bool {
+        let kept = self.length_without_growth();
+        self.writes.iter().any(|write| write.offsets.start < kept)
+            && self.length().is_ok_and(|length| length > kept)
+    }
+
+    /// The shortest length that the file has had before a call in this log, unless a synced part lies beyond it.
+    fn length_without_growth(&self) -> u64 {
+        let before_writes = self.writes.iter().map(|write| write.length_before);
+        let before_resizes = self.resizes.iter().map(|resize| resize.length_before);
+        before_writes.chain(before_resizes).min().unwrap_or(u64::MAX).max(self.synced.length)
     }
 
     pub(super) fn has_last_sync_failed(&self) -> bool {
@@ -342,6 +358,7 @@ impl UnsyncedFile {
                     lost += disk.undo_blocks(write, &is_lost)?;
                 }
             }
+            (Undo::Growth, _) => lost += disk.cut(self.length_without_growth())?,
             (Undo::Unwritten, _) => {}
         }
         for part in self.unwritten.parts().iter().rev() {

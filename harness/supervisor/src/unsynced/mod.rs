@@ -12,7 +12,9 @@
 //! such a move.
 //!
 //! A disk may persist a length change immediately, or not until the next sync. Each behaviour exposes
-//! different bugs, so a node's power losses alternate between them ([`Resizes`]).
+//! different bugs, so a node's power losses alternate between them ([`Resizes`]). A file's length is also durable
+//! independently of its contents: ext4 and XFS overwrite blocks in place, but record a new length in their journal. A later
+//! overwrite can therefore survive an earlier extension ([`DataLossMode::Growth`]).
 
 mod attributes;
 mod disk;
@@ -284,6 +286,11 @@ impl Unsynced {
     /// Whether one of the inodes with these numbers may have unsynced contents.
     pub(crate) fn has_data_in(&self, numbers: &[u64]) -> bool {
         self.files.iter().any(|(inode, file)| numbers.contains(&inode.number) && file.has_dirty_pages())
+    }
+
+    /// Whether a loss of this file's growth would keep an unsynced overwrite.
+    pub(crate) fn has_growth_and_overwrite(&self, inode: Inode) -> bool {
+        self.files.get(&inode).is_some_and(UnsyncedFile::has_growth_and_overwrite)
     }
 
     /// A sync of the inodes with these numbers fails. There is no descriptor for `msync`.

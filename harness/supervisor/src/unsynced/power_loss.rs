@@ -29,6 +29,8 @@ pub enum DataLossMode {
     /// Each 4096-byte block, with probability one half. A lost block at the end of a file is filled with
     /// zeros.
     Blocks,
+    /// The growth of each file. Overwrites of its durable part are kept, even those that came later.
+    Growth,
     /// All unsynced data in files whose last sync failed, and what earlier syncs failed to write. Linux does not retry writing
     /// such data, so the other modes discard it too.
     OfFailedSyncs,
@@ -194,6 +196,7 @@ fn undo(
             DataLossMode::Suffix => Undo::From(first_lost),
             DataLossMode::Torn => Undo::Torn(rng.random()),
             DataLossMode::Blocks => Undo::Blocks(rng.random()),
+            DataLossMode::Growth => Undo::Growth,
         })?;
         if bytes > 0
             && let Some(path) = *path

@@ -74,3 +74,23 @@ fn a_sync_that_has_not_returned_keeps_nothing() {
         assert_eq!(machine.read("f"), expected);
     }
 }
+
+#[needs("python3")]
+#[test]
+fn only_a_sync_after_both_growth_and_an_overwrite_is_held() {
+    let machine = Machine::new();
+    machine.supervisor.begin(0, SyscallFault::HeldGrowth);
+    let mut node = machine.talk_to_python(
+        "f = open('f', O_CREAT | O_WRONLY); write(f, b'old'); fsync(f); pwrite(f, b'O', 0); fsync(f); print('passed')
+write(f, b' tail'); pwrite(f, b'new', 0); fsync(f)",
+    );
+    assert_eq!(node.hear(), "passed");
+    let begun = Instant::now();
+    while machine.supervisor.effect(0).calls == 0 {
+        assert!(begun.elapsed() < Duration::from_secs(60), "the last sync was not held");
+        std::thread::yield_now();
+    }
+    node.kill();
+    machine.supervisor.lose_power(DataLossMode::Growth, false, 0).unwrap();
+    assert_eq!(machine.read("f"), "new");
+}

@@ -5,7 +5,7 @@ use std::fs;
 use ordalia_supervisor::DataLossMode;
 use ordalia_tiers::needs;
 
-use crate::machine::Machine;
+use crate::machine::{ALL_LOSSES, Machine};
 
 /// Each script writes `new` to the open file `f`, which has the name `n` and the durable contents `old`. `SYNC(…)` is the step
 /// that makes it durable, and `FLAG(…)` is a flag that does.
@@ -119,6 +119,26 @@ fn a_change_of_the_length_and_a_hole_are_undone_unless_a_sync_follows() {
 
 #[needs("python3")]
 #[test]
+fn an_overwrite_can_survive_an_earlier_extension_unless_that_was_synced() {
+    for (script, expected, length) in [
+        ("ftruncate(f, 99)", "new", 3),
+        ("write(f, b' tail')", "new", 3),
+        ("ftruncate(f, 99); fsync(f)", "new", 99),
+        ("write(f, b' and'); pwritev(f, [b' tail'], -1, RWF_DSYNC); write(f, b' lost')", "new and tail", 12),
+        ("ftruncate(f, 1); ftruncate(f, 99)", "n", 1),
+    ] {
+        let machine = Machine::new();
+        fs::write(machine.path("f"), "old").unwrap();
+        machine
+            .python(&format!("f = open('f', O_RDWR); lseek(f, 0, SEEK_END); {script}; pwrite(f, b'new', 0)"));
+        machine.supervisor.lose_power(DataLossMode::Growth, false, 0).unwrap();
+        let found_length = fs::metadata(machine.path("f")).unwrap().len();
+        assert_eq!((machine.read("f").as_str(), found_length), (expected, length), "{script}");
+    }
+}
+
+#[needs("python3")]
+#[test]
 fn every_second_power_loss_leaves_a_file_empty_that_was_being_replaced() {
     let machine = Machine::new();
     machine.python("f = open('f', O_CREAT | O_RDWR); write(f, b'old'); fsync(f)");
@@ -151,11 +171,7 @@ def work(name):
         if name == b'fsync': fsync(f)
         if name != b'none': write(1, line)
 for name in [b'fsync', b'fsync', b'dsync', b'none']: threading.Thread(target=work, args=(name,)).start()";
-    for (seed, loss) in (0..12).zip(
-        [DataLossMode::Everything, DataLossMode::Suffix, DataLossMode::Torn, DataLossMode::Blocks]
-            .into_iter()
-            .cycle(),
-    ) {
+    for (seed, loss) in (0..15).zip(ALL_LOSSES.into_iter().cycle()) {
         let machine = Machine::new();
         let mut node = machine.talk_to_python(script);
         let mut acknowledged = Vec::from_iter((0..30).map(|_| node.hear()));

@@ -2,14 +2,11 @@
 
 use std::fs;
 
-use ordalia_supervisor::{DataLossMode, SyscallFault};
+use ordalia_supervisor::SyscallFault;
 use ordalia_tiers::needs;
 use rustix::fs::IFlags;
 
-use crate::machine::Machine;
-
-const ALL_LOSSES: [DataLossMode; 4] =
-    [DataLossMode::Everything, DataLossMode::Suffix, DataLossMode::Torn, DataLossMode::Blocks];
+use crate::machine::{ALL_LOSSES, Machine};
 
 /// The contents of the file `f` after a script and a power loss.
 fn after_power_loss(script: &str) -> String {

@@ -19,6 +19,14 @@ static PYTHON: LazyLock<String> = LazyLock::new(|| {
     String::from_utf8(output.stdout).unwrap().trim().to_owned()
 });
 
+pub const ALL_LOSSES: [DataLossMode; 5] = [
+    DataLossMode::Everything,
+    DataLossMode::Suffix,
+    DataLossMode::Torn,
+    DataLossMode::Blocks,
+    DataLossMode::Growth,
+];
+
 pub struct Machine {
     pub supervisor: Supervisor,
     pub top: TempDir,

@@ -1,9 +1,8 @@
 //! SQLite keeps every commit under its safe settings, whatever a power loss takes.
 
-use ordalia_supervisor::DataLossMode;
 use ordalia_tiers::{needs, nightly};
 
-use crate::machine::Machine;
+use crate::machine::{ALL_LOSSES, Machine};
 
 /// It checks its file, prints the number of its commits, and then prints that number after each further commit.
 const COMMITS: &str = "import sqlite3
@@ -24,11 +23,7 @@ fn losses(journal: &str, synchronous: &str, rounds: u64) -> usize {
     let script = COMMITS.replace("JOURNAL", journal).replace("SYNCHRONOUS", synchronous);
     let mut acknowledged = 0;
     let mut missing = 0;
-    for (seed, loss) in (0..=rounds).zip(
-        [DataLossMode::Everything, DataLossMode::Suffix, DataLossMode::Torn, DataLossMode::Blocks]
-            .into_iter()
-            .cycle(),
-    ) {
+    for (seed, loss) in (0..=rounds).zip(ALL_LOSSES.into_iter().cycle()) {
         let mut node = machine.talk_to_python(&script);
         missing += usize::from(node.hear().parse::<u64>().unwrap() < acknowledged);
         let heard = (0..=seed % 11 + 1).map(|_| node.hear()).last();

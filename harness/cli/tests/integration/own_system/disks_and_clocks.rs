@@ -101,6 +101,13 @@ fn a_forgotten_sync_of_a_directory_is_found_unless_the_file_turns_that_off() {
 
 #[needs("python3")]
 #[test]
+fn a_power_loss_waits_for_a_file_to_grow_and_keeps_only_its_new_header() {
+    let keeper = Keeper::under(r#""kind":"power-loss","loses":"growth","directories":false"#);
+    keeper.run("--flaw grows-table", 1, "the table is shorter than its header says");
+}
+
+#[needs("python3")]
+#[test]
 fn a_file_that_a_power_loss_cannot_follow_makes_the_run_unknown() {
     Keeper::under(r#""kind":"power-loss""#).run("--flaw shares-index", 2, "index on n1 kept");
 }

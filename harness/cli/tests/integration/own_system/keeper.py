@@ -53,7 +53,21 @@ if flaw == "has-timer":
     signal.signal(signal.SIGALRM, lambda *_: None)
     signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGALRM])
 
+def grow_table():
+    """Extends a file and records its length in its header, with a single sync for both."""
+    length = os.fstat(table).st_size + 8
+    os.ftruncate(table, length)
+    os.pwrite(table, length.to_bytes(8, "big"), 0)
+    os.fsync(table)
+
+if flaw == "grows-table":
+    table = os.open(os.path.join(directory, "table"), os.O_CREAT | os.O_RDWR)
+    if int.from_bytes(os.read(table, 8), "big") > os.fstat(table).st_size:
+        sys.exit("the table is shorter than its header says")
+
 def put(key, value):
+    if flaw == "grows-table" and len(values) % 10 == 0:
+        grow_table()
     if flaw == "rolls-over" and not values:
         roll_over()
     try:
