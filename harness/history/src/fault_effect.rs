@@ -18,6 +18,8 @@ pub enum FaultEffect {
     LosesUnsyncedData,
     /// The nodes are suspended until the fault is healed, but keep their in-memory state.
     Pauses,
+    /// Single threads or processes of the nodes stall briefly, while the others keep running.
+    StallsThreads,
     /// The nodes' disk writes may block or fail, or their stored data may be corrupted.
     DisturbsDisk,
     /// The nodes' clocks jump, or run fast or slow.

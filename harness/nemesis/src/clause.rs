@@ -125,6 +125,7 @@ impl Injection {
             Injection::Kill(nodes) => around.were(nodes, "killed"),
             Injection::PowerLoss { nodes, .. } => around.were(nodes, "hit by a power loss"),
             Injection::Pause(nodes) => around.were(nodes, "paused"),
+            Injection::Stall { nodes, .. } => format!("{} had stalling threads", around.with_roles(nodes)),
             Injection::CutClients(nodes) => around.were(nodes, "cut off from the clients"),
             Injection::Crash { nodes, .. } => around.were(nodes, "killed in the middle of a step"),
             Injection::Byzantine { nodes, strategy } => {

@@ -19,6 +19,7 @@ impl Fault {
     pub fn evidence_name(&self) -> &str {
         match self {
             Self::Upgrade(Upgrade { to: None, .. }) => "upgrade:restart",
+            Self::Pause(pause) if pause.stall_ms.is_some() => "pause:thread",
             other => other.name(),
         }
     }
@@ -31,6 +32,7 @@ impl Fault {
             Self::Crash(crash) if crash.loses.is_some() => {
                 &[FaultEffect::EndsProcess, FaultEffect::InterruptsStep, FaultEffect::LosesUnsyncedData]
             }
+            Self::Pause(pause) if pause.stall_ms.is_some() => &[FaultEffect::StallsThreads],
             // The nodes keep running until a file grows.
             Self::PowerLoss(loss) if loss.loses == UnsyncedDataLoss::Growth => {
                 &[FaultEffect::EndsProcess, FaultEffect::LosesUnsyncedData]

@@ -20,7 +20,7 @@ impl Fault {
 
     /// Creates a fault that pauses one node.
     pub fn pause(node: NodeId) -> Self {
-        Pause { targets: Targets::Nodes(vec![node]) }.into()
+        Pause::new(Targets::Nodes(vec![node])).into()
     }
 
     /// Cuts some nodes off from the rest of a cluster of this size.

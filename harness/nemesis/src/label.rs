@@ -140,7 +140,7 @@ mod tests {
     fn process_faults_name_their_nodes() {
         let kill = Fault::from(Kill { targets: Targets::Nodes(vec![node(2), node(3)]) });
         assert_eq!(kill.label(None), "kill n2 n3");
-        let leader = Fault::from(Pause { targets: Targets::Role(Role::Leader) });
+        let leader = Fault::from(Pause::new(Targets::Role(Role::Leader)));
         assert_eq!(leader.label(None), "pause leader");
         let resolved = leader.resolve(&roles(node(2)), &NodeId::all(3));
         assert_eq!(leader.label(resolved.as_ref()), "pause leader (n2)");

@@ -102,6 +102,13 @@ pub enum Injection {
     Kill(Vec<NodeId>),
     /// Pause these nodes. Healing resumes them.
     Pause(Vec<NodeId>),
+    /// Stall single threads of these nodes at their system calls, until the fault is healed.
+    Stall {
+        /// The nodes whose threads stall.
+        nodes: Vec<NodeId>,
+        /// The maximum length of one stall, in milliseconds.
+        stall_ms: u64,
+    },
     /// Cuts all clients off from these nodes.
     CutClients(Vec<NodeId>),
     /// Kill each of these nodes in the middle of a step. Healing restarts them.
@@ -226,6 +233,7 @@ impl Injection {
         match self {
             Injection::Kill(nodes)
             | Injection::Pause(nodes)
+            | Injection::Stall { nodes, .. }
             | Injection::CutClients(nodes)
             | Injection::Crash { nodes, .. }
             | Injection::PowerLoss { nodes, .. }
@@ -273,6 +281,7 @@ impl Injection {
         match self {
             Injection::Kill(nodes)
             | Injection::Pause(nodes)
+            | Injection::Stall { nodes, .. }
             | Injection::CutClients(nodes)
             | Injection::Crash { nodes, .. }
             | Injection::PowerLoss { nodes, .. }

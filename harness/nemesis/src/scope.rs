@@ -6,7 +6,7 @@ use thiserror::Error;
 use crate::check::check_damage;
 use crate::definition::Trait;
 use crate::{
-    Fault, FaultCapabilities, FaultKind, Role, Schedule, TimedFault, Upgrade, UpgradeSupport, Version,
+    Fault, FaultCapabilities, FaultKind, Pause, Role, Schedule, TimedFault, Upgrade, UpgradeSupport, Version,
 };
 
 /// The fault kinds that a target supports. Each list is in [`FaultKind::ALL`] order.
@@ -59,6 +59,12 @@ pub enum UnsupportedFaultError {
     /// The fault changes files.
     #[error("this fault modifies files, which simulated disks do not have; use ordalia run")]
     NoFiles,
+    /// The fault stalls threads, but the target has no processes whose system calls Ordalia can intercept.
+    #[error(
+        "pause:thread intercepts system calls, so it requires processes that Ordalia starts itself; it does not \
+         work in the simulator or with containers"
+    )]
+    NoSupervisor,
     /// The fault tests durability, which the target does not claim.
     #[error(
         "transient disk errors test durability, which this target does not claim; set `durable = true` in its \
@@ -238,6 +244,9 @@ impl AllowedFaults {
         if known.is_some_and(|known| known.needs_durability) {
             self.check_durability()?;
         }
+        if kind == FaultKind::Pause && variant == Pause::THREAD {
+            self.check_supervisor()?;
+        }
         self.support.variants.check_name(kind, variant)?;
         if kind == FaultKind::Upgrade {
             self.check_versions(UpgradeSupport::from_variant(variant))?;
@@ -256,6 +265,13 @@ impl AllowedFaults {
             return Ok(());
         }
         Err(UnsupportedFaultError::NotDurable)
+    }
+
+    fn check_supervisor(&self) -> Result<(), UnsupportedFaultError> {
+        if self.support.is_simulated || self.support.is_unsupervised {
+            return Err(UnsupportedFaultError::NoSupervisor);
+        }
+        Ok(())
     }
 
     pub(crate) fn check_versions(&self, needed: UpgradeSupport) -> Result<(), UnsupportedFaultError> {
@@ -303,6 +319,7 @@ impl AllowedFaults {
                 Err(UnsupportedFaultError::NoFiles)
             }
             Fault::Disk(disk) if disk.fault.is_transient() => self.check_durability(),
+            Fault::Pause(pause) if pause.stall_ms.is_some() => self.check_supervisor(),
             Fault::Upgrade(Upgrade { to: Some(Version::New), .. }) => self.check_versions(UpgradeSupport::Up),
             Fault::Upgrade(Upgrade { to: Some(Version::Old), .. }) => {
                 self.check_versions(UpgradeSupport::UpAndDown)
@@ -426,6 +443,35 @@ mod tests {
             |timed: &TimedFault| matches!(&timed.fault, Fault::Disk(disk) if disk.fault.is_transient());
         for profile in [Profile::parse("disk").unwrap(), Profile::new([FaultKind::Disk])] {
             assert!(!crate::generate(1, 3, 300_000, &profile).faults.iter().any(is_transient));
+        }
+    }
+
+    #[test]
+    fn thread_stalls_need_a_supervisor() {
+        let schedule = crate::generate(1, 1, 10_000, &Profile::parse_for("pause:thread", &real()).unwrap());
+        assert_eq!(real().check_schedule(&schedule), Ok(()));
+        let containers = FaultCapabilities { is_unsupervised: true, ..FaultCapabilities::default() };
+        for scope in
+            [containers, FaultCapabilities::for_simulator()].map(|support| real().supporting(support))
+        {
+            assert_eq!(scope.check_schedule(&schedule).unwrap_err().1, UnsupportedFaultError::NoSupervisor);
+            assert_eq!(
+                Profile::parse_for("pause:thread", &scope),
+                Err(UnsupportedFaultError::NoSupervisor.into())
+            );
+        }
+    }
+
+    #[test]
+    fn a_plain_pause_removes_its_nodes_and_a_thread_stall_does_not() {
+        for (profile, outage) in [
+            (Profile::parse("pause").unwrap(), Some(crate::Outage::Silence)),
+            (Profile::new([FaultKind::Pause]), Some(crate::Outage::Silence)),
+            (Profile::parse("pause:thread").unwrap(), None),
+        ] {
+            assert!(
+                crate::generate(1, 3, 100_000, &profile).faults.iter().all(|timed| timed.outage() == outage)
+            );
         }
     }
 

@@ -22,7 +22,7 @@ pub enum NodeSelection {
 }
 
 /// The variants of process faults, with the names of [`NodeSelection::named`].
-pub(crate) const VARIANTS: &[Variant] = &[
+pub(crate) const VARIANTS: [Variant; 5] = [
     Variant::new("one", 1, "one random node"),
     Variant::new("minority", 3, "a random minority of the nodes"),
     Variant::new("majority", 3, "a bare majority of the nodes"),

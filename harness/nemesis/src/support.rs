@@ -24,6 +24,8 @@ pub struct FaultCapabilities {
     pub is_simulated: bool,
     /// Whether the nodes are unmodified programs, which crash at [points](crate::CrashPoint) between their system calls.
     pub is_external: bool,
+    /// Whether Ordalia does not start the nodes' processes itself, and so cannot intercept their system calls.
+    pub is_unsupervised: bool,
     /// The forms of partitions and power losses that can be injected.
     pub variants: SupportedFaultVariants,
     /// The kinds that sweeps use by default in addition to the usual ones.
@@ -72,6 +74,7 @@ impl FaultCapabilities {
         self.damaged_nodes = self.damaged_nodes.min(other.damaged_nodes);
         self.is_external &= other.is_external;
         self.is_simulated |= other.is_simulated;
+        self.is_unsupervised |= other.is_unsupervised;
         self.variants.intersect(&other.variants);
         self.swept.retain(|kind| other.swept.contains(kind));
         self.missing_kind_hint = self.missing_kind_hint.or(other.missing_kind_hint);

@@ -67,7 +67,7 @@ mod tests {
     use crate::{Pause, Schedule, Targets, TimedFault};
 
     fn schedule(node: u16) -> Schedule {
-        let pause = TimedFault::new(5, 90, Pause { targets: Targets::Nodes(vec![NodeId::new(1)]) });
+        let pause = TimedFault::new(5, 90, Pause::new(Targets::Nodes(vec![NodeId::new(1)])));
         let until = HealTrigger { delay_ms: 7, ..HealTrigger::at(NodeId::new(node), "snapshot") };
         Schedule::new(3, None, vec![pause.until(until)])
     }

@@ -97,12 +97,13 @@ pub(crate) fn with_variables(svg: &str) -> String {
 
 /// Returns a fault's colour, determined by whichever of its effects comes first in this list.
 pub(crate) fn fault(fault: &FaultWindow) -> ThemeColour {
-    const INKS: [(FaultEffect, ThemeColour); 10] = [
+    const INKS: [(FaultEffect, ThemeColour); 11] = [
         (FaultEffect::ChangesMembers, OTHER),
         (FaultEffect::ChangesVersion, OTHER),
         (FaultEffect::DisturbsDisk, OTHER),
         (FaultEffect::EndsProcess, KILL),
         (FaultEffect::Pauses, PAUSE),
+        (FaultEffect::StallsThreads, PAUSE),
         (FaultEffect::CutsLinks, PARTITION),
         (FaultEffect::LosesMessages, LOSS),
         (FaultEffect::DuplicatesMessages, LOSS),

@@ -5,7 +5,7 @@ use nix::libc;
 use crate::clock::{self, Reading, Stat, Timer, Wait};
 use crate::seccomp::{Condition, Rule};
 use crate::write::{Length, Offset, SENDFILE, WRITES, Write};
-use crate::{InterceptOptions, interruptions};
+use crate::{InterceptOptions, interruptions, stalls};
 
 /// ARM64 has only `openat`.
 const OPEN: Option<i64> = if cfg!(target_arch = "x86_64") { Some(2) } else { None };
@@ -25,18 +25,23 @@ pub(crate) const HANDOVER_FLAG: i32 = libc::MSG_DONTROUTE;
 pub(crate) fn rules(watched: InterceptOptions) -> Vec<Rule> {
     let mut rules = if watched.clock { clock::rules() } else { Vec::new() };
     rules.extend(interruptions::rules());
-    if watched.steps {
+    if watched.stalls {
+        rules.extend(stalls::rules());
+    }
+    // A thread may stall before each step.
+    let has_steps = watched.steps || watched.stalls;
+    if has_steps {
         rules.extend([libc::SYS_sendto, libc::SYS_sendmmsg].map(Rule::always));
         let is_not_handover = Condition { is_negated: true, ..Condition::has_flag(2, HANDOVER_FLAG) };
         rules.push(Rule::always(libc::SYS_sendmsg).only_if(is_not_handover));
         rules.extend([RENAMEAT, libc::SYS_renameat2, libc::SYS_unlinkat].map(Rule::always));
         rules.extend([RENAME, UNLINK].into_iter().flatten().map(Rule::always));
     }
-    if watched.files || watched.steps {
+    if watched.files || has_steps {
         let syncs = [libc::SYS_fsync, libc::SYS_fdatasync, libc::SYS_sync, libc::SYS_syncfs];
         for number in WRITES.into_iter().chain(syncs) {
             // A write to a socket matters only as a step.
-            let is_only_for_files = !watched.steps && [libc::SYS_write, libc::SYS_writev].contains(&number);
+            let is_only_for_files = !has_steps && [libc::SYS_write, libc::SYS_writev].contains(&number);
             rules.push(Rule { is_only_for_files, ..Rule::always(number) });
         }
         rules.extend([libc::SYS_fallocate, libc::SYS_ftruncate, libc::SYS_truncate].map(Rule::always));
@@ -221,6 +226,7 @@ impl Call {
             libc::SYS_sendto | libc::SYS_sendmsg | libc::SYS_sendmmsg => Self::Send,
             libc::SYS_rt_sigaction => Self::SetSignalAction { signal: a as i32, address: b },
             libc::SYS_exit_group => Self::Other,
+            libc::SYS_futex if stalls::futex_wake().matches(number, arguments) => Self::Other,
             number => clock::call(number, arguments),
         }
     }

@@ -16,6 +16,7 @@ use crate::crash_points::{CrashCountdown, CrashPointFilter, Step, Steps};
 use crate::data::{Inode, path_of};
 use crate::interruptions::Interruptions;
 use crate::seccomp::{Notification, SyscallResponse};
+use crate::stalls::Stalls;
 use crate::transient::{SinceError, TransientError, TransientProgress};
 use crate::unsynced::{Descriptor, Unsynced};
 use crate::write::Write;
@@ -38,6 +39,13 @@ pub enum SyscallFault {
     FailingSyncs,
     /// A few calls fail or are short, and then the disk works again.
     Transient(TransientError),
+    /// Some calls are delayed, while the node's other threads keep running.
+    Stalls {
+        /// The maximum delay of one call.
+        longest: Duration,
+        /// The seed for the choice of the calls and their delays.
+        seed: u64,
+    },
     /// The wall clock is skewed.
     Clock(Skew),
     /// Once the node reaches a crash point, all intercepted calls block. The caller must then kill the node.
@@ -69,6 +77,7 @@ struct InForce {
     since: Instant,
     effect: SyscallFaultEffect,
     transient: TransientProgress,
+    stalls: Option<Stalls>,
 }
 
 impl InForce {
@@ -78,6 +87,10 @@ impl InForce {
             since: Instant::now(),
             effect: SyscallFaultEffect::default(),
             transient: TransientProgress::default(),
+            stalls: match disturbance {
+                SyscallFault::Stalls { longest, seed } => Some(Stalls::new(longest, seed)),
+                _ => None,
+            },
         }
     }
 
@@ -204,6 +217,15 @@ impl State {
             Some(name) if self.file_times.has_periods() => Some(SupervisorError::Deadline(name).to_string()),
             _ => self.interruptions.describe(),
         }
+    }
+
+    /// Returns the time until which a new call stalls before it is decided, if it does.
+    pub(crate) fn stall(&mut self, notification: &Notification) -> Option<Instant> {
+        self.faults.values_mut().find_map(|fault| {
+            let until = fault.stalls.as_mut()?.choose(notification.number, Instant::now())?;
+            fault.effect.calls += 1;
+            Some(until)
+        })
     }
 
     /// Decides a call. One that was delayed has the time of its first decision. Fails if the call cannot be inspected.

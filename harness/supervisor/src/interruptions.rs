@@ -93,7 +93,7 @@ impl Interruptions {
     pub(crate) fn describe(&self) -> Option<String> {
         let why = "a signal interrupted a system call that was waiting for the supervisor, so the call may \
              have failed with EINTR; install the signal handlers with SA_RESTART, or omit the crash, \
-             power-loss, disk and clock faults";
+             power-loss, disk, clock and pause:thread faults";
         (self.count > 0).then(|| why.to_owned())
     }
 }

@@ -1,4 +1,4 @@
-//! Crash points, power loss, disk faults and clock skew for any unmodified Linux program, without root.
+//! Crash points, power loss, disk faults, thread stalls and clock skew for any unmodified Linux program, without root.
 //!
 //! This crate is internal to Ordalia, and its API may change in any release. Depend on `ordalia` instead.
 //!
@@ -15,6 +15,7 @@
 //! | `untraced` | the supervisor's own calls that the deterministic engine does not intercept |
 //! | `unsynced` | tracking what a power loss may undo |
 //! | `crash_points` | stopping the node between file operations and sends |
+//! | `stalls` | delaying single threads at their system calls |
 //! | `clock` | the node's wall clock |
 //! | `restarts`, `interruptions` | restarting intercepted calls that a signal interrupted, or else detecting that they may have failed |
 //! | `data`, `damage` | the node's data directory, and damaging it while the node is down |
@@ -43,6 +44,7 @@ mod restarts;
 mod seccomp;
 mod service;
 mod short_write;
+mod stalls;
 mod transient;
 mod unsynced;
 mod untraced;

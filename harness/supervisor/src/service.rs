@@ -19,7 +19,8 @@ use crate::seccomp::{Listener, Notification};
 struct Delayed {
     listener: Rc<Listener>,
     call: Notification,
-    since: Instant,
+    /// The time of its first decision. `None` if it has stalled before that.
+    since: Option<Instant>,
     /// When it is decided again, unless a fault ends before.
     until: Instant,
 }
@@ -51,8 +52,7 @@ impl Service<'_> {
             if events.contains(PollFlags::POLLIN)
                 && let Some(call) = listener.receive()?
             {
-                lock(self.state).interruptions.note_call(Caller(call.thread), call.follows_gap);
-                self.decide(&listener, call, None)?;
+                self.receive(&listener, call)?;
             }
             if !events.contains(PollFlags::POLLHUP) {
                 self.listeners.push(listener);
@@ -64,9 +64,18 @@ impl Service<'_> {
         let is_due = |delayed: &mut Delayed| is_woken || delayed.until <= Instant::now();
         for Delayed { listener, call, since, .. } in Vec::from_iter(self.delayed.extract_if(.., is_due)) {
             if listener.is_waiting(&call) {
-                self.decide(&listener, call, Some(since))?;
+                self.decide(&listener, call, since)?;
             }
         }
+        Ok(())
+    }
+
+    /// Stalls or decides a new call.
+    fn receive(&mut self, listener: &Rc<Listener>, call: Notification) -> io::Result<()> {
+        lock(self.state).interruptions.note_call(Caller(call.thread), call.follows_gap);
+        let stall = lock(self.state).stall(&call);
+        let Some(until) = stall else { return self.decide(listener, call, None) };
+        self.delayed.push(Delayed { listener: Rc::clone(listener), call, since: None, until });
         Ok(())
     }
 
@@ -118,7 +127,7 @@ impl Service<'_> {
             Decision::SyscallResponse(answer) => listener.answer(&call, answer),
             Decision::Wait(until) => {
                 let listener = Rc::clone(listener);
-                let since = since.unwrap_or_else(Instant::now);
+                let since = since.or_else(|| Some(Instant::now()));
                 self.delayed.push(Delayed { listener, call, since, until });
                 Ok(())
             }

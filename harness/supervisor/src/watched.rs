@@ -14,4 +14,6 @@ pub struct InterceptOptions {
     pub clock: bool,
     /// Whether to track the order of file operations and sends, for crash points.
     pub steps: bool,
+    /// Whether to intercept the calls at which a thread may stall.
+    pub stalls: bool,
 }

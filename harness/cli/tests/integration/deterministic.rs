@@ -87,6 +87,21 @@ fn an_ignored_short_write_is_found_inside_of_the_engine() {
 
 #[needs("python3 namespaces")]
 #[test]
+fn a_thread_stall_at_a_file_lock_exposes_a_race_inside_of_the_engine() {
+    let directory = log_kv();
+    let here = directory.path();
+    // A write briefly removes its key, and no longer excludes readers. The only call in between is a file lock.
+    let server = fs::read_to_string(here.join("server.py")).unwrap().replace("with lock:", "if True:");
+    let racy = "values.pop(key, None); fcntl.flock(log, fcntl.LOCK_UN)";
+    fs::write(here.join("server.py"), server.replace("# os.fsync(log.fileno())", racy)).unwrap();
+    prepend(here, "import fcntl");
+    let command = "run log-kv.toml --faults pause:thread --failover-time none -t 3s -r 200 -c 6 --keys 1 --seed 1 \
+                   --deterministic";
+    expect_in(here, command, 1, "reproduced exactly");
+}
+
+#[needs("python3 namespaces")]
+#[test]
 fn a_repeat_names_the_program_that_has_changed() {
     let directory = log_kv();
     let here = directory.path();

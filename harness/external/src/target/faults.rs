@@ -80,6 +80,7 @@ pub(super) fn support(file: &Description, options: &Values) -> FaultCapabilities
         .into(),
         damaged_nodes: file.disk.as_ref().and_then(|disk| disk.damaged_nodes),
         is_external: true,
+        is_unsupervised: file.listed_nodes().is_some(),
         ..FaultCapabilities::default()
     }
 }

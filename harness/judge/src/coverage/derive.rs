@@ -17,10 +17,11 @@ use crate::Stats;
 use crate::run::required_reads;
 
 /// The common effects of faults, each with its name in the "not tested" line.
-pub(super) const COMMON_EFFECTS: [(FaultEffect, &str); 7] = [
+pub(super) const COMMON_EFFECTS: [(FaultEffect, &str); 8] = [
     (FaultEffect::EndsProcess, "crashes"),
     (FaultEffect::CutsLinks, "partitions"),
     (FaultEffect::Pauses, "pauses"),
+    (FaultEffect::StallsThreads, "thread stalls (pause:thread)"),
     (FaultEffect::DelaysMessages, "slow links"),
     (FaultEffect::LosesUnsyncedData, "power losses"),
     (FaultEffect::DisturbsDisk, "disk faults"),
@@ -253,7 +254,12 @@ fn add_optional(info: &RunInfo, entries: &mut Vec<CoverageEntry>) {
         optional.push(Requirement::Timeout(nanos(*timeout)));
     }
     for (effect, name) in COMMON_EFFECTS {
-        if info.nodes > 1 || !FaultEffect::OF_LINKS.contains(&effect) {
+        let is_relevant = match effect {
+            // Native threads overtake each other without help.
+            FaultEffect::StallsThreads => info.plan.deterministic,
+            _ => info.nodes > 1 || !FaultEffect::OF_LINKS.contains(&effect),
+        };
+        if is_relevant {
             optional.push(Requirement::Effect(name.to_owned()));
         }
     }

@@ -261,7 +261,7 @@ fn every_fault_kind_is_required_if_it_is_requested() {
 
 #[test]
 fn a_sampled_kind_may_miss_if_another_takes_effect() {
-    let pause = TimedFault::new(20_000, 1_000, Pause { targets: node(1) });
+    let pause = TimedFault::new(20_000, 1_000, Pause::new(node(1)));
     let mut run = Run::new(vec![kill(10, 1, node(1)), pause], &[(1, 1)]);
     *run.request() = FaultRequest { is_sampled: true, ..FaultRequest::default() };
     run.missed = vec![1];

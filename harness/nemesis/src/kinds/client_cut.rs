@@ -27,7 +27,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     effects: &[FaultEffect::CutsClients],
     hazards: &[FailureMode::Cut],
     traits: &[Trait::OnRequest],
-    variants: selection::VARIANTS,
+    variants: &selection::VARIANTS,
     table: &[
         weighted("leader", 2, 500, 2500),
         weighted("one", 2, 500, 2500),

@@ -27,7 +27,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     effects: &[FaultEffect::EndsProcess, FaultEffect::KeepsDown],
     hazards: &[FailureMode::Restart],
     traits: &[],
-    variants: selection::VARIANTS,
+    variants: &selection::VARIANTS,
     table: &[
         weighted("all", 2, 100, 300),
         weighted("majority", 1, 100, 600),

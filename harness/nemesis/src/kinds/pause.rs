@@ -2,23 +2,46 @@
 //!
 //! A paused leader serves clients again when it continues, until it learns that there is a new leader. If the pause is
 //! about as long as an election timeout, it continues just before or during the election.
+//!
+//! The `thread` variant instead stalls single threads at their system calls, so that the node's other threads and processes
+//! overtake them. It exposes races within a node, and does not make the node unreachable.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, swept, weighted};
+use crate::check::MAX_DELAY_MS;
+use crate::definition::{Definition, KindInfo, ParameterError, Variant, swept, weighted};
 use crate::label::targets_label;
 use crate::selection::{self, NodeSelection};
 use crate::{Fault, Injection, Roles, Targets};
 
-/// Pauses processes until the fault is healed.
+/// Pauses processes, or repeatedly stalls their threads, until the fault is healed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Pause {
     /// The nodes that are paused.
     pub targets: Targets,
+    /// If present, the nodes keep running, and single threads stall for up to this many milliseconds at a time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stall_ms: Option<u64>,
 }
+
+impl Pause {
+    /// The name of the variant that stalls threads.
+    pub(crate) const THREAD: &str = "thread";
+
+    /// Creates a pause of whole nodes.
+    pub fn new(targets: Targets) -> Self {
+        Self { targets, stall_ms: None }
+    }
+}
+
+const VARIANTS: &[Variant] = &{
+    let [one, minority, majority, all, leader] = selection::VARIANTS;
+    let about = "stalls single threads or worker processes at system calls, for up to 50 ms (opt-in; real processes only)";
+    [one, minority, majority, all, leader, Variant::new(Pause::THREAD, 1, about)]
+};
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "pause",
@@ -27,7 +50,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     effects: &[FaultEffect::Pauses],
     hazards: &[FailureMode::Delay],
     traits: &[],
-    variants: selection::VARIANTS,
+    variants: VARIANTS,
     table: &[
         weighted("leader", 4, 800, 2500),
         weighted("one", 2, 300, 2500),
@@ -38,21 +61,46 @@ pub(crate) const INFO: KindInfo = KindInfo {
         swept("leader", 3, 270, 330).by_election(),
         swept("leader", 2, 560, 640).by_election(),
         swept("one", 2, 270, 640).by_election(),
+        weighted(Pause::THREAD, 0, 2000, 3000),
     ],
-    draw: |variant, draw| Pause { targets: draw.targets(NodeSelection::named(variant)) }.into(),
+    draw: |variant, draw| match variant {
+        Pause::THREAD => {
+            Pause { targets: draw.targets(NodeSelection::All), stall_ms: Some(draw.one_of(&[10, 25, 50])) }
+                .into()
+        }
+        _ => Pause::new(draw.targets(NodeSelection::named(variant))).into(),
+    },
 };
 
 impl Definition for Pause {
     fn resolve(&self, roles: &Roles, _: &[NodeId]) -> Option<Injection> {
-        self.targets.resolve(roles).map(Injection::Pause)
+        let nodes = self.targets.resolve(roles)?;
+        Some(match self.stall_ms {
+            Some(stall_ms) => Injection::Stall { nodes, stall_ms },
+            None => Injection::Pause(nodes),
+        })
     }
 
     fn label(&self, resolved: Option<&Injection>) -> String {
-        format!("pause {}", targets_label(&self.targets, resolved))
+        let targets = targets_label(&self.targets, resolved);
+        match self.stall_ms {
+            Some(stall_ms) => format!("stall threads of {targets} for up to {stall_ms} ms"),
+            None => format!("pause {targets}"),
+        }
+    }
+
+    fn check(&self) -> Result<(), ParameterError> {
+        match self.stall_ms {
+            Some(stall_ms) if !(1..=MAX_DELAY_MS).contains(&stall_ms) => Err(ParameterError::OutOfRange(
+                format!("expected stall_ms from 1 to {MAX_DELAY_MS}, found {stall_ms}"),
+            )),
+            _ => Ok(()),
+        }
     }
 
     fn joined(&self, other: &Fault) -> Option<Fault> {
         let Fault::Pause(other) = other else { return None };
-        Some(Pause { targets: self.targets.joined(&other.targets)? }.into())
+        let targets = self.targets.joined(&other.targets)?;
+        (self.stall_ms == other.stall_ms).then(|| Pause { targets, stall_ms: self.stall_ms }.into())
     }
 }

@@ -199,7 +199,7 @@ fn added_faults_have_the_numbers_of_the_final_schedule() {
     let planned = [10, 20, 30].map(|at_ms| TimedFault::new(at_ms, 5, Kill { targets: targets() }));
     let polling = PollingConfig { interval_ns: MS, triggers: Vec::new() };
     let mut nemesis = Nemesis::new(&Schedule::new(3, None, planned.into()), polling);
-    let added = nemesis.add(20, 100, Pause { targets: targets() }.into());
+    let added = nemesis.add(20, 100, Pause::new(targets()).into());
     let due = || Input::Alarm(WakeReason::Due);
     let inputs =
         [(FaultHandle(0), due()), (FaultHandle(1), due()), (added, Input::Start), (FaultHandle(2), due())];
@@ -211,7 +211,7 @@ fn added_faults_have_the_numbers_of_the_final_schedule() {
 }
 
 fn pause_until(until: HealTrigger) -> TimedFault {
-    TimedFault::new(100, 90, Pause { targets: Targets::Nodes(vec![NodeId::new(1)]) }).until(until)
+    TimedFault::new(100, 90, Pause::new(Targets::Nodes(vec![NodeId::new(1)]))).until(until)
 }
 
 #[test]

@@ -106,7 +106,7 @@ impl MoveBuilder<'_> {
             self.lose_messages(span, nodes);
             // A paused node starts no elections, so its return does not depose the leader.
             if self.rng.random() {
-                self.add(span.with(Pause { targets: Targets::Nodes(nodes.to_vec()) }));
+                self.add(span.with(Pause::new(Targets::Nodes(nodes.to_vec()))));
             }
         }
     }

@@ -71,7 +71,7 @@ impl MoveBuilder<'_> {
             && self.rng.random_ratio(1, 3);
         let extra_ms = self.cluster.recovery_ms + if scope.support.is_external { TRIGGER_WAIT_MS } else { 0 };
         let span = Span { length_ms: span.length_ms + extra_ms, ..span };
-        let fault: Fault = if pauses { Pause { targets }.into() } else { Kill { targets }.into() };
+        let fault: Fault = if pauses { Pause::new(targets).into() } else { Kill { targets }.into() };
         let delay_ms = self.log_between(1, 20) - 1;
         self.add(span.with(fault).on(trigger, delay_ms));
     }
@@ -90,7 +90,7 @@ impl MoveBuilder<'_> {
 
     pub(super) fn pause(&mut self, span: Span) {
         let targets = self.targets();
-        self.add(span.with(Pause { targets }));
+        self.add(span.with(Pause::new(targets)));
     }
 
     pub(super) fn freeze(&mut self, span: Span) {
@@ -101,7 +101,7 @@ impl MoveBuilder<'_> {
 
         let awake_ms = self.rng.random_range(0..=self.cluster.election_ms / 3).min(span.length_ms / 2);
         let paused = Span::between(span.start_ms + awake_ms, span.end_ms());
-        self.add(paused.with(Pause { targets: Targets::Role(Role::Leader) }));
+        self.add(paused.with(Pause::new(Targets::Role(Role::Leader))));
     }
 
     pub(super) fn depose(&mut self, span: Span) {

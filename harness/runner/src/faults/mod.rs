@@ -443,6 +443,9 @@ impl<'a> FaultInjector<'a> {
             Injection::CutClients(nodes) => self.world.network.cut_clients(fault, nodes).await,
             Injection::Kill(nodes) => self.processes.kill(fault, nodes).await,
             Injection::Pause(nodes) => self.processes.pause(fault, nodes).await,
+            Injection::Stall { nodes, stall_ms } => {
+                supervised::begin_stalls(self.world, fault, nodes, Duration::from_millis(*stall_ms)).await
+            }
             Injection::Byzantine { nodes, strategy } => {
                 byzantine::begin(self.world, nodes, ByzantineDirective { fault, strategy: *strategy }).await
             }
@@ -494,6 +497,9 @@ impl<'a> FaultInjector<'a> {
                     .await
             }
             Injection::Pause(nodes) => self.processes.resume(fault, nodes).await,
+            Injection::Stall { nodes, .. } => {
+                Outcome::gather(supervised::end(self.world, fault, nodes).await)
+            }
             Injection::Byzantine { nodes, strategy } => {
                 byzantine::end(self.world, nodes, ByzantineDirective { fault, strategy: *strategy }).await
             }

@@ -1,4 +1,4 @@
-//! Faults injected by a node's supervisor: power loss, disk faults and clock skew.
+//! Faults injected by a node's supervisor: power loss, disk faults, thread stalls and clock skew.
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -45,6 +45,7 @@ pub(super) fn watched(schedule: &Schedule, world: &World<'_>) -> Option<Intercep
         }),
         steps: world.is_external() && has(FaultEffect::InterruptsStep),
         clock: world.is_external() && has(FaultEffect::MovesClock),
+        stalls: has(FaultEffect::StallsThreads),
     };
     (watched != InterceptOptions::default()).then_some(watched)
 }
@@ -108,6 +109,20 @@ pub(super) async fn begin(
     disturbance: SyscallFault,
 ) -> Outcome {
     order_all(world, nodes, |_| MachineRequest::Disturb(fault, disturbance)).await.err().unwrap_or_default()
+}
+
+/// Begins to stall the threads of some nodes, each for at most `longest` at a time.
+pub(super) async fn begin_stalls(
+    world: &World<'_>,
+    fault: u64,
+    nodes: &[NodeId],
+    longest: Duration,
+) -> Outcome {
+    let stalls = |node| SyscallFault::Stalls { longest, seed: world.seed_of(fault, node) };
+    order_all(world, nodes, |node| MachineRequest::Disturb(fault, stalls(node)))
+        .await
+        .err()
+        .unwrap_or_default()
 }
 
 /// The nodes of which a disturbance has changed a call so far.

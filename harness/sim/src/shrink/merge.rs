@@ -51,7 +51,7 @@ mod tests {
     fn different_kinds_and_roles_are_not_merged() {
         let leader = TimedFault::new(0, 1, Kill { targets: Targets::Role(Role::Leader) });
         assert_eq!(merged(&kill(&[1], 0, 1), &leader), None);
-        let pause = TimedFault::new(0, 1, Pause { targets: Targets::Nodes(vec![NodeId::new(1)]) });
+        let pause = TimedFault::new(0, 1, Pause::new(Targets::Nodes(vec![NodeId::new(1)])));
         assert_eq!(merged(&kill(&[1], 0, 1), &pause), None);
         let longer = extended(&kill(&[1], 5, 1), &pause).unwrap();
         assert_eq!((longer.at_ms, longer.for_ms, longer.fault), (0, 6, kill(&[1], 0, 1).fault));

@@ -259,7 +259,7 @@ fn a_fault_at_a_trigger_begins_before_later_effects_of_the_node() {
 
 #[test]
 fn effects_of_a_paused_process_are_executed_when_it_continues() {
-    let pause = Pause { targets: Targets::Role(Role::Trigger) };
+    let pause = Pause::new(Targets::Role(Role::Trigger));
     let run = run(vec![TimedFault::new(200, 300, pause).on("append", 0)]);
     let at =
         |want: fn(&TraceEventKind) -> bool| run.trace.iter().position(|event| want(&event.what)).unwrap();

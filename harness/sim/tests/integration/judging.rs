@@ -137,7 +137,7 @@ fn a_run_without_findings_is_valid() {
 #[test]
 fn a_fault_without_effect_is_named() {
     let n2 = || Targets::Nodes(vec![NodeId::new(2)]);
-    let pause = |at_ms| TimedFault::new(at_ms, 100, Pause { targets: n2() });
+    let pause = |at_ms| TimedFault::new(at_ms, 100, Pause::new(n2()));
     let reasons = |at_ms| {
         let kill = TimedFault::new(500, 1_000, Kill { targets: n2() });
         let schedule = Schedule::new(3, None, vec![kill, pause(2_500), pause(at_ms)]);

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use ordalia_supervisor::{DataLossMode, SyscallFault};
 use ordalia_tiers::needs;
 
-use crate::machine::Machine;
+use crate::machine::{Machine, eventually};
 
 const CALLS: &str = "f, d, o = (open(n, O_CREAT | O_RDWR | s) for n, s in [('f', 0), ('d', O_DSYNC), ('../o', 0)])
 def result(call):
@@ -85,11 +85,7 @@ fn only_a_sync_after_both_growth_and_an_overwrite_is_held() {
 write(f, b' tail'); pwrite(f, b'new', 0); fsync(f)",
     );
     assert_eq!(node.hear(), "passed");
-    let begun = Instant::now();
-    while machine.supervisor.effect(0).calls == 0 {
-        assert!(begun.elapsed() < Duration::from_secs(60), "the last sync was not held");
-        std::thread::yield_now();
-    }
+    eventually("the held sync", || machine.supervisor.effect(0).calls > 0);
     node.kill();
     machine.supervisor.lose_power(DataLossMode::Growth, false, 0).unwrap();
     assert_eq!(machine.read("f"), "new");

@@ -5,6 +5,7 @@ use std::io::{BufRead, BufReader, Lines, Write};
 use std::path::PathBuf;
 use std::process::{Child, ChildStdout, Command, Stdio};
 use std::sync::LazyLock;
+use std::time::{Duration, Instant};
 
 use ordalia_supervisor::{DataLossMode, InterceptOptions, PowerLossReport, Skew, Supervisor, SyscallFault};
 use rustix::fs::{IFlags, ioctl_getflags, ioctl_setflags};
@@ -36,7 +37,7 @@ impl Machine {
     pub fn new() -> Self {
         let top = tempfile::tempdir().unwrap();
         let clock = cfg!(target_arch = "x86_64");
-        let watched = InterceptOptions { files: true, directories: true, clock, steps: true };
+        let watched = InterceptOptions { files: true, directories: true, clock, steps: true, stalls: true };
         Self { supervisor: Supervisor::start(&top.path().join("data"), watched).unwrap(), top }
     }
 
@@ -147,5 +148,15 @@ impl Dialogue {
 impl Drop for Dialogue {
     fn drop(&mut self) {
         self.kill();
+    }
+}
+
+/// Waits for a condition that another process brings about.
+#[track_caller]
+pub fn eventually(what: &str, is_done: impl Fn() -> bool) {
+    let begun = Instant::now();
+    while !is_done() {
+        assert!(begun.elapsed() < Duration::from_secs(60), "timed out waiting for {what}");
+        std::thread::yield_now();
     }
 }

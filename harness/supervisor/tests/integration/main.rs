@@ -16,4 +16,5 @@ mod machine;
 mod names;
 mod signals;
 mod sqlite;
+mod stalls;
 mod transient;

@@ -88,7 +88,7 @@ fn nodes_without_a_bug_are_valid_while_the_members_change() {
 #[test]
 fn a_removal_is_effective_only_if_the_cluster_confirms_it() {
     assert_eq!(remove_n3_during(None).1.valid, Verdict::Valid);
-    let (_, verdict) = remove_n3_during(Some(Pause { targets: nodes(&[1, 2]) }.into()));
+    let (_, verdict) = remove_n3_during(Some(Pause::new(nodes(&[1, 2])).into()));
     assert_eq!(verdict.checkers["coverage"].valid, Verdict::Unknown, "{verdict:#?}");
 }
 

@@ -87,7 +87,7 @@ fn no_failover_is_due_while_a_second_node_is_down() {
 
 #[test]
 fn a_failover_after_a_kill_is_not_credited_to_the_pause_before_it() {
-    let pause = TimedFault::new(5_000, 5_200, Pause { targets: LEADER });
+    let pause = TimedFault::new(5_000, 5_200, Pause::new(LEADER));
     let crash = TimedFault::new(10_400, 9_000, Kill { targets: LEADER });
     let run = Run { changes_s: vec![11], ..timed(vec![pause, crash], &[(1, 1), (12, 2)]) };
     assert_eq!(run.unmet(), ["a failover after a partition or pause"]);
@@ -95,7 +95,7 @@ fn a_failover_after_a_kill_is_not_credited_to_the_pause_before_it() {
 
 #[test]
 fn a_failover_during_two_faults_is_credited_to_the_later_one() {
-    let pause = TimedFault::new(5_000, 9_000, Pause { targets: LEADER });
+    let pause = TimedFault::new(5_000, 9_000, Pause::new(LEADER));
     let run = Run { changes_s: vec![11], ..timed(vec![pause, kill(10, 9, LEADER)], &[(1, 1), (12, 2)]) };
     assert_eq!(run.unmet(), ["a failover after a partition or pause"]);
 }
@@ -131,7 +131,7 @@ fn a_write_during_the_fault_confirms_a_failover_that_is_seen_late() {
 
 #[test]
 fn a_cause_whose_faults_are_all_too_short_is_named_as_not_tested() {
-    let pause = TimedFault::new(10_000, 9_000, Pause { targets: LEADER });
+    let pause = TimedFault::new(10_000, 9_000, Pause::new(LEADER));
     let run = Run { changes_s: vec![11], ..timed(vec![pause, kill(30, 1, node(3))], &[(1, 1), (12, 2)]) };
     assert!(run.unmet().is_empty());
     assert!(run.coverage().not_tested().contains(&"a failover after a crash".to_owned()));
@@ -177,7 +177,7 @@ fn an_extension_removes_every_node_after_a_miss_of_an_unknown_leader() {
 
 #[test]
 fn misses_with_different_causes_add_up() {
-    let pause = |at_s: u64| TimedFault::new(at_s * 1_000, 9_000, Pause { targets: LEADER });
+    let pause = |at_s: u64| TimedFault::new(at_s * 1_000, 9_000, Pause::new(LEADER));
     let silent = timed(vec![pause(10)], &[(1, 1)]);
     let silent_failover = Run { changes_s: vec![11], ..timed(vec![pause(10)], &[(1, 1), (12, 2)]) };
     let runs = [(50, failing_over(1)), (50, silent_failover), (1, stuck(5)), (1, silent)];
