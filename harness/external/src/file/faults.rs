@@ -11,12 +11,26 @@ use serde::{Deserialize, Deserializer};
 
 use super::{Probe, Words};
 
-/// Either a list of allowed fault kinds, or a table that contains this list as `kinds` along with any custom
-/// faults.
+/// Either a list of allowed fault kinds, or a table that contains this list as `kinds`, further kinds as `add`,
+/// and any custom faults.
 #[derive(Debug, Default)]
 pub(crate) struct Faults {
     pub kinds: Option<Vec<FaultKind>>,
+    /// The kinds that count as listed, without restricting the others.
+    pub add: Vec<FaultKind>,
     pub custom: BTreeMap<String, CustomSpec>,
+}
+
+impl Faults {
+    /// Whether the file names this kind, and so claims that the system tolerates it.
+    pub fn lists(&self, kind: FaultKind) -> bool {
+        self.kinds.iter().flatten().chain(&self.add).any(|listed| *listed == kind)
+    }
+
+    /// Whether the file does not exclude this kind.
+    pub fn allows(&self, kind: FaultKind) -> bool {
+        self.kinds.is_none() || self.lists(kind)
+    }
 }
 
 /// A custom fault, defined in a `[faults.NAME]` table.
@@ -112,6 +126,7 @@ impl<'de> Visitor<'de> for Faults {
         while let Some(name) = table.next_key::<String>()? {
             match name.as_str() {
                 "kinds" => self.kinds = Some(table.next_value()?),
+                "add" => self.add = table.next_value()?,
                 _ => _ = self.custom.insert(name, table.next_value()?),
             }
         }

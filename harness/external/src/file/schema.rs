@@ -32,7 +32,7 @@ impl JsonSchema for Faults {
         let names = Vec::from_iter(FaultKind::ALL.iter().map(|kind| kind.name()));
         let kinds = json!({"type": "array", "items": {"enum": names}});
         let custom = generator.subschema_for::<CustomSpec>();
-        let table = json!({"type": "object", "properties": {"kinds": kinds}, "additionalProperties": custom});
+        let table = json!({"type": "object", "properties": {"kinds": kinds, "add": kinds}, "additionalProperties": custom});
         json_schema!({"anyOf": [kinds, table]})
     }
 }

@@ -26,7 +26,7 @@ pub(super) fn kinds(file: &Description, transport: Option<Transport>) -> Vec<Fau
     let is_allowed = |kind: &FaultKind| {
         let has_table = matches!(kind, FaultKind::Custom | FaultKind::Membership)
             || *kind == FaultKind::Upgrade && file.upgrade.is_some();
-        has_table || file.faults.kinds.as_ref().is_none_or(|allowed| allowed.contains(kind))
+        has_table || file.faults.allows(*kind)
     };
     let has_commands =
         |kind: &FaultKind| file.running.as_ref().is_none_or(|running| has_commands(running, *kind));
@@ -53,7 +53,7 @@ pub(super) fn support(file: &Description, options: &Values) -> FaultCapabilities
             Some(_) => UpgradeSupport::Up,
             None => UpgradeSupport::One,
         };
-    let is_listed = |kind| file.faults.kinds.as_ref().is_some_and(|kinds| kinds.contains(&kind));
+    let is_listed = |kind| file.faults.lists(kind);
     let claims = [
         (FaultKind::PowerLoss, file.durable || is_listed(FaultKind::PowerLoss)),
         (FaultKind::Disk, file.disk.is_some() || is_listed(FaultKind::Disk)),
@@ -116,6 +116,8 @@ mod tests {
             ("", "kill,partition"),
             ("durable = true\ndisk = {}", "kill,partition,disk,power-loss"),
             ("faults = ['clock', 'pause']", "clock"),
+            ("faults.add = ['clock']", "kill,partition,clock"),
+            ("faults = { kinds = ['kill'], add = ['disk'] }", "kill,disk"),
             ("upgrade.program = 'serve2'", "kill,partition,upgrade"),
             ("upgrade.program = ''", "kill,partition"),
             (
@@ -130,6 +132,11 @@ mod tests {
     }
 
     #[test]
+    fn adding_a_kind_excludes_no_other() {
+        assert_eq!(scope("faults.add = ['clock']").possible, scope("").possible);
+    }
+
+    #[test]
     fn mistakes_in_the_tables_of_faults_have_their_line() {
         for (keys, error) in [
             ("\nfaults.kill = { start = 'x', proof.log = 'y' }", "t.toml:2: \"kill\" is already in use"),
@@ -138,6 +145,7 @@ mod tests {
             ("faults.x = { start = 'x', proof.log = 'y', nodes = 'leader' }", "requires a [leader] probe"),
             ("faults = ['kill']\n[faults.x]", "list to `kinds` in [faults]"),
             ("faults = ['kil']", "t.toml:1: unknown value \"kil\""),
+            ("[faults]\nadd = ['clok']", "t.toml:2: unknown value \"clok\""),
             ("upgrade.downgrade = true", "either `program` or a complete `command`"),
         ] {
             let found = read(keys).unwrap_err();
