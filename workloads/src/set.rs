@@ -13,7 +13,8 @@ use ordalia_checker::{
     message,
 };
 use ordalia_generator::{
-    Completion, FinalReadBacklog, Generator, Op, Reply, Workload, WorkloadSettings, generators,
+    Completion, FinalReadBacklog, Generator, Op, Reply, ValueSizeSupport, Workload, WorkloadSettings,
+    generators,
 };
 use ordalia_history::verdict::Finding;
 use ordalia_history::verdict::details::VerdictCaveat;
@@ -69,6 +70,10 @@ fn operation(f: &'static str, number: u64, value: Value) -> Op {
 }
 
 impl Workload for Set {
+    fn value_size_support(&self) -> ValueSizeSupport {
+        ValueSizeSupport::Supported
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         self.acknowledged().clear();
         let shape = self.settings.shape;

@@ -9,7 +9,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use ordalia_checker::{Checker, models};
 use ordalia_generator::generators::ClientGenerator;
-use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
+use ordalia_generator::{
+    Completion, Generator, LoadShape, Op, Reply, ValueSizeSupport, Workload, WorkloadSettings,
+};
 use ordalia_history::{Event, EventType, Operation, Value};
 use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode, NodeId};
@@ -50,6 +52,7 @@ impl Store {
 /// Generates the operations of one thread.
 struct Client {
     draws: OperationSampler,
+    shape: LoadShape,
     /// The last value seen of each key; null if it was deleted.
     seen: BTreeMap<String, Value>,
     /// The number of nodes to which the leadership can be transferred; `None` without transfers.
@@ -87,7 +90,7 @@ impl ClientGenerator for Client {
         let choice = self.draws.rng.random_range(0..1000);
         self.draws.done += 1;
         // Every value is written only once, so a read identifies the write that it saw.
-        let fresh = self.draws.fresh();
+        let fresh = self.shape.padded(self.draws.fresh());
         let transfers = self.transfers.load(Ordering::Relaxed);
         let (f, value) = match (choice, self.nodes) {
             _ if self.followed < transfers => {
@@ -108,11 +111,17 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Store {
+    fn value_size_support(&self) -> ValueSizeSupport {
+        ValueSizeSupport::Supported
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         let transfers = Arc::default();
         let nodes = self.has_transfers.then_some(self.settings.nodes);
+        let shape = self.settings.shape;
         let client = move |draws| Client {
             draws,
+            shape,
             seen: BTreeMap::new(),
             nodes,
             transfers: Arc::clone(&transfers),

@@ -31,6 +31,6 @@ pub use routing::ClientRouting;
 pub use shape::{Bursts, LoadShape, LoadShapeError, MAX_KEYS, MAX_TXN_LENGTH, MAX_WRITES_PER_KEY};
 pub use targeted_reads::StaleReadProbes;
 pub use workload::{
-    Completion, DEFAULT_CLAIM, FinalReadBacklog, ReplicaAgreement, Reply, Workload, WorkloadInfo,
-    WorkloadSettings, unsupported,
+    Completion, DEFAULT_CLAIM, FinalReadBacklog, ReplicaAgreement, Reply, ValueSizeSupport, Workload,
+    WorkloadInfo, WorkloadSettings, unsupported,
 };

@@ -20,7 +20,7 @@ pub const MAX_WRITES_PER_KEY: u64 = 1_000_000_000;
 const LONGEST_LULL_MS: u64 = 3_600_000;
 
 /// The shape of a load. Unset fields use the workload's defaults. Workloads that require a specific number of
-/// objects or specific values ignore it.
+/// objects ignore `keys`. See also [`ValueSizeSupport`](crate::ValueSizeSupport).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct LoadShape {

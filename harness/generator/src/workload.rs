@@ -191,6 +191,12 @@ pub trait Workload: Send + Sync {
         None
     }
 
+    /// Returns whether the workload writes values of the requested size; see [`LoadShape::padded`]. If it does
+    /// not, `--value-size` is a usage error.
+    fn value_size_support(&self) -> ValueSizeSupport {
+        ValueSizeSupport::Unsupported
+    }
+
     /// Returns true if every failed final operation is retried. Otherwise only reads are retried. If true, the
     /// final operations are also repeated while an [eventual](Checker::is_eventual) property does not hold yet.
     fn retries_final_operations(&self) -> bool {
@@ -332,6 +338,18 @@ impl dyn Workload + '_ {
         let named = claim.filter(|name| *name != DEFAULT_CLAIM);
         named.map(str::to_owned).or_else(|| self.claim_of_options(options))
     }
+}
+
+/// Whether a workload honours the `value-size` setting.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ValueSizeSupport {
+    /// The workload needs particular values, or writes none.
+    Unsupported,
+    /// Values are padded, but one response can contain many of them. The simulator, whose strength is the
+    /// number of seeds that it runs, uses large values only on request.
+    Costly,
+    /// Values are padded, and the simulator may also randomize their size.
+    Supported,
 }
 
 /// The work that remains after a final read returns.

@@ -9,7 +9,9 @@ use std::collections::BTreeMap;
 
 use ordalia_checker::{Checker, models};
 use ordalia_generator::generators::ClientGenerator;
-use ordalia_generator::{Completion, Generator, LoadShape, Op, Reply, Workload, WorkloadSettings};
+use ordalia_generator::{
+    Completion, Generator, LoadShape, Op, Reply, ValueSizeSupport, Workload, WorkloadSettings,
+};
 use ordalia_history::{Event, EventType, Value};
 use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode};
@@ -85,6 +87,10 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Versions {
+    fn value_size_support(&self) -> ValueSizeSupport {
+        ValueSizeSupport::Supported
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         let shape = self.settings.shape;
         let client = move |draws| Client { draws, shape, seen: BTreeMap::new(), latest: None };

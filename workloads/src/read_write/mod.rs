@@ -9,7 +9,7 @@ mod balance;
 
 use anomalies::Promised;
 use ordalia_checker::{Checker, CheckerInfo};
-use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
+use ordalia_generator::{Completion, Generator, Op, Reply, ValueSizeSupport, Workload, generators};
 use ordalia_history::Value;
 use ordalia_judge::Stats;
 use ordalia_node::{Body, ErrorCode};
@@ -53,6 +53,10 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[
 pub struct ReadWrite(pub Register);
 
 impl Workload for ReadWrite {
+    fn value_size_support(&self) -> ValueSizeSupport {
+        ValueSizeSupport::Supported
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         Variant::Plain(self.0).load()
     }

@@ -13,7 +13,8 @@ mod variants;
 
 use ordalia_checker::{Checker, ClaimInfo};
 use ordalia_generator::{
-    Completion, Generator, Op, ReplicaAgreement, Reply, Workload, WorkloadSettings, generators,
+    Completion, Generator, Op, ReplicaAgreement, Reply, ValueSizeSupport, Workload, WorkloadSettings,
+    generators,
 };
 use ordalia_history::Value;
 use ordalia_judge::Stats;
@@ -47,6 +48,10 @@ impl Register {
 }
 
 impl Workload for Register {
+    fn value_size_support(&self) -> ValueSizeSupport {
+        ValueSizeSupport::Supported
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         self.settings.paced(generators::ops(self.plan()))
     }

@@ -2,7 +2,9 @@
 //! keys.
 
 use ordalia_checker::{Checker, ClaimInfo};
-use ordalia_generator::{Completion, Generator, Op, ReplicaAgreement, Reply, Workload, generators};
+use ordalia_generator::{
+    Completion, Generator, Op, ReplicaAgreement, Reply, ValueSizeSupport, Workload, generators,
+};
 use ordalia_history::Value;
 use ordalia_node::Body;
 use serde_json::json;
@@ -37,6 +39,10 @@ impl Variant {
 }
 
 impl Workload for Variant {
+    fn value_size_support(&self) -> ValueSizeSupport {
+        ValueSizeSupport::Supported
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         let variant = *self;
         Box::new(generators::map(move |op| variant.adapt(op), self.register().load()))

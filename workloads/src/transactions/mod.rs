@@ -2,6 +2,7 @@
 
 mod bank;
 mod lost_commits;
+mod padding;
 mod plan;
 
 use std::collections::BTreeMap;
@@ -12,7 +13,8 @@ use lost_commits::{Ledger, LostCommits};
 use ordalia_checker::transactions::{BaseIsolationLevel, IsolationChecker, Level};
 use ordalia_checker::{Checker, CheckerInfo, ClaimInfo, WRITING_TXN};
 use ordalia_generator::{
-    Completion, Generator, Op, ReplicaAgreement, Reply, Workload, WorkloadSettings, generators,
+    Completion, Generator, Op, ReplicaAgreement, Reply, ValueSizeSupport, Workload, WorkloadSettings,
+    generators,
 };
 use ordalia_history::verdict::{is_read_step, rows_read};
 use ordalia_history::{Operation, Value};
@@ -106,6 +108,10 @@ fn reads_from_another(txn: &Operation) -> bool {
 }
 
 impl Workload for Transactions {
+    fn value_size_support(&self) -> ValueSizeSupport {
+        ValueSizeSupport::Costly
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         let mut plan = Plan::new(self.pattern, &self.settings);
         self.settings.paced(generators::ops(std::iter::repeat_with(move || operation(&plan.transaction()))))
@@ -153,11 +159,19 @@ impl Workload for Transactions {
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
-        Body::new(&json!({"type": "txn", "txn": op.value}))
+        if self.settings.shape.value_bytes.is_none() {
+            return Body::new(&json!({"type": "txn", "txn": op.value}));
+        }
+        let mut txn: Vec<MicroOp> = serde_json::from_value(op.value.clone()).unwrap_or_default();
+        txn.iter_mut().for_each(|step| padding::pad(step, &self.settings.shape));
+        Body::new(&Txn { txn })
     }
 
     fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {
-        let Some(steps) = results(request, &reply) else { return Completion::without_response(op, reply) };
+        let Some(mut steps) = results(request, &reply) else {
+            return Completion::without_response(op, reply);
+        };
+        steps.iter_mut().for_each(|step| padding::unpad(step, &self.settings.shape));
         if let Some(mut ledger) = self.ledger() {
             ledger.note(&steps);
         }

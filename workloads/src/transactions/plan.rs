@@ -18,8 +18,12 @@ const WRITES: f64 = 64.0;
 const GROUP: u64 = 4;
 /// The usual number of keys in use for `txn-scan`. They are few, because only transactions in the same group conflict.
 const SCANNED_KEYS: u64 = 2 * GROUP_KEYS;
-/// The keys of one final read.
+/// The maximum number of keys in one final read.
 const FINAL_KEYS: u64 = 16;
+/// With large values, lists are shorter and final reads have fewer keys, so that they stay near these sizes in bytes. Much
+/// larger responses would time out, or exceed the limits of clients.
+const LIST_BYTES: u64 = 256 << 10;
+const FINAL_READ_BYTES: u64 = 1 << 20;
 
 /// A key in use, its writes so far, and the number after which it is replaced. For `txn-scan` it is a group of keys.
 #[derive(Clone, Copy, Default)]
@@ -68,13 +72,31 @@ impl Plan {
         }
     }
 
+    /// The maximum default number of writes to a key. A list needs at least two elements to show an order.
+    fn max_lifetime(&self) -> u64 {
+        match (self.pattern, self.shape.value_bytes) {
+            (Pattern::ListAppend, Some(bytes)) => (LIST_BYTES / bytes.max(1)).clamp(2, WRITES as u64),
+            _ => u64::MAX,
+        }
+    }
+
+    /// The number of keys in one final read.
+    fn final_keys(&self) -> u64 {
+        let Some(value_bytes) = self.shape.value_bytes else { return FINAL_KEYS };
+        let values = match self.pattern {
+            Pattern::ListAppend => self.shape.max_writes_per_key.unwrap_or(self.max_lifetime()),
+            _ => 1,
+        };
+        (FINAL_READ_BYTES / value_bytes.saturating_mul(values).max(1)).clamp(1, FINAL_KEYS)
+    }
+
     /// Unless the writes per key are given, most keys are replaced soon, and a few live long: a lifetime
     /// of n has a chance of 1/n, as in Zipf's law.
     fn choose(&mut self) -> &mut Active {
         let at = self.rng.random_range(0..self.active.len() as u32) as usize;
         if self.active[at].written == self.active[at].lifetime {
             let drawn = libm::pow(WRITES, self.rng.random()) as u64 + 1;
-            let lifetime = self.shape.max_writes_per_key.unwrap_or(drawn);
+            let lifetime = self.shape.max_writes_per_key.unwrap_or(drawn.min(self.max_lifetime()));
             self.active[at] = Active { key: self.keys, written: 0, lifetime };
             self.keys += 1;
         }
@@ -154,8 +176,9 @@ impl Plan {
         if matches!(self.pattern, Pattern::Scan) {
             return Box::new((0..self.keys.max(1)).map(Group).map(read_group));
         }
-        let reads = |first: u64| (first..first + FINAL_KEYS).map(read).collect::<Vec<_>>();
-        Box::new((0..=self.keys).step_by(FINAL_KEYS as usize).map(reads))
+        let count = self.final_keys();
+        let reads = move |first: u64| (first..first + count).map(read).collect::<Vec<_>>();
+        Box::new((0..=self.keys).step_by(count as usize).map(reads))
     }
 
     pub fn transaction(&mut self) -> Vec<MicroOp> {
@@ -194,5 +217,19 @@ mod tests {
             assert!(inserted.insert(step.key()), "{step:?}");
         }
         assert!(inserted.len() > 500, "{}", inserted.len());
+    }
+
+    #[test]
+    fn large_values_do_not_make_final_reads_huge() {
+        let shape = LoadShape { value_bytes: Some(100_000), ..LoadShape::default() };
+        let mut plan =
+            Plan::new(Pattern::ListAppend, &WorkloadSettings { shape, ..WorkloadSettings::default() });
+        let elements = (0..1_000).flat_map(|_| plan.transaction()).filter_map(|step| step.2.as_u64());
+        let longest_list = elements.max().unwrap();
+        let most_keys = plan.final_reads().map(|steps| steps.len() as u64).max().unwrap();
+        assert!(
+            most_keys * longest_list * 100_000 <= FINAL_READ_BYTES,
+            "{most_keys} lists of {longest_list}"
+        );
     }
 }

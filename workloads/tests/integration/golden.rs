@@ -6,7 +6,9 @@
 use std::fmt::Write;
 use std::path::Path;
 
-use ordalia_generator::{Generator, Interpreter, InterpreterAction, Reply, Workload, WorkloadSettings};
+use ordalia_generator::{
+    Generator, Interpreter, InterpreterAction, LoadShape, Reply, ValueSizeSupport, Workload, WorkloadSettings,
+};
 use ordalia_history::EventType;
 use ordalia_node::{Body, ErrorCode, ErrorReply};
 use ordalia_vocabulary::coordination::{
@@ -160,4 +162,17 @@ fn the_operations_of_each_workload_do_not_change() {
         }
     }
     assert!(changed.is_empty(), "{}", changed.join("\n"));
+}
+
+#[test]
+fn a_workload_sends_large_values_if_and_only_if_it_declares_so() {
+    let shape = LoadShape { value_bytes: Some(5_000), ..LoadShape::default() };
+    let settings = WorkloadSettings { seed: 1, threads: 2, nodes: 5, rate: Some(100.0), shape };
+    for info in ordalia_workloads::ALL {
+        let workload = (info.make)(&settings);
+        let load = play(workload.as_ref(), workload.load(), 24);
+        let sends_large_values = load.split('"').any(|text| text.len() == 5_000);
+        let is_declared = workload.value_size_support() != ValueSizeSupport::Unsupported;
+        assert_eq!(sends_large_values, is_declared, "{}", info.name);
+    }
 }

@@ -42,5 +42,6 @@ mod sim;
 mod support;
 mod targeted_reads;
 mod transactions;
+mod value_sizes;
 mod verify;
 mod viewing;

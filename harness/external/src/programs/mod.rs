@@ -19,7 +19,9 @@ use std::time::Duration;
 pub use checker::CustomChecker;
 pub use model::CustomModelChecker;
 use ordalia_checker::{Checker, ClaimInfo, Judgement, Verdict};
-use ordalia_generator::{Completion, FinalReadBacklog, Generator, Op, ReplicaAgreement, Reply, Workload};
+use ordalia_generator::{
+    Completion, FinalReadBacklog, Generator, Op, ReplicaAgreement, Reply, ValueSizeSupport, Workload,
+};
 use ordalia_node::{Body, BoxError, Status, Value};
 use ordalia_store::record::{Program, Programs};
 pub(crate) use protocol::check_version;
@@ -132,6 +134,10 @@ impl Workload for Judged {
 
     fn default_rate(&self) -> Option<f64> {
         self.workload.default_rate()
+    }
+
+    fn value_size_support(&self) -> ValueSizeSupport {
+        self.workload.value_size_support()
     }
 
     fn headline(&self, statuses: &[&Status]) -> Option<String> {

@@ -263,8 +263,11 @@ fn add_optional(info: &RunInfo, entries: &mut Vec<CoverageEntry>) {
             optional.push(Requirement::Effect(name.to_owned()));
         }
     }
-    // A calibration chooses large values if the system can store them.
-    if info.plan.preload.is_some() || (info.plan.failover_time.is_some() && info.plan.value_size.is_none()) {
+    // A calibration chooses large values if the system can store them. The simulator does not measure them.
+    let plan = &info.plan;
+    if !info.simulated
+        && (plan.preload.is_some() || plan.failover_time.is_some() || plan.value_size.is_some())
+    {
         optional.push(Requirement::LargeValues);
     }
     entries.extend(

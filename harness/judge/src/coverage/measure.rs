@@ -21,6 +21,9 @@ use crate::run::{Replayed, advise_on_unread, required_reads};
 /// The maximum number of power losses whose writes at risk are listed.
 const MAX_LISTED: usize = 8;
 
+/// The minimum size of a large value, in bytes. It is about one page, and is the size of the preloaded values.
+const LARGE_VALUE_BYTES: u64 = 4_000;
+
 /// The evidence of one run.
 struct Evidence<'a> {
     run: &'a Replayed<'a>,
@@ -29,6 +32,7 @@ struct Evidence<'a> {
     faults: &'a FaultEvidence<'a>,
     failovers: FailoverEvidence<'a>,
     longest_fault_ns: u64,
+    has_large_values: bool,
 }
 
 /// Derives the requirements of a run, and records its evidence. `operations` are the entries that [`Stats`] has stated and
@@ -57,13 +61,26 @@ pub(crate) fn measure(
             losses.take(MAX_LISTED).map(|fault| writes.at_risk(&fault.window).len() as u64).collect();
         let reached = run.faults.iter().flat_map(|record| CrashPointHit::all(&record.evidence));
         coverage.crash_points = reached.filter_map(|reached| reached.point).collect();
+        let preload =
+            run.info.plan.preload.filter(|preload| preload.0 > 0 && run.info.preload_error.is_none());
+        coverage.preload_bytes = preload.map(|preload| preload.0);
+        coverage.large_value_bytes = run.info.largest_value_bytes.filter(|bytes| *bytes >= LARGE_VALUE_BYTES);
     }
 
     let failovers = FailoverEvidence::new(run.info, leadership, &faults, &writes);
     let disturbances = Disturbances::new(run);
     coverage.failover_attempts = failovers.attempts(&disturbances);
     let longest_fault_ns = coverage.longest_fault_ns;
-    let evidence = Evidence { run, criteria, judgements, faults: &faults, failovers, longest_fault_ns };
+    let has_large_values = coverage.preload_bytes.is_some() || coverage.large_value_bytes.is_some();
+    let evidence = Evidence {
+        run,
+        criteria,
+        judgements,
+        faults: &faults,
+        failovers,
+        longest_fault_ns,
+        has_large_values,
+    };
     coverage.requirements = derive(run.info, run.schedule, criteria, operations);
     for entry in &mut coverage.requirements {
         evidence.record(entry);
@@ -150,10 +167,7 @@ impl Evidence<'_> {
                         self.faults.counted().filter(|fault| fault.window.has(*effect)).count() as u64;
                 }
             }
-            Requirement::LargeValues => {
-                let is_loaded = info.preload_error.is_none() && !info.simulated;
-                entry.observed = if is_loaded { info.plan.preload.map_or(0, |preload| preload.0) } else { 0 };
-            }
+            Requirement::LargeValues => entry.observed = u64::from(self.has_large_values),
             // `Stats` has counted these, because only the workload knows what an observation is.
             Requirement::AnyOperation
             | Requirement::Responses(_)

@@ -91,6 +91,12 @@ pub struct Coverage {
     /// The points at which unmodified programs crashed, such as `after rename(log.tmp, log), before fsync(.)`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub crash_points: BTreeSet<String>,
+    /// The amount of data that was preloaded, in bytes. Absent if there was no preload, or if it failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub preload_bytes: Option<u64>,
+    /// The size of the largest value that the load wrote, in bytes. Absent unless it counts as large.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub large_value_bytes: Option<u64>,
     /// Every failover that was due, in chronological order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub failover_attempts: Vec<FailoverAttempt>,

@@ -59,7 +59,7 @@ pub enum Requirement {
     Timeout(u64),
     /// A fault had a common effect, identified by a plural name such as `pauses`.
     Effect(String),
-    /// The system held large values during the faults.
+    /// The system acknowledged large values, in the preload or in the load phase.
     LargeValues,
     /// A search completed a test of the named profile.
     Profile(String),

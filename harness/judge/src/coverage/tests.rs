@@ -550,3 +550,13 @@ fn a_batch_of_sampled_faults_needs_a_failover_even_if_no_seed_has_planned_one() 
     let batch = conclude(&[&run.verdict(Verdict::Valid)]);
     assert!(batch.unmet.iter().any(|unmet| unmet.contains("a failover")), "{batch:?}");
 }
+
+#[test]
+fn large_values_are_tested_only_if_one_was_acknowledged() {
+    for (largest_value_bytes, is_tested) in [(12, false), (100_000, true)] {
+        let mut run = Run::new(Vec::new(), &[(1, 1)]);
+        run.info.plan.set("value-size", "100KB").unwrap();
+        run.info.largest_value_bytes = Some(largest_value_bytes);
+        assert_eq!(run.coverage().not_tested().contains(&"large values".to_owned()), !is_tested);
+    }
+}

@@ -25,11 +25,13 @@ impl Coverage {
         if let Some(others @ 1..) = points.len().checked_sub(MAX_CRASH_POINTS) {
             phrases.push(format!("{} (see verdict.json)", many(others, "other crash point")));
         }
-        let preload = self.requirements.iter().find(|entry| entry.requirement == Requirement::LargeValues);
-        if let Some(CoverageEntry { observed: bytes @ 1.., .. }) = preload
+        if let Some(bytes) = self.large_value_bytes {
+            phrases.push(format!("values of up to {} bytes", count(bytes)));
+        }
+        if let Some(bytes) = self.preload_bytes
             && self.faults > 0
         {
-            phrases.push(format!("with {} bytes of other data in the system (--preload)", count(*bytes)));
+            phrases.push(format!("with {} bytes of other data in the system (--preload)", count(bytes)));
         }
         phrases
     }

@@ -66,6 +66,11 @@ impl Body {
         self.0.iter().find(|(field, _)| field == name).map(|(_, value)| value)
     }
 
+    /// Iterates over the values of all fields, including `type`.
+    pub fn values(&self) -> impl Iterator<Item = &Value> {
+        self.0.iter().map(|(_, value)| value)
+    }
+
     /// Parses the body as a typed request or reply.
     ///
     /// # Errors

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use ordalia_checker::CheckerInfo;
-use ordalia_generator::{Workload, WorkloadInfo, WorkloadSettings};
+use ordalia_generator::{ValueSizeSupport, Workload, WorkloadInfo, WorkloadSettings};
 #[cfg(feature = "real")]
 use {
     ordalia_external::programs::{CustomWorkload, judged_by},
@@ -26,6 +26,13 @@ pub struct WorkloadDescriptor {
     pub requires: Vec<String>,
     /// The checkers that the workload adds to those that `ordalia check` finds by name.
     pub checkers: &'static [CheckerInfo],
+}
+
+impl WorkloadDescriptor {
+    /// Returns whether the workload honours the `value-size` setting.
+    pub fn supports_value_size(&self) -> bool {
+        self.example().value_size_support() != ValueSizeSupport::Unsupported
+    }
 }
 
 #[doc(hidden)]

@@ -11,7 +11,8 @@ use super::faults::{self, SideFaults};
 use super::side::Side;
 use crate::calibration::{slowest, without_timing};
 use crate::run::{
-    Cluster, Generator, SimTests, check_schedule, default_nodes, fitting, resolve, sample_schedule,
+    Cluster, Generator, SimTests, check_schedule, check_value_size, default_nodes, fitting, resolve,
+    sample_schedule,
 };
 use crate::{Catalog, Error};
 
@@ -49,7 +50,9 @@ impl Conditions {
         let mut merged = merge_defaults(given, &declared, &mut notes);
         merged.workload.get_or_insert_with(|| sides[0].entry.workload().to_owned());
         let smallest = sides.iter().map(|side| default_nodes(&side.entry, &merged)).min().unwrap_or(1);
-        let nodes = resolve(catalog, &sides[0].plan(&merged))?.1.nodes.unwrap_or(smallest);
+        let (_, resolved) = resolve(catalog, &sides[0].plan(&merged))?;
+        check_value_size(catalog, given, &resolved.workload)?;
+        let nodes = resolved.nodes.unwrap_or(smallest);
         merged.nodes = Some(nodes);
 
         let mut clusters = Vec::new();

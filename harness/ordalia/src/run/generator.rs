@@ -54,6 +54,7 @@ impl Generator<'_> {
 
         // Write the remaining defaults into the plan, so that the stored plan and the command name them explicitly.
         fitting::fit_load(&mut plan, declared, self.cluster.has_programs);
+        plan.value_size.take_if(|_| !workload.supports_value_size());
         let mut plan = plan.with_real_defaults();
         if declared.keys.is_none() && !self.cluster.has_programs {
             fitting::add_write_once_keys(&mut plan);

@@ -19,7 +19,7 @@ use super::fitting;
 use super::generator::Generator;
 use super::runner::{as_usage, block_on};
 use super::sampling::{Chosen, sample_plan};
-use super::{Resolved, claim, resolve};
+use super::{Resolved, check_value_size, claim, resolve};
 use crate::Catalog;
 use crate::Error;
 use crate::catalog::{RunnableTarget, WorkloadDescriptor};
@@ -71,6 +71,7 @@ impl RealTest {
             (resolved, default_plan.clone(), None)
         };
         let Resolved { workload, schedule, nodes } = resolved;
+        check_value_size(catalog, given, &workload)?;
 
         let nodes = plan.nodes.or(nodes).unwrap_or_else(|| default_nodes(&entry, &plan));
         entry.check_size(nodes, &plan.options)?;

@@ -139,6 +139,28 @@ fn settings(
     Ok(Resolved { workload, schedule, nodes })
 }
 
+/// Checks that the workload can write values of the size that the user has `given`. A size that comes from a default or from the
+/// seed is dropped instead, because nobody has asked for it with this workload.
+///
+/// # Errors
+/// Fails with the names of the workloads that support value sizes.
+pub(crate) fn check_value_size(
+    catalog: &Catalog,
+    given: &TestPlan,
+    workload: &WorkloadDescriptor,
+) -> Result<(), Error> {
+    if given.value_size.is_none() || workload.supports_value_size() {
+        return Ok(());
+    }
+    let supporting = catalog.workloads().iter().filter(|other| other.supports_value_size());
+    let names = Vec::from_iter(supporting.map(|other| other.name.as_str()));
+    let mut why = format!("the {} workload does not support --value-size; omit it", workload.name);
+    if !names.is_empty() {
+        why += &format!(", or use one of these workloads: {}", names.join(", "));
+    }
+    Err(Error::setting("value-size", why))
+}
+
 /// Says that no usual workload fits the requests of a target, and which others do.
 fn without_default_workload(catalog: &Catalog, info: &TargetDeclaration) -> String {
     let target = &info.name;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use ordalia_checker::{Budget, History};
-use ordalia_generator::Workload;
+use ordalia_generator::{ValueSizeSupport, Workload};
 use ordalia_judge::RunVerdict;
 #[cfg(feature = "real")]
 use ordalia_nemesis::AllowedFaults;
@@ -19,8 +19,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{
-    Resolved, check_length, check_schedule, impossible_faults, impossible_mix, resolve_simulated,
-    simulated_scope, wrong_faults,
+    Resolved, check_length, check_schedule, check_value_size, impossible_faults, impossible_mix,
+    resolve_simulated, simulated_scope, wrong_faults,
 };
 use crate::Catalog;
 use crate::Error;
@@ -268,6 +268,7 @@ impl SimTests {
     pub fn new(catalog: &Catalog, plan: &TestPlan) -> Result<Self, Error> {
         let mut plan = TestPlan { mode: Mode::Sim, ..plan.clone() };
         let (target, Resolved { workload, schedule, nodes }) = resolve_simulated(catalog, &plan)?;
+        check_value_size(catalog, &plan, &workload)?;
 
         // A Byzantine node count makes sense for only one cluster size, so the size must not be randomized.
         if plan.nodes.is_none() && plan.byzantine_nodes.is_some() {
@@ -346,6 +347,11 @@ impl SimTests {
                 tests.workloads.retain(fits);
                 tests.rare.retain(fits);
             }
+            if plan.value_size.is_some() {
+                // The default workload supports it, so at least one stays.
+                tests.workloads.retain(|entry| entry.supports_value_size());
+                tests.rare.retain(|entry| entry.supports_value_size());
+            }
         }
         Ok(tests)
     }
@@ -406,6 +412,9 @@ impl SimTests {
         if !self.target.simulator.abilities().has_clock_drift {
             // The stored test must not claim a drift that it did not have.
             test.settings.environment.drift_ppm = 0;
+        }
+        if plan.value_size.is_none() && test.workload().value_size_support() != ValueSizeSupport::Supported {
+            test.settings.plan.value_size = None;
         }
         if plan.client_timeout.is_none() {
             let timeout = test.settings.client_timeout().max(test.workload().least_timeout());

@@ -17,7 +17,7 @@ use ordalia_generator::{
 };
 use ordalia_history::verdict::only_reads;
 use ordalia_history::{Event, EventType};
-use ordalia_node::NodeId;
+use ordalia_node::{NodeId, Value};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
@@ -55,6 +55,8 @@ pub(crate) struct Load<'a> {
     pub(crate) invoked: u64,
     /// Operations so far that specified their node. During the load phase, these are the targeted reads.
     pub(crate) aimed: u64,
+    /// The length of the longest string in any acknowledged write so far, in bytes.
+    pub(crate) largest_value_bytes: u64,
 }
 
 /// What a phase does after all due operations are invoked.
@@ -63,6 +65,16 @@ enum Next {
     Wait { until: Option<Instant> },
     /// The phase is over, and no operation is open.
     Finished,
+}
+
+/// Returns the length of the longest string within a value, in bytes.
+fn longest_string(value: &Value) -> u64 {
+    match value {
+        Value::String(text) => text.len() as u64,
+        Value::Array(elements) => elements.iter().map(longest_string).max().unwrap_or(0),
+        Value::Object(members) => members.values().map(longest_string).max().unwrap_or(0),
+        _ => 0,
+    }
 }
 
 impl Load<'_> {
@@ -198,6 +210,10 @@ impl Load<'_> {
         } else {
             Fate::Answered
         };
+        if matches!(fate, Fate::Acknowledged) {
+            let largest = job.request.values().map(longest_string).max().unwrap_or(0);
+            self.largest_value_bytes = self.largest_value_bytes.max(largest);
+        }
         lock(&self.world.followers).note(job.node, is_read, is_answered);
         self.service.borrow_mut().note_end(job.node, job.invoked_ns, job.op.f, fate);
         if completion.kind == EventType::Ok {

@@ -463,6 +463,7 @@ impl Test<'_> {
             timeouts: Timeouts::new(timeout),
             invoked: 0,
             aimed: 0,
+            largest_value_bytes: 0,
         };
 
         let path = self.directory.status().path().to_owned();

@@ -177,6 +177,10 @@ pub struct RunInfo {
     /// The number of targeted reads, for real runs that enable them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reads_aimed: Option<u64>,
+    /// The length of the longest string in a write that was acknowledged during the load phase, in bytes. Only real runs
+    /// measure it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub largest_value_bytes: Option<u64>,
     /// Whether the run was simulated, with virtual time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub simulated: bool,
