@@ -11,7 +11,7 @@ use ordalia_generator::{
 use ordalia_history::nanos;
 use ordalia_nemesis::Schedule;
 use ordalia_node::{NodeGroup, NodeId};
-use ordalia_store::record::{HealInfo, Phase};
+use ordalia_store::record::{HealInfo, Phase, RunInfo};
 
 use crate::Engine;
 
@@ -174,8 +174,26 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
         if let Some(reads) = self.final_reads(only_node) {
             self.run_final_reads(reads).await?;
         }
+        if only_node.is_none()
+            && self.needs_second_round()
+            && let Some(reads) = self.final_reads(None)
+        {
+            self.run_final_reads(reads.without_extra_reads()).await?;
+        }
         self.run_follow_ups().await?;
         Ok(self.engine.interpreter().take_reads())
+    }
+
+    /// Whether the workload [reads twice](Workload::reads_twice), and the first round was complete. Otherwise the run cannot
+    /// pass anyway, and a second round would only wait for the same nodes again.
+    fn needs_second_round(&mut self) -> bool {
+        if !self.workload.reads_twice() || self.engine.is_stopping() || self.engine.has_found_violation() {
+            return false;
+        }
+        let RunInfo { final_reads: Some(first), damaged, .. } = self.engine.info() else { return false };
+        // A node with damaged data need not serve.
+        let mut required = first.nodes.iter().filter(|node| !damaged.contains(&node.name));
+        required.all(|node| node.unread == 0 && node.behind == 0)
     }
 
     /// Runs the final operations that are safe to repeat. Returns false if there are none.
@@ -320,6 +338,8 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
 
 #[cfg(test)]
 mod tests {
+    use ordalia_node::NodeId;
+
     use crate::testing::{FakeEngine, phase_names};
 
     #[test]
@@ -347,5 +367,24 @@ mod tests {
         let engine = FakeEngine { recoveries: 0, ..FakeEngine::new() }.run();
         assert_eq!(phase_names(&engine), ["load", "heal", "final"]);
         assert_eq!(engine.info.probe, None);
+    }
+
+    /// The number of operations after the load, including the probe.
+    fn operations_after_load(engine: FakeEngine) -> u64 {
+        engine.run().operations_after_load
+    }
+
+    #[test]
+    fn a_second_round_reads_each_node_once_more() {
+        let once = operations_after_load(FakeEngine::new());
+        let twice = operations_after_load(FakeEngine { reads_twice: true, ..FakeEngine::new() });
+        assert_eq!(twice, once + 3);
+    }
+
+    #[test]
+    fn there_is_no_second_round_if_the_first_one_failed() {
+        let mute = || FakeEngine { mute_leader: Some(NodeId::new(1)), ..FakeEngine::new() };
+        let twice = operations_after_load(FakeEngine { reads_twice: true, ..mute() });
+        assert_eq!(twice, operations_after_load(mute()));
     }
 }

@@ -20,6 +20,7 @@ const SECOND_NS: u64 = 1_000_000_000;
 /// Reads one key again and again, and once more at the end.
 struct Reads {
     checkers: Box<dyn Fn() -> Vec<Box<dyn Checker>> + Send + Sync>,
+    reads_twice: bool,
 }
 
 fn read() -> Op {
@@ -33,6 +34,10 @@ impl Workload for Reads {
 
     fn final_reads(&self, _: u64) -> Vec<Op> {
         vec![read()]
+    }
+
+    fn reads_twice(&self) -> bool {
+        self.reads_twice
     }
 
     fn request(&self, _: &Op, _: u64) -> Body {
@@ -71,6 +76,10 @@ pub(crate) struct FakeEngine {
     pub slow_node: Option<NodeId>,
     /// A node under which all operations fail.
     pub mute_leader: Option<NodeId>,
+    /// Whether the workload asks for a second round of final reads.
+    pub reads_twice: bool,
+    /// The number of operations that were invoked after the load phase.
+    pub operations_after_load: u64,
 }
 
 impl FakeEngine {
@@ -89,6 +98,8 @@ impl FakeEngine {
             restored_ns: u64::MAX,
             slow_node: None,
             mute_leader: None,
+            reads_twice: false,
+            operations_after_load: 0,
         }
     }
 
@@ -106,7 +117,8 @@ impl FakeEngine {
         mut self,
         checkers: impl Fn() -> Vec<Box<dyn Checker>> + Send + Sync + 'static,
     ) -> Self {
-        let workload = Box::leak(Box::new(Reads { checkers: Box::new(checkers) }));
+        let workload =
+            Box::leak(Box::new(Reads { checkers: Box::new(checkers), reads_twice: self.reads_twice }));
         let driver =
             Driver::new(&mut self, workload, &Schedule::empty(NODES), NodeGroup::all_electing(NODES), None);
         let Ok(()) = driver.run_simulated();
@@ -158,6 +170,9 @@ impl Engine<'static> for FakeEngine {
         while self.now_ns < end_ns {
             let poll = self.interpreter.poll(self.now_ns);
             self.now_ns += SECOND_NS;
+            if matches!(poll, InterpreterAction::Invoke(_)) && !self.info.phases.is_empty() {
+                self.operations_after_load += 1;
+            }
             match poll {
                 InterpreterAction::Invoke(_) if self.mute_leader == Some(self.leader) => {
                     self.interpreter.complete(

@@ -247,6 +247,13 @@ pub trait Workload: Send + Sync {
         Vec::new()
     }
 
+    /// Returns true if the [final reads](Self::final_reads) need a second round after the first has completed.
+    /// This is necessary if one write can span several reads: concurrent reads that observe only a part of it
+    /// are legal, because it may have taken effect between them.
+    fn reads_twice(&self) -> bool {
+        false
+    }
+
     /// Returns what is still missing from a final read's result. The result is null if the node rejected the
     /// read because of its data, such as an empty queue. A workload whose checkers reject all stale results
     /// has no backlog.

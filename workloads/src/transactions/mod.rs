@@ -133,6 +133,11 @@ impl Workload for Transactions {
         plan.final_reads().map(|steps| operation(&steps)).collect()
     }
 
+    /// The keys of a transaction with an unknown outcome may belong to different final reads.
+    fn reads_twice(&self) -> bool {
+        true
+    }
+
     /// Most levels allow stale reads, so the checker cannot tell a lagging replica from one that has diverged. Below snapshot
     /// isolation, replicas may keep different concurrent writes of a register, but each list has a single order. Under read
     /// uncommitted, a replica may show aborted writes for good.

@@ -168,6 +168,10 @@ impl Workload for Judged {
         self.workload.final_reads(invoked)
     }
 
+    fn reads_twice(&self) -> bool {
+        self.workload.reads_twice()
+    }
+
     fn backlog(&self, read: &Op, result: &Value) -> FinalReadBacklog {
         self.workload.backlog(read, result)
     }
