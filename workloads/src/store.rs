@@ -30,6 +30,9 @@ pub(crate) const TRANSFER: &str = "transfer";
 pub(crate) const STORE_REQUIRES: &[&str] = &["read", "write", "cas", "delete"];
 pub(crate) const TRANSFER_REQUIRES: &[&str] = KvRequest::TYPES;
 
+/// A value that no operation writes.
+const NEVER_WRITTEN: &str = "unwritten";
+
 /// The `store` and `transfer` workloads.
 pub struct Store {
     settings: WorkloadSettings,
@@ -72,6 +75,17 @@ impl Client {
         self.seen.insert(key.to_owned(), value.cloned().unwrap_or_default());
     }
 
+    /// The value that a cas expects: the last one seen, or null, which creates the key. If the shape asks for mismatches, a
+    /// value that is never written replaces null, because not every protocol can express a cas that creates its key.
+    fn expected(&self, key: &Value, is_mismatch_due: bool) -> Value {
+        let seen = key.as_str().and_then(|name| self.seen.get(name)).cloned().unwrap_or_default();
+        if self.shape.mismatched_cas && (is_mismatch_due || seen.is_null()) {
+            self.shape.padded(NEVER_WRITTEN.into())
+        } else {
+            seen
+        }
+    }
+
     /// Asks for a transfer to any node, to one that the leader chooses, or to one that does not exist.
     fn transfer(&mut self, nodes: u16) -> Op {
         let to = self.draws.rng.random_range(0..=nodes.saturating_add(1));
@@ -90,7 +104,7 @@ impl ClientGenerator for Client {
         let choice = self.draws.rng.random_range(0..1000);
         self.draws.done += 1;
         // Every value is written only once, so a read identifies the write that it saw.
-        let fresh = self.shape.padded(self.draws.fresh());
+        let fresh = self.shape.padded(self.draws.fresh_word());
         let transfers = self.transfers.load(Ordering::Relaxed);
         let (f, value) = match (choice, self.nodes) {
             _ if self.followed < transfers => {
@@ -101,10 +115,7 @@ impl ClientGenerator for Client {
             (0..350, _) => ("read", Value::Null),
             (350..500, _) => ("write", fresh),
             (500..700, _) => ("delete", Value::Null),
-            _ => {
-                let from = key.as_str().and_then(|name| self.seen.get(name));
-                ("cas", json!([from, fresh]))
-            }
+            _ => ("cas", json!([self.expected(&key, choice >= 960), fresh])),
         };
         Some(Op { f, key: Some(key), value })
     }
@@ -189,4 +200,73 @@ impl Workload for Store {
 /// The operation, if it concerns a key.
 fn unless_transfer(operation: &Operation) -> Vec<Operation> {
     if operation.f == TRANSFER { Vec::new() } else { vec![operation.clone()] }
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_generator::{Interpreter, InterpreterAction};
+    use ordalia_node::ErrorReply;
+
+    use super::*;
+
+    fn settings() -> WorkloadSettings {
+        let shape = LoadShape { mismatched_cas: true, ..LoadShape::default() };
+        WorkloadSettings { threads: 1, shape, ..WorkloadSettings::default() }
+    }
+
+    /// Runs the load of one client against a correct store, and returns each operation with the value that its key had before.
+    fn play(workload: &Store) -> Vec<(Op, Value)> {
+        let mut interpreter = Interpreter::new(1);
+        interpreter.begin(workload.load(), 0);
+        let mut stored = BTreeMap::<String, Value>::new();
+        let mut played = Vec::new();
+        while played.len() < 2_000
+            && let InterpreterAction::Invoke(invocation) = interpreter.poll(0)
+        {
+            let op = invocation.op;
+            let value = stored.entry(request_key(&op).0).or_default();
+            let before = value.clone();
+            let reply = serve(&op, value);
+            interpreter.complete(0, 0, workload.complete(&op, &workload.request(&op, 0), reply));
+            played.push((op, before));
+        }
+        played
+    }
+
+    fn serve(op: &Op, stored: &mut Value) -> Reply {
+        match op.f {
+            "cas" if op.value[0] != *stored => {
+                return Reply::Refused(ErrorReply::new(ErrorCode::PreconditionFailed, ""));
+            }
+            "cas" => *stored = op.value[1].clone(),
+            "write" | "delete" => *stored = op.value.clone(),
+            _ => {}
+        }
+        Reply::Response(Body::new(&json!({"type": format!("{}_ok", op.f), "value": stored})))
+    }
+
+    #[test]
+    fn a_single_client_sends_cas_that_differ_from_an_existing_value() {
+        let played = play(&Store::without_transfers(&settings()));
+        assert!(
+            played.iter().any(|(op, before)| op.f == "cas" && !before.is_null() && op.value[0] != *before)
+        );
+    }
+
+    #[test]
+    fn mismatches_replace_the_cas_that_create_keys() {
+        let played = play(&Store::without_transfers(&settings()));
+        assert!(played.iter().all(|(op, _)| op.f != "cas" || !op.value[0].is_null()));
+    }
+
+    #[test]
+    fn every_deleted_key_is_read_at_the_end() {
+        let workload = Store::without_transfers(&settings());
+        let played = play(&workload);
+        let read = Vec::from_iter(workload.final_reads(played.len() as u64).into_iter().map(|op| op.key));
+        let deletes =
+            Vec::from_iter(played.iter().filter(|(op, before)| op.f == "delete" && !before.is_null()));
+        assert!(deletes.len() > 100, "{}", deletes.len());
+        assert!(deletes.iter().all(|(op, _)| read.contains(&op.key)));
+    }
 }

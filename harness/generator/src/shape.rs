@@ -49,6 +49,10 @@ pub struct LoadShape {
     /// Bursts of operations, instead of a steady rate.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bursts: Option<Bursts>,
+    /// Whether some compare-and-sets deliberately expect a value that is never written, so that they must be
+    /// rejected. Otherwise a rejection requires a race, and a fast system without faults may never have one.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub mismatched_cas: bool,
 }
 
 /// Bursts of operations separated by lulls. The mean rate is the same as for a steady load.

@@ -24,6 +24,10 @@ use crate::shared::settings::{key_text, reads_value, with_general};
 /// The percentages of reads and writes; the others are cas.
 const READS: u32 = 40;
 const WRITES: u32 = 30;
+/// The percentage of operations that are a cas with a wrong version, if the shape asks for mismatches.
+const MISMATCHES: u32 = 4;
+/// Added to a version to get one that its node does not reach.
+const FAR_AHEAD: u64 = 1_000_000;
 
 /// The `versions` workload.
 pub struct Versions {
@@ -79,6 +83,9 @@ impl ClientGenerator for Client {
         let known = key.as_str().and_then(|name| self.seen.get(name)).copied();
         let (f, value) = match known {
             _ if choice < READS => ("read", Value::Null),
+            Some(version) if self.shape.mismatched_cas && choice >= 100 - MISMATCHES => {
+                ("cas", json!([version.saturating_add(FAR_AHEAD), value]))
+            }
             Some(version) if choice >= READS + WRITES => ("cas", json!([version, value])),
             _ => ("write", value),
         };

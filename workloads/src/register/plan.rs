@@ -18,6 +18,12 @@ const MAX_KEY_OPERATIONS: u64 = 350;
 const READS: u32 = 45;
 const WRITES: u32 = 35;
 
+/// If the shape asks for mismatches, one cas in this many has one. A run needs ten responses to cas, so it has at least one.
+const MISMATCH_PERIOD: u64 = 8;
+/// Added to a value to get one that its key never holds.
+const NEVER_WRITTEN: u64 = 1_000;
+const _: () = assert!(NEVER_WRITTEN > MAX_KEY_OPERATIONS);
+
 /// The name of a key.
 pub(crate) fn key(number: u64) -> Value {
     Value::String(format!("k{number}"))
@@ -31,6 +37,8 @@ struct Active {
     operations_left: u64,
     /// The next value to write. The values of a key are 0, 1, 2, …
     next_value: u64,
+    /// The value that the key holds if all operations so far have had their expected outcome; `None` before the first write.
+    expected: Option<u64>,
 }
 
 /// The sequence of operations of the load. It depends only on the seed and the shape, not on threads or results.
@@ -40,11 +48,19 @@ pub(crate) struct Plan {
     shape: LoadShape,
     active: Vec<Active>,
     next_key: u64,
+    /// The number of cas so far.
+    cas_count: u64,
 }
 
 impl Plan {
     pub(crate) fn new(seed: u64, shape: LoadShape) -> Self {
-        let mut plan = Self { rng: ChaCha8Rng::seed_from_u64(seed), shape, active: Vec::new(), next_key: 0 };
+        let mut plan = Self {
+            rng: ChaCha8Rng::seed_from_u64(seed),
+            shape,
+            active: Vec::new(),
+            next_key: 0,
+            cas_count: 0,
+        };
         for _ in 0..shape.keys_or(ACTIVE_KEYS) {
             // The first keys get different numbers of operations, so that they are not all replaced at once.
             let key = plan.fresh_key(1, MAX_KEY_OPERATIONS);
@@ -68,7 +84,7 @@ impl Plan {
         let number = self.next_key;
         let operations_left = self.rng.random_range(min_operations..=max_operations);
         self.next_key += 1;
-        Active { number, operations_left, next_value: 0 }
+        Active { number, operations_left, next_value: 0, expected: None }
     }
 
     /// The next operation: the number of its key, its name and its value.
@@ -87,7 +103,9 @@ impl Plan {
         let choice = self.rng.random_range(0..100);
         let key = &mut self.active[position];
         let number = key.number;
-        let (f, value) = key.operation(choice, self.shape);
+        let is_mismatch_due = self.shape.mismatched_cas && self.cas_count % MISMATCH_PERIOD == 1;
+        let (f, value) = key.operation(choice, is_mismatch_due, self.shape);
+        self.cas_count += u64::from(f == "cas");
         key.operations_left -= 1;
 
         // Replace the key when it is used up, so that its history stays short.
@@ -102,7 +120,8 @@ impl Plan {
 impl Active {
     /// The operation for a random number from 0 to 99. A cas expects the last value that the plan wrote, so it succeeds
     /// unless another operation or a failure comes in between. If nothing was written yet, a write replaces the cas.
-    fn operation(&mut self, choice: u32, shape: LoadShape) -> (&'static str, Value) {
+    /// If `is_mismatch_due`, a cas expects a value that is never written instead.
+    fn operation(&mut self, choice: u32, is_mismatch_due: bool, shape: LoadShape) -> (&'static str, Value) {
         if choice < READS {
             return ("read", Value::Null);
         }
@@ -111,10 +130,14 @@ impl Active {
         // Each write and each cas uses a new value, so a read identifies the operation that it saw.
         let to = self.next_value;
         self.next_value += 1;
-        match to.checked_sub(1) {
-            Some(from) if choice >= READS + WRITES => ("cas", Value::from(vec![value(from), value(to)])),
-            _ => ("write", value(to)),
-        }
+        let cas = |from: u64| ("cas", Value::from(vec![value(from), value(to)]));
+        let operation = match self.expected.filter(|_| choice >= READS + WRITES) {
+            Some(_) if is_mismatch_due => return cas(to + NEVER_WRITTEN),
+            Some(from) => cas(from),
+            None => ("write", value(to)),
+        };
+        self.expected = Some(to);
+        operation
     }
 }
 

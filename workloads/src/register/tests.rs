@@ -259,3 +259,14 @@ fn write_once_keys_are_left_alone_until_the_final_reads() {
     assert!((200..300).contains(&uses.values().filter(|count| **count == 1).count()));
     assert_eq!(workload.final_reads(1_000).len(), uses.len());
 }
+
+#[test]
+fn a_single_client_has_one_cas_in_eight_rejected_if_the_shape_asks_for_mismatches() {
+    let shape = ordalia_generator::LoadShape { mismatched_cas: true, ..Default::default() };
+    let workload = Register::new(&WorkloadSettings { shape, ..WorkloadSettings::default() });
+    let events = play(&workload, workload.load(), 1, 2_000, quick);
+    let ended = events.iter().filter(|event| event.f == "cas" && event.kind != EventType::Invoke);
+    let rejected = Vec::from_iter(ended.map(|event| event.kind == EventType::Fail));
+    assert!(rejected.len() > 300);
+    assert_eq!(rejected, Vec::from_iter((0..rejected.len()).map(|position| position % 8 == 1)));
+}

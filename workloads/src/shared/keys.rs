@@ -123,6 +123,11 @@ impl OperationSampler {
     pub(crate) fn fresh(&self) -> Value {
         format!("{}.{}", self.thread, self.done).into()
     }
+
+    /// Like [`Self::fresh`], but the value cannot be taken for a number. As numbers, `0.1` and `0.10` would be equal.
+    pub(crate) fn fresh_word(&self) -> Value {
+        format!("{}v{}", self.thread, self.done).into()
+    }
 }
 
 /// The name of an object, as an operation's key.

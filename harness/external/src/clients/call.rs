@@ -61,7 +61,7 @@ impl<'a> Call<'a> {
         if fields.contains_key("create_if_not_exists") {
             return Err(impossible(
                 "this workload requires a cas that creates missing keys, which a target file cannot \
-                 express; try -w register or -w set",
+                 express; try -w register, -w store or -w set",
             ));
         }
         let text = |(name, value): (&String, &Value)| {

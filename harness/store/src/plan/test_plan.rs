@@ -27,6 +27,8 @@ impl TestPlan {
             write_once_percent: self.write_once,
             lock_ttl_ms: self.lock_ttl.map(super::span::in_ms),
             bursts,
+            // The simulator runs many seeds, and in most of them clients race even without faults.
+            mismatched_cas: self.mode == Mode::Real,
         }
     }
 

@@ -27,6 +27,7 @@ mod searching;
 mod status;
 mod systems;
 mod versions;
+mod without_faults;
 
 use crate::support;
 
