@@ -354,6 +354,13 @@ pub static ALL: &[WorkloadInfo] = &[
         checkers: &[],
     },
     WorkloadInfo {
+        name: "plain-store",
+        about: "like store, but without compare-and-set",
+        make: |settings| Box::new(store::Store::without_cas(settings)),
+        requires: store::PLAIN_REQUIRES,
+        checkers: &[],
+    },
+    WorkloadInfo {
         name: "lin-kv",
         about: "like register, but with numeric keys, as in Maelstrom",
         make: |settings| Box::new(register::Variant::LinKv(register::Register::new(settings))),

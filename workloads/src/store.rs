@@ -1,6 +1,8 @@
 //! Keys that are repeatedly deleted and recreated. Each key must be linearizable.
 //!
-//! The `transfer` workload does the same while clients request leadership transfers. After each transfer,
+//! `plain-store` sends a read in place of each compare-and-set, so that any target with deletes can test them.
+//!
+//! The `transfer` workload is like `store`, but runs while clients request leadership transfers. After each transfer,
 //! every client starts with a read, so that every node with clients is read under the new leader.
 
 use std::collections::BTreeMap;
@@ -23,27 +25,34 @@ use crate::shared::keys::{Keys, OperationSampler, key};
 use crate::shared::settings::{read_of_changed_key, reads_value, request_key, with_general};
 use crate::shared::translated::{Translated, Translation};
 
-/// The name of the second workload, and of its operation.
+/// The name of the workload with transfers, and of its operation.
 pub(crate) const TRANSFER: &str = "transfer";
 
 /// The types of request that a target must support.
 pub(crate) const STORE_REQUIRES: &[&str] = &["read", "write", "cas", "delete"];
+pub(crate) const PLAIN_REQUIRES: &[&str] = &["read", "write", "delete"];
 pub(crate) const TRANSFER_REQUIRES: &[&str] = KvRequest::TYPES;
 
 /// A value that no operation writes.
 const NEVER_WRITTEN: &str = "unwritten";
 
-/// The `store` and `transfer` workloads.
+/// The `store`, `plain-store` and `transfer` workloads.
 pub struct Store {
     settings: WorkloadSettings,
     keys: Keys,
+    has_cas: bool,
     has_transfers: bool,
 }
 
 impl Store {
     /// Creates the `store` workload.
     pub fn without_transfers(settings: &WorkloadSettings) -> Self {
-        Self { settings: *settings, keys: Keys::new(4, 150, settings), has_transfers: false }
+        Self { settings: *settings, keys: Keys::new(4, 150, settings), has_cas: true, has_transfers: false }
+    }
+
+    /// Creates the `plain-store` workload.
+    pub fn without_cas(settings: &WorkloadSettings) -> Self {
+        Self { has_cas: false, ..Self::without_transfers(settings) }
     }
 
     /// Creates the `transfer` workload.
@@ -56,6 +65,7 @@ impl Store {
 struct Client {
     draws: OperationSampler,
     shape: LoadShape,
+    has_cas: bool,
     /// The last value seen of each key; null if it was deleted.
     seen: BTreeMap<String, Value>,
     /// The number of nodes to which the leadership can be transferred; `None` without transfers.
@@ -115,7 +125,8 @@ impl ClientGenerator for Client {
             (0..350, _) => ("read", Value::Null),
             (350..500, _) => ("write", fresh),
             (500..700, _) => ("delete", Value::Null),
-            _ => ("cas", json!([self.expected(&key, choice >= 960), fresh])),
+            _ if self.has_cas => ("cas", json!([self.expected(&key, choice >= 960), fresh])),
+            _ => ("read", Value::Null),
         };
         Some(Op { f, key: Some(key), value })
     }
@@ -130,9 +141,11 @@ impl Workload for Store {
         let transfers = Arc::default();
         let nodes = self.has_transfers.then_some(self.settings.nodes);
         let shape = self.settings.shape;
+        let has_cas = self.has_cas;
         let client = move |draws| Client {
             draws,
             shape,
+            has_cas,
             seen: BTreeMap::new(),
             nodes,
             transfers: Arc::clone(&transfers),
@@ -187,8 +200,9 @@ impl Workload for Store {
             let translate = Translation::Each(unless_transfer);
             linearizable = Box::new(Translated { name: "linearizable", translate, checker: linearizable });
         }
+        let kinds = if self.has_cas { STORE_REQUIRES } else { PLAIN_REQUIRES };
         let stats = Stats::default()
-            .expecting(STORE_REQUIRES.iter().copied())
+            .expecting(kinds.iter().copied())
             .observing(&["write", "cas", "delete"], |operation| {
                 operation.f == "delete" || reads_value(operation)
             })

@@ -26,3 +26,9 @@ fn a_cas_that_ignores_the_expected_value_is_invalid() {
 fn a_correct_store_passes_with_deletes_over_http() {
     run("-w store", 0, "delete");
 }
+
+#[needs("python3")]
+#[test]
+fn a_delete_that_has_no_effect_is_invalid() {
+    run("-w plain-store --flaw keeps-deleted", 1, "(linearizable)");
+}
