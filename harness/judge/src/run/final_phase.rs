@@ -80,7 +80,12 @@ impl FinalPhase {
 
     /// A read that failed every time: its last attempt, and the number of attempts. Of several, the one that was given up first.
     pub fn failed_read(&self) -> Option<&(Operation, usize)> {
-        self.reads.values().filter_map(Option::as_deref).min_by_key(|(last, _)| last.invoke_index)
+        self.failed_reads().map(|(_, failed)| failed).min_by_key(|(last, _)| last.invoke_index)
+    }
+
+    /// All reads that failed every time, in no particular order: their keys, their last attempt and the number of attempts.
+    pub fn failed_reads(&self) -> impl Iterator<Item = (&[Value], &(Operation, usize))> {
+        self.reads.iter().filter_map(|(keys, failed)| Some((keys.as_slice(), failed.as_deref()?)))
     }
 }
 

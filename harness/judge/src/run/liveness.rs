@@ -9,6 +9,7 @@ use ordalia_node::ErrorCode;
 use super::final_phase::{FinalPhase, judge_convergence};
 use super::names::LIVENESS;
 use super::probe::{ERROR_LENGTH, judge_probe};
+use super::unreadable::judge_unreadable;
 use crate::coverage::FINAL_READ_FAILED;
 use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_EXCEPTION, HealInfo, Phase, Programs, RunInfo};
 
@@ -40,6 +41,9 @@ pub(super) fn judge_liveness(
     judge_heal(heal, limit_ms, &mut judgement);
     if heal.problems.is_empty() {
         judge_answers(info, limit_ms, final_phase, &mut judgement);
+        if judgement.valid == Verdict::Valid {
+            judge_unreadable(info, final_phase, history, &mut judgement);
+        }
         if judgement.valid == Verdict::Valid {
             judge_final_reads(final_phase, &mut judgement);
         }

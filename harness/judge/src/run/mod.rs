@@ -22,6 +22,7 @@ mod recorded;
 mod responses;
 mod status;
 mod suspects;
+mod unreadable;
 mod weaker;
 
 use std::collections::{BTreeMap, BTreeSet};

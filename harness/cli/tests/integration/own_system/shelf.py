@@ -13,6 +13,8 @@ def respond(method, key, body):
         values[key] = body
     elif key not in values:
         return 404, None
+    elif method == "GET" and key == "k1" and flaw == "corrupt":
+        return 500, "database disk image is malformed"
     elif method == "DELETE" and flaw != "keeps-deleted":
         del values[key]
     elif method == "POST":

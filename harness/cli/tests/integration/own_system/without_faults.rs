@@ -32,3 +32,9 @@ fn a_correct_store_passes_with_deletes_over_http() {
 fn a_delete_that_has_no_effect_is_invalid() {
     run("-w plain-store --flaw keeps-deleted", 1, "(linearizable)");
 }
+
+#[needs("python3")]
+#[test]
+fn a_key_that_stays_unreadable_is_invalid() {
+    run("-w set --flaw corrupt --liveness 2s", 1, "unreadable (liveness)");
+}
