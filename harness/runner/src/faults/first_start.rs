@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use ordalia_nemesis::{CrashPoint, Fault, Schedule, TimedFault};
 use ordalia_node::NodeId;
+use ordalia_store::plan::span;
 use ordalia_supervisor::{CrashCountdown, CrashPointFilter, InterceptOptions, SyscallFault};
 use thiserror::Error;
 use tokio::net::TcpStream;
@@ -25,12 +26,14 @@ use crate::world::{POLL_INTERVAL, World};
 /// The number of points that one test tries, among the first [`MAX_POINTS`].
 const ATTEMPTS: u64 = 5;
 const MAX_POINTS: u64 = 16;
-/// The longest wait for a process to open its port.
+/// The longest wait for a process to open its port, unless it has been killed before.
 const START_LIMIT: Duration = Duration::from_secs(8);
 /// How long a process is watched after it has opened its port. Many servers read their data only then.
 const GRACE: Duration = Duration::from_millis(200);
 /// The same, as long as it is not known when the node first uses its data.
 const LONG_GRACE: Duration = Duration::from_secs(1);
+/// The most time that one poll can use up. If the controller is suspended or overloaded, the node probably is too.
+const MAX_POLL_TIME: Duration = Duration::from_millis(500);
 /// How often a node that counts on a watchdog may exit before it runs.
 const WATCHDOG_RETRIES: usize = 3;
 /// The number of the only fault of each supervisor here.
@@ -59,8 +62,6 @@ pub(crate) enum NotTested {
     NeedsPeers,
     #[error("the node refuses to start with an empty data directory a second time")]
     Remembers,
-    #[error("the node did not open its port within {START_LIMIT:?} after a crash")]
-    Slow,
     #[error(transparent)]
     Placement(#[from] PlacementError),
     #[error(transparent)]
@@ -68,10 +69,15 @@ pub(crate) enum NotTested {
 }
 
 /// Crashes the first node at a few points of its first start, if the schedule leaves the choice of crash points to Ordalia.
+/// After each crash, the node has the `liveness` limit or its start timeout, whichever is longer, to open its port.
 ///
 /// # Errors
 /// Fails if that is not possible with this node.
-pub(crate) async fn crash(world: &World<'_>, schedule: &Schedule) -> Result<Crashed, NotTested> {
+pub(crate) async fn crash(
+    world: &World<'_>,
+    schedule: &Schedule,
+    liveness: Duration,
+) -> Result<Crashed, NotTested> {
     let is_open = |timed: &TimedFault| match &timed.fault {
         Fault::Crash(crash) => matches!(crash.point, None | Some(CrashPoint::Rare)),
         _ => false,
@@ -79,7 +85,7 @@ pub(crate) async fn crash(world: &World<'_>, schedule: &Schedule) -> Result<Cras
     let is_wanted = schedule.faults.iter().any(is_open) && world.is_external() && world.info.site.is_here();
     let order = world.target.layout().start_order(schedule.nodes).concat();
     match order.first() {
-        Some(node) if is_wanted => FirstStart::new(world, *node)?.run().await,
+        Some(node) if is_wanted => FirstStart::new(world, *node, liveness)?.run().await,
         _ => Ok(Crashed::default()),
     }
 }
@@ -91,6 +97,8 @@ struct FirstStart {
     launch: LaunchSpec,
     seed: u64,
     retries: usize,
+    /// The longest wait for the node to open its port after a crash.
+    restart_limit: Duration,
 }
 
 /// How the wait for a starting process has ended.
@@ -103,7 +111,7 @@ enum Seen {
 }
 
 impl FirstStart {
-    fn new(world: &World<'_>, node: NodeId) -> Result<Self, NotTested> {
+    fn new(world: &World<'_>, node: NodeId, liveness: Duration) -> Result<Self, NotTested> {
         let mut launch = world.launch(node);
         // Only a directory that this test creates may be removed.
         let directory = &world.directories[&node];
@@ -122,7 +130,9 @@ impl FirstStart {
         launch.log_file = directory.join("first-start").join("node.log");
         launch.assertion_directory = None;
         let retries = if world.info.has_watchdog { WATCHDOG_RETRIES } else { 0 };
-        Ok(Self { node, address: world.addresses[&node], launch, seed: world.seed_of(FAULT, node), retries })
+        let restart_limit = liveness.max(world.info.timing.start).max(START_LIMIT);
+        let seed = world.seed_of(FAULT, node);
+        Ok(Self { node, address: world.addresses[&node], launch, seed, retries, restart_limit })
     }
 
     async fn run(&self) -> Result<Crashed, NotTested> {
@@ -143,7 +153,7 @@ impl FirstStart {
     /// Lets the node start without an interruption, and moves its data to `saved`.
     async fn save_complete_start(&self, saved: &Path) -> Result<(), NotTested> {
         let placement = self.start_empty(u64::MAX).await?;
-        if self.watch(&placement, LONG_GRACE).await? != Seen::Listening {
+        if self.watch(&placement, START_LIMIT, LONG_GRACE).await? != Seen::Listening {
             return Err(NotTested::NeedsPeers);
         }
         drop(placement);
@@ -162,7 +172,7 @@ impl FirstStart {
             let skip = untried.remove(position as usize);
             let begun = Instant::now();
             let placement = self.start_empty(skip).await?;
-            let point = match self.watch(&placement, grace).await? {
+            let point = match self.watch(&placement, START_LIMIT, grace).await? {
                 Seen::Stopped(point) => point,
                 Seen::Exited(_) => return Err(NotTested::Remembers),
                 Seen::Listening | Seen::Silent => {
@@ -172,14 +182,14 @@ impl FirstStart {
             };
             grace = GRACE + begun.elapsed().min(LONG_GRACE);
             crashed.points += 1;
-            let exit = match self.restart(placement, grace).await? {
-                Seen::Exited(exit) => exit,
-                Seen::Silent => return Err(NotTested::Slow),
+            let failure = match self.restart(placement, grace).await? {
+                Seen::Exited(exit) => exit.to_string(),
+                Seen::Silent => format!("it did not open its port within {}", span::text(self.restart_limit)),
                 Seen::Listening | Seen::Stopped(_) => continue,
             };
             self.run_control().await?;
             crashed.violation = Some(format!(
-                "{} was killed during its first start, {point}, and could not start again ({exit}); see first-start/node.log in its directory",
+                "{} was killed during its first start, {point}, and could not start again ({failure}); see first-start/node.log in its directory",
                 self.node
             ));
             break;
@@ -190,7 +200,7 @@ impl FirstStart {
     /// Checks that the node does start again if it is killed only after its first start.
     async fn run_control(&self) -> Result<(), NotTested> {
         let placement = self.start_empty(u64::MAX).await?;
-        if self.watch(&placement, LONG_GRACE).await? != Seen::Listening {
+        if self.watch(&placement, START_LIMIT, LONG_GRACE).await? != Seen::Listening {
             return Err(NotTested::Remembers);
         }
         if self.restart(placement, 3 * LONG_GRACE).await? != Seen::Listening {
@@ -206,7 +216,7 @@ impl FirstStart {
         let mut seen = Seen::Silent;
         for _ in 0..=self.retries {
             placement.start(self.node, &self.launch).await?;
-            seen = self.watch(&placement, grace).await?;
+            seen = self.watch(&placement, self.restart_limit, grace).await?;
             if !matches!(seen, Seen::Exited(_)) {
                 break;
             }
@@ -227,10 +237,12 @@ impl FirstStart {
         Ok(placement)
     }
 
-    async fn watch(&self, placement: &LocalPlacement, grace: Duration) -> io::Result<Seen> {
-        let mut deadline = Instant::now() + START_LIMIT;
+    /// Waits up to `limit` for the process to open its port, and then watches it for `grace`.
+    async fn watch(&self, placement: &LocalPlacement, limit: Duration, grace: Duration) -> io::Result<Seen> {
+        let mut remaining = limit;
         let mut is_listening = false;
-        while Instant::now() < deadline {
+        while !remaining.is_zero() {
+            let polled = Instant::now();
             sleep(POLL_INTERVAL).await;
             if let Some(exit) = placement.try_exit(self.node) {
                 return Ok(Seen::Exited(exit));
@@ -243,7 +255,9 @@ impl FirstStart {
             }
             if !is_listening && matches!(timeout(GRACE, TcpStream::connect(self.address)).await, Ok(Ok(_))) {
                 is_listening = true;
-                deadline = Instant::now() + grace;
+                remaining = grace;
+            } else {
+                remaining = remaining.saturating_sub(polled.elapsed().min(MAX_POLL_TIME));
             }
         }
         Ok(if is_listening { Seen::Listening } else { Seen::Silent })

@@ -318,7 +318,7 @@ impl Test<'_> {
 
     /// Records a violation if a node cannot start again after a crash during its first start.
     async fn crash_first_start(&mut self, world: &World<'_>) {
-        match first_start::crash(world, &self.settings.schedule).await {
+        match first_start::crash(world, &self.settings.schedule, self.settings.plan.liveness()).await {
             Ok(Crashed { violation: Some(why), .. }) => {
                 self.info.findings.push(Finding::violation(LIVENESS, "first-start", why))
             }

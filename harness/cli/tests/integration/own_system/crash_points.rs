@@ -2,13 +2,13 @@
 
 use std::fs;
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, nightly};
 use tempfile::TempDir;
 
 use crate::support::{expect_in, results};
 
 const FILE: &str = r#"
-options.update = { values = ["in-place", "rename", "registered", "slow-restart"] }
+options.update = { values = ["in-place", "hangs", "rename", "registered", "slow-restart"] }
 defaults = { rate = 50, workload = "plain-register" }
 node = { count = 1, command = "python3 rewriter.py {listen} {data} {update}" }
 client.protocol = "http"
@@ -70,6 +70,13 @@ const ANYWHERE: &str = "[[step]]\nafter = '1s'\nfault = 'crash'\nnodes = ['n1']\
 #[test]
 fn a_node_must_start_again_after_a_crash_during_its_first_start() {
     run(ANYWHERE, "--update in-place", 1, "n1 was killed during its first start");
+}
+
+#[needs("python3")]
+#[nightly]
+#[test]
+fn a_hang_after_a_crash_during_the_first_start_is_a_violation() {
+    run(ANYWHERE, "--update hangs --liveness 10s", 1, "it did not open its port within 20s");
 }
 
 #[needs("python3")]
