@@ -267,6 +267,11 @@ pub trait Workload: Send + Sync {
         ReplicaAgreement::Ignored
     }
 
+    /// Returns true if replicas may lag under every claim, so that only the final reads show whether they catch up.
+    fn is_eventually_consistent(&self) -> bool {
+        false
+    }
+
     /// Returns operations to run after the final reads, such as writes that distinguish a stale read from a
     /// lost commit. This is called again each time they complete, until it returns `None` or the liveness
     /// limit expires.

@@ -197,6 +197,10 @@ impl Workload for Replicated {
         if self.data.is_counter() { ReplicaAgreement::Awaited } else { ReplicaAgreement::Ignored }
     }
 
+    fn is_eventually_consistent(&self) -> bool {
+        true
+    }
+
     fn request(&self, op: &Op, _: u64) -> Body {
         let value = op.value.clone();
         Body::new(&match op.f {

@@ -180,6 +180,10 @@ impl Workload for Judged {
         self.workload.agreement(claim)
     }
 
+    fn is_eventually_consistent(&self) -> bool {
+        self.workload.is_eventually_consistent()
+    }
+
     fn follow_up(&self) -> Option<Box<dyn Generator>> {
         self.workload.follow_up()
     }

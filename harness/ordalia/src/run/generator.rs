@@ -11,7 +11,7 @@ use ordalia_store::plan::{Concurrency, FailoverExpectation, Mode, TestPlan};
 
 use super::cluster::Cluster;
 use super::rate::with_default_rate;
-use super::{check_schedule, fitting, random_schedule, wrong_faults};
+use super::{check_schedule, convergence, fitting, random_schedule, wrong_faults};
 use crate::Error;
 use crate::catalog::WorkloadDescriptor;
 use crate::script::Script;
@@ -49,7 +49,13 @@ impl Generator<'_> {
 
         let schedule = match recorded {
             Some(schedule) => self.fit_recorded(&mut plan, schedule)?,
-            None => self.fit_and_generate(&mut plan)?,
+            None => {
+                let mut schedule = self.fit_and_generate(&mut plan)?;
+                if plan.mode == Mode::Real && convergence::is_awaited(workload, &plan) {
+                    convergence::end_with_partition(&mut schedule);
+                }
+                schedule
+            }
         };
 
         // Write the remaining defaults into the plan, so that the stored plan and the command name them explicitly.

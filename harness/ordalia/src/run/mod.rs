@@ -7,6 +7,8 @@ mod claim;
 #[cfg(feature = "real")]
 mod cluster;
 #[cfg(feature = "real")]
+mod convergence;
+#[cfg(feature = "real")]
 mod cross_check;
 #[cfg(feature = "real")]
 pub(crate) mod fitting;
