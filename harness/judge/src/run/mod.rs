@@ -16,6 +16,7 @@ mod interference;
 mod liveness;
 mod names;
 mod online;
+mod outages;
 mod preload;
 mod probe;
 mod recorded;
@@ -151,6 +152,7 @@ fn judge_properties(
     verdict.add(faults::FAULTS, faults::judge_faults(run.info, run.schedule, run.faults));
     verdict.add("run", completion::judge_run(run.info, run.is_torn));
     let mut liveness = liveness::judge_liveness(run.info, &final_phase, run.history);
+    outages::judge_outages(run, &mut liveness);
     capacity::excuse_full_store(run.info, run.schedule, &mut liveness);
     verdict.add(LIVENESS, liveness);
     if let Some(judgement) = preload::judge_preload(run.info) {

@@ -5,7 +5,8 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ordalia_nemesis::Schedule;
+use ordalia_history::FaultEffect;
+use ordalia_nemesis::{Schedule, WaitCondition};
 use ordalia_node::NodeGroup;
 use ordalia_store::plan::{Command, span};
 use ordalia_store::record::write_json;
@@ -80,7 +81,8 @@ impl Test<'_> {
         let ending = Ending::default();
         let mut load_ended = ending.end_load.subscribe();
         let faults_stopped = ending.stop_faults.subscribe();
-        let mut driver = FaultInjector::new(world, &journal, &self.schedule, recorder.start(), service);
+        let planned = with_patient_restarts(&self.schedule, plan.liveness());
+        let mut driver = FaultInjector::new(world, &journal, &planned, recorder.start(), service);
         let recovery_time = plan.recovery_time.unwrap_or_default();
         if self.settings.is_calibration {
             driver.calibration = Some(Calibration::new(recovery_time));
@@ -284,6 +286,21 @@ impl Test<'_> {
             });
         }
     }
+}
+
+/// Lets each generated restart wait at least `liveness` for the cluster to recover from the earlier faults. A restart would
+/// repair a hung cluster before the verdict can hold that against it.
+fn with_patient_restarts(schedule: &Schedule, liveness: Duration) -> Schedule {
+    let mut patient = schedule.clone();
+    for timed in patient.faults.iter_mut().skip(1) {
+        if schedule.seed.is_some()
+            && timed.fault.effects().contains(&FaultEffect::EndsProcess)
+            && let Some(WaitCondition::Recovery { limit_ms }) = &mut timed.wait
+        {
+            *limit_ms = span::in_ms(liveness).max(*limit_ms);
+        }
+    }
+    patient
 }
 
 /// The operations per second between the first and the last reading. A reading is a time and the completions until then.

@@ -18,6 +18,7 @@ mod impostors;
 mod lock_library;
 mod maelstrom;
 mod operations;
+mod outages;
 mod overrides;
 mod programs;
 mod redaction;

@@ -2,13 +2,18 @@
 
 import http.server
 import json
+import signal
 import sys
 
 listen, flaw = sys.argv[1:]
 values = {}
+resumptions = []
+signal.signal(signal.SIGCONT, lambda *_: resumptions.append(True))
 
 
 def respond(method, key, body):
+    if resumptions and flaw == "stuck-after-pause":
+        return 500, "stuck"
     if method == "PUT":
         values[key] = body
     elif key not in values:

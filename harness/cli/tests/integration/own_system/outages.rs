@@ -1,0 +1,24 @@
+//! Outages that last until a later fault restarts the nodes.
+
+use std::fs;
+
+use ordalia_tiers::{needs, nightly};
+
+use crate::support::{expect_in, results};
+
+#[needs("python3")]
+#[nightly]
+#[test]
+fn a_restart_waits_until_an_outage_is_a_violation() {
+    let directory = results();
+    for (name, text) in [
+        ("shelf.py", include_str!("shelf.py")),
+        ("shelf.toml", include_str!("shelf.toml")),
+        ("faults.json", include_str!("pause_then_kill.json")),
+    ] {
+        fs::write(directory.path().join(name), text).unwrap();
+    }
+    let command = "run shelf.toml -w register --flaw stuck-after-pause --schedule faults.json --liveness 2s -t 5s \
+                   -r 50 -c 1";
+    expect_in(directory.path(), command, 1, "no write was served in the");
+}
