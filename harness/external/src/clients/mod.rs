@@ -19,6 +19,7 @@ mod response;
 mod rows;
 #[cfg(any(feature = "postgres", feature = "mysql"))]
 mod sql;
+mod steps;
 mod versioned;
 pub mod zookeeper;
 

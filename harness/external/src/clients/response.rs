@@ -8,10 +8,11 @@ use ordalia_history::OpError;
 use ordalia_node::{Body, ErrorCode, Value};
 use ordalia_runner::target::canonical;
 use ordalia_store::record::ACCESS_DENIED;
+use ordalia_vocabulary::txn::MicroOp;
 use serde_json::json;
 
 use super::call::{Outcome, refused};
-use super::rows;
+use super::{rows, steps};
 use crate::error::malformed;
 use crate::excerpt;
 use crate::file::{Errors, Pattern, Pointer, RequestSpec};
@@ -90,6 +91,7 @@ impl RawResponse {
             }
             "read" | "cas" | "delete" if is(&errors.absent) => ErrorCode::KeyDoesNotExist,
             "cas" | "acquire" | "release" if is(&errors.mismatch) => ErrorCode::PreconditionFailed,
+            _ if is(&errors.conflict) => ErrorCode::TxnConflict,
             _ if is(&errors.definite) => ErrorCode::TemporarilyUnavailable,
             _ => return None,
         };
@@ -145,13 +147,19 @@ impl RawResponse {
             Some(pointer) => self.part(kind, pointer, values)?,
             None => self.text.trim().into(),
         };
-        if kind != "scan" {
+        if kind != "scan" && kind != "txn" {
             return self.decoded(kind, spec, result);
         }
 
         // Only the outer text is parsed here. A key must stay a text, even if it looks like a number.
         let parsed: Option<Value> = result.as_str().and_then(|text| serde_json::from_str(text).ok());
         let result = parsed.unwrap_or(result);
+        if kind == "txn" {
+            let sent: Vec<MicroOp> =
+                values.get("txn").and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
+            let wrong = || self.malformed(kind, &format!("expected {}", steps::FORMS));
+            return Ok(json!(steps::complete(sent, &result).ok_or_else(wrong)?));
+        }
         let wrong = || self.malformed(kind, &format!("expected {}", rows::FORMS));
         let mut listed = Vec::new();
         for (key, value) in rows::parse(&result).ok_or_else(wrong)? {
@@ -194,7 +202,7 @@ mod tests {
     use super::*;
 
     fn meaning(kind: &str, status: i64, text: &str) -> String {
-        let errors = "absent = [404]\nmismatch = ['\"ok\":false']\ndefinite = [503]\nunknown = ['timed out']\nredirect = [421]\nleader = '/leader'";
+        let errors = "absent = [404]\nmismatch = ['\"ok\":false']\nconflict = [409]\ndefinite = [503]\nunknown = ['timed out']\nredirect = [421]\nleader = '/leader'";
         let answer = RawResponse {
             number: Some(status),
             is_error: status != 200,
@@ -242,6 +250,8 @@ mod tests {
             ("write", 503, "replication timed out", "crash"),
             ("write", 421, r#"{"leader": "n2"}"#, "n2"),
             ("cas", 200, r#"{"ok": false}"#, "precondition-failed"),
+            ("txn", 409, "", "txn-conflict"),
+            ("txn", 404, "", "crash"),
             ("read", 404, "", "key-does-not-exist"),
             ("read", 200, r#"{"v": null}"#, "key-does-not-exist"),
             ("read", 200, r#"{"v": "7"}"#, r#"{"type":"read_ok","value":7}"#),

@@ -378,6 +378,7 @@ impl Check<'_> {
                     "token"
                 }
                 "scan" => "start_key",
+                "txn" => "txn",
                 _ if fields.contains(&"key") => "key",
                 _ => continue,
             };
@@ -641,6 +642,11 @@ impl Check<'_> {
                 types.contains(&kind.as_str()),
                 &["requests", kind],
                 unknown("request", kind, types),
+            )?;
+            self.demand(
+                kind != "txn" || !request.base64,
+                &["requests", kind, "base64"],
+                "the results of a transaction cannot be base64-encoded",
             )?;
             if self.file.client.protocol == Protocol::Redis {
                 self.demand(

@@ -93,6 +93,8 @@ pub(crate) struct Errors {
     pub absent: Vec<Pattern>,
     /// Responses that mean a cas found a different value, or another client holds the lock.
     pub mismatch: Vec<Pattern>,
+    /// Responses that mean the request was aborted because it conflicted with another transaction.
+    pub conflict: Vec<Pattern>,
     /// Responses that mean the request did not take effect and never will.
     pub definite: Vec<Pattern>,
     /// A JSON pointer to the destination node in a redirect response.
@@ -163,12 +165,13 @@ impl ClientSpec {
 impl RequestSpec {
     /// The requests that a target file can define, each with its type, its placeholders and its response
     /// field.
-    pub const TYPES: [(&str, &[&str], Option<&str>); 10] = [
+    pub const TYPES: [(&str, &[&str], Option<&str>); 11] = [
         ("read", &["key"], Some("value")),
         ("write", &["key", "value"], None),
         ("cas", &["key", "from", "to"], None),
         ("delete", &["key"], None),
         ("scan", &["start_key", "end_key"], Some("rows")),
+        ("txn", &["txn"], Some("txn")),
         ("add", &["element", "delta"], None),
         ("generate", &[], Some("id")),
         ("echo", &["echo"], Some("echo")),

@@ -11,9 +11,17 @@ resumptions = []
 signal.signal(signal.SIGCONT, lambda *_: resumptions.append(True))
 
 
+def execute(verb, key, value):
+    if verb == "append":
+        values[key] = values.get(key, []) + [value[:100] if flaw == "truncates" else value]
+    return values.get(key)
+
+
 def respond(method, key, body):
     if resumptions and flaw == "stuck-after-pause":
         return 500, "stuck"
+    if key == "txn":
+        return 200, {"results": [execute(*step) for step in body["steps"]]}
     if method == "PUT":
         values[key] = body
     elif key not in values:

@@ -38,3 +38,15 @@ fn a_delete_that_has_no_effect_is_invalid() {
 fn a_key_that_stays_unreadable_is_invalid() {
     run("-w set --flaw corrupt --liveness 2s", 1, "unreadable (liveness)");
 }
+
+#[needs("python3")]
+#[test]
+fn a_correct_store_passes_with_transactions_over_http() {
+    run("-w list-append", 0, "strict-serializable");
+}
+
+#[needs("python3")]
+#[test]
+fn a_truncated_list_element_is_invalid() {
+    run("-w list-append --value-size 200 --flaw truncates", 1, "garbage-read");
+}
