@@ -141,7 +141,7 @@ impl Injection {
             Injection::Restart { nodes, to: Some(Version::New) } => around.were(nodes, "upgraded"),
             Injection::Restart { nodes, to: Some(Version::Old) } => around.were(nodes, "downgraded"),
             Injection::Restart { nodes, to: None } => around.were(nodes, "stopped and restarted"),
-            Injection::Custom { name, nodes } => around.were(nodes, &format!("hit by the {name} fault")),
+            Injection::Custom { name, nodes, .. } => around.were(nodes, &format!("hit by the {name} fault")),
             Injection::Links { links, change } => describe_links(links, *change, around),
         }
     }

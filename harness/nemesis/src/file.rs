@@ -174,8 +174,11 @@ mod tests {
     #[test]
     fn unknown_fields_are_refused_in_every_kind_of_fault() {
         for kind in crate::FaultKind::ALL {
-            let custom =
-                vec![crate::CustomKind { name: "compact".to_owned(), selection: crate::NodeSelection::One }];
+            let custom = vec![crate::CustomKind {
+                name: "compact".to_owned(),
+                selection: crate::NodeSelection::One,
+                is_event: true,
+            }];
             let profile = crate::Profile { custom, ..crate::Profile::new([*kind]) };
             let drawn = crate::generate(1, 5, 30_000, &profile).to_json();
             let typo = drawn.replacen("\"kind\":", "\"typo\":1,\"kind\":", 1);

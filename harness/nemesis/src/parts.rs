@@ -189,6 +189,9 @@ pub enum Injection {
         name: String,
         /// The nodes for which it is started.
         nodes: Vec<NodeId>,
+        /// How often a one-off event is repeated.
+        #[serde(default, skip_serializing_if = "is_zero")]
+        repeats: u64,
     },
 }
 

@@ -36,6 +36,8 @@ pub struct Profile {
     pub agenda: crate::GuaranteedFaults,
     /// Whether the seed chose the kinds, so that a schedule need not contain each of them.
     pub is_sampled: bool,
+    /// Whether this is one of many short tests, as in a search. Its administrative operations then come in bursts.
+    pub is_randomized: bool,
     /// Whether the list contains `all`, which requests only the kinds that are possible in the cluster.
     pub has_all: bool,
     /// Whether the agenda must demonstrate a failover, if these faults can cause one.
@@ -126,6 +128,7 @@ impl Profile {
             pace: None,
             agenda: crate::GuaranteedFaults::Empty,
             is_sampled: false,
+            is_randomized: false,
             has_all: false,
             needs_failover: false,
             damaged_nodes: None,

@@ -34,6 +34,8 @@ pub(crate) struct FaultSampler {
     pub(crate) upgraded: Vec<NodeId>,
     /// The custom faults, next one first. If there are none, this fault kind is never sampled.
     pub(crate) custom: VecDeque<CustomKind>,
+    /// Whether the custom faults that are one-off events come in bursts.
+    pub(crate) has_bursts: bool,
 }
 
 impl FaultSampler {
@@ -51,6 +53,7 @@ impl FaultSampler {
             damaged_nodes: None,
             upgraded: Vec::new(),
             custom: VecDeque::new(),
+            has_bursts: false,
         }
     }
 

@@ -519,8 +519,11 @@ mod tests {
 
     #[test]
     fn custom_faults_are_named_like_kinds_and_take_turns() {
-        let kind =
-            |name: &str| crate::CustomKind { name: name.to_owned(), selection: crate::NodeSelection::One };
+        let kind = |name: &str| crate::CustomKind {
+            name: name.to_owned(),
+            selection: crate::NodeSelection::One,
+            is_event: true,
+        };
         let custom = vec![kind("compact"), kind("failover")];
         let declared = vec![FaultKind::Custom];
         let scope = real().supporting(FaultCapabilities { custom, declared, ..FaultCapabilities::default() });

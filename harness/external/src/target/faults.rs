@@ -71,7 +71,11 @@ pub(super) fn support(file: &Description, options: &Values) -> FaultCapabilities
         declared: with(true),
         versions,
         custom: custom
-            .map(|(name, fault)| CustomKind { name: name.clone(), selection: fault.nodes })
+            .map(|(name, fault)| CustomKind {
+                name: name.clone(),
+                selection: fault.nodes,
+                is_event: fault.stop.is_none() && !fault.exits,
+            })
             .collect(),
         default_variants: [
             (FaultKind::Disk, disk.collect()),

@@ -101,7 +101,7 @@ pub(super) fn items(
         items.extend(other_leaders(subject, profile, unit_ms, rng));
     }
     // A search leaves this to its tests without partitions. A slow system gets too few random faults to have it by chance.
-    let is_about_restarts = profile.is_sampled && !profile.kinds.contains_key(&FaultKind::Partition);
+    let is_about_restarts = profile.is_randomized && !profile.kinds.contains_key(&FaultKind::Partition);
     if is_full || (is_about_restarts && !has_presets) {
         // Only if all copies of a write are hit at once does it matter whether they were durable.
         let whole = |kind: FaultKind| {

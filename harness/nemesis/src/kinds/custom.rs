@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::definition::{Definition, KindInfo, Trait, weighted};
 use crate::label::targets_label;
 use crate::selection::NodeSelection;
-use crate::{Injection, Roles, Targets};
+use crate::{Fault, Injection, Roles, Targets};
 
 /// Starts a target-defined fault. Healing stops it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,6 +17,14 @@ pub struct Custom {
     pub name: String,
     /// The nodes for which it is started.
     pub targets: Targets,
+    /// How often a one-off event is repeated in quick succession, after it has taken effect once.
+    #[serde(default, skip_serializing_if = "crate::parts::is_zero")]
+    pub repeats: u64,
+}
+
+impl Custom {
+    /// The number of repeats in a burst. Many bugs need an operation to be undone by a later one, such as a shard that returns.
+    pub(crate) const BURST_REPEATS: u64 = 20;
 }
 
 /// What the nemesis knows about a fault that a target defines.
@@ -26,6 +34,8 @@ pub struct CustomKind {
     pub name: String,
     /// How the fault's nodes are selected.
     pub selection: NodeSelection,
+    /// Whether the fault is a one-off event, such as a compaction, rather than a state or an exit.
+    pub is_event: bool,
 }
 
 pub(crate) const INFO: KindInfo = KindInfo {
@@ -39,17 +49,24 @@ pub(crate) const INFO: KindInfo = KindInfo {
     variants: &[],
     table: &[weighted("", 1, 300, 2500)],
     draw: |_, draw| {
-        let CustomKind { name, selection } = draw.custom_kind();
-        Custom { name, targets: draw.targets_in(0, selection) }.into()
+        let CustomKind { name, selection, is_event } = draw.custom_kind();
+        let repeats = if is_event && draw.has_bursts { Custom::BURST_REPEATS } else { 0 };
+        Custom { name, targets: draw.targets_in(0, selection), repeats }.into()
     },
 };
 
 impl Definition for Custom {
     fn resolve(&self, roles: &Roles, _: &[NodeId]) -> Option<Injection> {
-        self.targets.resolve(roles).map(|nodes| Injection::Custom { name: self.name.clone(), nodes })
+        let nodes = self.targets.resolve(roles)?;
+        Some(Injection::Custom { name: self.name.clone(), nodes, repeats: self.repeats })
     }
 
     fn label(&self, resolved: Option<&Injection>) -> String {
-        format!("{} {}", self.name, targets_label(&self.targets, resolved))
+        let burst = if self.repeats > 0 { ", in a burst" } else { "" };
+        format!("{} {}{burst}", self.name, targets_label(&self.targets, resolved))
+    }
+
+    fn simpler(&self) -> Vec<Fault> {
+        if self.repeats == 0 { Vec::new() } else { vec![Self { repeats: 0, ..self.clone() }.into()] }
     }
 }

@@ -25,6 +25,7 @@ impl<'a> SingleFaults<'a> {
             draw.limit_damage(nodes);
         }
         draw.custom.extend(profile.custom.iter().cloned());
+        draw.has_bursts = profile.is_randomized;
         let nodes = u16::try_from(draw.nodes.len()).unwrap_or(u16::MAX);
         let table = FaultTable::new(profile, nodes, draw.has_leader, &subject.groups);
         // Only a minority of the first group may be taken down permanently.

@@ -78,6 +78,7 @@ pub(crate) fn timed_profile(profile: Profile, plan: &TestPlan) -> Profile {
         fixed_ms: plan.fault_duration.map(span::in_ms),
         pace,
         agenda,
+        is_randomized: plan.randomize,
         ..profile
     }
 }

@@ -35,6 +35,12 @@ const STEADY: Duration = Duration::from_millis(1100);
 /// The time between two looks at a proof.
 const PERIOD: Duration = Duration::from_millis(200);
 
+/// The time between two events of a burst.
+const REPEAT_DELAY: Duration = Duration::from_millis(40);
+
+/// No event of a burst starts after this time, so that a slow command does not hold up the schedule.
+const BURST_LIMIT: Duration = Duration::from_secs(2);
+
 /// The maximum length of a response quoted as evidence, in characters.
 const SHOWN: usize = 200;
 
@@ -51,7 +57,12 @@ struct Instance<'a> {
 }
 
 impl Started {
-    pub(super) async fn begin(&self, world: &World<'_>, fault: u64, name: &str, nodes: &[NodeId]) -> Outcome {
+    pub(super) async fn begin(
+        &self,
+        world: &World<'_>,
+        (fault, name, nodes): (u64, &str, &[NodeId]),
+        repeats: u64,
+    ) -> Outcome {
         let Some(faults) = world.target.custom_faults() else {
             return Outcome::failed("this target defines no faults");
         };
@@ -73,7 +84,13 @@ impl Started {
                 return instance.run_start().await.map_or_else(missed, |()| Outcome::default());
             }
             match instance.before().await {
-                Ok(before) => instance.start(before).await.unwrap_or_else(missed),
+                Ok(before) => {
+                    let started = instance.start(before).await;
+                    if started.is_ok() && faults.shape(name) == CustomFaultEffect::Event {
+                        instance.repeat(repeats).await;
+                    }
+                    started.unwrap_or_else(missed)
+                }
                 Err(why) => {
                     lock(&self.0).remove(&(name.to_owned(), node));
                     missed(why)
@@ -191,6 +208,19 @@ impl Instance<'_> {
                     )));
                 }
             }
+        }
+    }
+
+    /// Runs the start command again and again. The first occurrence is the evidence, so these need no proof.
+    async fn repeat(&self, repeats: u64) {
+        let begun = Instant::now();
+        for _ in 0..repeats {
+            sleep(REPEAT_DELAY).await;
+            if begun.elapsed() > BURST_LIMIT || self.world.placement.pid(self.node).is_none() {
+                return;
+            }
+            // The system may reject an operation while the previous one is in progress.
+            let _ = self.run_start().await;
         }
     }
 

@@ -439,7 +439,9 @@ impl<'a> FaultInjector<'a> {
         match injection {
             Injection::Leave { nodes, one_by_one } => self.membership.begin(fault, nodes, *one_by_one),
             Injection::Restart { .. } => Outcome::default(),
-            Injection::Custom { name, nodes } => self.custom.begin(self.world, fault, name, nodes).await,
+            Injection::Custom { name, nodes, repeats } => {
+                self.custom.begin(self.world, (fault, name, nodes), *repeats).await
+            }
             Injection::CutClients(nodes) => self.world.network.cut_clients(fault, nodes).await,
             Injection::Kill(nodes) => self.processes.kill(fault, nodes).await,
             Injection::Pause(nodes) => self.processes.pause(fault, nodes).await,
@@ -492,7 +494,7 @@ impl<'a> FaultInjector<'a> {
             }
             Injection::Leave { nodes, .. } => self.patiently(self.membership.end(fault, nodes)).await,
             Injection::Restart { nodes, to } => self.restarts.run(&self.processes, fault, nodes, *to).await,
-            Injection::Custom { name, nodes } => {
+            Injection::Custom { name, nodes, .. } => {
                 self.patiently(self.custom.end(self.world, (fault, name, nodes), &|| self.is_disturbed()))
                     .await
             }
