@@ -21,13 +21,15 @@ pub(crate) const NETWORK: OptionInfo = OptionInfo::one_of(
     "whether network faults are injected using TCP proxies or network namespaces",
 );
 
-/// The usual workloads, each with the requests that it needs. A file gets the first one for which it offers all of them.
+/// The usual workloads, each with the requests that it sends.
 const WORKLOADS: &[(&str, &[&str])] = &[
     (Programs::WORKLOAD, &[Programs::REQUEST]),
     ("list-append", &["txn"]),
     ("register", &["read", "write", "cas"]),
     ("plain-register", &["read", "write"]),
     ("durability", &["read", "cas"]),
+    ("store", &["read", "write", "cas", "delete"]),
+    ("scan", &["read", "write", "delete", "scan"]),
     ("lock", &["acquire", "release"]),
     ("lease", &["grant_lease", "keep_alive", "read_lease"]),
     ("broadcast", &["topology", "broadcast", "read"]),
@@ -44,6 +46,9 @@ const WORKLOADS: &[(&str, &[&str])] = &[
     ("unique-ids", &["generate"]),
     ("echo", &["echo"]),
 ];
+
+/// The workloads in which `read` returns a whole collection. They cannot share a client with a workload that reads keys.
+const KEYLESS_READS: [&str; 2] = ["broadcast", "g-set"];
 
 #[derive(Debug)]
 pub(crate) struct Described {
@@ -118,25 +123,52 @@ impl Described {
             options: description.options.iter().map(option).chain(site_option).collect(),
             bugs: &[],
         };
-        let defaults = defaults(&description, &info, &directory);
+        let defaults = defaults(&description, &directory);
         Ok(Self { source, directory, beside: &[], defaults, info, description })
     }
 }
 
 /// Returns the `[defaults]` table, adding a node count and, if one fits, a workload. `directory` contains the
 /// file.
-fn defaults(file: &Description, info: &TargetDeclaration, directory: &Path) -> TestPlan {
+fn defaults(file: &Description, directory: &Path) -> TestPlan {
     let given = &file.defaults.0;
     let (counted, has_rest) = file.counted();
-    let is_supported = |request: &&str| info.supports.iter().any(|kind| kind == request);
-    let fitting = WORKLOADS.iter().find(|(_, requests)| requests.iter().all(is_supported));
     let default_nodes = if has_rest { counted.saturating_add(1).max(3) } else { counted };
     TestPlan {
-        workload: given.workload.clone().or_else(|| fitting.map(|(name, _)| (*name).to_owned())),
+        workload: workloads(file).into_iter().next(),
         nodes: file.listed_nodes().map(|count| count as u16).or(given.nodes).or(Some(default_nodes)),
         schedule: given.schedule.as_ref().map(|schedule| directory.join(schedule)),
         ..given.clone()
     }
+}
+
+/// Returns the workload that a file names, or else the usual workloads that together send each of its requests.
+fn workloads(file: &Description) -> Vec<String> {
+    if let Some(named) = &file.defaults.0.workload {
+        return vec![named.clone()];
+    }
+    // A built-in client can send more than the system behind it may support or guarantee.
+    let is_declared = file.client.operations.is_some() || !file.requests.is_empty();
+    let names = covering_workloads(&file.operations(), is_declared);
+    names.into_iter().map(str::to_owned).collect()
+}
+
+/// Selects each workload that sends a request that the earlier ones do not. Unless the `offered` requests are declared, the
+/// later workloads must build on the requests of the earlier ones.
+fn covering_workloads(offered: &[String], is_declared: bool) -> Vec<&'static str> {
+    let mut names = Vec::new();
+    let mut sent: Vec<&str> = Vec::new();
+    for (name, requests) in WORKLOADS {
+        let is_supported = requests.iter().all(|request| offered.iter().any(|kind| kind == request));
+        let shared = requests.iter().filter(|request| sent.contains(request)).count();
+        let is_compatible =
+            if shared > 0 { !KEYLESS_READS.contains(name) } else { is_declared || sent.is_empty() };
+        if is_supported && is_compatible && shared < requests.len() {
+            names.push(*name);
+            sent.extend(*requests);
+        }
+    }
+    names
 }
 
 impl System for Described {
@@ -155,10 +187,14 @@ impl System for Described {
             source: self.source.clone(),
             directory: self.directory.clone(),
             beside: self.beside,
-            defaults: defaults(&description, &info, &self.directory),
+            defaults: defaults(&description, &self.directory),
             info,
             description,
         })))
+    }
+
+    fn workloads(&self) -> Vec<String> {
+        workloads(&self.description)
     }
 
     fn is_resizable(&self) -> bool {
@@ -225,5 +261,29 @@ impl System for Described {
             &self.description,
             &self.info.supports.iter().map(String::as_str).collect::<Vec<_>>(),
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn selected(offered: &str, is_declared: bool) -> Vec<&'static str> {
+        covering_workloads(&Vec::from_iter(offered.split(' ').map(str::to_owned)), is_declared)
+    }
+
+    #[test]
+    fn transactions_do_not_hide_the_other_declared_operations() {
+        assert_eq!(selected("read write cas delete txn", true), ["list-append", "register", "store"]);
+    }
+
+    #[test]
+    fn a_built_in_client_does_not_declare_unrelated_operations() {
+        assert_eq!(selected("read write cas delete acquire release", false), ["register", "store"]);
+    }
+
+    #[test]
+    fn a_read_of_a_key_is_not_taken_for_a_read_of_a_set() {
+        assert_eq!(selected("read write add", true), ["plain-register"]);
     }
 }

@@ -33,16 +33,16 @@ mod evidence;
 mod run;
 
 pub use coverage::{
-    BatchVerdict, COVERAGE, Coverage, CoverageEntry, CoveragePool, CoverageShortfall, FailoverAttempt,
-    FailoverOutcome, Requirement, RequirementScope, RunVerdict, TOO_FEW, is_shortage, may_hide_violation,
-    requirements,
+    BatchVerdict, COVERAGE, Coverage, CoverageEntry, CoveragePool, CoverageShortfall, Exposure,
+    FailoverAttempt, FailoverOutcome, Requirement, RequirementScope, RunVerdict, TOO_FEW, is_shortage,
+    may_hide_violation, requirements,
 };
 pub use evidence::{
     LossCount, Stats, WriteCounts, WriteDetails, judge_opaque_keys, require_observation, violation_size,
 };
 pub use run::{
     ASSERTIONS, CLIENTS, CONTROLLER_STALLED, ClientExceptions, FailingOperationTypes, FaultLimitations,
-    JUDGEMENTS, LIVENESS, REQUIRED_AVAILABILITY, RESPONSES, RecordedRun, STATUS, STORE_FULL,
+    JUDGEMENTS, LIVENESS, NO_PRELOAD, REQUIRED_AVAILABILITY, RESPONSES, RecordedRun, STATUS, STORE_FULL,
     StatusCheckCaveats, SuspectFaults, find_shortfall, judge, judge_claim, judge_directory,
     withdraw_unconverged,
 };

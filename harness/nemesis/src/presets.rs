@@ -98,8 +98,8 @@ impl Preset {
         }
     }
 
-    /// The kinds of fault that it needs.
-    pub(crate) fn kinds(self) -> &'static [FaultKind] {
+    /// Returns the fault kinds that the preset needs.
+    pub fn kinds(self) -> &'static [FaultKind] {
         self.mix().kinds
     }
 

@@ -52,7 +52,7 @@ pub(super) fn with_drawn_defaults(command: clap::Command) -> clap::Command {
             // A search is always randomized.
             "randomize" => return flag.hide(true),
             "time-limit" => "8s per test, or longer for slow systems",
-            "workload" => "from the target file, or randomized for built-in targets",
+            "workload" => "each workload that the target's operations and guarantees cover",
             "nodes" => "from the target file if set, otherwise randomized",
             "burst-period" => "randomized per test",
             name if DRAWN.contains(&name) => "from the target file, or randomized per test",

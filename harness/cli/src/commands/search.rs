@@ -1,19 +1,21 @@
 //! `ordalia search`: many short tests with real processes, until one has a finding.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::time::Duration;
 
 use ordalia::Catalog;
-use ordalia::search::{Search, SearchSettings, SearchSummary, SearchTestResult, SearchWatcher};
+use ordalia::search::{Search, SearchSettings, SearchSummary, SearchTestResult, SearchWatcher, TestChoice};
 use ordalia_campaign::shard::Shards;
-use ordalia_history::verdict::text::{many, one_line, shorten};
+use ordalia_history::verdict::text::{bytes, duration, many, one_line, shorten};
+use ordalia_judge::Exposure;
 use ordalia_store::plan::{TestPlan, span};
 use ordalia_store::record::RunDirectory;
 
 use crate::args::{LimitArgs, SearchArgs};
 use crate::commands::batch::{self, BatchSize, Outputs, Submitter, print_note};
 use crate::commands::run::note_shrink;
+use crate::commands::table::table;
 use crate::commands::{consent, interrupt};
 use crate::exit::Outcome;
 use crate::streams::{note, print_json, stdout, wrapped};
@@ -98,18 +100,18 @@ fn after(tested: &SearchTestResult) -> String {
     span::text(Duration::from_secs(tested.after_ms / 1_000))
 }
 
-/// `1m12s · test 14 · seed 7 · leader-cut · valid`
+/// `1m12s · test 14 · seed 7 · register · blackouts · valid`
 fn show(tests: &[SearchTestResult]) {
     let Some(last) = tests.last() else { return };
     let why = last.why.as_ref().map(|why| format!(" · {}", shorten(why, 160))).unwrap_or_default();
-    note!(
-        "{} · test {} · seed {} · {} · {}{why}",
-        after(last),
-        tests.len(),
-        last.seed,
-        last.profile,
-        if last.is_thin() { "thin".to_owned() } else { last.verdict.to_string() }
-    );
+    let outcome = if last.exceeds_limit {
+        "too large for the system".to_owned()
+    } else if last.is_thin() {
+        format!("thin{why}")
+    } else {
+        format!("{}{why}", last.verdict)
+    };
+    note!("{} · test {} · seed {} · {} · {outcome}", after(last), tests.len(), last.seed, last.choice,);
 }
 
 /// `kill 3, pause 2`
@@ -120,20 +122,67 @@ fn counted(counts: &BTreeMap<String, u64>) -> String {
     Vec::from_iter(counts.iter().map(|(name, count)| format!("{name} {count}"))).join(", ")
 }
 
+/// The matrix of faults against operations, and the largest magnitudes.
+fn describe_exposure(exposure: &Exposure) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (position, row) in coverage_matrix(exposure).lines().enumerate() {
+        lines.push(format!("{:12}{row}", if position == 0 { "coverage" } else { "" }));
+    }
+    let largest = [
+        (exposure.value_bytes, format!("a value of {}", bytes(exposure.value_bytes))),
+        (exposure.written_bytes, format!("{} written in one test", bytes(exposure.written_bytes))),
+        (exposure.outage_ns, format!("an outage of {}", duration(exposure.outage_ns))),
+        (exposure.process_age_ns, format!("a process age of {}", duration(exposure.process_age_ns))),
+    ];
+    let reached = Vec::from_iter(largest.into_iter().filter(|(size, _)| *size > 0).map(|(_, phrase)| phrase));
+    if !reached.is_empty() {
+        lines.push(format!("largest     {}", reached.join("; ")));
+    }
+    lines
+}
+
+/// A table of how many faults of each kind each operation met. Empty if no fault took effect.
+fn coverage_matrix(exposure: &Exposure) -> String {
+    let by_operation = &exposure.faults_by_operation;
+    let faults = Vec::from_iter(BTreeSet::from_iter(by_operation.values().flat_map(BTreeMap::keys)));
+    if faults.is_empty() {
+        return String::new();
+    }
+    let mut rows =
+        vec![Vec::from_iter([String::new()].into_iter().chain(faults.iter().map(|name| (*name).clone())))];
+    for (operation, met) in by_operation {
+        let counts = faults.iter().map(|fault| met.get(*fault).map_or("-".to_owned(), u64::to_string));
+        rows.push([operation.clone()].into_iter().chain(counts).collect());
+    }
+    // The longer list goes down the page.
+    if faults.len() > by_operation.len() {
+        rows =
+            (0..=faults.len()).map(|column| rows.iter().map(|row| row[column].clone()).collect()).collect();
+    }
+    let numbers = Vec::from_iter(1..rows[0].len());
+    table(rows, &numbers)
+}
+
 fn text(searched: &SearchSummary) -> String {
     let tests = many(searched.tests, "test");
     let mut lines = Vec::new();
     if let Some(found) = &searched.finding {
-        let SearchTestResult { seed, profile, .. } = found;
+        let SearchTestResult { seed, choice, .. } = found;
+        let what = if choice.scenario == TestChoice::CALIBRATION {
+            choice.scenario.clone()
+        } else {
+            choice.to_string()
+        };
         lines.push(format!(
-            "search      found a violation after {} and {tests}, with seed {seed} ({profile})",
+            "search      found a violation after {} and {tests}, with seed {seed} ({what})",
             after(found)
         ));
     } else {
         let verdict = searched.verdict.to_string().to_uppercase();
         let unknown = searched.unknown.len();
         lines.push(format!("search      {verdict}: no violation in {tests}; {unknown} unknown"));
-        lines.push(format!("profiles    {}", counted(&searched.profiles)));
+        lines.push(format!("scenarios   {}", counted(&searched.scenarios)));
+        lines.extend(describe_exposure(&searched.exposure));
         lines.extend(batch::describe_coverage(&searched.coverage).lines().map(str::to_owned));
         for what in &searched.left_out {
             lines.push(format!("skipped     {}", one_line(what)));

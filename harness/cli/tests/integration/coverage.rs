@@ -77,7 +77,7 @@ fn remove_evidence(requirement: &Requirement, run: &mut SimRun, budget: &mut Bud
         | Requirement::Timeout(_)
         | Requirement::Effect(_)
         | Requirement::LargeValues
-        | Requirement::Profile(_)
+        | Requirement::Planned(_)
         | Requirement::Seeds
         | Requirement::Completion
         | Requirement::CoveragePoints => panic!("this test does not require {requirement}"),

@@ -14,7 +14,7 @@ use super::failovers::{FailoverEvidence, Leadership};
 use super::faults::FaultEvidence;
 use super::requests::mark_if_failed;
 use super::writes::Writes;
-use super::{Coverage, CoverageEntry, Requirement, RequirementScope, is_shortage};
+use super::{Coverage, CoverageEntry, Exposure, Requirement, RequirementScope, is_shortage};
 use crate::Stats;
 use crate::run::{Replayed, advise_on_unread, required_reads};
 
@@ -65,6 +65,10 @@ pub(crate) fn measure(
             run.info.plan.preload.filter(|preload| preload.0 > 0 && run.info.preload_error.is_none());
         coverage.preload_bytes = preload.map(|preload| preload.0);
         coverage.large_value_bytes = run.info.largest_value_bytes.filter(|bytes| *bytes >= LARGE_VALUE_BYTES);
+    }
+
+    if run.info.plan.randomize {
+        coverage.exposure = Some(Box::new(Exposure::measure(run, &faults, writes.load_end_ns)));
     }
 
     let failovers = FailoverEvidence::new(run.info, leadership, &faults, &writes);
@@ -176,7 +180,7 @@ impl Evidence<'_> {
             // This is added once all other evidence has been recorded.
             Requirement::DueFailovers => {}
             // Only batches have these.
-            Requirement::Profile(_)
+            Requirement::Planned(_)
             | Requirement::Seeds
             | Requirement::Completion
             | Requirement::CoveragePoints => {}

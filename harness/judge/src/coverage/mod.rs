@@ -13,6 +13,7 @@ mod attempts;
 mod derive;
 mod disturbances;
 mod due;
+mod exposure;
 mod failovers;
 mod faults;
 mod measure;
@@ -31,6 +32,7 @@ use std::ops::Deref;
 pub use attempts::{FailoverAttempt, FailoverOutcome};
 pub use derive::requirements;
 pub(crate) use due::{NO_FAILOVER, failed_failover};
+pub use exposure::Exposure;
 pub(crate) use failovers::{LeaderChanges, Leadership};
 pub(crate) use faults::effects_shown;
 pub(crate) use measure::measure;
@@ -100,6 +102,9 @@ pub struct Coverage {
     /// Every failover that was due, in chronological order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub failover_attempts: Vec<FailoverAttempt>,
+    /// Which operations met which faults, and the magnitudes that were reached. Only randomized real runs have it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub exposure: Option<Box<Exposure>>,
 }
 
 impl Details for Coverage {}

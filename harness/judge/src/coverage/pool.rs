@@ -150,11 +150,13 @@ impl CoveragePool {
         missed
     }
 
-    /// Requires every fault kind sampled by any run, since a search is expected to try them all.
-    pub fn require_sampled_faults(&mut self) {
+    /// Requires exactly those scheduled faults that `is_required` selects, whatever the individual runs required.
+    pub fn require_faults(&mut self, is_required: impl Fn(&RequestedFault) -> bool) {
         for entry in self.entries.values_mut() {
-            if matches!(entry.requirement, Requirement::Fault(_)) && entry.need == RequirementScope::Optional
-            {
+            let Requirement::Fault(fault) = &entry.requirement else { continue };
+            if !is_required(fault) {
+                entry.need = RequirementScope::Optional;
+            } else if entry.need == RequirementScope::Optional {
                 entry.need = RequirementScope::Batch;
                 entry.advice = "it had no effect in any test; use a longer --budget, or list only the other \
                      faults in --faults"
@@ -166,7 +168,7 @@ impl CoveragePool {
     /// Returns the verdict for the batch. Its descriptions omit counts, so the result is the same whether or
     /// not redundant coverage was added to the pool.
     pub fn conclude(&self) -> BatchVerdict {
-        let mut profiles = Vec::new();
+        let mut planned = Vec::new();
         let workloads =
             BTreeSet::from_iter(self.entries.keys().filter_map(|(_, workload)| workload.as_ref()));
         let mut unmet = Vec::new();
@@ -174,8 +176,8 @@ impl CoveragePool {
             if entry.need == RequirementScope::Optional || entry.is_met() {
                 continue;
             }
-            if let Requirement::Profile(name) = &entry.requirement {
-                profiles.push(name.as_str());
+            if let Requirement::Planned(phrase) = &entry.requirement {
+                planned.push(phrase.as_str());
                 continue;
             }
             match workload {
@@ -186,8 +188,8 @@ impl CoveragePool {
             }
         }
         unmet.extend(self.failovers.describe_repeated(self.runs));
-        if !profiles.is_empty() {
-            unmet.push(format!("not tested: the profiles {}; use a longer --budget", profiles.join(", ")));
+        if !planned.is_empty() {
+            unmet.push(format!("not tested: {}; use a longer --budget", planned.join(", ")));
         }
         if !self.has_coverage && unmet.is_empty() {
             unmet.push("nothing was tested, because no test completed".to_owned());

@@ -61,8 +61,8 @@ pub enum Requirement {
     Effect(String),
     /// The system acknowledged large values, in the preload or in the load phase.
     LargeValues,
-    /// A search completed a test of the named profile.
-    Profile(String),
+    /// A search tested something that its target declares, identified by a phrase such as `the store workload`.
+    Planned(String),
     /// A batch ran every seed in a closed range, or at least one seed in an open range.
     Seeds,
     /// A batch was not interrupted, and none of its results is missing.
@@ -95,7 +95,7 @@ impl Requirement {
             Self::DueFailovers => true,
             // A node that cannot be read may have lost the data of this very run.
             Self::FinalRead(_) => false,
-            Self::Profile(_) | Self::Seeds | Self::Completion | Self::CoveragePoints => false,
+            Self::Planned(_) | Self::Seeds | Self::Completion | Self::CoveragePoints => false,
         }
     }
 
@@ -147,7 +147,7 @@ impl fmt::Display for Requirement {
             }
             Self::Effect(name) => f.write_str(name),
             Self::LargeValues => f.write_str("large values"),
-            Self::Profile(name) => write!(f, "a test of the {name} profile"),
+            Self::Planned(phrase) => f.write_str(phrase),
             Self::Seeds => f.write_str("the requested seeds"),
             Self::Completion => f.write_str("a complete batch"),
             Self::CoveragePoints => f.write_str("all coverage points"),

@@ -108,7 +108,7 @@ pub(super) fn not_tested(entries: &[CoverageEntry]) -> Vec<String> {
             Requirement::Step { .. }
             | Requirement::TriggeredFault(None)
             | Requirement::DueFailovers
-            | Requirement::Profile(_)
+            | Requirement::Planned(_)
             | Requirement::Seeds
             | Requirement::Completion => continue,
             // The kind of fault that has this effect is named already.

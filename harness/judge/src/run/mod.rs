@@ -40,6 +40,7 @@ use ordalia_history::verdict::{
     Budget, Checker, Finding, History, Judgement, Metric, MetricInputs, TestVerdict, Verdict, VerdictCriteria,
 };
 use ordalia_node::Assertions;
+pub use preload::NO_PRELOAD;
 pub use probe::FailingOperationTypes;
 pub use recorded::RecordedRun;
 pub(crate) use recorded::Replayed;

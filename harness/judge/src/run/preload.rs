@@ -9,6 +9,9 @@ use ordalia_store::record::{PreloadCheck, PreloadKeys, PreloadReads, RunInfo};
 use super::probe::ERROR_LENGTH;
 use crate::LossCount;
 
+/// The kind of finding for a preload that the system did not accept.
+pub const NO_PRELOAD: &str = "no-preload";
+
 /// Judges the preloaded data. Returns `None` for a run without any.
 pub(super) fn judge_preload(info: &RunInfo) -> Option<Judgement> {
     if info.simulated || info.plan.preload.is_none_or(|preload| preload.0 == 0) {
@@ -17,7 +20,7 @@ pub(super) fn judge_preload(info: &RunInfo) -> Option<Judgement> {
     let mut judgement = Judgement::new(Verdict::Valid);
     if let Some(why) = &info.preload_error {
         judgement.unknown(
-            "no-preload",
+            NO_PRELOAD,
             format!("{why}; use --preload none if the system does not support large values"),
         );
     }

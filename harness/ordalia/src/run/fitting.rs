@@ -39,6 +39,8 @@ const MIN_RATE: f64 = 10.0;
 const MIN_RESPONSES: u64 = 300;
 /// The lengths of values in a system that stores large ones.
 const VALUE_SIZE: ValueSize = ValueSize { min: Some(8), max: 1_000 };
+/// The most that the operations of a randomized test would carry if each had a value of the largest size, in bytes.
+const LARGE_VALUE_BYTES: f64 = 100e6;
 /// The highest default share of write-once keys, in percent of all operations.
 const MAX_WRITE_ONCE_PERCENT: f64 = 25.0;
 /// A test has about this many write-once keys at most, because each of them is read from every node at the end.
@@ -264,6 +266,9 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
         let limit = deterministic_rate_limit(plan);
         plan.rate = Some(Rate(Some(plan.real_rate().0.unwrap_or(f64::MAX).min(limit))));
     }
+    if plan.randomize && given.rate.is_none() {
+        limit_rate_by_value_size(plan);
+    }
     let Some(pace) = plan.pace() else { return };
     let failover = Duration::from_millis(pace.failover_ms.unwrap_or(0));
     let recovery = Duration::from_millis(pace.recovery_ms);
@@ -302,6 +307,14 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
     let outage = failover.saturating_add(recovery).saturating_mul(3).max(first_write.saturating_mul(2));
     let liveness = min_liveness(plan).max(outage);
     plan.liveness.get_or_insert(whole_seconds(liveness));
+}
+
+/// Lowers the rate of a test with large values, because the history records each of them in full.
+fn limit_rate_by_value_size(plan: &mut TestPlan) {
+    let Some(size) = plan.value_size else { return };
+    let seconds = plan.time_limit().max(RANDOMIZED_TIME_LIMIT).as_secs_f64();
+    let limit = (LARGE_VALUE_BYTES / size.max as f64 / seconds).max(MIN_RATE).floor();
+    plan.rate = Some(Rate(Some(plan.real_rate().0.unwrap_or(f64::MAX).min(limit))));
 }
 
 /// The highest default rate of a test in the deterministic engine, in operations per second.

@@ -46,7 +46,9 @@ pub(crate) use resolve::{Resolved, check_value_size, resolve_simulated};
 #[cfg(feature = "real")]
 pub use runner::{as_usage, block_on, runtime};
 #[cfg(feature = "real")]
-pub(crate) use sampling::sample_schedule;
+pub(crate) use sampling::{
+    CoveredWorkload, Focus, Scenario, TestSpace, fault_list, sample_schedule, vary_cluster,
+};
 #[cfg(feature = "real")]
 pub(crate) use scope::real as real_scope;
 pub(crate) use scope::{check_schedule, simulated as simulated_scope};

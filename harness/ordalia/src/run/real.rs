@@ -18,7 +18,7 @@ use super::cluster::{Cluster, default_nodes};
 use super::fitting;
 use super::generator::Generator;
 use super::runner::{as_usage, block_on};
-use super::sampling::{Chosen, sample_plan};
+use super::sampling::sample_plan;
 use super::{Resolved, check_value_size, claim, resolve};
 use crate::Catalog;
 use crate::Error;
@@ -33,7 +33,6 @@ pub struct RealTest {
     entries: (RunnableTarget, Arc<WorkloadDescriptor>),
     settings: TestSettings,
     note: Option<String>,
-    profile: Option<Chosen>,
     /// The plan from which the test was made, before anything was filled in.
     given: TestPlan,
     /// The directory of results that its command names.
@@ -62,13 +61,13 @@ impl RealTest {
 
         // With `--randomize`, the seed chooses the settings that were not given. It may choose another workload or number of
         // nodes, so the new plan is resolved again.
-        let (resolved, plan, profile) = if given.randomize {
+        let (resolved, plan) = if given.randomize {
             let sized_plan = TestPlan { nodes: resolved.nodes, ..given.clone() };
-            let (plan, profile) = sample_plan(catalog, &entry, &sized_plan, seed)?;
+            let plan = sample_plan(catalog, &entry, &sized_plan, seed)?;
             let (_, resolved) = resolve(catalog, &plan)?;
-            (resolved, plan, Some(profile))
+            (resolved, plan)
         } else {
-            (resolved, default_plan.clone(), None)
+            (resolved, default_plan.clone())
         };
         let Resolved { workload, schedule, nodes } = resolved;
         check_value_size(catalog, given, &workload)?;
@@ -105,7 +104,6 @@ impl RealTest {
             entries,
             settings,
             note,
-            profile,
             given: given.clone(),
             results: results.to_owned(),
             is_in_catalog: true,
@@ -140,7 +138,6 @@ impl RealTest {
             target,
             entries: self.entries.clone(),
             note: None,
-            profile: None,
             given: settings.plan.clone(),
             results: settings.results.clone(),
             settings,
@@ -226,24 +223,6 @@ impl RealTest {
     /// Returns the note to print before the test. A test with a single node has none.
     pub fn note(&self) -> Option<&str> {
         if self.settings.schedule.nodes > 1 { self.note.as_deref() } else { None }
-    }
-
-    /// Returns the name of the profile that the faults and load were sampled from, or `None` if the plan is
-    /// not randomized.
-    pub fn profile(&self) -> Option<&'static str> {
-        self.profile.as_ref().map(|chosen| chosen.profile)
-    }
-
-    /// Returns the names of the profiles that this test's cluster allows. Empty if the plan is not
-    /// randomized.
-    pub(crate) fn allowed_profiles(&self) -> &[&'static str] {
-        self.profile.as_ref().map_or(&[], |chosen| &chosen.among)
-    }
-
-    /// Returns the fault kinds that are never sampled for this target, grouped by reason. Empty unless faults
-    /// are randomized.
-    pub fn left_out(&self) -> &[String] {
-        self.profile.as_ref().map_or(&[], |chosen| &chosen.left_out)
     }
 
     /// Returns the number of tests to run in parallel. The default is two per CPU, because tests spend most

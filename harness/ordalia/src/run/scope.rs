@@ -3,9 +3,13 @@
 
 use ordalia_nemesis::{AllowedFaults, FaultKind, Schedule};
 use ordalia_node::{NodeConfig, NodeId, ReconfigureRequest};
-#[cfg(feature = "real")]
-use ordalia_runner::target::Target;
 use ordalia_store::plan::TestPlan;
+#[cfg(feature = "real")]
+use {
+    ordalia_nemesis::Injector,
+    ordalia_runner::placement::installed_program,
+    ordalia_runner::target::{Target, TargetInfo, Transport},
+};
 
 use crate::Error;
 use crate::catalog::{SimulatorCapabilities, TargetEntry};
@@ -46,11 +50,23 @@ pub(crate) fn real(target: &dyn Target, default_nodes: u16, plan: &TestPlan) -> 
     let nodes = NodeId::all(plan.nodes.unwrap_or_default().max(default_nodes));
     let has_links = nodes.iter().any(|node| !target.layout().neighbours(*node, &nodes).is_empty());
     let groups = target.layout().groups(u16::try_from(nodes.len()).unwrap_or(u16::MAX));
-    let info = target.info();
+    let mut info = target.info();
+    if lacks_packet_queue(&info, plan) {
+        // A randomized test does without these faults, unless the user names them.
+        info.support.on_request.extend(Injector::kinds(&[Injector::PacketQueue]));
+    }
     AllowedFaults::new(&info.faults, info.fault_model.assumes, has_links)
         .supporting(info.support)
         .with_groups(groups)
         .beyond(plan.beyond_assumptions)
+}
+
+/// Whether a randomized test would need iptables to delay packets, and this machine does not have it.
+#[cfg(feature = "real")]
+pub(super) fn lacks_packet_queue(info: &TargetInfo, plan: &TestPlan) -> bool {
+    let has_router =
+        info.wiring.transport == Transport::Packets && info.site.is_here() && !plan.deterministic;
+    plan.randomize && has_router && installed_program("iptables-nft").is_none()
 }
 
 /// Checks that the target supports all faults of a recorded schedule.

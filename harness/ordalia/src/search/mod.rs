@@ -1,9 +1,10 @@
 //! Runs many short tests with real processes, several at a time, until one produces a finding.
 //!
-//! Each test is the one that `run --randomize` generates from its seed, and consecutive seeds cycle through
-//! the profiles.
+//! The planner chooses the workload, the faults and the magnitudes of each test from what has been exercised least. They
+//! become flags of a `run --randomize` command, whose seed determines the rest.
 
 mod admission;
+mod planner;
 mod settings;
 mod shards;
 mod source;
@@ -13,10 +14,11 @@ mod tested;
 use crate::run::fitting::{PRESET_ELECTION_TIMEOUTS, RANDOMIZED_TIME_LIMIT};
 use ordalia_runner::Observer;
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::link_latest;
+pub use planner::{Magnitude, TestChoice};
 pub use settings::SearchSettings;
 pub use shards::merge;
 use source::TestSource;
@@ -29,23 +31,23 @@ use crate::resume::{NoteCallback, ResumeOptions};
 use crate::run::RealTest;
 use crate::{Catalog, Error, InvalidCalibration};
 
-/// A multiple of every number of profiles. With such a seed, a search begins with the first profile, and they are listed in the order of
-/// what they have found.
-const ROUND: u64 = 720_720;
-
 /// A search that is ready to run.
 pub struct Search<'a> {
     catalog: &'a Catalog,
     /// The settings that all tests share, without a measured timing. They identify the search.
     plan: TestPlan,
     results: &'a Path,
-    /// Its first test. [Consent to its hazards](RealTest::allow_hazards) applies to all tests.
+    /// The test that is calibrated, and whose settings the others inherit. [Consent to its hazards](RealTest::allow_hazards) applies to all tests.
     pub first: RealTest,
     jobs: usize,
     /// True if the user has given the number of jobs. Otherwise fewer tests run while the machine is busy.
     has_given_jobs: bool,
     /// No test starts after this much time, including time used by earlier processes.
     time: Duration,
+    /// When the calibration began, which counts towards the budget.
+    started: Instant,
+    /// Whether the user has left the length of the tests and of their faults open.
+    has_open_times: bool,
     /// The calibration, if it has found a violation. It is then the only test of the search.
     invalid_calibration: Option<Box<InvalidCalibration>>,
 }
@@ -76,16 +78,14 @@ impl<'a> Search<'a> {
     ) -> Result<Self, Error> {
         let entry = catalog.startable_with(&plan.target, &plan.options)?;
         let mut plan = TestPlan { randomize: true, ..entry.with_defaults(plan.clone()) };
-        let seed = plan.seeds.get(0).unwrap_or_else(|| u64::from(rand::random::<u32>()) / ROUND * ROUND);
+        let seed = plan.seeds.get(0).unwrap_or_else(|| rand::random::<u32>().into());
         let mut first = RealTest::new(catalog, &plan.with_seed(seed), results)?;
 
         // With a timing, each test gets the time that its own faults need.
         let has_timing = plan.failover_time.is_some() || first.needs_calibration(catalog);
-        if plan.time_limit.is_none()
-            && plan.schedule.is_none()
-            && plan.fault_duration.is_none()
-            && !has_timing
-        {
+        let has_open_times =
+            plan.time_limit.is_none() && plan.schedule.is_none() && plan.fault_duration.is_none();
+        if has_open_times && !has_timing {
             // Build the target without randomized options, so that the duration does not depend on the seed.
             let election_timeout = entry.make(&plan)?.info().fault_model.election_timeout.unwrap_or_default();
             plan.time_limit =
@@ -100,6 +100,8 @@ impl<'a> Search<'a> {
             has_given_jobs: jobs.is_some(),
             first,
             time,
+            started: Instant::now(),
+            has_open_times,
             invalid_calibration: None,
         })
     }
@@ -110,10 +112,12 @@ impl<'a> Search<'a> {
     /// Fails for the same reasons as [`RealTest::calibrated`], except that a violation becomes the search's
     /// finding.
     pub fn calibrated(
-        self,
+        mut self,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<Self, Error> {
+        // The user may have taken a while to consent.
+        self.started = Instant::now();
         let first = self.first.with_plan(self.catalog, self.first.given())?;
         match first.calibrated(self.catalog, observer, interrupted) {
             Err(Error::Calibration(invalid)) => Ok(Self { invalid_calibration: Some(invalid), ..self }),
@@ -143,12 +147,15 @@ impl<'a> Search<'a> {
             )?
             .run;
         }
+        let workload = invalid.verdict.coverage().workload.clone();
+        let choice =
+            TestChoice { scenario: TestChoice::CALIBRATION.to_owned(), workload, ..TestChoice::default() };
         let tested = SearchTestResult {
             verdict: invalid.verdict.valid,
             why: invalid.reasons().into_iter().next(),
             run: Some(run),
             coverage: Some(invalid.verdict.coverage().clone()),
-            ..SearchTestResult::new(first_seed, "calibration", 0)
+            ..SearchTestResult::new(first_seed, choice, 0)
         };
         Ok((vec![tested], Expected::default()))
     }

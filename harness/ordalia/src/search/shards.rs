@@ -99,7 +99,8 @@ pub fn merge(
 
     let mut expected = Expected::default();
     for attempt in merged.attempts {
-        expected.profiles.extend(attempt.header.totals.profiles);
+        expected.goals.extend(attempt.header.totals.goals);
+        expected.chooses_faults = attempt.header.totals.chooses_faults;
         expected.triggers = attempt.header.totals.triggers;
         expected.left_out = attempt.header.totals.left_out;
     }

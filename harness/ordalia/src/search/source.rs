@@ -1,27 +1,27 @@
 //! The tests of a search, as an endless source of jobs for the pool.
 
 use super::admission::Admission;
-use ordalia_store::record::{DiskFull, RunDirectory};
-use std::collections::BTreeSet;
+use ordalia_store::record::{DiskFull, RunDirectory, has_room_for};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use ordalia_campaign::Checkpoint;
 use ordalia_campaign::pool::{self, JobSource};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
-use ordalia_judge::{CoveragePool, RunVerdict};
-use ordalia_nemesis::FaultKind;
+use ordalia_judge::RunVerdict;
 use ordalia_runner::Observer;
 use ordalia_store::plan::span;
 use tokio::sync::watch;
 
+use super::planner::{Attempt, Goal, Limits, Magnitude, Planner, TestChoice};
 use super::summary::Expected;
 use super::{Search, SearchTestResult, SearchWatcher};
 use crate::Error;
 use crate::resume::{ResumeOptions, StoredBatch};
-use crate::run::RealTest;
+use crate::run::{RealTest, TestSpace, vary_cluster};
 
 /// The kind of the checkpoint of a search.
 const CHECKPOINT_KIND: &str = "search";
@@ -29,8 +29,8 @@ const CHECKPOINT_KIND: &str = "search";
 /// How many unknown runs are kept.
 const MAX_KEPT_UNKNOWN: usize = 10;
 
-/// How many extra tests a fault kind gets if it was sampled, but has had no effect.
-const MAX_FOLLOW_UPS: usize = 2;
+/// A node may store this many times the length of its values, counting logs, snapshots and the copies for power losses.
+const WRITE_AMPLIFICATION: u64 = 10;
 
 /// How long a deterministic test may continue after the end of the budget.
 const OVERTIME: Duration = Duration::from_secs(20);
@@ -45,18 +45,16 @@ pub(super) struct TestSource<'a> {
     batch: StoredBatch<'a>,
     /// `None` if the user has given the number of jobs.
     admission: Option<Admission>,
-    running: usize,
+    /// The seeds and the choices of the tests that are running.
+    running: BTreeMap<u64, TestChoice>,
     /// The finished tests, including any from earlier processes.
     tests: Vec<SearchTestResult>,
     /// Why the first test could not be completed, as long as no test has a verdict.
     first_failure: Option<Error>,
     next_seed: u64,
-    /// The profiles that the cluster of some test has allowed.
-    profiles: BTreeSet<&'static str>,
-    /// The fault of each follow-up test so far.
-    follow_ups: Vec<String>,
+    /// What the clusters of the tests so far call for.
+    expected: Expected,
     time_before: Duration,
-    started: Instant,
     /// Tells the running tests to stop.
     cancel: watch::Sender<bool>,
     /// Stops the running tests, but lets their findings be proven and cross-checked.
@@ -104,14 +102,12 @@ impl<'a> TestSource<'a> {
             checkpoint,
             batch,
             admission: (!search.has_given_jobs).then(|| Admission::new(search.jobs)),
-            running: 0,
+            running: BTreeMap::new(),
             tests,
             first_failure: None,
             next_seed,
-            profiles: search.first.allowed_profiles().iter().copied().collect(),
-            follow_ups: Vec::new(),
+            expected: Expected::new(&search.first, &TestSpace::new(search.catalog, search.first.given())?),
             time_before,
-            started: Instant::now(),
             cancel: watch::Sender::new(false),
             stop: watch::Sender::new(false),
         })
@@ -129,18 +125,17 @@ impl<'a> TestSource<'a> {
             return Err(failure);
         }
 
-        let expected = self.expected();
         if self.has_finding() {
             // `removed.jsonl` still has the command of each test whose run was not kept.
             self.checkpoint.finish()?;
         } else if !*self.watcher.interrupted.borrow() {
             self.batch.note_exhausted(self.search.time)?;
         }
-        Ok((self.tests, expected))
+        Ok((self.tests, self.expected))
     }
 
     fn elapsed(&self) -> Duration {
-        self.time_before.saturating_add(self.started.elapsed())
+        self.time_before.saturating_add(self.search.started.elapsed())
     }
 
     /// A native test has a time limit, but one in the deterministic engine can take any amount of real time.
@@ -150,21 +145,6 @@ impl<'a> TestSource<'a> {
 
     fn has_finding(&self) -> bool {
         self.tests.iter().any(|tested| tested.verdict == Verdict::Invalid)
-    }
-
-    fn expected(&self) -> Expected {
-        let first = &self.search.first;
-        let info = first.target().info();
-        let has_faults = info.faults.iter().any(|kind| *kind != FaultKind::ClientCut);
-        let mut expected = Expected {
-            profiles: BTreeSet::new(),
-            triggers: info.own_triggers,
-            left_out: first.left_out().to_vec(),
-        };
-        if first.settings().has_drawn_kinds && has_faults {
-            expected.profiles = self.profiles.iter().map(|name| (*name).to_owned()).collect();
-        }
-        expected
     }
 
     /// The next seed that has no result. Tests that were running when an earlier process ended are run again.
@@ -177,27 +157,49 @@ impl<'a> TestSource<'a> {
         seed
     }
 
-    /// A test of a fault kind that has only missed so far, for example on idle links. The search has chosen that kind itself, so
-    /// it exceeds its budget by a few tests rather than end as unknown. Without a test of each profile, that would not help.
-    fn follow_up(&mut self) -> Option<RealTest> {
-        let has_all_profiles =
-            self.profiles.iter().all(|name| self.tests.iter().any(|tested| tested.profile == *name));
-        if self.running > 0 || !has_all_profiles || !self.search.first.settings().has_drawn_kinds {
-            return None;
-        }
-        let mut pool = CoveragePool::default();
-        for tested in &self.tests {
-            pool.add(tested.verdict, tested.coverage.as_ref());
-        }
-        let mut missed = pool.missed_faults().into_iter().map(ToString::to_string);
-        let fault = missed
-            .find(|name| self.follow_ups.iter().filter(|tried| *tried == name).count() < MAX_FOLLOW_UPS)?;
-        self.follow_ups.push(fault.clone());
+    /// Chooses what the next test of a space covers.
+    fn choose(&self, space: &TestSpace) -> TestChoice {
+        let finished =
+            self.tests.iter().map(|tested| Attempt { choice: &tested.choice, result: Some(tested) });
+        let running = self.running.values().map(|choice| Attempt { choice, result: None });
+        let jobs = self.search.jobs as u64;
+        let limits = Limits {
+            remaining: self.search.time.saturating_sub(self.elapsed()),
+            nodes: self.search.first.settings().schedule.nodes,
+            may_choose_times: self.search.has_open_times,
+            may_choose_volume: self.search.plan.preload.is_none(),
+            has_room_for: &|bytes| {
+                has_room_for(self.directory, bytes.saturating_mul(WRITE_AMPLIFICATION * jobs))
+            },
+        };
+        Planner { space, attempts: &Vec::from_iter(finished.chain(running)), limits }.choose()
+    }
 
-        let mut plan = self.search.first.given().with_seed(self.take_seed());
-        plan.faults = Some(fault);
-        // If this seed's cluster cannot have the fault, the summary reports it as not tested.
-        self.search.first.with_plan(self.search.catalog, &plan).ok()
+    /// Plans the test of a seed.
+    fn plan_test(&mut self, seed: u64) -> Result<(RealTest, TestChoice), Error> {
+        let Search { catalog, first, .. } = self.search;
+        let given = first.given().with_seed(seed);
+        let space = TestSpace::new(catalog, &given)?;
+        self.expected.goals.extend(Goal::all(&space));
+
+        let wanted = self.choose(&space);
+        for choice in wanted.simplifications() {
+            let mut plan = choice.apply(&space.plan, self.expected.chooses_faults);
+            if self.expected.chooses_faults {
+                vary_cluster(catalog, &mut plan)?;
+            }
+            if let Ok(test) = first.with_plan(catalog, &plan) {
+                return Ok((test, choice));
+            }
+        }
+
+        // The user's settings leave no room for this choice. The faults that a seed samples adapt to them.
+        let test = first.with_plan(catalog, &given)?;
+        let plan = &test.settings().plan;
+        let faults = plan.faults.iter().flat_map(|names| names.split(',')).map(str::to_owned).collect();
+        let workload = plan.workload.clone().unwrap_or_default();
+        let magnitude = wanted.magnitude.filter(|magnitude| matches!(magnitude, Magnitude::ValueProbe(_)));
+        Ok((test, TestChoice { workload, faults, magnitude, is_replaced: true, ..wanted }))
     }
 
     /// Removes the run of a test. Without a verdict, the test was stopped early.
@@ -233,33 +235,31 @@ impl JobSource for TestSource<'_> {
         if *self.stop.borrow() {
             return Ok(None);
         }
-        if self.admission.as_mut().is_some_and(|admission| !admission.admits(self.running)) {
+        if self.admission.as_mut().is_some_and(|admission| !admission.admits(self.running.len())) {
             return Ok(None);
         }
-        let test = if self.elapsed() < self.search.time {
-            let plan = self.search.first.given().with_seed(self.take_seed());
-            let test = self.search.first.with_plan(self.search.catalog, &plan)?;
-            self.profiles.extend(test.allowed_profiles());
-            test
-        } else {
-            let Some(test) = self.follow_up() else { return Ok(None) };
-            test
-        };
-        self.running += 1;
+        // Even if the calibration has used up the budget, the user gets one test.
+        let is_first = self.tests.is_empty() && self.running.is_empty();
+        if self.elapsed() >= self.search.time && !is_first {
+            return Ok(None);
+        }
+        let seed = self.take_seed();
+        let (test, choice) = self.plan_test(seed)?;
+        self.running.insert(seed, choice);
         Ok(Some(Box::new(test.stored_in(self.directory))))
     }
 
     fn finish(&mut self, test: Self::Job, ended: Ended) -> Result<(), Error> {
         if let Some(admission) = &mut self.admission
             && ended.run.as_deref().is_some_and(has_suffered)
-            && let Some(limit) = admission.note_overload(self.running)
+            && let Some(limit) = admission.note_overload(self.running.len())
         {
             (self.watcher.note)(&format!(
                 "the machine was overloaded; now running at most {} at a time",
                 many(limit, "test")
             ));
         }
-        self.running -= 1;
+        let choice = self.running.remove(&test.settings().seed()).expect("every job is noted when it starts");
 
         // A test that was cancelled proves nothing, unless it has found a violation all the same.
         let is_invalid = ended.verdict.as_ref().is_ok_and(|verdict| verdict.valid == Verdict::Invalid);
@@ -268,11 +268,11 @@ impl JobSource for TestSource<'_> {
         }
 
         let settings = test.settings();
-        let profile = test.profile().unwrap_or_default();
-        let mut tested = SearchTestResult::new(settings.seed(), profile, span::in_ms(self.elapsed()));
+        let mut tested = SearchTestResult::new(settings.seed(), choice, span::in_ms(self.elapsed()));
         match ended.verdict {
             Ok(verdict) => {
                 tested.add_verdict(&verdict, settings);
+                tested.note_limit(Some(&verdict));
                 self.first_failure = None;
             }
             Err(failure) => {
@@ -284,22 +284,16 @@ impl JobSource for TestSource<'_> {
                     return Err(first);
                 }
                 tested.why = Some(failure.to_string());
+                tested.note_limit(None);
                 if self.tests.is_empty() {
                     self.first_failure = Some(failure);
                 }
             }
         }
 
-        let unknown_before = self
-            .tests
-            .iter()
-            .filter(|earlier| earlier.verdict == Verdict::Unknown && !earlier.is_thin())
-            .count();
-        let is_kept = match tested.verdict {
-            Verdict::Valid => false,
-            Verdict::Unknown => !tested.is_thin() && unknown_before < MAX_KEPT_UNKNOWN,
-            Verdict::Invalid => true,
-        };
+        let unknown_before = self.tests.iter().filter(|earlier| earlier.is_inconclusive()).count();
+        let is_kept = tested.verdict == Verdict::Invalid
+            || (tested.is_inconclusive() && unknown_before < MAX_KEPT_UNKNOWN);
         if is_kept {
             tested.run = ended.run;
         } else {

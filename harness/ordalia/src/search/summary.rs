@@ -5,10 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use ordalia_campaign::junit::TestCase;
 use ordalia_campaign::shard::MissingResults;
 use ordalia_checker::Verdict;
-use ordalia_judge::{BatchVerdict, CoveragePool, Requirement};
+use ordalia_history::verdict::text::bytes;
+use ordalia_judge::{BatchVerdict, CoveragePool, Exposure, Requirement};
 use serde::{Deserialize, Serialize};
 
 use super::SearchTestResult;
+use super::planner::{Goal, Magnitude};
+use crate::run::{RealTest, TestSpace};
 
 /// The result of a search.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -23,10 +26,12 @@ pub struct SearchSummary {
     pub unknown: Vec<SearchTestResult>,
     /// The pooled evidence of all tests.
     pub coverage: BatchVerdict,
-    /// The faults that no test could sample, grouped by reason.
+    /// Which operations met which faults, and the largest magnitudes that any test reached.
+    pub exposure: Exposure,
+    /// The faults, requests and magnitudes that no test could have, each with the reason.
     pub left_out: Vec<String>,
-    /// The number of tests per profile.
-    pub profiles: BTreeMap<String, u64>,
+    /// The number of tests per scenario.
+    pub scenarios: BTreeMap<String, u64>,
     /// The triggers that faults waited for but that never fired.
     pub never_fired: BTreeSet<String>,
     /// The target file's triggers that no fault waited for.
@@ -40,12 +45,40 @@ pub struct SearchSummary {
 /// What a search is expected to try.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Expected {
-    /// The profiles of the target. Empty if the search was not to choose faults.
-    pub profiles: BTreeSet<String>,
+    /// What must be tested for a valid verdict.
+    pub goals: BTreeSet<Goal>,
+    /// False if the user has specified the faults.
+    pub chooses_faults: bool,
     /// The faults that are never sampled, grouped by reason.
     pub left_out: Vec<String>,
     /// The triggers that the target file declares.
     pub triggers: Vec<String>,
+}
+
+impl Expected {
+    /// Returns what a search with this first test is expected to try.
+    pub fn new(first: &RealTest, space: &TestSpace) -> Self {
+        Self {
+            goals: Goal::all(space),
+            chooses_faults: first.settings().has_drawn_kinds,
+            left_out: space.left_out.clone(),
+            triggers: first.target().info().own_triggers,
+        }
+    }
+
+    /// Adds the goals to the requirements of the pooled `tests`.
+    fn require(&self, tests: &[SearchTestResult], pool: &mut CoveragePool) {
+        // The planner also tries faults that nobody has declared, and a program may give them no opportunity.
+        pool.require_faults(|fault| {
+            !self.chooses_faults || self.goals.contains(&Goal::Fault(fault.to_string()))
+        });
+        // The pool has better advice on a fault that was scheduled.
+        let missed = Vec::from_iter(pool.missed_faults().iter().map(|fault| Goal::Fault(fault.to_string())));
+        for goal in self.goals.iter().filter(|goal| !missed.contains(goal)) {
+            let is_reached = tests.iter().any(|tested| goal.is_reached_by(tested));
+            pool.require(Requirement::Planned(goal.to_string()), is_reached, String::new);
+        }
+    }
 }
 
 impl SearchSummary {
@@ -75,15 +108,21 @@ impl SearchSummary {
         is_interrupted: bool,
         gaps: &[MissingResults],
     ) -> Self {
-        // Count the tests of each profile, and note which triggers have ever fired.
         let mut pool = CoveragePool::default();
-        let mut profiles = BTreeMap::new();
+        let mut exposure = Exposure::default();
+        let mut left_out = expected.left_out.clone();
+        let mut scenarios = BTreeMap::new();
         let mut triggers = BTreeMap::new();
         for tested in tests {
-            pool.add(tested.verdict, tested.coverage.as_ref());
-            if !has_missed(tested) {
-                *profiles.entry(tested.profile.clone()).or_default() += 1;
+            if tested.exceeds_limit {
+                left_out.extend(describe_limit(tested).filter(|limit| !left_out.contains(limit)));
+                continue;
             }
+            pool.add(tested.verdict, tested.coverage.as_ref());
+            if let Some(own) = tested.coverage.as_ref().and_then(|coverage| coverage.exposure.as_ref()) {
+                exposure.add(own);
+            }
+            *scenarios.entry(tested.choice.scenario.clone()).or_default() += 1;
             for (name, has_fired) in &tested.triggers {
                 *triggers.entry(name).or_insert(false) |= has_fired;
             }
@@ -92,22 +131,19 @@ impl SearchSummary {
         // A search that has a finding does not count as interrupted.
         let finding = tests.iter().find(|tested| tested.verdict == Verdict::Invalid).cloned();
         let is_interrupted = is_interrupted && finding.is_none();
-        pool.require_sampled_faults();
-        for name in &expected.profiles {
-            pool.require(Requirement::Profile(name.clone()), profiles.contains_key(name), String::new);
-        }
+        expected.require(tests, &mut pool);
         pool.require_completion(is_interrupted, gaps);
 
         let coverage = pool.conclude_with_counts();
-        let is_unknown = |tested: &&SearchTestResult| tested.verdict == Verdict::Unknown && !tested.is_thin();
         Self {
             verdict: coverage.verdict(),
             tests: tests.len(),
             finding,
-            unknown: tests.iter().filter(is_unknown).cloned().collect(),
+            unknown: tests.iter().filter(|tested| tested.is_inconclusive()).cloned().collect(),
             coverage,
-            left_out: expected.left_out.clone(),
-            profiles,
+            exposure,
+            left_out,
+            scenarios,
             not_awaited: expected
                 .triggers
                 .iter()
@@ -125,12 +161,15 @@ impl SearchSummary {
     }
 }
 
-/// Whether none of a test's faults had an effect. Its profile then needs another test.
-fn has_missed(tested: &SearchTestResult) -> bool {
-    let Some(coverage) = &tested.coverage else { return false };
-    let is_fault =
-        |requirement: &Requirement| matches!(requirement, Requirement::AnyFault | Requirement::Fault(_));
-    coverage.faults == 0 && coverage.unmet().any(|entry| is_fault(&entry.requirement))
+/// Names the magnitude that was too large for the system in a test.
+fn describe_limit(tested: &SearchTestResult) -> Option<String> {
+    match tested.choice.magnitude? {
+        Magnitude::ValueProbe(size) | Magnitude::Values(size) => {
+            Some(format!("values of {}: the system did not accept them", bytes(size)))
+        }
+        Magnitude::Volume(size) => Some(format!("{} of data: the system did not accept it", bytes(size))),
+        Magnitude::Age(_) | Magnitude::Outage(_) => None,
+    }
 }
 
 #[cfg(test)]
@@ -139,6 +178,7 @@ mod tests {
     use ordalia_nemesis::{FaultKind, RequestedFault};
 
     use super::*;
+    use crate::search::TestChoice;
 
     /// A test that has sampled one kind of fault, of which this many took effect. Without any, it is thin.
     fn sampled(kind: FaultKind, faults: u64) -> SearchTestResult {
@@ -150,7 +190,21 @@ mod tests {
         let requirements = entries.map(|entry| CoverageEntry { observed: faults, ..entry }).to_vec();
         let coverage = Some(Coverage { requirements, faults, is_thin: faults == 0, ..Coverage::default() });
         let verdict = if faults == 0 { Verdict::Unknown } else { Verdict::Valid };
-        SearchTestResult { verdict, coverage, ..SearchTestResult::new(0, "mixed", 0) }
+        SearchTestResult {
+            verdict,
+            coverage,
+            ..SearchTestResult::new(0, choice("restarts", "store", kind), 0)
+        }
+    }
+
+    fn choice(scenario: &str, workload: &str, kind: FaultKind) -> TestChoice {
+        let faults = vec![kind.name().to_owned()];
+        TestChoice {
+            scenario: scenario.to_owned(),
+            workload: workload.to_owned(),
+            faults,
+            ..TestChoice::default()
+        }
     }
 
     fn valid(kills: u64, has_fired: bool) -> SearchTestResult {
@@ -163,7 +217,13 @@ mod tests {
     fn searched(tests: &[SearchTestResult], is_interrupted: bool) -> SearchSummary {
         let expected = Expected {
             left_out: Vec::new(),
-            profiles: ["mixed".to_owned()].into(),
+            goals: [
+                Goal::Scenario("restarts".into()),
+                Goal::Workload("store".into()),
+                Goal::Fault("kill".into()),
+            ]
+            .into(),
+            chooses_faults: true,
             triggers: vec!["elected".into(), "other".into()],
         };
         SearchSummary::new(tests, &expected, is_interrupted, &[])
@@ -175,7 +235,18 @@ mod tests {
         for (tests, is_interrupted) in [
             (&[][..], false),
             (&[SearchTestResult { coverage: None, ..valid(1, true) }], false),
-            (&[SearchTestResult { profile: "lag".to_owned(), ..valid(1, true) }], false),
+            (
+                &[SearchTestResult { choice: choice("other", "store", FaultKind::Kill), ..valid(1, true) }],
+                false,
+            ),
+            (
+                &[SearchTestResult {
+                    choice: choice("restarts", "other", FaultKind::Kill),
+                    ..valid(1, true)
+                }],
+                false,
+            ),
+            (&[sampled(FaultKind::Pause, 1)], false),
             (&[valid(0, true)], false),
             (&[valid(1, true)], true),
             (&[valid(1, true), unknown], false),
@@ -197,13 +268,24 @@ mod tests {
     }
 
     #[test]
-    fn a_test_whose_faults_have_missed_is_no_evidence_for_its_profile_or_its_kind() {
-        let other_profile = SearchTestResult { profile: "lag".to_owned(), ..valid(1, true) };
-        for tests in
-            [[other_profile, sampled(FaultKind::Kill, 0)], [valid(1, true), sampled(FaultKind::Delay, 0)]]
-        {
-            assert_eq!(searched(&tests, false).verdict, Verdict::Unknown);
-        }
+    fn a_test_whose_faults_have_missed_is_no_evidence_for_its_scenario() {
+        let other = SearchTestResult { choice: choice("other", "store", FaultKind::Kill), ..valid(1, true) };
+        assert_eq!(searched(&[other, sampled(FaultKind::Kill, 0)], false).verdict, Verdict::Unknown);
+    }
+
+    #[test]
+    fn a_fault_that_nobody_has_declared_need_not_take_effect() {
+        assert_eq!(searched(&[valid(1, true), sampled(FaultKind::Disk, 0)], false).verdict, Verdict::Valid);
+    }
+
+    #[test]
+    fn a_rejected_value_size_is_listed_and_does_not_spoil_the_verdict() {
+        let probe = TestChoice { magnitude: Some(Magnitude::ValueProbe(100_000)), ..TestChoice::default() };
+        let mut rejected = SearchTestResult::new(1, probe, 0);
+        rejected.note_limit(None);
+        let searched = searched(&[valid(1, true), rejected], false);
+        assert_eq!(searched.verdict, Verdict::Valid);
+        assert_eq!(searched.left_out, ["values of 100 kB: the system did not accept them"]);
     }
 
     #[test]

@@ -6,17 +6,20 @@ use std::path::PathBuf;
 use ordalia_campaign::not_valid;
 use ordalia_campaign::shard::TestResult;
 use ordalia_checker::Verdict;
-use ordalia_judge::{Coverage, FaultLimitations, RunVerdict};
+use ordalia_judge::{Coverage, FaultLimitations, NO_PRELOAD, Requirement, RunVerdict, STORE_FULL};
+use ordalia_nemesis::Preset;
 use ordalia_runner::TestSettings;
 use serde::{Deserialize, Serialize};
+
+use super::planner::{Magnitude, TestChoice};
 
 /// The result of one test in a search.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SearchTestResult {
     /// The seed from which the test's settings were sampled.
     pub seed: u64,
-    /// The name of the test's profile.
-    pub profile: String,
+    /// What the search chose to test.
+    pub choice: TestChoice,
     /// The verdict. A test that could not be completed is unknown.
     pub verdict: Verdict,
     /// The checker and the reason, unless it is valid.
@@ -29,26 +32,66 @@ pub struct SearchTestResult {
     pub coverage: Option<Coverage>,
     /// For each trigger in its schedule, whether it fired.
     pub triggers: BTreeMap<String, bool>,
+    /// True if the test's values or data were too large for the system, which says nothing about its guarantees.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub exceeds_limit: bool,
 }
 
 impl SearchTestResult {
     /// A test without a verdict so far.
-    pub(super) fn new(seed: u64, profile: &str, after_ms: u64) -> Self {
+    pub(super) fn new(seed: u64, choice: TestChoice, after_ms: u64) -> Self {
         Self {
             seed,
-            profile: profile.to_owned(),
+            choice,
             verdict: Verdict::Unknown,
             why: None,
             run: None,
             after_ms,
             coverage: None,
             triggers: BTreeMap::new(),
+            exceeds_limit: false,
         }
     }
 
     /// Returns true if the verdict is unknown only for lack of evidence that other tests can provide.
     pub fn is_thin(&self) -> bool {
         self.coverage.as_ref().is_some_and(|coverage| coverage.is_thin)
+    }
+
+    /// Returns true if the verdict is unknown for a reason that no other test can make up for.
+    pub fn is_inconclusive(&self) -> bool {
+        self.verdict == Verdict::Unknown && !self.is_thin() && !self.exceeds_limit
+    }
+
+    /// Whether a fault took effect. `name` is a fault kind, a custom fault or a preset.
+    pub(super) fn has_effective(&self, name: &str) -> bool {
+        if let Some(preset) = Preset::named(name) {
+            return preset.kinds().iter().all(|kind| self.has_effective(kind.name()));
+        }
+        let mut entries = self.coverage.iter().flat_map(|coverage| &coverage.requirements);
+        entries.any(|entry| match &entry.requirement {
+            Requirement::Fault(fault) => entry.is_met() && fault.to_string() == name,
+            _ => false,
+        })
+    }
+
+    /// Decides whether the system has merely declined the test's magnitude. `verdict` is `None` if the test was not completed.
+    pub(super) fn note_limit(&mut self, verdict: Option<&RunVerdict>) {
+        let mut findings = verdict
+            .iter()
+            .flat_map(|verdict| verdict.checkers.values())
+            .flat_map(|judgement| &judgement.findings);
+        let is_full = findings.any(|finding| [STORE_FULL, NO_PRELOAD].contains(&finding.kind.as_str()));
+        let exposure = self.coverage.as_ref().and_then(|coverage| coverage.exposure.as_ref());
+        self.exceeds_limit = self.verdict != Verdict::Invalid
+            && match self.choice.magnitude {
+                // The longest values of a range are a little below its end.
+                Some(Magnitude::ValueProbe(size)) => {
+                    is_full || exposure.is_none_or(|own| own.value_bytes < size * 9 / 10)
+                }
+                Some(Magnitude::Values(_) | Magnitude::Volume(_)) => is_full,
+                _ => false,
+            };
     }
 
     /// Takes over the verdict on a run with these settings, and its evidence of what was tested.
@@ -78,6 +121,6 @@ impl TestResult for SearchTestResult {
     }
 
     fn is_judged(&self) -> bool {
-        !self.is_thin()
+        !self.is_thin() && !self.exceeds_limit
     }
 }

@@ -31,6 +31,11 @@ pub trait System: Debug + Send + Sync {
         Ok(None)
     }
 
+    /// Returns the workloads that together send the system's requests, starting with its default workload.
+    fn workloads(&self) -> Vec<String> {
+        self.defaults().workload.iter().cloned().collect()
+    }
+
     /// Returns whether a search may vary the node count, which requires that the description sets no count
     /// and passes each node its peers.
     fn is_resizable(&self) -> bool;

@@ -1,4 +1,4 @@
-//! Chooses the faults, the load and the cluster of a seed together, from one of the [profiles](TestProfile).
+//! Chooses the faults, the load and the cluster of a seed together, from one of the [profiles](SIMULATED_SHARES).
 //!
 //! Independent choices spend most of their time on large clusters and on operations between faults. The profiles that the
 //! simulator uses have many changes of the leader in a small cluster, so they are for targets that elect one.
@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use ordalia_nemesis::{FaultKind, Preset};
 use ordalia_node::NodeGroup;
-use ordalia_store::plan::{LoadProfile, SIMULATED_SHARES, TestProfile};
+use ordalia_store::plan::{LoadProfile, SIMULATED_SHARES};
 
 use super::{SampledSettings, Swarm};
 use crate::rng::Rng;
@@ -26,12 +26,9 @@ impl Swarm {
     pub(super) fn correlated(&self, seed: u64, independent: &SampledSettings) -> Option<SampledSettings> {
         let mut rng = Rng::for_setting(seed, "profile");
         let shares = Vec::from_iter(
-            SIMULATED_SHARES.iter().flat_map(|&(name, weight)| std::iter::repeat_n(name, weight)),
+            SIMULATED_SHARES.iter().flat_map(|&(profile, weight)| std::iter::repeat_n(profile, weight)),
         );
-        let name = *rng.pick(&shares);
-        let profile = TestProfile::find(name)?;
-        let load = profile.simulated.as_ref()?;
-        let preset = profile.preset().filter(|preset| self.scope.claims(*preset))?;
+        let (preset, load) = rng.pick(&shares).filter(|(preset, _)| self.scope.claims(*preset))?;
 
         let mut sizes = Vec::from_iter(load.nodes.iter().copied().filter(|nodes| self.sizes.contains(nodes)));
         if sizes.is_empty() {

@@ -46,7 +46,7 @@ pub use command::Command;
 pub use concurrency::Concurrency;
 pub use error::{PlanError, ValueError};
 pub use mode::Mode;
-pub use profiles::{LoadProfile, PROFILES, QUICK_TURNS, SIMULATED_SHARES, SLOW_TURNS, TestProfile};
+pub use profiles::{DEFAULT_LOAD, HOT_LOAD, LoadProfile, SIMULATED_SHARES, SimulatedProfile};
 pub use rate::Rate;
 pub use seeds::Seeds;
 pub use setting::{HelpSection, Setting, SettingSpec};

@@ -102,7 +102,7 @@ pub use reading::{
 };
 pub use redaction::{RedactedStream, Redactor};
 pub use samples::{DiskTotals, LinkTotals, LogSizeSample, ReportedStatusField, StateHash, StatusSample};
-pub use space::DiskFull;
+pub use space::{DiskFull, has_room_for};
 pub use stamp::{time_stamp, time_stamp_before, time_text};
 pub use stored_history::StoredHistory;
 pub use trace::{TraceEvent, TraceEventKind};

@@ -60,6 +60,11 @@ impl DiskFull {
     }
 }
 
+/// Returns whether the file system of `directory` has room for this many more bytes, or does not say.
+pub fn has_room_for(directory: &Path, bytes: u64) -> bool {
+    !has_less_than(directory, bytes.saturating_add(LOW_BYTES))
+}
+
 fn has_less_than(directory: &Path, bytes: u64) -> bool {
     let Ok(disk) = rustix::fs::statvfs(directory) else { return false };
     // Root can also use the reserved blocks.

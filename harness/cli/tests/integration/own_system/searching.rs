@@ -237,7 +237,7 @@ fn the_shards_of_a_search_have_their_own_seeds_and_are_merged() {
     let directory = crate::support::results();
     let here = directory.path();
     // The budget lets each shard begin one test.
-    let command = "search raft-kv -n 3 -t 2s -r 100 -j 1 --faults none --seed 0 --budget 1s";
+    let command = "search raft-kv -w register -n 3 -t 2s -r 100 -j 1 --faults none --seed 0 --budget 1s";
     expect_in(here, &format!("{command} --shard 1/2"), 0, "seed 0");
     expect_in(here, "results merge results", 2, "1 of 2 shards did not finish");
     expect_in(here, &format!("{command} --shard 2/2"), 0, "seed 10000000000");

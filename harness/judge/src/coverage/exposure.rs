@@ -1,0 +1,157 @@
+//! What a system was exposed to: which operations met which faults, and how large things became.
+//!
+//! All of it is read from the records of a run, so a setting that had no effect earns no credit.
+
+use std::collections::BTreeMap;
+
+use ordalia_history::verdict::{only_reads, operation_kind};
+use ordalia_history::{FaultEffect, FaultWindow, Outcome, Value};
+use serde::{Deserialize, Serialize};
+
+use super::faults::FaultEvidence;
+use crate::run::Replayed;
+
+/// An operation meets a fault if it gets its response during the fault, or at most this long before it.
+const LEAD_NS: u64 = 1_000_000_000;
+
+/// The combinations and magnitudes that one or more runs exercised.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Exposure {
+    /// For each operation type that received a response, the number of effective faults that it met, by the fault's name.
+    pub faults_by_operation: BTreeMap<String, BTreeMap<String, u64>>,
+    /// The length of the longest value whose write was acknowledged, in bytes.
+    pub value_bytes: u64,
+    /// The total length of the values that one run wrote, including its preload, in bytes.
+    pub written_bytes: u64,
+    /// The longest time for which a node was down, paused or partitioned, in nanoseconds.
+    pub outage_ns: u64,
+    /// The longest time for which a process ran under load, in nanoseconds.
+    pub process_age_ns: u64,
+}
+
+impl Exposure {
+    /// Reads the exposure of a run whose load ended at `load_end_ns`.
+    pub(super) fn measure(run: &Replayed<'_>, faults: &FaultEvidence<'_>, load_end_ns: u64) -> Self {
+        let mut exposure = Self::default();
+        if run.info.preload_error.is_none() {
+            exposure.written_bytes = run.info.plan.preload.map_or(0, |preload| preload.0);
+        }
+
+        let mut responses_ns = BTreeMap::<String, Vec<u64>>::new();
+        run.history.each_of_clients(&mut |operation| {
+            let Some(time_ns) = operation.completed_ns.filter(|_| operation.received_response()) else {
+                return;
+            };
+            let kind = operation_kind(&operation.f, &operation.input);
+            responses_ns.entry(kind.to_owned()).or_default().push(time_ns);
+            if operation.outcome == Outcome::Ok && !only_reads(&operation.f, &operation.input) {
+                let bytes = written_bytes(&operation.f, &operation.input);
+                exposure.value_bytes = exposure.value_bytes.max(bytes);
+                exposure.written_bytes += bytes;
+            }
+        });
+
+        for (operation, mut times_ns) in responses_ns {
+            times_ns.sort_unstable();
+            let met = exposure.faults_by_operation.entry(operation).or_default();
+            for fault in faults.counted().filter(|fault| meets(&times_ns, &fault.window, load_end_ns)) {
+                *met.entry(fault.timed.fault.name().to_owned()).or_default() += 1;
+            }
+        }
+        for fault in faults.counted().filter(|fault| fault.timed.outage().is_some()) {
+            let length_ns = fault.active_ns.end.min(load_end_ns).saturating_sub(fault.active_ns.start);
+            exposure.outage_ns = exposure.outage_ns.max(length_ns);
+        }
+
+        let windows = Vec::from_iter(faults.effective.iter().map(|fault| &fault.window));
+        for node in ordalia_node::NodeId::all(run.info.nodes) {
+            let age_ns = longest_life_ns(&node.to_string(), &windows, load_end_ns);
+            exposure.process_age_ns = exposure.process_age_ns.max(age_ns);
+        }
+        exposure
+    }
+
+    /// Adds the exposure of another run. Counts are summed, and the larger of two magnitudes is kept.
+    pub fn add(&mut self, other: &Self) {
+        for (operation, faults) in &other.faults_by_operation {
+            let met = self.faults_by_operation.entry(operation.clone()).or_default();
+            for (fault, count) in faults {
+                let total = met.entry(fault.clone()).or_default();
+                *total = total.saturating_add(*count);
+            }
+        }
+        self.value_bytes = self.value_bytes.max(other.value_bytes);
+        self.written_bytes = self.written_bytes.max(other.written_bytes);
+        self.outage_ns = self.outage_ns.max(other.outage_ns);
+        self.process_age_ns = self.process_age_ns.max(other.process_age_ns);
+    }
+}
+
+/// Whether one of the sorted `responses_ns` came during a fault or just before it.
+fn meets(responses_ns: &[u64], fault: &FaultWindow, load_end_ns: u64) -> bool {
+    let first = responses_ns.partition_point(|time_ns| *time_ns < fault.start_ns.saturating_sub(LEAD_NS));
+    responses_ns.get(first).is_some_and(|time_ns| *time_ns <= fault.end_ns.unwrap_or(load_end_ns))
+}
+
+/// The length of the value that an operation writes. For a transaction, it is the longest value.
+fn written_bytes(f: &str, input: &Value) -> u64 {
+    match input {
+        // The expected value is not written.
+        Value::Array(arguments) if f == "cas" => arguments.last().map_or(0, |value| written_bytes("", value)),
+        Value::Array(parts) => parts.iter().map(|part| written_bytes("", part)).max().unwrap_or(0),
+        Value::String(text) => text.len() as u64,
+        Value::Null => 0,
+        other => other.to_string().len() as u64,
+    }
+}
+
+/// The longest part of the load in which no fault could end the process of a node. `faults` are in chronological order.
+fn longest_life_ns(node: &str, faults: &[&FaultWindow], load_end_ns: u64) -> u64 {
+    let mut longest_ns = 0;
+    let mut started_ns = 0;
+    for fault in faults {
+        if fault.has(FaultEffect::EndsProcess) && fault.nodes.iter().any(|hit| hit == node) {
+            longest_ns = longest_ns.max(fault.start_ns.min(load_end_ns).saturating_sub(started_ns));
+            started_ns = started_ns.max(fault.end_ns.unwrap_or(load_end_ns));
+        }
+    }
+    longest_ns.max(load_end_ns.saturating_sub(started_ns))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    const SECOND: u64 = 1_000_000_000;
+
+    fn kill(node: &str, start_s: u64, end_s: u64) -> FaultWindow {
+        FaultWindow {
+            fault: 0,
+            kind: "kill".to_owned(),
+            effects: vec![FaultEffect::EndsProcess],
+            label: String::new(),
+            nodes: vec![node.to_owned()],
+            start_ns: start_s * SECOND,
+            end_ns: Some(end_s * SECOND),
+        }
+    }
+
+    #[test]
+    fn an_operation_meets_a_fault_only_during_it_or_just_before() {
+        let is_met = |time_s: u64| meets(&[time_s * SECOND], &kill("n1", 5, 7), 20 * SECOND);
+        assert_eq!([3, 4, 7, 8].map(is_met), [false, true, true, false]);
+    }
+
+    #[test]
+    fn only_the_restarts_of_a_node_reset_its_age() {
+        let faults = [&kill("n1", 2, 3), &kill("n2", 5, 6), &kill("n1", 9, 10)];
+        assert_eq!(longest_life_ns("n1", &faults, 12 * SECOND), 6 * SECOND);
+    }
+
+    #[test]
+    fn the_expected_value_of_a_cas_does_not_count_as_written() {
+        assert_eq!(written_bytes("cas", &json!(["a long value", "new"])), 3);
+    }
+}

@@ -1,0 +1,126 @@
+//! The faults that a randomized test may have.
+
+use ordalia_nemesis::{FaultKind, Injector, Profile};
+use ordalia_runner::check_rotate_leaders;
+use ordalia_runner::target::Target;
+use ordalia_store::plan::TestPlan;
+
+use crate::catalog::RunnableTarget;
+use crate::run::cluster::Cluster;
+use crate::run::generator::Generator;
+use crate::run::scope::lacks_packet_queue;
+
+/// The faults that a target claims to tolerate, and that are possible in its cluster.
+pub(super) struct Allowed<'a> {
+    pub target: &'a dyn Target,
+    pub plan: &'a TestPlan,
+    pub cluster: Cluster,
+    pub nodes: u16,
+    /// The kinds that `all` stands for.
+    pub kinds: Vec<FaultKind>,
+}
+
+impl<'a> Allowed<'a> {
+    pub fn new(target: &'a dyn Target, entry: &RunnableTarget, plan: &'a TestPlan) -> Self {
+        let nodes = plan.nodes.unwrap_or(entry.nodes());
+        Self::within(target, Cluster::real(target, nodes, entry.nodes(), plan), nodes, plan)
+    }
+
+    pub fn within(target: &'a dyn Target, mut cluster: Cluster, nodes: u16, plan: &'a TestPlan) -> Self {
+        let scope = &mut cluster.scope;
+        scope.claimed.retain(|kind| !(plan.direct && kind.is_of_links()));
+        let all_kinds = Profile::parse_for("all", scope).map(|profile| profile.kinds).unwrap_or_default();
+        scope.claimed.retain(|kind| all_kinds.contains_key(kind));
+        let kinds = all_kinds.into_keys().collect();
+        Self { target, plan, cluster, nodes, kinds }
+    }
+
+    /// Whether a schedule can be generated from this fault alone.
+    pub fn has(&self, name: &str) -> bool {
+        let alone = TestPlan { faults: Some(name.to_owned()), ..self.plan.clone() };
+        self.generator().generate(&alone, 0).is_ok()
+    }
+
+    /// Like [`has`](Self::has), for a variant that `all` does not include, but that the target tolerates.
+    pub fn has_optional(&self, name: &str) -> bool {
+        self.has(name)
+    }
+
+    fn generator(&self) -> Generator<'_> {
+        Generator { cluster: &self.cluster, is_sampled: true }
+    }
+
+    /// Returns the common fault kinds excluded from sampling, grouped by reason.
+    pub fn left_out(&self) -> Vec<String> {
+        let mut by_reason = std::collections::BTreeMap::<String, Vec<&str>>::new();
+        for &kind in FaultKind::ALL {
+            // These exist only for built-in nodes, or are never sampled.
+            let is_special = [FaultKind::Byzantine, FaultKind::ClientCut, FaultKind::Custom].contains(&kind);
+            if is_special || self.kinds.contains(&kind) {
+                continue;
+            }
+            by_reason.entry(self.why_left_out(kind)).or_default().push(kind.name());
+        }
+        by_reason.into_iter().map(|(why, names)| format!("{}: {why}", names.join(", "))).collect()
+    }
+
+    fn why_left_out(&self, kind: FaultKind) -> String {
+        let info = self.target.info();
+        let is_described = self.target.probes().is_some();
+        if self.cluster.scope.possible.contains(&kind) && !kind.is_within(&info.fault_model.assumes) {
+            return "the target assumes that these faults do not occur; see --beyond-assumptions".to_owned();
+        }
+        if kind.is_of_links() && (self.plan.direct || self.nodes < 2) {
+            return "there are no links between nodes to inject faults into".to_owned();
+        }
+        if lacks_packet_queue(&info, self.plan) && Injector::PacketQueue.supports(kind) {
+            return "iptables is not installed".to_owned();
+        }
+        let why = match kind {
+            FaultKind::Membership if is_described => "the target file has no [membership] table",
+            FaultKind::Crash if !info.site.is_here() => {
+                "crash points only work with processes that Ordalia starts locally"
+            }
+            FaultKind::Upgrade => "there is no second version",
+            _ if !self.cluster.scope.possible.contains(&kind) => match info.note {
+                Some(note) if kind.is_of_links() => return note,
+                _ => {
+                    "not supported by this target and its network, or not listed in `faults` in the \
+                     target file"
+                }
+            },
+            FaultKind::PowerLoss if is_described => "the target file does not set durable = true",
+            FaultKind::Disk if is_described => "the target file has no [disk] table",
+            _ if is_described => "not listed in `faults` in the target file",
+            _ => "injected only if listed in --faults",
+        };
+        why.to_owned()
+    }
+
+    pub fn can_lead_in_turn(&self) -> bool {
+        self.has("partition:leader") && check_rotate_leaders(self.target, self.nodes).is_ok()
+    }
+
+    /// Returns the names of the custom faults.
+    pub fn custom_faults(&self) -> Vec<String> {
+        let all =
+            Profile::parse_for("all", &self.cluster.scope).map(|profile| profile.custom).unwrap_or_default();
+        all.into_iter().map(|custom| custom.name).filter(|name| self.has(name)).collect()
+    }
+
+    /// Returns the names of all fault kinds and custom faults that are possible.
+    pub fn names(&self) -> Vec<String> {
+        let kinds = self.kinds.iter().filter(|kind| **kind != FaultKind::Custom && self.has(kind.name()));
+        kinds.map(|kind| kind.name().to_owned()).chain(self.custom_faults()).collect()
+    }
+
+    /// Whether the schedule of the seed contains every kind of fault in `needs`. In a short test, other kinds can crowd
+    /// them out.
+    pub fn has_room(&self, needs: &[String], plan: &TestPlan, seed: u64) -> bool {
+        let faults =
+            self.generator().generate(plan, seed).map(|schedule| schedule.faults).unwrap_or_default();
+        let needed = needs.iter().filter_map(|name| Profile::parse_for(name, &self.cluster.scope).ok());
+        let mut kinds = needed.flat_map(|needed| needed.kinds.into_keys());
+        kinds.all(|kind| faults.iter().any(|timed| timed.fault.kind() == kind))
+    }
+}

@@ -1,0 +1,125 @@
+//! The load that suits the faults of a randomized test. Its rates are low, so that a small machine runs several tests at a time.
+
+use std::time::Duration;
+
+use ordalia_history::FaultEffect;
+use ordalia_nemesis::{AllowedFaults, FaultKind, Preset, Profile};
+use ordalia_store::plan::{Concurrency, DEFAULT_LOAD, HOT_LOAD, LoadProfile, TestPlan, ValueSize, span};
+
+use super::allowed::Allowed;
+use super::sampler::SettingSampler;
+use super::scenarios::STALLS;
+
+/// The maximum number of clients. Many servers accept only a hundred connections by default.
+const MAX_CLIENTS: usize = 90;
+/// The maximum number of clients per node, if each client is a process.
+const MAX_PROGRAMS_PER_NODE: usize = 6;
+/// Values above this length, in bytes, need the default client timeout.
+const MAX_QUICK_VALUE_BYTES: u64 = 4_000;
+/// The client timeout of a calibration. A longer time until the first write is due to an election, rather than to one request.
+const MAX_FIRST_RESPONSE: Duration = Duration::from_secs(2);
+
+/// So many clients that some are always free, although most wait at a node that is cut off. They wait until it responds.
+const CROWD_LOAD: LoadProfile = LoadProfile {
+    nodes: &[3, 3, 5],
+    clients_per_node: &[16, 24],
+    keys: &[2, 4],
+    client_timeouts_ms: &[1_000, 2_000],
+    rates: &[300],
+    burst_periods: &[0, 0, 6],
+    ..HOT_LOAD
+};
+
+/// Enough writes for several snapshots.
+const STORAGE_LOAD: LoadProfile =
+    LoadProfile { clients_per_node: &[4], keys: &[4], rates: &[500], ..HOT_LOAD };
+
+/// An isolated leader collects many entries that it cannot commit.
+const SUCCESSION_LOAD: LoadProfile = LoadProfile { clients_per_node: &[40], ..CROWD_LOAD };
+
+/// On a few hot keys, the pending writes of a returning leader would overwrite the lost ones.
+const CATCH_UP_LOAD: LoadProfile =
+    LoadProfile { clients_per_node: &[12], keys: &[16], rates: &[500], ..CROWD_LOAD };
+
+/// A write can be torn only if it spans two sectors.
+const BLACKOUT_LOAD: LoadProfile =
+    LoadProfile { value_size: Some(ValueSize { min: Some(500), max: 1_000 }), ..STORAGE_LOAD };
+
+/// Races need no fault, but operations that overlap.
+const CONTENTION_LOAD: LoadProfile = LoadProfile { rates: &[1_000], ..HOT_LOAD };
+
+/// Chooses the load for the faults of a plan.
+pub(super) fn load_for(
+    plan: &TestPlan,
+    scope: &AllowedFaults,
+    draws: SettingSampler,
+) -> &'static LoadProfile {
+    let names = plan.faults.as_deref();
+    let choices: &[&LoadProfile] = match names.and_then(|names| Profile::parse_for(names, scope).ok()) {
+        None => &[&DEFAULT_LOAD, &HOT_LOAD, &CROWD_LOAD],
+        Some(profile) if profile.is_none() || names == Some(STALLS) => &[&CONTENTION_LOAD],
+        Some(profile) => match profile.presets.first() {
+            Some(Preset::Churn) => &[&CROWD_LOAD],
+            Some(Preset::Succession) => &[&SUCCESSION_LOAD],
+            Some(Preset::CatchUp) => &[&CATCH_UP_LOAD],
+            Some(Preset::Blackouts) => &[&BLACKOUT_LOAD],
+            Some(Preset::CrashPoints | Preset::Triggers) => &[&STORAGE_LOAD],
+            Some(_) => &[&HOT_LOAD],
+            // A hot load would overwrite lost data before anyone reads it.
+            None if profile.all_kinds().into_iter().any(ends_process) => &[&DEFAULT_LOAD],
+            None => &[&HOT_LOAD],
+        },
+    };
+    choices[draws.index("load", choices.len())]
+}
+
+fn ends_process(kind: FaultKind) -> bool {
+    kind.effects().contains(&FaultEffect::EndsProcess)
+}
+
+/// Samples the clients and their keys. Settings that are already in the plan take precedence.
+pub(super) fn sample_load(
+    plan: &mut TestPlan,
+    load: &LoadProfile,
+    allowed: &Allowed<'_>,
+    draws: SettingSampler,
+) {
+    let info = allowed.target.info();
+    let nodes = usize::from(plan.nodes.unwrap_or(allowed.nodes)).max(1);
+    let max_clients =
+        if info.has_client_programs { MAX_PROGRAMS_PER_NODE } else { MAX_CLIENTS.div_ceil(nodes) };
+    let clients = draws.pick("clients", load.clients_per_node).map(|clients| clients.min(max_clients));
+    plan.concurrency = plan.concurrency.or(clients.map(Concurrency::PerNode));
+    plan.keys = plan.keys.or(draws.pick("keys", load.keys));
+    let timeout = draws.millis("client-timeout", load.client_timeouts_ms);
+    plan.client_timeout = plan.client_timeout.or(timeout.max(Some(shortest_timeout(plan))));
+    if plan.preload.is_some_and(|preload| preload.0 > 0) && info.programs.is_empty() {
+        plan.value_size = plan.value_size.or(load.value_size);
+    }
+    if let Some(timeouts @ 1..) = draws.pick("burst-period", load.burst_periods)
+        && let Some(timeout) = plan.election_timeout(info.fault_model.election_timeout)
+    {
+        plan.burst_period
+            .get_or_insert(Duration::from_millis(span::in_ms(timeout).clamp(100, 60_000)) * timeouts);
+    }
+}
+
+/// The shortest client timeout that leaves time for a healthy system's responses. A client that times out reconnects, so each of
+/// its requests may take as long as the first write of the calibration.
+fn shortest_timeout(plan: &TestPlan) -> Duration {
+    let first_response = plan.first_write_time.unwrap_or_default().saturating_mul(2).min(MAX_FIRST_RESPONSE);
+    let has_large_values = plan.value_size.is_some_and(|size| size.max > MAX_QUICK_VALUE_BYTES);
+    if has_large_values { first_response.max(plan.real_client_timeout()) } else { first_response }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_client_timeout_exceeds_the_measured_first_write() {
+        let first_write = Duration::from_millis(760);
+        let plan = TestPlan { first_write_time: Some(first_write), ..TestPlan::default() };
+        assert!(shortest_timeout(&plan) > first_write);
+    }
+}

@@ -1,0 +1,223 @@
+//! The tests that a target allows, and the sampling of one from a seed.
+//!
+//! A [`TestSpace`] lists the workloads and the [scenarios](Scenario) that follow from what a target declares. A search chooses
+//! among them by coverage, and names its choice in the plan. Whatever a randomized plan leaves open depends only on its seed.
+//! Settings specified by the user or a target file are never randomized.
+
+mod allowed;
+mod loads;
+mod sampler;
+mod scenarios;
+mod workloads;
+
+use std::time::Duration;
+
+use allowed::Allowed;
+use loads::{load_for, sample_load};
+use ordalia_nemesis::Schedule;
+use ordalia_runner::placement::Site;
+use ordalia_runner::target::Target;
+use ordalia_store::plan::{LoadProfile, PreloadSize, Rate, TestPlan};
+use sampler::SettingSampler;
+use scenarios::scenarios;
+pub(crate) use scenarios::{Focus, Scenario};
+pub(crate) use workloads::CoveredWorkload;
+use workloads::{covered_workloads, unsent_requests, with_cluster};
+
+use super::cluster::Cluster;
+use super::generator::Generator;
+use super::rate::with_default_rate;
+use super::resolve;
+use crate::catalog::RunnableTarget;
+use crate::{Catalog, Error};
+
+/// The longest failover of a system whose nodes lead in turn without being asked to.
+const MAX_ROTATED_FAILOVER: Duration = Duration::from_secs(1);
+
+/// The mean times between two faults, in milliseconds. Without a timing, faults are shortened to fit between two others.
+const FAULT_INTERVALS_MS: &[u64] = &[700, 1_000, 1_500, 3_000];
+
+/// Everything that the tests of one cluster can vary.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct TestSpace {
+    /// The given settings, with the size and the options of the cluster.
+    pub plan: TestPlan,
+    /// The workloads, the default one first. There is at least one.
+    pub workloads: Vec<CoveredWorkload>,
+    /// The kinds of test. There is at least one.
+    pub scenarios: Vec<Scenario>,
+    /// The fault kinds and custom faults that the target tolerates. Empty if the faults were specified.
+    pub faults: Vec<String>,
+    /// Whether tests may write large values and volumes.
+    pub takes_large_data: bool,
+    /// What no test has, grouped by reason.
+    pub left_out: Vec<String>,
+}
+
+/// The cluster of a seed.
+struct SampledCluster {
+    plan: TestPlan,
+    target: Box<dyn Target>,
+    workloads: Vec<CoveredWorkload>,
+}
+
+impl SampledCluster {
+    fn new(catalog: &Catalog, entry: &RunnableTarget, given: &TestPlan, seed: u64) -> Result<Self, Error> {
+        let plan = entry.with_defaults(given.clone());
+        let (plan, simulated) = match entry {
+            RunnableTarget::Own(_) => with_cluster(catalog, plan, seed),
+            _ => (plan, Vec::new()),
+        };
+        let target = entry.make(&plan)?;
+        let workloads = covered_workloads(catalog, entry, &target.info(), &plan, &simulated)?;
+        Ok(Self { plan, target, workloads })
+    }
+}
+
+impl TestSpace {
+    /// Derives the space for the first seed of a plan. The seed determines the cluster of a built-in target.
+    ///
+    /// # Errors
+    /// Fails if the plan is invalid, or if the target cannot be created.
+    pub fn new(catalog: &Catalog, given: &TestPlan) -> Result<Self, Error> {
+        let (entry, resolved) = resolve(catalog, given)?;
+        let sized = TestPlan { nodes: resolved.nodes, ..given.clone() };
+        let cluster = SampledCluster::new(catalog, &entry, &sized, given.seeds.get(0).unwrap_or_default())?;
+        let SampledCluster { plan, target, workloads } = cluster;
+        let allowed = Allowed::new(target.as_ref(), &entry, &plan);
+        let info = target.info();
+
+        let mut space = Self { scenarios: vec![Scenario::given()], ..Self::default() };
+        if !has_given_faults(&plan) {
+            space.scenarios = scenarios(&allowed);
+            space.faults = allowed.names();
+            space.left_out = allowed.left_out();
+        }
+        let unsent = unsent_requests(&info, &workloads);
+        if matches!(entry, RunnableTarget::System(_)) && info.programs.is_empty() && !unsent.is_empty() {
+            let why = "no workload of this search sends these requests; choose one with --workload";
+            space.left_out.push(format!("{}: {why}", unsent.join(", ")));
+        }
+        // A system that was already running keeps what is written to it, and a custom checker may expect small numbers.
+        space.takes_large_data = plan.preload != Some(PreloadSize(0))
+            && info.programs.is_empty()
+            && !matches!(info.site, Site::Running(_));
+        Ok(Self { plan, workloads, ..space })
+    }
+}
+
+/// Adds the settings that a test gets only if Ordalia has chosen its faults: the size of a target file's cluster, and leader
+/// rotation.
+///
+/// # Errors
+/// Fails if the target cannot be created.
+pub(crate) fn vary_cluster(catalog: &Catalog, plan: &mut TestPlan) -> Result<(), Error> {
+    let entry = catalog.startable_with(&plan.target, &plan.options)?;
+    let target = entry.make(plan)?;
+    let cluster = plan.clone();
+    let allowed = Allowed::new(target.as_ref(), &entry, &cluster);
+    let draws = SettingSampler(plan.seeds.get(0).unwrap_or_default());
+    let load = load_for(plan, &allowed.cluster.scope, draws);
+
+    sample_rotation(plan, load, &allowed, draws);
+    if matches!(entry, RunnableTarget::System(system) if system.is_resizable()) && plan.hosts.is_empty() {
+        plan.nodes = plan.nodes.or(draws.pick("nodes", load.nodes));
+    }
+    Ok(())
+}
+
+/// Uses the seed to sample the settings that `given` leaves unspecified.
+///
+/// # Errors
+/// Fails if the target cannot be created.
+pub(super) fn sample_plan(
+    catalog: &Catalog,
+    entry: &RunnableTarget,
+    given: &TestPlan,
+    seed: u64,
+) -> Result<TestPlan, Error> {
+    let draws = SettingSampler(seed);
+    let SampledCluster { plan: cluster, target, mut workloads } =
+        SampledCluster::new(catalog, entry, given, seed)?;
+    let allowed = Allowed::new(target.as_ref(), entry, &cluster);
+    let mut plan = cluster.clone();
+
+    // Half of the tests leave out the workloads that only some bugs need.
+    if draws.index("rare-workloads", 2) == 0 && workloads.iter().any(|workload| workload.is_required) {
+        workloads.retain(|workload| workload.is_required);
+    }
+    let workload = catalog.find_workload(&workloads[draws.index("workload", workloads.len())].name)?;
+    plan.workload = Some(workload.name.clone());
+
+    sample_faults(&mut plan, &allowed, seed);
+    let load = load_for(&plan, &allowed.cluster.scope, draws);
+    if !has_given_faults(&cluster) {
+        sample_rotation(&mut plan, load, &allowed, draws);
+    }
+    // Reads are not aimed at one node in a Byzantine protocol, whose clients trust no single node.
+    plan.targeted_reads |= load.targeted_reads && !allowed.cluster.scope.tolerates_byzantine();
+    sample_load(&mut plan, load, &allowed, draws);
+
+    let mut plan = with_default_rate(plan, &workload);
+    plan.rate = plan.rate.or(draws.pick("rate", load.rates).map(|rate| Rate(Some(rate.into()))));
+    Ok(plan)
+}
+
+/// Samples only the faults of a plan, as [`sample_plan`] does, and generates their schedule for `cluster`.
+///
+/// # Errors
+/// Fails if the sampled faults do not fit into the time limit.
+pub(crate) fn sample_schedule(
+    target: &dyn Target,
+    cluster: &Cluster,
+    plan: &TestPlan,
+    seed: u64,
+) -> Result<Schedule, Error> {
+    let nodes = plan.nodes.expect("the caller has chosen the size of the cluster");
+    let allowed = Allowed::within(target, cluster.clone(), nodes, plan);
+    let mut sampled = plan.clone();
+    sample_faults(&mut sampled, &allowed, seed);
+    Generator { cluster, is_sampled: true }.generate(&sampled, seed)
+}
+
+fn has_given_faults(plan: &TestPlan) -> bool {
+    plan.faults.is_some() || plan.schedule.is_some()
+}
+
+/// Samples the faults and their interval, unless the plan has them. Consecutive seeds take turns with the scenarios.
+fn sample_faults(plan: &mut TestPlan, allowed: &Allowed<'_>, seed: u64) {
+    let draws = SettingSampler(seed);
+    if plan.schedule.is_none() {
+        plan.fault_interval = plan.fault_interval.or(draws.millis("fault-interval", FAULT_INTERVALS_MS));
+    }
+    if has_given_faults(plan) {
+        return;
+    }
+
+    // Only a search has the time for long outages.
+    let mut scenarios = scenarios(allowed);
+    scenarios.retain(|scenario| scenario.focus != Focus::Outage);
+    let Scenario { needs, adds, .. } = &scenarios[(seed % scenarios.len() as u64) as usize];
+
+    let added = adds.iter().filter(|name| draws.index(name, 2) == 0);
+    plan.faults = Some(fault_list(needs.iter().chain(added)));
+    if !allowed.has_room(needs, plan, seed) {
+        plan.faults = Some(fault_list(needs));
+    }
+}
+
+/// Joins the names of faults into a value for `--faults`.
+pub(crate) fn fault_list<'a>(names: impl IntoIterator<Item = &'a String>) -> String {
+    let names = Vec::from_iter(names.into_iter().map(String::as_str));
+    if names.is_empty() { "none".to_owned() } else { names.join(",") }
+}
+
+/// Lets some tests end by making each node the leader in turn. That cuts links, so it is never added to the user's faults.
+fn sample_rotation(plan: &mut TestPlan, load: &LoadProfile, allowed: &Allowed<'_>, draws: SettingSampler) {
+    // A slow system would spend most of the test with it.
+    let is_quick = plan
+        .failover_time
+        .is_none_or(|failover| failover.time().is_some_and(|time| time <= MAX_ROTATED_FAILOVER));
+    let is_sampled = draws.pick("rotate-leaders", load.rotate_leaders) == Some(true);
+    plan.rotate_leaders |= is_sampled && is_quick && allowed.can_lead_in_turn();
+}

@@ -1,0 +1,205 @@
+//! Derives the kinds of test from the faults that a target tolerates.
+//!
+//! Each tolerated fault belongs to a [`Scenario`], so a fault kind that is added to Ordalia or declared in a target file is
+//! tested without a change here.
+
+use std::time::Duration;
+
+use ordalia_nemesis::{FaultKind, Preset};
+use ordalia_store::plan::FailoverExpectation;
+
+use super::allowed::Allowed;
+use crate::run::fitting::is_replicated;
+
+/// Stalls of single threads, which widen the races of a steady load.
+pub(super) const STALLS: &str = "pause:thread";
+/// The disk errors after which a process may keep running.
+const TRANSIENT_DISK_ERRORS: [&str; 4] =
+    ["disk:failed-write", "disk:failed-sync", "disk:brief-full", "disk:short-write"];
+
+/// The longest failover or recovery of a system that gets all dense presets, and gets them first.
+const MAX_DENSE_TIME: Duration = Duration::from_secs(4);
+/// The longest failover or recovery of a system on which dense presets are cheap, and need not wait for each recovery.
+const MAX_QUICK_TIME: Duration = Duration::from_secs(1);
+
+/// One kind of test. Faults are named as in `--faults`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Scenario {
+    /// The name in the output of a search.
+    pub name: String,
+    pub focus: Focus,
+    /// The faults that each of its tests has.
+    pub needs: Vec<String>,
+    /// The faults that its tests take turns to add.
+    pub adds: Vec<String>,
+    /// The faults that may run in the background of its tests, because they take no node away.
+    pub companions: Vec<String>,
+    /// Its share of the tests, relative to the other scenarios.
+    pub weight: u64,
+    /// Whether a search must run it to be valid.
+    pub is_required: bool,
+}
+
+/// What the tests of a scenario exercise, which determines the magnitudes that grow from one test to the next.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Focus {
+    /// Replication and failover.
+    Protocol,
+    /// Recovery, with many faults. The first test has small values, which allow a high rate.
+    DenseStorage,
+    /// Recovery, with large values and volumes from the first test on.
+    Storage,
+    /// Processes that grow old under a steady load.
+    Age,
+    /// Nodes that stay away for a long time.
+    Outage,
+}
+
+impl Scenario {
+    /// Creates an optional scenario without further faults.
+    pub fn new(name: &str, focus: Focus, needs: &[&str]) -> Self {
+        Self {
+            name: name.to_owned(),
+            focus,
+            needs: needs.iter().map(|name| (*name).to_owned()).collect(),
+            adds: Vec::new(),
+            companions: Vec::new(),
+            weight: 1,
+            is_required: false,
+        }
+    }
+
+    /// The only scenario of a test whose faults the user has chosen.
+    pub fn given() -> Self {
+        Self::new("given", Focus::DenseStorage, &[])
+    }
+
+    fn required(self) -> Self {
+        Self { is_required: true, ..self }
+    }
+
+    /// Lets the tests add those of `candidates` that are among the `tolerated` faults.
+    fn adding(self, candidates: &[&str], tolerated: &[String]) -> Self {
+        let adds = candidates.iter().map(|name| (*name).to_owned());
+        Self {
+            adds: adds.filter(|name| tolerated.contains(name) && !self.needs.contains(name)).collect(),
+            ..self
+        }
+    }
+}
+
+/// Returns the scenarios of a cluster, in the order in which a search first runs them.
+pub(super) fn scenarios(allowed: &Allowed<'_>) -> Vec<Scenario> {
+    let plan = allowed.plan;
+    let slowest = plan.failover_time.and_then(FailoverExpectation::time).max(plan.recovery_time);
+    let tolerated = allowed.names();
+    let mut companions = allowed.custom_faults();
+    companions.extend(tolerated.iter().filter(|name| *name == FaultKind::Clock.name()).cloned());
+
+    let mut dense = dense(allowed, slowest);
+    let mut sparse = sparse(allowed, &tolerated);
+    // A preset with a companion does not wait for recoveries, which only a quick system can follow.
+    let is_quick = slowest <= Some(MAX_QUICK_TIME);
+    for scenario in sparse.iter_mut().chain(dense.iter_mut().filter(|_| is_quick)) {
+        if !matches!(scenario.focus, Focus::Age | Focus::Outage) {
+            scenario.companions =
+                companions.iter().filter(|name| !scenario.needs.contains(name)).cloned().collect();
+        }
+    }
+
+    // Dense presets find the most bugs, but take minutes on a slow system.
+    if slowest > Some(MAX_DENSE_TIME) { [sparse, dense].concat() } else { [dense, sparse].concat() }
+}
+
+/// One scenario for each preset that suits the cluster. `slowest` is its failover or recovery time.
+fn dense(allowed: &Allowed<'_>, slowest: Option<Duration>) -> Vec<Scenario> {
+    let is_slow = slowest > Some(MAX_DENSE_TIME);
+    let fails_over = allowed.plan.failover_time != Some(FailoverExpectation::Never)
+        && is_replicated(&allowed.cluster.subject.groups, allowed.cluster.is_external);
+    let weight = if slowest > Some(MAX_QUICK_TIME) { 1 } else { 2 };
+    let presets = [
+        (Preset::Churn, Focus::Protocol, true, weight),
+        (Preset::Blackouts, Focus::DenseStorage, !is_slow, weight),
+        (Preset::CrashPoints, Focus::DenseStorage, true, weight),
+        (Preset::Succession, Focus::Protocol, fails_over && !is_slow, weight),
+        (Preset::CatchUp, Focus::Protocol, fails_over && !is_slow, weight),
+        (Preset::SplitChange, Focus::Protocol, true, 1),
+        (Preset::Triggers, Focus::Protocol, true, 1),
+    ];
+
+    let mut scenarios = Vec::new();
+    for (preset, focus, is_suitable, weight) in presets {
+        if is_suitable && allowed.has(preset.name()) {
+            scenarios.push(Scenario {
+                weight,
+                ..Scenario::new(preset.name(), focus, &[preset.name()]).required()
+            });
+        }
+    }
+    scenarios
+}
+
+/// The scenarios with one or two faults at a time. Together they have all `tolerated` faults.
+fn sparse(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
+    let first_of = |names: &[&'static str]| names.iter().copied().find(|name| allowed.has(name));
+    let mut scenarios = Vec::new();
+
+    let restarts = ["kill", "power-loss", "restart-all", "crash"];
+    if let Some(main) = first_of(&restarts) {
+        let scenario = Scenario::new("restarts", Focus::Storage, &[main]).required();
+        scenarios.push(scenario.adding(&[&restarts[..], &["partition"]].concat(), tolerated));
+    }
+    if let Some(restart) = first_of(&["power-loss"]) {
+        let mut needs =
+            Vec::from_iter(TRANSIENT_DISK_ERRORS.into_iter().filter(|name| allowed.has_optional(name)));
+        if !needs.is_empty() {
+            // The damage of a mishandled error shows only after a restart.
+            needs.push(restart);
+            scenarios.push(Scenario::new("disk-errors", Focus::Storage, &needs).required());
+        }
+    }
+    // These tests have no restart, which could repair what a partition has broken.
+    let links =
+        Vec::from_iter(allowed.kinds.iter().filter(|kind| kind.is_of_links()).map(|kind| kind.name()));
+    if let Some(main) = first_of(&["partition"]).or_else(|| first_of(&links)) {
+        let scenario = Scenario::new("network", Focus::Protocol, &[main]).required();
+        scenarios.push(scenario.adding(&[&links[..], &["pause"]].concat(), tolerated));
+    }
+
+    scenarios.extend(outages(allowed));
+    let stalls = Vec::from_iter(allowed.has_optional(STALLS).then_some(STALLS));
+    scenarios.push(Scenario::new("steady", Focus::Age, &stalls).required());
+
+    // Each other fault leads its own scenario, in which it meets partitions and restarts.
+    for name in tolerated.iter().map(String::as_str) {
+        if !restarts.contains(&name) && !links.contains(&name) {
+            let scenario = match name {
+                "disk" => {
+                    Scenario::new(name, Focus::Storage, &[name]).adding(&["power-loss", "kill"], tolerated)
+                }
+                _ => Scenario::new(name, Focus::Protocol, &[name]).adding(&["partition", "kill"], tolerated),
+            };
+            scenarios.push(scenario);
+        }
+    }
+    scenarios
+}
+
+/// The scenario in which nodes stay away for long. `None` if nothing could notice that.
+fn outages(allowed: &Allowed<'_>) -> Option<Scenario> {
+    if allowed.nodes < 2 && !allowed.target.info().has_client_programs {
+        return None;
+    }
+    // The nodes of one role depend on another role as a whole. Replicas depend on each other, and most of all on their leader.
+    let groups = &allowed.cluster.subject.groups;
+    let names: Vec<String> = if groups.len() > 1 {
+        groups
+            .iter()
+            .flat_map(|group| ["kill", "partition"].map(|kind| format!("{kind}:{}:all", group.name)))
+            .collect()
+    } else {
+        ["partition:leader", "kill:one", "partition:one", "pause:one"].map(str::to_owned).into()
+    };
+    let adds = Vec::from_iter(names.into_iter().filter(|name| allowed.has(name)));
+    (!adds.is_empty()).then(|| Scenario { adds, ..Scenario::new("long-outage", Focus::Outage, &[]) })
+}

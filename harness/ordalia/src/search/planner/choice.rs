@@ -1,0 +1,128 @@
+//! What the planner decides about a test. The test's seed determines the rest.
+
+use std::fmt;
+use std::time::Duration;
+
+use ordalia_history::verdict::text::bytes;
+use ordalia_store::plan::{PreloadSize, TestPlan, ValueSize, span};
+use serde::{Deserialize, Serialize};
+
+use crate::run::fault_list;
+
+/// The ratio of the longest to the shortest value in a test with large values.
+const VALUE_SIZE_SPREAD: u64 = 64;
+/// A probe has about this many operations, so that several of them write the largest size.
+const PROBE_OPERATIONS: u64 = 150;
+/// A lower rate, in operations per second, does not make a probe any longer.
+const MIN_PROBE_RATE: u64 = 10;
+/// The load before and after a long outage, in addition to the recovery.
+const OUTAGE_MARGIN: Duration = Duration::from_secs(4);
+
+/// The workload, the faults and the magnitude that a search chose for one test.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TestChoice {
+    /// The name of the kind of test.
+    pub scenario: String,
+    /// The name of the workload.
+    pub workload: String,
+    /// The faults, as in `--faults`, starting with the scenario's main fault. Empty if there are none, or if the user chose them.
+    pub faults: Vec<String>,
+    /// What is larger than usual in this test.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub magnitude: Option<Magnitude>,
+    /// True if the scenario did not fit the user's settings, so that the seed chose the faults instead.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_replaced: bool,
+}
+
+/// A dimension in which a test is larger than usual.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Magnitude {
+    /// A brief test without faults, which shows whether the system accepts values of up to this many bytes.
+    ValueProbe(u64),
+    /// Values have up to this many bytes.
+    Values(u64),
+    /// This many bytes are written before the load.
+    Volume(u64),
+    /// No process is restarted for this many seconds.
+    Age(u64),
+    /// A fault lasts this many seconds.
+    Outage(u64),
+}
+
+impl TestChoice {
+    /// The scenario name of a calibration that has found a violation.
+    pub const CALIBRATION: &str = "calibration";
+
+    /// Returns `plan` with this choice. `chooses_faults` is false if the user has specified the faults.
+    pub(in crate::search) fn apply(&self, plan: &TestPlan, chooses_faults: bool) -> TestPlan {
+        let mut plan = TestPlan { workload: Some(self.workload.clone()), ..plan.clone() };
+        if chooses_faults {
+            plan.faults = Some(fault_list(&self.faults));
+        }
+        // Otherwise the printed command would calibrate again, and add a preload that the test did not have.
+        if plan.first_write_time.is_some() {
+            plan.preload.get_or_insert(PreloadSize(0));
+        }
+
+        let first_write = plan.first_write_time.unwrap_or_default();
+        let up_to = |max| Some(ValueSize { min: Some(max / VALUE_SIZE_SPREAD), max });
+        match self.magnitude {
+            None => {}
+            Some(Magnitude::Values(size)) => plan.value_size = up_to(size),
+            Some(Magnitude::ValueProbe(size)) => {
+                let rate = plan
+                    .rate
+                    .and_then(|rate| rate.0)
+                    .map(|rate| rate as u64)
+                    .or(plan.sustained_rate.map(|rate| rate / 2));
+                let seconds = rate.map_or(0, |rate| PROBE_OPERATIONS / rate.max(MIN_PROBE_RATE)).max(2);
+                plan.time_limit = Some(first_write.saturating_add(Duration::from_secs(seconds)));
+                plan.value_size = up_to(size);
+                plan.faults = Some("none".to_owned());
+                plan.schedule = None;
+            }
+            Some(Magnitude::Volume(size)) => plan.preload = Some(PreloadSize(size)),
+            Some(Magnitude::Age(seconds)) => {
+                plan.time_limit = Some(first_write.saturating_add(Duration::from_secs(seconds)));
+            }
+            Some(Magnitude::Outage(seconds)) => {
+                let outage = Duration::from_secs(seconds);
+                let margin =
+                    plan.recovery_time.unwrap_or_default().saturating_mul(2).saturating_add(OUTAGE_MARGIN);
+                plan.fault_duration = Some(outage);
+                plan.time_limit = Some(first_write.saturating_add(outage).saturating_add(margin));
+            }
+        }
+        plan
+    }
+
+    /// Returns ever simpler forms of this choice, starting with itself. A short time limit may leave no room for all faults.
+    pub(in crate::search) fn simplifications(&self) -> Vec<Self> {
+        let mut forms = vec![self.clone()];
+        for count in (1..self.faults.len()).rev() {
+            forms.push(Self { faults: self.faults[..count].to_vec(), ..self.clone() });
+        }
+        forms
+    }
+}
+
+/// Writes the choice as in `store · blackouts,clock · values of up to 100 kB`.
+impl fmt::Display for TestChoice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.workload)?;
+        if !self.faults.is_empty() {
+            write!(f, " · {}", fault_list(&self.faults))?;
+        }
+        let time = |seconds| span::text(Duration::from_secs(seconds));
+        match self.magnitude {
+            None => Ok(()),
+            Some(Magnitude::ValueProbe(size)) => write!(f, " · probing values of up to {}", bytes(size)),
+            Some(Magnitude::Values(size)) => write!(f, " · values of up to {}", bytes(size)),
+            Some(Magnitude::Volume(size)) => write!(f, " · {} of data", bytes(size)),
+            Some(Magnitude::Age(seconds)) => write!(f, " · {} without a restart", time(seconds)),
+            Some(Magnitude::Outage(seconds)) => write!(f, " · an outage of {}", time(seconds)),
+        }
+    }
+}

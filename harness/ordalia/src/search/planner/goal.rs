@@ -1,0 +1,61 @@
+//! What a search must test before it can be valid.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::run::TestSpace;
+use crate::search::SearchTestResult;
+
+/// Something that follows from a target's declarations, and that some test must have exercised.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(in crate::search) enum Goal {
+    /// A test of this workload was completed. The test's own requirements cover its operations.
+    Workload(String),
+    /// A fault of this kind, or this custom fault, took effect.
+    Fault(String),
+    /// The main fault of this scenario took effect in one of its tests.
+    Scenario(String),
+}
+
+impl Goal {
+    /// Returns the goals of a space.
+    pub fn all(space: &TestSpace) -> BTreeSet<Self> {
+        let workloads = space.workloads.iter().filter(|workload| workload.is_required);
+        let scenarios = space.scenarios.iter().filter(|scenario| scenario.is_required);
+        let mut goals = BTreeSet::from_iter(space.faults.iter().cloned().map(Self::Fault));
+        goals.extend(workloads.map(|workload| Self::Workload(workload.name.clone())));
+        goals.extend(scenarios.map(|scenario| Self::Scenario(scenario.name.clone())));
+        goals
+    }
+
+    /// Whether a finished test has reached this goal.
+    pub fn is_reached_by(&self, tested: &SearchTestResult) -> bool {
+        let choice = &tested.choice;
+        if tested.coverage.is_none() || tested.exceeds_limit {
+            return false;
+        }
+        match self {
+            Self::Workload(name) => choice.workload == *name,
+            Self::Fault(name) => tested.has_effective(name),
+            // A variant is never declared, so a program may give it no opportunity.
+            Self::Scenario(name) => {
+                let has_main =
+                    choice.faults.first().is_none_or(|main| main.contains(':') || tested.has_effective(main));
+                choice.scenario == *name && !choice.is_replaced && has_main
+            }
+        }
+    }
+}
+
+impl fmt::Display for Goal {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Workload(name) => write!(f, "the {name} workload"),
+            Self::Fault(name) => write!(f, "{name} faults"),
+            Self::Scenario(name) => write!(f, "the {name} scenario"),
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! Chooses what is larger than usual in a test. The more tests a scenario has had, the larger it becomes.
+
+use std::time::Duration;
+
+use super::{Magnitude, Planner};
+use crate::run::{Focus, Scenario};
+
+/// The value sizes, in bytes. They span several pages, exceed a 16-bit length, and come close to common request limits.
+const VALUE_BYTES: [u64; 3] = [16_000, 100_000, 500_000];
+/// The data volumes, in bytes. Many stores compact their logs at 4 MB or at 64 MB.
+const VOLUME_BYTES: [u64; 2] = [8_000_000, 80_000_000];
+/// The process ages and the outages, in seconds.
+const AGE_SECONDS: [u64; 4] = [20, 60, 180, 600];
+const OUTAGE_SECONDS: [u64; 4] = [10, 30, 90, 300];
+
+/// The tests of a scenario take this many turns before their magnitudes grow.
+const TURNS: usize = 3;
+/// The time that a preload of one megabyte takes on one node of a quick system, including its final reads.
+const TIME_PER_MEGABYTE: Duration = Duration::from_millis(250);
+
+impl Planner<'_> {
+    /// Returns the magnitude for the next test of a scenario.
+    pub(super) fn magnitude(&self, scenario: &Scenario) -> Option<Magnitude> {
+        let count = self.attempts_of(scenario).count();
+        let level = count / TURNS;
+        match (scenario.focus, count % TURNS) {
+            (Focus::Age, 0) if self.limits.may_choose_times => {
+                Some(Magnitude::Age(self.affordable(&AGE_SECONDS, level)))
+            }
+            (Focus::Outage, _) => Some(Magnitude::Outage(self.affordable(&OUTAGE_SECONDS, count / 2))),
+            (Focus::Storage, 0) | (Focus::DenseStorage | Focus::Age, 1) | (Focus::Protocol, 2) => {
+                self.values(level)
+            }
+            (Focus::Storage | Focus::DenseStorage, 2) => self.volume(level),
+            _ => None,
+        }
+    }
+
+    /// The longest time up to `level` that leaves most of the remaining budget to other tests, but at least the first one.
+    fn affordable(&self, seconds: &[u64], level: usize) -> u64 {
+        let fitting =
+            seconds.iter().take(level + 1).rfind(|time| 3 * **time <= self.limits.remaining.as_secs());
+        *fitting.unwrap_or(&seconds[0])
+    }
+
+    /// Large values, or a probe if the system has not yet shown that it accepts them.
+    fn values(&self, level: usize) -> Option<Magnitude> {
+        let has_workload = self.space.workloads.iter().any(|workload| workload.has_sized_values);
+        if !self.space.takes_large_data || !has_workload || self.space.plan.value_size.is_some() {
+            return None;
+        }
+        // The smallest size is only for systems that reject the second one.
+        let is_exceeded = |size: u64| {
+            self.has_exceeded(
+                |past| matches!(past, Magnitude::Values(own) | Magnitude::ValueProbe(own) if own <= size),
+            )
+        };
+        let size = *VALUE_BYTES.iter().take(level + 2).rfind(|size| !is_exceeded(**size))?;
+
+        let probe = Some(Magnitude::ValueProbe(size));
+        match self.attempts.iter().find(|attempt| attempt.choice.magnitude == probe) {
+            None => probe,
+            Some(attempt) => attempt.result.map(|_| Magnitude::Values(size)),
+        }
+    }
+
+    /// A volume for which there is enough time and disk space.
+    fn volume(&self, level: usize) -> Option<Magnitude> {
+        let has_workload = self.space.workloads.iter().any(|workload| workload.takes_preload());
+        if !self.space.takes_large_data || !has_workload || !self.limits.may_choose_volume {
+            return None;
+        }
+        let nodes = u32::from(self.limits.nodes);
+        let slowdown =
+            self.space.plan.sustained_rate.map_or(1.0, |rate| (1_000.0 / rate.max(1) as f64).max(1.0));
+        let is_possible = |size: u64| {
+            let time = (TIME_PER_MEGABYTE * (nodes + 1)).mul_f64(slowdown * size as f64 / 1e6);
+            time * 2 <= self.limits.remaining
+                && (self.limits.has_room_for)(size * u64::from(nodes))
+                && !self.has_exceeded(|past| matches!(past, Magnitude::Volume(own) if own <= size))
+        };
+        VOLUME_BYTES.into_iter().take(level + 1).rfind(|size| is_possible(*size)).map(Magnitude::Volume)
+    }
+
+    /// Whether a test with a matching magnitude has exceeded a limit of the system.
+    fn has_exceeded(&self, is_matching: impl Fn(Magnitude) -> bool) -> bool {
+        let mut results = self.attempts.iter().filter_map(|attempt| attempt.result);
+        results.any(|tested| tested.exceeds_limit && tested.choice.magnitude.is_some_and(&is_matching))
+    }
+}

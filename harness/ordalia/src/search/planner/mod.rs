@@ -1,0 +1,211 @@
+//! Chooses each test of a search so that it covers what has been exercised least.
+//!
+//! The planner first runs everything once: each scenario, each tolerated fault and each workload. After that, the scenarios
+//! share the time by their weights. Each new test of a scenario gets a workload and further faults that the scenario has not
+//! met yet, and its [magnitudes](magnitudes) grow.
+//!
+//! A choice depends only on the space and on the earlier tests, so a resumed search continues where it stopped. A fault that
+//! had no effect does not count as exercised.
+
+mod choice;
+mod goal;
+mod magnitudes;
+#[cfg(test)]
+mod tests;
+
+use std::time::Duration;
+
+pub use choice::{Magnitude, TestChoice};
+pub(super) use goal::Goal;
+
+use super::SearchTestResult;
+use crate::run::{CoveredWorkload, Focus, Scenario, TestSpace};
+
+/// How often a goal is tried ahead of its turn. A fault that can never take effect must not use up the budget.
+const MAX_EARLY_ATTEMPTS: usize = 2;
+/// The most faults that a test adds to those of its scenario. Each of them makes the test longer.
+const MAX_ADDED_FAULTS: usize = 2;
+/// A long test counts as one ordinary test for each so many seconds.
+const SECONDS_PER_TEST: u64 = 20;
+/// A common multiple of all weights, which keeps the shares whole numbers.
+const SHARE_UNIT: u64 = 4;
+/// The scenario name of a probe, which belongs to no scenario.
+const PROBE: &str = "probe";
+
+/// An earlier test.
+#[derive(Clone, Copy)]
+pub(super) struct Attempt<'a> {
+    pub choice: &'a TestChoice,
+    /// `None` while the test is running. It is then expected to succeed, so that parallel tests differ.
+    pub result: Option<&'a SearchTestResult>,
+}
+
+/// What restricts the magnitudes of the next test.
+pub(super) struct Limits<'a> {
+    /// The rest of the budget.
+    pub remaining: Duration,
+    /// The default size of the cluster.
+    pub nodes: u16,
+    /// False if the user has set the length of the tests or of their faults.
+    pub may_choose_times: bool,
+    /// False if the user has set the preload.
+    pub may_choose_volume: bool,
+    /// Whether the disk has room for this many bytes of values.
+    pub has_room_for: &'a dyn Fn(u64) -> bool,
+}
+
+/// The state from which the next test is chosen.
+pub(super) struct Planner<'a> {
+    pub space: &'a TestSpace,
+    pub attempts: &'a [Attempt<'a>],
+    pub limits: Limits<'a>,
+}
+
+impl Planner<'_> {
+    /// Chooses the next test.
+    pub fn choose(&self) -> TestChoice {
+        let scenario = self.scenario();
+        let magnitude = self.magnitude(scenario);
+        let workload = self.workload(scenario, magnitude).name.clone();
+        if let Some(Magnitude::ValueProbe(_)) = magnitude {
+            return TestChoice { scenario: PROBE.to_owned(), workload, magnitude, ..TestChoice::default() };
+        }
+
+        let mut faults = scenario.needs.clone();
+        faults.extend(self.added_faults(scenario));
+        faults.extend(self.companion(scenario, &workload));
+        TestChoice { scenario: scenario.name.clone(), workload, faults, magnitude, is_replaced: false }
+    }
+
+    /// A scenario that still owes something, or else the one that is furthest behind its share.
+    fn scenario(&self) -> &Scenario {
+        let possible = self
+            .space
+            .scenarios
+            .iter()
+            .filter(|scenario| scenario.focus != Focus::Outage || self.limits.may_choose_times);
+        let urgent = possible.clone().filter(|scenario| self.is_urgent(scenario));
+        let scenario = urgent
+            .min_by_key(|scenario| self.attempts_of(scenario).count())
+            .or_else(|| possible.min_by_key(|scenario| self.share_after_next(scenario)));
+        scenario.expect("every space has a scenario that needs no special times")
+    }
+
+    /// Whether a scenario is required and has not been run successfully, or has a fault that has never taken effect.
+    fn is_urgent(&self, scenario: &Scenario) -> bool {
+        let count = self.attempts_of(scenario).count();
+        if scenario.focus == Focus::Outage {
+            return count == 0;
+        }
+        let goal = Goal::Scenario(scenario.name.clone());
+        let is_reached = self
+            .attempts_of(scenario)
+            .any(|attempt| attempt.result.is_none_or(|tested| goal.is_reached_by(tested)));
+        (scenario.is_required && !is_reached && count < MAX_EARLY_ATTEMPTS)
+            || scenario.needs.iter().chain(&scenario.adds).any(|fault| self.is_untested(fault))
+    }
+
+    /// Whether a tolerated fault has never taken effect, and is still worth an early attempt.
+    fn is_untested(&self, fault: &String) -> bool {
+        let has_effect = |attempt: &Attempt<'_>| match attempt.result {
+            Some(tested) => tested.has_effective(fault),
+            None => attempt.choice.faults.contains(fault),
+        };
+        // A test that was replaced has none of its faults, but it must count, or it would be chosen again and again.
+        let is_tried =
+            |attempt: &&Attempt<'_>| attempt.choice.faults.contains(fault) || attempt.choice.is_replaced;
+        self.space.faults.contains(fault)
+            && !self.attempts.iter().any(has_effect)
+            && self.attempts.iter().filter(is_tried).count() < MAX_EARLY_ATTEMPTS
+    }
+
+    /// The time that a scenario will have had after its next test, divided by its weight.
+    fn share_after_next(&self, scenario: &Scenario) -> u64 {
+        let cost = |magnitude| match magnitude {
+            Some(Magnitude::Age(seconds) | Magnitude::Outage(seconds)) => seconds.div_ceil(SECONDS_PER_TEST),
+            _ => 1,
+        };
+        let spent: u64 = self.attempts_of(scenario).map(|attempt| cost(attempt.choice.magnitude)).sum();
+        (spent + cost(self.magnitude(scenario))) * SHARE_UNIT / scenario.weight
+    }
+
+    /// The workload that suits the magnitude and has a request that the scenario has not met, or else the one that is furthest
+    /// behind its share.
+    fn workload(&self, scenario: &Scenario, magnitude: Option<Magnitude>) -> &CoveredWorkload {
+        let workloads = &self.space.workloads;
+        let is_suitable = |workload: &&CoveredWorkload| match magnitude {
+            Some(Magnitude::Values(_) | Magnitude::ValueProbe(_)) => workload.has_sized_values,
+            Some(Magnitude::Volume(_)) => workload.takes_preload(),
+            _ => true,
+        };
+        let mut met: Vec<&String> = Vec::new();
+        for workload in workloads {
+            if self.attempts_of(scenario).any(|attempt| attempt.choice.workload == workload.name) {
+                met.extend(&workload.requests);
+            }
+        }
+
+        let rank = |workload: &&CoveredWorkload| {
+            let is_new =
+                workload.is_required && workload.requests.iter().any(|request| !met.contains(&request));
+            let count =
+                self.count(|choice| choice.workload == workload.name && choice.scenario != PROBE) as u64;
+            (!is_new, (count + 1) * SHARE_UNIT / self.weight_of(workload))
+        };
+        workloads
+            .iter()
+            .filter(is_suitable)
+            .min_by_key(rank)
+            .expect("a magnitude is chosen only if a workload suits it")
+    }
+
+    /// A workload gets fewer tests if only some bugs need it, or if another one sends all its requests.
+    fn weight_of(&self, workload: &CoveredWorkload) -> u64 {
+        let workloads = &self.space.workloads;
+        let is_superset = |other: &CoveredWorkload| {
+            other.requests.len() > workload.requests.len()
+                && workload.requests.iter().all(|request| other.requests.contains(request))
+        };
+        if !workload.is_required {
+            return 1;
+        }
+        if *workload != workloads[0] && workloads.iter().any(is_superset) { 2 } else { 4 }
+    }
+
+    /// The faults that have never taken effect, or else the one that the scenario has had least often.
+    fn added_faults(&self, scenario: &Scenario) -> Vec<String> {
+        let untested = scenario.adds.iter().filter(|fault| self.is_untested(fault));
+        let mut added = Vec::from_iter(untested.take(MAX_ADDED_FAULTS).cloned());
+        if added.is_empty() {
+            added.extend(scenario.adds.iter().min_by_key(|fault| self.count_with(scenario, fault)).cloned());
+        }
+        added
+    }
+
+    /// A background fault that the workload or the scenario has not met. Later, every other test has one.
+    fn companion(&self, scenario: &Scenario, workload: &str) -> Option<String> {
+        let counts = |fault: &&String| {
+            let with_workload =
+                self.count(|choice| choice.workload == workload && choice.faults.contains(fault));
+            (with_workload, self.count_with(scenario, fault))
+        };
+        let companion = scenario.companions.iter().min_by_key(counts)?;
+        let (with_workload, with_scenario) = counts(&companion);
+        let is_wanted =
+            with_workload == 0 || with_scenario == 0 || self.attempts_of(scenario).count() % 2 == 1;
+        is_wanted.then(|| companion.clone())
+    }
+
+    fn attempts_of(&self, scenario: &Scenario) -> impl Iterator<Item = &Attempt<'_>> {
+        self.attempts.iter().filter(|attempt| attempt.choice.scenario == scenario.name)
+    }
+
+    fn count(&self, is_counted: impl Fn(&TestChoice) -> bool) -> usize {
+        self.attempts.iter().filter(|attempt| is_counted(attempt.choice)).count()
+    }
+
+    /// The number of tests of a scenario that have had a fault.
+    fn count_with(&self, scenario: &Scenario, fault: &String) -> usize {
+        self.attempts_of(scenario).filter(|attempt| attempt.choice.faults.contains(fault)).count()
+    }
+}

@@ -1,0 +1,193 @@
+use std::collections::BTreeSet;
+
+use ordalia_checker::Verdict;
+use ordalia_judge::{Coverage, CoverageEntry, Requirement, RequirementScope};
+use ordalia_nemesis::{FaultKind, Preset, RequestedFault};
+
+use super::*;
+
+fn names(text: &str) -> Vec<String> {
+    text.split_whitespace().map(str::to_owned).collect()
+}
+
+fn workload(name: &str, requests: &str) -> CoveredWorkload {
+    let has_sized_values = name == "register";
+    CoveredWorkload { name: name.to_owned(), requests: names(requests), has_sized_values, is_required: true }
+}
+
+/// A durable, sharded store with transactions, and an operation that moves a shard.
+fn space() -> TestSpace {
+    let required = |name, focus, needs: &[&str], adds| Scenario {
+        adds: names(adds),
+        companions: names("move"),
+        is_required: true,
+        ..Scenario::new(name, focus, needs)
+    };
+    TestSpace {
+        workloads: vec![
+            workload("list-append", "txn"),
+            workload("register", "read write cas"),
+            workload("store", "read write cas delete"),
+        ],
+        scenarios: vec![
+            Scenario { weight: 2, ..required("churn", Focus::Protocol, &["churn"], "") },
+            required("restarts", Focus::Storage, &["kill"], "power-loss restart-all"),
+            Scenario { adds: names("kill:one"), ..Scenario::new("long-outage", Focus::Outage, &[]) },
+            Scenario { companions: Vec::new(), ..required("steady", Focus::Age, &[], "") },
+            Scenario::new("clock", Focus::Protocol, &["clock"]),
+        ],
+        faults: names("kill partition power-loss restart-all clock move"),
+        takes_large_data: true,
+        ..TestSpace::default()
+    }
+}
+
+/// A valid test in which each fault takes effect.
+fn succeed(choice: TestChoice) -> SearchTestResult {
+    let mut faults = Vec::new();
+    for name in &choice.faults {
+        match (Preset::named(name), FaultKind::ALL.iter().find(|kind| name.starts_with(kind.name()))) {
+            (Some(preset), _) => faults.extend(preset.kinds().iter().map(|kind| RequestedFault::new(*kind))),
+            (None, Some(kind)) => faults.push(RequestedFault::new(*kind)),
+            (None, None) => faults.push(RequestedFault {
+                custom: Some(name.clone()),
+                ..RequestedFault::new(FaultKind::Custom)
+            }),
+        }
+    }
+    let met = |fault| CoverageEntry {
+        observed: 1,
+        ..CoverageEntry::new(Requirement::Fault(fault), RequirementScope::Run)
+    };
+    let coverage = Coverage { requirements: faults.into_iter().map(met).collect(), ..Coverage::default() };
+    SearchTestResult {
+        verdict: Verdict::Valid,
+        coverage: Some(coverage),
+        ..SearchTestResult::new(0, choice, 0)
+    }
+}
+
+fn limits() -> Limits<'static> {
+    Limits {
+        remaining: Duration::from_secs(3_600),
+        nodes: 3,
+        may_choose_times: true,
+        may_choose_volume: true,
+        has_room_for: &|_| true,
+    }
+}
+
+/// Plans so many tests, one after the other. `run` gives the result of each.
+fn search(
+    count: usize,
+    limits: impl Fn() -> Limits<'static>,
+    run: impl Fn(TestChoice) -> SearchTestResult,
+) -> Vec<SearchTestResult> {
+    let space = space();
+    let mut tests: Vec<SearchTestResult> = Vec::new();
+    for _ in 0..count {
+        let attempts = Vec::from_iter(
+            tests.iter().map(|tested| Attempt { choice: &tested.choice, result: Some(tested) }),
+        );
+        let choice = Planner { space: &space, attempts: &attempts, limits: limits() }.choose();
+        tests.push(run(choice));
+    }
+    tests
+}
+
+fn magnitudes(tests: &[SearchTestResult]) -> Vec<Magnitude> {
+    tests.iter().filter_map(|tested| tested.choice.magnitude).collect()
+}
+
+#[test]
+fn every_goal_is_reached_before_a_scenario_is_repeated() {
+    // One test for each scenario, and one probe.
+    let tests = search(6, limits, succeed);
+    for goal in Goal::all(&space()) {
+        assert!(tests.iter().any(|tested| goal.is_reached_by(tested)), "{goal}");
+    }
+}
+
+#[test]
+fn each_request_meets_each_scenario_and_the_administrative_operation() {
+    let tests = search(24, limits, succeed);
+    for workload in ["list-append", "store"] {
+        let own = tests.iter().map(|tested| &tested.choice).filter(|choice| choice.workload == workload);
+        let met = BTreeSet::from_iter(own.flat_map(|choice| choice.faults.iter().map(String::as_str)));
+        assert!(met.is_superset(&["churn", "kill", "clock", "move"].into()), "{workload}: {met:?}");
+    }
+}
+
+#[test]
+fn a_longer_search_reaches_larger_magnitudes() {
+    let larger = [
+        Magnitude::Values(500_000),
+        Magnitude::Volume(80_000_000),
+        Magnitude::Age(60),
+        Magnitude::Outage(30),
+    ];
+    let [short, long] = [12, 60].map(|count| magnitudes(&search(count, limits, succeed)));
+    for magnitude in larger {
+        assert!(!short.contains(&magnitude) && long.contains(&magnitude), "{magnitude:?}");
+    }
+}
+
+#[test]
+fn no_test_is_planned_that_the_rest_of_the_budget_cannot_afford() {
+    let short = || Limits { remaining: Duration::from_secs(60), ..limits() };
+    let reached = magnitudes(&search(60, short, succeed));
+    for magnitude in [Magnitude::Volume(80_000_000), Magnitude::Age(60), Magnitude::Outage(30)] {
+        assert!(!reached.contains(&magnitude), "{magnitude:?}");
+    }
+}
+
+#[test]
+fn a_volume_needs_room_on_the_disk() {
+    let reached = magnitudes(&search(60, || Limits { has_room_for: &|_| false, ..limits() }, succeed));
+    assert!(!reached.iter().any(|magnitude| matches!(magnitude, Magnitude::Volume(_))));
+}
+
+#[test]
+fn the_times_of_the_user_are_kept() {
+    let reached = magnitudes(&search(30, || Limits { may_choose_times: false, ..limits() }, succeed));
+    assert!(!reached.iter().any(|magnitude| matches!(magnitude, Magnitude::Age(_) | Magnitude::Outage(_))));
+}
+
+#[test]
+fn values_stay_below_the_size_that_the_system_has_rejected() {
+    let reject_large = |choice: TestChoice| {
+        let exceeds_limit = choice.magnitude == Some(Magnitude::ValueProbe(100_000));
+        SearchTestResult { exceeds_limit, ..succeed(choice) }
+    };
+    let mut sizes = magnitudes(&search(60, limits, reject_large));
+    sizes.retain(|magnitude| matches!(magnitude, Magnitude::Values(_)));
+    sizes.dedup();
+    assert_eq!(sizes, [Magnitude::Values(16_000)]);
+}
+
+/// A valid test in which the clock is never read.
+fn miss_clock(choice: TestChoice) -> SearchTestResult {
+    let mut effective = choice.clone();
+    effective.faults.retain(|name| name != "clock");
+    SearchTestResult { choice, ..succeed(effective) }
+}
+
+#[test]
+fn a_fault_without_an_effect_is_tried_again_at_once_but_does_not_take_over() {
+    let tests = search(14, limits, miss_clock);
+    let has_clock = |tested: &&SearchTestResult| tested.choice.faults.contains(&"clock".to_owned());
+    assert_eq!(tests[..7].iter().filter(has_clock).count(), 2);
+    assert!(tests.iter().filter(has_clock).count() <= 3);
+}
+
+#[test]
+fn parallel_tests_have_different_scenarios() {
+    let space = space();
+    let mut running: Vec<TestChoice> = Vec::new();
+    for _ in 0..5 {
+        let attempts = Vec::from_iter(running.iter().map(|choice| Attempt { choice, result: None }));
+        let choice = Planner { space: &space, attempts: &attempts, limits: limits() }.choose();
+        assert!(running.iter().all(|other| other.scenario != choice.scenario), "{choice:?}");
+        running.push(choice);
+    }
+}
