@@ -29,6 +29,7 @@ const WORKLOADS: &[(&str, &[&str])] = &[
     ("plain-register", &["read", "write"]),
     ("durability", &["read", "cas"]),
     ("store", &["read", "write", "cas", "delete"]),
+    ("plain-store", &["read", "write", "delete"]),
     ("scan", &["read", "write", "delete", "scan"]),
     ("lock", &["acquire", "release"]),
     ("lease", &["grant_lease", "keep_alive", "read_lease"]),

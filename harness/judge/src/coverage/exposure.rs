@@ -55,7 +55,7 @@ impl Exposure {
             times_ns.sort_unstable();
             let met = exposure.faults_by_operation.entry(operation).or_default();
             for fault in faults.counted().filter(|fault| meets(&times_ns, &fault.window, load_end_ns)) {
-                *met.entry(fault.timed.fault.name().to_owned()).or_default() += 1;
+                *met.entry(fault.timed.fault.evidence_name().to_owned()).or_default() += 1;
             }
         }
         for fault in faults.counted().filter(|fault| fault.timed.outage().is_some()) {

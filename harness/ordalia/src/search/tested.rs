@@ -68,6 +68,11 @@ impl SearchTestResult {
         if let Some(preset) = Preset::named(name) {
             return preset.kinds().iter().all(|kind| self.has_effective(kind.name()));
         }
+        // A special variant, such as a stalled thread, is no evidence for its kind.
+        let is_variant = |fault: &String| fault.split_once(':').is_some_and(|(kind, _)| kind == name);
+        if self.choice.faults.iter().any(is_variant) {
+            return false;
+        }
         let mut entries = self.coverage.iter().flat_map(|coverage| &coverage.requirements);
         entries.any(|entry| match &entry.requirement {
             Requirement::Fault(fault) => entry.is_met() && fault.to_string() == name,

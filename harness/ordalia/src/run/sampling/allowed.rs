@@ -18,6 +18,8 @@ pub(super) struct Allowed<'a> {
     pub nodes: u16,
     /// The kinds that `all` stands for.
     pub kinds: Vec<FaultKind>,
+    /// The same cluster, but also with the kinds that must be requested by name.
+    unrestricted: Cluster,
 }
 
 impl<'a> Allowed<'a> {
@@ -27,12 +29,13 @@ impl<'a> Allowed<'a> {
     }
 
     pub fn within(target: &'a dyn Target, mut cluster: Cluster, nodes: u16, plan: &'a TestPlan) -> Self {
+        let unrestricted = cluster.clone();
         let scope = &mut cluster.scope;
         scope.claimed.retain(|kind| !(plan.direct && kind.is_of_links()));
         let all_kinds = Profile::parse_for("all", scope).map(|profile| profile.kinds).unwrap_or_default();
         scope.claimed.retain(|kind| all_kinds.contains_key(kind));
         let kinds = all_kinds.into_keys().collect();
-        Self { target, plan, cluster, nodes, kinds }
+        Self { target, plan, cluster, nodes, kinds, unrestricted }
     }
 
     /// Whether a schedule can be generated from this fault alone.
@@ -43,7 +46,8 @@ impl<'a> Allowed<'a> {
 
     /// Like [`has`](Self::has), for a variant that `all` does not include, but that the target tolerates.
     pub fn has_optional(&self, name: &str) -> bool {
-        self.has(name)
+        let alone = TestPlan { faults: Some(name.to_owned()), ..self.plan.clone() };
+        Generator { cluster: &self.unrestricted, is_sampled: true }.generate(&alone, 0).is_ok()
     }
 
     fn generator(&self) -> Generator<'_> {

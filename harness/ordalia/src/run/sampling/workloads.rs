@@ -29,7 +29,7 @@ impl CoveredWorkload {
         Self {
             name: workload.name.clone(),
             requests: workload.requires.clone(),
-            has_sized_values: ["register", "plain-register", "set"].contains(&workload.name.as_str()),
+            has_sized_values: workload.supports_value_size(),
             is_required,
         }
     }
@@ -93,6 +93,7 @@ pub(super) fn covered_workloads(
         }
         RunnableTarget::System(_) | RunnableTarget::Mixed(..) => {}
     }
+    covered.retain(|workload| workload.has_sized_values || plan.value_size.is_none());
     if covered.is_empty() {
         let only = catalog.find_workload(plan.workload.as_deref().unwrap_or(entry.workload()))?;
         covered.push(CoveredWorkload::new(&only, true));
