@@ -168,7 +168,9 @@ impl Workload for Transactions {
             return Body::new(&json!({"type": "txn", "txn": op.value}));
         }
         let mut txn: Vec<MicroOp> = serde_json::from_value(op.value.clone()).unwrap_or_default();
-        txn.iter_mut().for_each(|step| padding::pad(step, &self.settings.shape));
+        for step in txn.iter_mut() {
+            padding::pad(step, &self.settings.shape);
+        }
         Body::new(&Txn { txn })
     }
 
@@ -176,7 +178,9 @@ impl Workload for Transactions {
         let Some(mut steps) = results(request, &reply) else {
             return Completion::without_response(op, reply);
         };
-        steps.iter_mut().for_each(|step| padding::unpad(step, &self.settings.shape));
+        for step in steps.iter_mut() {
+            padding::unpad(step, &self.settings.shape);
+        }
         if let Some(mut ledger) = self.ledger() {
             ledger.note(&steps);
         }

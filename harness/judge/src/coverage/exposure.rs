@@ -32,7 +32,7 @@ pub struct Exposure {
 impl Exposure {
     /// Reads the exposure of a run whose load ended at `load_end_ns`.
     pub(super) fn measure(run: &Replayed<'_>, faults: &FaultEvidence<'_>, load_end_ns: u64) -> Self {
-        let mut exposure = Self::default();
+        let mut exposure = Self { value_bytes: run.info.largest_value_bytes.unwrap_or(0), ..Self::default() };
         if run.info.preload_error.is_none() {
             exposure.written_bytes = run.info.plan.preload.map_or(0, |preload| preload.0);
         }
@@ -45,9 +45,7 @@ impl Exposure {
             let kind = operation_kind(&operation.f, &operation.input);
             responses_ns.entry(kind.to_owned()).or_default().push(time_ns);
             if operation.outcome == Outcome::Ok && !only_reads(&operation.f, &operation.input) {
-                let bytes = written_bytes(&operation.f, &operation.input);
-                exposure.value_bytes = exposure.value_bytes.max(bytes);
-                exposure.written_bytes += bytes;
+                exposure.written_bytes += written_bytes(&operation.f, &operation.input);
             }
         });
 

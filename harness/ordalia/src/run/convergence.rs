@@ -38,8 +38,12 @@ pub(super) fn end_with_partition(schedule: &mut Schedule) {
     let delay_ms = end_ms - moved.iter().map(TimedFault::end_ms).max().unwrap_or(end_ms);
     // A wait belongs to the gap before a fault, and the two bouts exchange their gaps.
     std::mem::swap(&mut moved[0].wait, &mut later[0].wait);
-    later.iter_mut().for_each(|timed| timed.at_ms -= advance_ms);
-    moved.iter_mut().for_each(|timed| timed.at_ms += delay_ms);
+    for timed in later.iter_mut() {
+        timed.at_ms -= advance_ms;
+    }
+    for timed in moved.iter_mut() {
+        timed.at_ms += delay_ms;
+    }
     schedule.faults = Schedule::new(schedule.nodes, None, std::mem::take(&mut schedule.faults)).faults;
 }
 

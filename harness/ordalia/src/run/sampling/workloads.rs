@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use ordalia_generator::ValueSizeSupport;
 use ordalia_runner::target::TargetInfo;
 use ordalia_store::plan::{Mode, Rate, TestPlan};
 
@@ -18,8 +19,8 @@ pub(crate) struct CoveredWorkload {
     pub name: String,
     /// The types of request that it sends.
     pub requests: Vec<String>,
-    /// Whether it follows the `value-size` setting.
-    pub has_sized_values: bool,
+    /// Whether large values suit it. They do not if a response contains many of them.
+    pub takes_large_values: bool,
     /// Whether a search must run it to be valid. A built-in target also has workloads that only some bugs need.
     pub is_required: bool,
 }
@@ -29,7 +30,7 @@ impl CoveredWorkload {
         Self {
             name: workload.name.clone(),
             requests: workload.requires.clone(),
-            has_sized_values: workload.supports_value_size(),
+            takes_large_values: workload.example().value_size_support() == ValueSizeSupport::Supported,
             is_required,
         }
     }
@@ -71,7 +72,10 @@ pub(super) fn covered_workloads(
     simulated: &[String],
 ) -> Result<Vec<CoveredWorkload>, Error> {
     let find = |names: &[String]| -> Result<Vec<Arc<WorkloadDescriptor>>, Error> {
-        names.iter().map(|name| catalog.find_workload(name)).collect()
+        let mut found: Vec<_> =
+            names.iter().map(|name| catalog.find_workload(name)).collect::<Result<_, _>>()?;
+        found.retain(|workload| plan.value_size.is_none() || workload.supports_value_size());
+        Ok(found)
     };
     let mut covered = Vec::new();
     match entry {
@@ -84,16 +88,15 @@ pub(super) fn covered_workloads(
         }
         // A custom model or checker was written for the operations of one workload.
         RunnableTarget::System(system) if info.programs.is_empty() => {
-            let workloads = find(&system.workloads())?;
-            for (position, workload) in workloads.iter().enumerate() {
-                if position == 0 || is_claimed(workload, &workloads[0], info, plan) {
-                    covered.push(CoveredWorkload::new(workload, true));
+            let default = catalog.find_workload(entry.workload())?;
+            for workload in find(&system.workloads())? {
+                if workload.name == default.name || is_claimed(&workload, &default, info, plan) {
+                    covered.push(CoveredWorkload::new(&workload, true));
                 }
             }
         }
         RunnableTarget::System(_) | RunnableTarget::Mixed(..) => {}
     }
-    covered.retain(|workload| workload.has_sized_values || plan.value_size.is_none());
     if covered.is_empty() {
         let only = catalog.find_workload(plan.workload.as_deref().unwrap_or(entry.workload()))?;
         covered.push(CoveredWorkload::new(&only, true));

@@ -45,7 +45,7 @@ impl Planner<'_> {
 
     /// Large values, or a probe if the system has not yet shown that it accepts them.
     fn values(&self, level: usize) -> Option<Magnitude> {
-        let has_workload = self.space.workloads.iter().any(|workload| workload.has_sized_values);
+        let has_workload = self.space.workloads.iter().any(|workload| workload.takes_large_values);
         if !self.space.takes_large_data || !has_workload || self.space.plan.value_size.is_some() {
             return None;
         }

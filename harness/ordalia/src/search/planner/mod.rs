@@ -134,7 +134,7 @@ impl Planner<'_> {
     fn workload(&self, scenario: &Scenario, magnitude: Option<Magnitude>) -> &CoveredWorkload {
         let workloads = &self.space.workloads;
         let is_suitable = |workload: &&CoveredWorkload| match magnitude {
-            Some(Magnitude::Values(_) | Magnitude::ValueProbe(_)) => workload.has_sized_values,
+            Some(Magnitude::Values(_) | Magnitude::ValueProbe(_)) => workload.takes_large_values,
             Some(Magnitude::Volume(_)) => workload.takes_preload(),
             _ => true,
         };

@@ -11,8 +11,13 @@ fn names(text: &str) -> Vec<String> {
 }
 
 fn workload(name: &str, requests: &str) -> CoveredWorkload {
-    let has_sized_values = name == "register";
-    CoveredWorkload { name: name.to_owned(), requests: names(requests), has_sized_values, is_required: true }
+    let takes_large_values = name == "register";
+    CoveredWorkload {
+        name: name.to_owned(),
+        requests: names(requests),
+        takes_large_values,
+        is_required: true,
+    }
 }
 
 /// A durable, sharded store with transactions, and an operation that moves a shard.
