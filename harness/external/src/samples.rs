@@ -128,7 +128,7 @@ fn other_samples() -> SampleRequests {
     let requests = [
         json!({"type": "topology", "topology": {}}),
         json!({"type": "broadcast", "message": 1}),
-        json!({"type": "add", "element": 1, "delta": 1}),
+        json!({"type": "add", "key": "k5", "element": 1, "delta": 1}),
         json!({"type": "send", "key": "1", "msg": 1}),
         json!({"type": "generate"}),
         json!({"type": "enqueue", "key": "k1", "value": 1}),
