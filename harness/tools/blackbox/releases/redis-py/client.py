@@ -10,8 +10,7 @@ INDEFINITE = 13
 
 
 def perform(store, request):
-    # The sample `add` of `ordalia target check` has no key.
-    key = request.get("key", "counter")
+    key = request["key"]
     if request["type"] == "add":
         return {"type": "add_ok", "value": store.incrby(key, request["delta"])}
     return {"type": "total_ok", "value": int(store.get(key) or 0)}
