@@ -184,7 +184,7 @@ impl<'a> TestSource<'a> {
 
         let wanted = self.choose(&space);
         for choice in wanted.simplifications() {
-            let mut plan = choice.apply(&space.plan, self.expected.chooses_faults);
+            let mut plan = choice.apply(&space);
             if self.expected.chooses_faults {
                 vary_cluster(catalog, &mut plan)?;
             }

@@ -6,12 +6,15 @@ use std::path::PathBuf;
 use ordalia_campaign::not_valid;
 use ordalia_campaign::shard::TestResult;
 use ordalia_checker::Verdict;
-use ordalia_judge::{Coverage, FaultLimitations, NO_PRELOAD, Requirement, RunVerdict, STORE_FULL};
-use ordalia_nemesis::Preset;
+use ordalia_judge::{
+    CONTROLLER_STALLED, Coverage, FaultLimitations, NO_PRELOAD, Requirement, RunVerdict, STORE_FULL,
+};
+use ordalia_nemesis::{FaultKind, Preset};
 use ordalia_runner::TestSettings;
 use serde::{Deserialize, Serialize};
 
 use super::planner::{Magnitude, TestChoice};
+use crate::run::STALLS;
 
 /// The result of one test in a search.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -68,9 +71,8 @@ impl SearchTestResult {
         if let Some(preset) = Preset::named(name) {
             return preset.kinds().iter().all(|kind| self.has_effective(kind.name()));
         }
-        // A special variant, such as a stalled thread, is no evidence for its kind.
-        let is_variant = |fault: &String| fault.split_once(':').is_some_and(|(kind, _)| kind == name);
-        if self.choice.faults.iter().any(is_variant) {
+        // A stalled thread is no evidence for a paused node.
+        if name == FaultKind::Pause.name() && self.choice.faults.iter().any(|fault| fault == STALLS) {
             return false;
         }
         let mut entries = self.coverage.iter().flat_map(|coverage| &coverage.requirements);
@@ -80,19 +82,24 @@ impl SearchTestResult {
         })
     }
 
+    /// Whether the system acknowledged a value of about this many bytes. The longest values of a range are just below its end.
+    pub(super) fn has_written(&self, size: u64) -> bool {
+        let exposure = self.coverage.as_ref().and_then(|coverage| coverage.exposure.as_ref());
+        exposure.is_some_and(|exposure| exposure.value_bytes >= size * 9 / 10)
+    }
+
     /// Decides whether the system has merely declined the test's magnitude. `verdict` is `None` if the test was not completed.
     pub(super) fn note_limit(&mut self, verdict: Option<&RunVerdict>) {
-        let mut findings = verdict
-            .iter()
-            .flat_map(|verdict| verdict.checkers.values())
-            .flat_map(|judgement| &judgement.findings);
-        let is_full = findings.any(|finding| [STORE_FULL, NO_PRELOAD].contains(&finding.kind.as_str()));
-        let exposure = self.coverage.as_ref().and_then(|coverage| coverage.exposure.as_ref());
+        let has_finding = |kind: &str| {
+            let judgements = verdict.iter().flat_map(|verdict| verdict.checkers.values());
+            judgements.flat_map(|judgement| &judgement.findings).any(|finding| finding.kind == kind)
+        };
+        let is_full = has_finding(STORE_FULL) || has_finding(NO_PRELOAD);
         self.exceeds_limit = self.verdict != Verdict::Invalid
             && match self.choice.magnitude {
-                // The longest values of a range are a little below its end.
+                // On an overloaded machine, the writes may just have timed out.
                 Some(Magnitude::ValueProbe(size)) => {
-                    is_full || exposure.is_none_or(|own| own.value_bytes < size * 9 / 10)
+                    is_full || !(self.has_written(size) || has_finding(CONTROLLER_STALLED))
                 }
                 Some(Magnitude::Values(_) | Magnitude::Volume(_)) => is_full,
                 _ => false,

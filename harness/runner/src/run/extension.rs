@@ -51,8 +51,12 @@ impl Test<'_> {
             return Ok(());
         }
 
-        for _ in 0..MAX_ROUNDS {
-            let shortfall = self.shortfall(driver, recorder, stop).await?;
+        for round in 0..MAX_ROUNDS {
+            let mut shortfall = self.shortfall(driver, recorder, stop).await?;
+            // A randomized test is one of many, and the others can make up for a fault that has missed twice.
+            if self.settings.plan.randomize && round > 0 {
+                shortfall.faults.clear();
+            }
             if shortfall.is_empty() || !self.extend(driver, &shortfall, stop).await? {
                 break;
             }

@@ -1,5 +1,7 @@
 //! The faults that a randomized test may have.
 
+use std::collections::BTreeMap;
+
 use ordalia_nemesis::{FaultKind, Injector, Profile};
 use ordalia_runner::check_rotate_leaders;
 use ordalia_runner::target::Target;
@@ -56,7 +58,7 @@ impl<'a> Allowed<'a> {
 
     /// Returns the common fault kinds excluded from sampling, grouped by reason.
     pub fn left_out(&self) -> Vec<String> {
-        let mut by_reason = std::collections::BTreeMap::<String, Vec<&str>>::new();
+        let mut by_reason = BTreeMap::<String, Vec<&str>>::new();
         for &kind in FaultKind::ALL {
             // These exist only for built-in nodes, or are never sampled.
             let is_special = [FaultKind::Byzantine, FaultKind::ClientCut, FaultKind::Custom].contains(&kind);
@@ -116,6 +118,16 @@ impl<'a> Allowed<'a> {
     pub fn names(&self) -> Vec<String> {
         let kinds = self.kinds.iter().filter(|kind| **kind != FaultKind::Custom && self.has(kind.name()));
         kinds.map(|kind| kind.name().to_owned()).chain(self.custom_faults()).collect()
+    }
+
+    /// For each kind whose name stands for a list of variants, returns the names of those that are possible.
+    pub fn variants(&self) -> BTreeMap<String, Vec<String>> {
+        let mut by_kind = BTreeMap::new();
+        for (kind, variants) in self.target.info().support.default_variants {
+            let names = variants.iter().map(|variant| format!("{kind}:{variant}"));
+            by_kind.insert(kind.name().to_owned(), names.filter(|name| self.has(name)).collect());
+        }
+        by_kind
     }
 
     /// Whether the schedule of the seed contains every kind of fault in `needs`. In a short test, other kinds can crowd

@@ -10,6 +10,7 @@ mod sampler;
 mod scenarios;
 mod workloads;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use allowed::Allowed;
@@ -20,7 +21,7 @@ use ordalia_runner::target::Target;
 use ordalia_store::plan::{LoadProfile, PreloadSize, Rate, TestPlan};
 use sampler::SettingSampler;
 use scenarios::scenarios;
-pub(crate) use scenarios::{Focus, Scenario};
+pub(crate) use scenarios::{Focus, STALLS, Scenario};
 pub(crate) use workloads::CoveredWorkload;
 use workloads::{covered_workloads, unsent_requests, with_cluster};
 
@@ -48,6 +49,8 @@ pub(crate) struct TestSpace {
     pub scenarios: Vec<Scenario>,
     /// The fault kinds and custom faults that the target tolerates. Empty if the faults were specified.
     pub faults: Vec<String>,
+    /// The variants of each fault kind that stands for several. A test that names such a kind needs time for all of them.
+    pub variants: BTreeMap<String, Vec<String>>,
     /// Whether tests may write large values and volumes.
     pub takes_large_data: bool,
     /// What no test has, grouped by reason.
@@ -91,6 +94,7 @@ impl TestSpace {
         if !has_given_faults(&plan) {
             space.scenarios = scenarios(&allowed);
             space.faults = allowed.names();
+            space.variants = allowed.variants();
             space.left_out = allowed.left_out();
         }
         let unsent = unsent_requests(&info, &workloads);

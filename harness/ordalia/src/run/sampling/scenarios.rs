@@ -12,7 +12,7 @@ use super::allowed::Allowed;
 use crate::run::fitting::is_replicated;
 
 /// Stalls of single threads, which widen the races of a steady load.
-pub(super) const STALLS: &str = "pause:thread";
+pub(crate) const STALLS: &str = "pause:thread";
 /// The disk errors after which a process may keep running.
 const TRANSIENT_DISK_ERRORS: [&str; 4] =
     ["disk:failed-write", "disk:failed-sync", "disk:brief-full", "disk:short-write"];

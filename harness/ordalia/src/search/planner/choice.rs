@@ -7,7 +7,7 @@ use ordalia_history::verdict::text::bytes;
 use ordalia_store::plan::{PreloadSize, TestPlan, ValueSize, span};
 use serde::{Deserialize, Serialize};
 
-use crate::run::fault_list;
+use crate::run::{TestSpace, fault_list};
 
 /// The ratio of the longest to the shortest value in a test with large values.
 const VALUE_SIZE_SPREAD: u64 = 64;
@@ -55,11 +55,16 @@ impl TestChoice {
     /// The scenario name of a calibration that has found a violation.
     pub const CALIBRATION: &str = "calibration";
 
-    /// Returns `plan` with this choice. `chooses_faults` is false if the user has specified the faults.
-    pub(in crate::search) fn apply(&self, plan: &TestPlan, chooses_faults: bool) -> TestPlan {
-        let mut plan = TestPlan { workload: Some(self.workload.clone()), ..plan.clone() };
-        if chooses_faults {
-            plan.faults = Some(fault_list(&self.faults));
+    /// Returns the plan of a space with this choice. Consecutive seeds take turns with the variants of a fault kind.
+    pub(in crate::search) fn apply(&self, space: &TestSpace) -> TestPlan {
+        let mut plan = TestPlan { workload: Some(self.workload.clone()), ..space.plan.clone() };
+        if plan.faults.is_none() && plan.schedule.is_none() {
+            let seed = plan.seeds.get(0).unwrap_or_default();
+            let names = self.faults.iter().map(|name| match space.variants.get(name) {
+                Some(variants) if !variants.is_empty() => &variants[(seed % variants.len() as u64) as usize],
+                _ => name,
+            });
+            plan.faults = Some(fault_list(names));
         }
         // Otherwise the printed command would calibrate again, and add a preload that the test did not have.
         if plan.first_write_time.is_some() {

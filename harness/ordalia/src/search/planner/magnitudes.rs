@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Magnitude, Planner};
+use super::{MAX_EARLY_ATTEMPTS, Magnitude, Planner};
 use crate::run::{Focus, Scenario};
 
 /// The value sizes, in bytes. They span several pages, exceed a 16-bit length, and come close to common request limits.
@@ -58,10 +58,12 @@ impl Planner<'_> {
         let size = *VALUE_BYTES.iter().take(level + 2).rfind(|size| !is_exceeded(**size))?;
 
         let probe = Some(Magnitude::ValueProbe(size));
-        match self.attempts.iter().find(|attempt| attempt.choice.magnitude == probe) {
-            None => probe,
-            Some(attempt) => attempt.result.map(|_| Magnitude::Values(size)),
+        let probes = Vec::from_iter(self.attempts.iter().filter(|attempt| attempt.choice.magnitude == probe));
+        if probes.iter().filter_map(|attempt| attempt.result).any(|tested| tested.has_written(size)) {
+            return Some(Magnitude::Values(size));
         }
+        let is_pending = probes.iter().any(|attempt| attempt.result.is_none());
+        probe.filter(|_| !is_pending && probes.len() < MAX_EARLY_ATTEMPTS)
     }
 
     /// A volume for which there is enough time and disk space.

@@ -1,7 +1,7 @@
 use std::collections::BTreeSet;
 
 use ordalia_checker::Verdict;
-use ordalia_judge::{Coverage, CoverageEntry, Requirement, RequirementScope};
+use ordalia_judge::{Coverage, CoverageEntry, Exposure, Requirement, RequirementScope};
 use ordalia_nemesis::{FaultKind, Preset, RequestedFault};
 
 use super::*;
@@ -64,7 +64,10 @@ fn succeed(choice: TestChoice) -> SearchTestResult {
         observed: 1,
         ..CoverageEntry::new(Requirement::Fault(fault), RequirementScope::Run)
     };
-    let coverage = Coverage { requirements: faults.into_iter().map(met).collect(), ..Coverage::default() };
+    let value_bytes = if let Some(Magnitude::ValueProbe(size)) = choice.magnitude { size } else { 0 };
+    let exposure = Some(Box::new(Exposure { value_bytes, ..Exposure::default() }));
+    let coverage =
+        Coverage { requirements: faults.into_iter().map(met).collect(), exposure, ..Coverage::default() };
     SearchTestResult {
         verdict: Verdict::Valid,
         coverage: Some(coverage),
