@@ -1,13 +1,16 @@
 """A replicated key-value store with an HTTP interface. Usage: DATA CLIENT_ADDRESS RAFT_ADDRESS PEER..."""
 
 import json
+import os
 import sys
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 from pysyncobj import SyncObj, SyncObjConf, SyncObjConsumer, SyncObjException, replicated
+from pysyncobj.journal import createJournal
 
 COMMAND_TIMEOUT_SECONDS = 10
+INITIAL_JOURNAL_BYTES = 1 << 20
 
 
 class Store(SyncObjConsumer):
@@ -73,11 +76,20 @@ class Server(ThreadingHTTPServer):
     request_queue_size = 128
 
 
+def preallocate_journal(path):
+    """Avoids an unrelated bug in 0.3.15, which cannot append a record that is larger than the journal file."""
+    if not os.path.exists(path):
+        createJournal(path)._destroy()
+        os.truncate(path, INITIAL_JOURNAL_BYTES)
+
+
 def main(data, client_address, raft_address, *peers):
     host, port = client_address.rsplit(":", 1)
     server = Server((host, int(port)), Handler)
     server.store = Store()
-    conf = SyncObjConf(journalFile=f"{data}/journal", fullDumpFile=f"{data}/dump")
+    journal = f"{data}/journal"
+    preallocate_journal(journal)
+    conf = SyncObjConf(journalFile=journal, fullDumpFile=f"{data}/dump")
     server.raft = SyncObj(raft_address, list(peers), conf, consumers=[server.store])
     server.serve_forever()
 
