@@ -17,6 +17,9 @@ pub(crate) const STALLS: &str = "pause:thread";
 const TRANSIENT_DISK_ERRORS: [&str; 4] =
     ["disk:failed-write", "disk:failed-sync", "disk:brief-full", "disk:short-write"];
 
+/// A power loss that waits until a file grows, which takes large values.
+const FILE_GROWTH: &str = "power-loss:growth";
+
 /// The longest failover or recovery of a system that gets all dense presets, and gets them first.
 const MAX_DENSE_TIME: Duration = Duration::from_secs(4);
 /// The longest failover or recovery of a system on which dense presets are cheap, and need not wait for each recovery.
@@ -157,6 +160,9 @@ fn sparse(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
             needs.push(restart);
             scenarios.push(Scenario::new("disk-errors", Focus::Storage, &needs).required());
         }
+    }
+    if allowed.has(FILE_GROWTH) {
+        scenarios.push(Scenario::new("file-growth", Focus::Storage, &[FILE_GROWTH]));
     }
     // These tests have no restart, which could repair what a partition has broken.
     let links =
