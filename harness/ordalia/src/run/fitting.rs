@@ -40,7 +40,7 @@ const MIN_RESPONSES: u64 = 300;
 /// The lengths of values in a system that stores large ones.
 const VALUE_SIZE: ValueSize = ValueSize { min: Some(8), max: 1_000 };
 /// The most that the operations of a randomized test would carry if each had a value of the largest size, in bytes.
-const LARGE_VALUE_BYTES: f64 = 100e6;
+const LARGE_VALUE_BYTES: f64 = 40e6;
 /// The highest default share of write-once keys, in percent of all operations.
 const MAX_WRITE_ONCE_PERCENT: f64 = 25.0;
 /// A test has about this many write-once keys at most, because each of them is read from every node at the end.
@@ -266,8 +266,9 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
         let limit = deterministic_rate_limit(plan);
         plan.rate = Some(Rate(Some(plan.real_rate().0.unwrap_or(f64::MAX).min(limit))));
     }
-    if plan.randomize && given.rate.is_none() {
-        limit_rate_by_value_size(plan);
+    if let Some(size) = plan.value_size.filter(|_| plan.randomize && given.rate.is_none()) {
+        let limit = rate_for_values(size.max, plan.time_limit());
+        plan.rate = Some(Rate(Some(plan.real_rate().0.unwrap_or(f64::MAX).min(limit))));
     }
     let Some(pace) = plan.pace() else { return };
     let failover = Duration::from_millis(pace.failover_ms.unwrap_or(0));
@@ -309,12 +310,10 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
     plan.liveness.get_or_insert(whole_seconds(liveness));
 }
 
-/// Lowers the rate of a test with large values, because the history records each of them in full.
-fn limit_rate_by_value_size(plan: &mut TestPlan) {
-    let Some(size) = plan.value_size else { return };
-    let seconds = plan.time_limit().max(RANDOMIZED_TIME_LIMIT).as_secs_f64();
-    let limit = (LARGE_VALUE_BYTES / size.max as f64 / seconds).max(MIN_RATE).floor();
-    plan.rate = Some(Rate(Some(plan.real_rate().0.unwrap_or(f64::MAX).min(limit))));
+/// The highest default rate of a randomized test with values of up to `size` bytes. Its history records each of them in full.
+pub(crate) fn rate_for_values(size: u64, time_limit: Duration) -> f64 {
+    let seconds = time_limit.max(RANDOMIZED_TIME_LIMIT).as_secs_f64();
+    (LARGE_VALUE_BYTES / size as f64 / seconds).max(MIN_RATE).floor()
 }
 
 /// The highest default rate of a test in the deterministic engine, in operations per second.

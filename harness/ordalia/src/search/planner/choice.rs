@@ -7,14 +7,17 @@ use ordalia_history::verdict::text::bytes;
 use ordalia_store::plan::{PreloadSize, TestPlan, ValueSize, span};
 use serde::{Deserialize, Serialize};
 
+use crate::run::fitting::rate_for_values;
 use crate::run::{TestSpace, fault_list};
 
 /// The ratio of the longest to the shortest value in a test with large values.
 const VALUE_SIZE_SPREAD: u64 = 64;
 /// A probe has about this many operations, so that several of them write the largest size.
-const PROBE_OPERATIONS: u64 = 150;
+const PROBE_OPERATIONS: f64 = 200.0;
 /// A lower rate, in operations per second, does not make a probe any longer.
-const MIN_PROBE_RATE: u64 = 10;
+const MIN_PROBE_RATE: f64 = 10.0;
+/// The shortest values of a probe have about this many bytes.
+const MIN_PROBE_BYTES: u64 = 8;
 /// The load before and after a long outage, in addition to the recovery.
 const OUTAGE_MARGIN: Duration = Duration::from_secs(4);
 
@@ -72,19 +75,16 @@ impl TestChoice {
         }
 
         let first_write = plan.first_write_time.unwrap_or_default();
-        let up_to = |max| Some(ValueSize { min: Some(max / VALUE_SIZE_SPREAD), max });
         match self.magnitude {
             None => {}
-            Some(Magnitude::Values(size)) => plan.value_size = up_to(size),
+            Some(Magnitude::Values(size)) => {
+                plan.value_size = Some(ValueSize { min: Some(size / VALUE_SIZE_SPREAD), max: size })
+            }
             Some(Magnitude::ValueProbe(size)) => {
-                let rate = plan
-                    .rate
-                    .and_then(|rate| rate.0)
-                    .map(|rate| rate as u64)
-                    .or(plan.sustained_rate.map(|rate| rate / 2));
-                let seconds = rate.map_or(0, |rate| PROBE_OPERATIONS / rate.max(MIN_PROBE_RATE)).max(2);
-                plan.time_limit = Some(first_write.saturating_add(Duration::from_secs(seconds)));
-                plan.value_size = up_to(size);
+                plan.time_limit = Some(first_write.saturating_add(probe_time(&plan, size)));
+                // If the system rejected every write, it would seem to be unavailable. The sizes double from the shortest one.
+                let doublings = (size / MIN_PROBE_BYTES).ilog2();
+                plan.value_size = Some(ValueSize { min: Some(size >> doublings), max: size });
                 plan.faults = Some("none".to_owned());
                 plan.schedule = None;
             }
@@ -113,6 +113,14 @@ impl TestChoice {
     }
 }
 
+/// The length of the load in a probe of values of up to `size` bytes.
+fn probe_time(plan: &TestPlan, size: u64) -> Duration {
+    let sustainable = plan.sustained_rate.map_or(f64::MAX, |rate| rate as f64 / 2.0);
+    let rate =
+        plan.rate.and_then(|rate| rate.0).unwrap_or(rate_for_values(size, Duration::ZERO).min(sustainable));
+    Duration::from_secs((PROBE_OPERATIONS / rate.max(MIN_PROBE_RATE)).ceil().max(2.0) as u64)
+}
+
 /// Writes the choice as in `store · blackouts,clock · values of up to 100 kB`.
 impl fmt::Display for TestChoice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -129,5 +137,19 @@ impl fmt::Display for TestChoice {
             Some(Magnitude::Age(seconds)) => write!(f, " · {} without a restart", time(seconds)),
             Some(Magnitude::Outage(seconds)) => write!(f, " · an outage of {}", time(seconds)),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_probe_also_writes_values_that_any_system_accepts() {
+        let probe = TestChoice { magnitude: Some(Magnitude::ValueProbe(100_000)), ..TestChoice::default() };
+        assert_eq!(
+            probe.apply(&TestSpace::default()).value_size,
+            Some(ValueSize { min: Some(12), max: 100_000 })
+        );
     }
 }
