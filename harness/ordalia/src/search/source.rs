@@ -181,6 +181,8 @@ impl<'a> TestSource<'a> {
         let given = first.given().with_seed(seed);
         let space = TestSpace::new(catalog, &given)?;
         self.expected.goals.extend(Goal::all(&space));
+        // The options of a built-in target vary, and with them the faults that it tolerates.
+        self.expected.left_out.retain(|reason| space.left_out.contains(reason));
 
         let wanted = self.choose(&space);
         for choice in wanted.simplifications() {

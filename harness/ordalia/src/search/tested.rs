@@ -69,7 +69,7 @@ impl SearchTestResult {
     /// Whether a fault took effect. `name` is a fault kind, a custom fault or a preset.
     pub(super) fn has_effective(&self, name: &str) -> bool {
         if let Some(preset) = Preset::named(name) {
-            return preset.kinds().iter().all(|kind| self.has_effective(kind.name()));
+            return preset.kinds().iter().any(|kind| self.has_effective(kind.name()));
         }
         // A stalled thread is no evidence for a paused node.
         if name == FaultKind::Pause.name() && self.choice.faults.iter().any(|fault| fault == STALLS) {
