@@ -97,6 +97,10 @@ impl Planner<'_> {
         if scenario.focus == Focus::Outage {
             return count == 0;
         }
+        // A short time limit may leave no room for a fault, however often it is chosen.
+        if count >= MAX_EARLY_ATTEMPTS + scenario.adds.len() {
+            return false;
+        }
         let goal = Goal::Scenario(scenario.name.clone());
         let is_reached = self
             .attempts_of(scenario)
