@@ -168,7 +168,7 @@ impl Workload for Transactions {
             return Body::new(&json!({"type": "txn", "txn": op.value}));
         }
         let mut txn: Vec<MicroOp> = serde_json::from_value(op.value.clone()).unwrap_or_default();
-        for step in txn.iter_mut() {
+        for step in &mut txn {
             padding::pad(step, &self.settings.shape);
         }
         Body::new(&Txn { txn })
@@ -178,7 +178,7 @@ impl Workload for Transactions {
         let Some(mut steps) = results(request, &reply) else {
             return Completion::without_response(op, reply);
         };
-        for step in steps.iter_mut() {
+        for step in &mut steps {
             padding::unpad(step, &self.settings.shape);
         }
         if let Some(mut ledger) = self.ledger() {

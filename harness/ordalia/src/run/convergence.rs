@@ -38,10 +38,10 @@ pub(super) fn end_with_partition(schedule: &mut Schedule) {
     let delay_ms = end_ms - moved.iter().map(TimedFault::end_ms).max().unwrap_or(end_ms);
     // A wait belongs to the gap before a fault, and the two bouts exchange their gaps.
     std::mem::swap(&mut moved[0].wait, &mut later[0].wait);
-    for timed in later.iter_mut() {
+    for timed in later {
         timed.at_ms -= advance_ms;
     }
-    for timed in moved.iter_mut() {
+    for timed in moved {
         timed.at_ms += delay_ms;
     }
     schedule.faults = Schedule::new(schedule.nodes, None, std::mem::take(&mut schedule.faults)).faults;
