@@ -62,6 +62,8 @@ const KNOWN_AS: &str = "known as";
 pub(crate) struct Deployment {
     pub file: Arc<Description>,
     pub members: BTreeMap<NodeId, Member>,
+    /// The members as seen through their client proxies. Empty if the test has none.
+    pub proxied_members: BTreeMap<NodeId, Member>,
     /// The first detected mismatch between the programs and the target file. It aborts the run.
     pub protocol_error: Arc<OnceLock<String>>,
     pub etcd: Arc<Shared>,
@@ -87,6 +89,8 @@ pub(crate) struct Member {
     pub prober: OnceLock<ProbeSender>,
     /// The length of its log before the run. Only a log in a place of its own has one.
     log_start: u64,
+    /// The client proxies that replace the nodes' addresses in lists. Empty except in a proxied member.
+    client_proxies: BTreeMap<NodeId, SocketAddr>,
 }
 
 fn shifted(address: SocketAddr, ports: u16) -> SocketAddr {
@@ -141,9 +145,15 @@ impl Deployment {
             }
             (place.node, member)
         };
+        let members = BTreeMap::from_iter(places.iter().map(member));
+        let proxies =
+            BTreeMap::from_iter(places.iter().filter_map(|place| Some((place.node, place.client_proxy?))));
+        let proxied_members =
+            proxies.keys().map(|node| (*node, members[node].behind_proxy(file, &roles, &proxies))).collect();
         Self {
             file: Arc::clone(file),
-            members: places.iter().map(member).collect(),
+            members,
+            proxied_members,
             protocol_error,
             etcd: Arc::default(),
             directory: common["directory"].clone(),
@@ -297,6 +307,7 @@ impl Member {
             access: Arc::default(),
             prober: OnceLock::new(),
             log_start: 0,
+            client_proxies: BTreeMap::new(),
         };
         for (name, own) in [("data", &role.data), ("log", &role.log)] {
             let own = own.as_ref().map(|own| (name.to_owned(), member.path(own).display().to_string()));
@@ -312,6 +323,40 @@ impl Member {
         member.values.insert("directory".to_owned(), directory.to_owned());
         member.place.data = self.place.records.join("data");
         member.place.log = self.kept_log();
+        member
+    }
+
+    /// The node as the workload's clients must see it, with `proxies` in place of all client addresses.
+    fn behind_proxy(
+        &self,
+        file: &Description,
+        roles: &BTreeMap<NodeId, &Role>,
+        proxies: &BTreeMap<NodeId, SocketAddr>,
+    ) -> Self {
+        let proxy = proxies[&self.place.node];
+        let mut member = Self { client_proxies: proxies.clone(), ..self.clone() };
+        member.place.listen = proxy;
+        let mut addresses = vec!["client"];
+        let mut ports = vec!["client_port"];
+        if !file.has_peer_port() {
+            addresses.push("listen");
+            ports.push("port");
+        }
+        for name in addresses {
+            member.values.insert(name.to_owned(), proxy.to_string());
+        }
+
+        // The host and the port change together. A command that combines `{host}` with another port keeps both.
+        let words = file.client.command.iter().flat_map(|command| &command.0);
+        let mentions = |name: &str| words.clone().any(|word| word.contains(&format!("{{{name}}}")));
+        let can_move = ports.iter().any(|name| mentions(name)) && !mentions("extra_port");
+        if can_move || self.place.listen.ip() == proxy.ip() {
+            member.values.insert("host".to_owned(), proxy.ip().to_string());
+            for name in ports {
+                member.values.insert(name.to_owned(), proxy.port().to_string());
+            }
+        }
+        member.add_lists(file, roles);
         member
     }
 
@@ -357,7 +402,8 @@ impl Member {
             ("peer_host", &address.ip()),
             ("peer_port", &address.port()),
         ]));
-        values.extend(named([("peer_client", &client), ("peer_extra_port", &shifted(client, 2).port())]));
+        let for_clients = self.client_proxies.get(&peer).unwrap_or(&client);
+        values.extend(named([("peer_client", for_clients), ("peer_extra_port", &shifted(client, 2).port())]));
         values
     }
 

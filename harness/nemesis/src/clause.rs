@@ -127,6 +127,9 @@ impl Injection {
             Injection::Pause(nodes) => around.were(nodes, "paused"),
             Injection::Stall { nodes, .. } => format!("{} had stalling threads", around.with_roles(nodes)),
             Injection::CutClients(nodes) => around.were(nodes, "cut off from the clients"),
+            Injection::ResetClients { nodes, .. } => {
+                format!("client connections to {} were reset", around.with_roles(nodes))
+            }
             Injection::Crash { nodes, .. } => around.were(nodes, "killed in the middle of a step"),
             Injection::Byzantine { nodes, strategy } => {
                 format!(

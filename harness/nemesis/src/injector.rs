@@ -23,7 +23,7 @@ pub enum Injector {
     Administrator,
     /// Runs the commands for a target's custom faults.
     Commands,
-    /// Drops client requests and responses in the controller.
+    /// A proxy between the clients and each node.
     Clients,
     /// A proxy on each link, which sees where each message begins and ends.
     MessageProxy,

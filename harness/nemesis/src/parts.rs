@@ -111,6 +111,13 @@ pub enum Injection {
     },
     /// Cuts all clients off from these nodes.
     CutClients(Vec<NodeId>),
+    /// Repeatedly reset the client connections of these nodes, until the fault is healed.
+    ResetClients {
+        /// The nodes whose client connections are reset.
+        nodes: Vec<NodeId>,
+        /// When the connections are reset.
+        resets: crate::ConnectionResets,
+    },
     /// Kill each of these nodes in the middle of a step. Healing restarts them.
     Crash {
         /// The nodes to kill.
@@ -238,6 +245,7 @@ impl Injection {
             | Injection::Pause(nodes)
             | Injection::Stall { nodes, .. }
             | Injection::CutClients(nodes)
+            | Injection::ResetClients { nodes, .. }
             | Injection::Crash { nodes, .. }
             | Injection::PowerLoss { nodes, .. }
             | Injection::Byzantine { nodes, .. }
@@ -286,6 +294,7 @@ impl Injection {
             | Injection::Pause(nodes)
             | Injection::Stall { nodes, .. }
             | Injection::CutClients(nodes)
+            | Injection::ResetClients { nodes, .. }
             | Injection::Crash { nodes, .. }
             | Injection::PowerLoss { nodes, .. }
             | Injection::Byzantine { nodes, .. }

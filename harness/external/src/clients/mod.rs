@@ -59,6 +59,8 @@ pub(crate) struct Caller {
     connections: BTreeMap<NodeId, Box<dyn Connection>>,
     /// Why the client program could not be started before a request. The next request reports it.
     failed_start: Option<io::Error>,
+    /// Whether it connects to the client proxies instead of the nodes.
+    is_proxied: bool,
 }
 
 impl Client for Caller {
@@ -69,7 +71,7 @@ impl Client for Caller {
                 return;
             }
             // The timeout only limits the look at a running program, which does not wait.
-            match self.connection(&deployment.members[&self.node], Duration::from_secs(1)).await {
+            match self.connection(self.member(&deployment, self.node), Duration::from_secs(1)).await {
                 Ok(connection) => _ = self.connections.insert(self.node, connection),
                 Err(error) => self.failed_start = Some(error),
             }
@@ -100,7 +102,18 @@ impl Caller {
             name: name.to_owned(),
             connections: BTreeMap::new(),
             failed_start: None,
+            is_proxied: false,
         }
+    }
+
+    /// Makes the client connect through the client proxies, which the test must have.
+    pub fn through_proxies(self) -> Self {
+        Self { is_proxied: true, ..self }
+    }
+
+    /// A node, with the addresses that this client must use.
+    fn member<'d>(&self, deployment: &'d Deployment, node: NodeId) -> &'d Member {
+        if self.is_proxied { &deployment.proxied_members[&node] } else { &deployment.members[&node] }
     }
 
     /// Sends a request, and follows redirects.
@@ -129,7 +142,7 @@ impl Caller {
 
     async fn ask(&mut self, node: NodeId, request: &Body, within: Duration) -> Outcome {
         let deployment = Arc::clone(&self.deployment);
-        let call = Call { request, file: &deployment.file, member: &deployment.members[&node] };
+        let call = Call { request, file: &deployment.file, member: self.member(&deployment, node) };
         let failed = |kind: &'static str, error: io::Error| {
             deployment.note(call.member, request, &error);
             OpError::with_text(

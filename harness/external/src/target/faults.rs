@@ -9,7 +9,10 @@ use crate::template::{Values, render};
 
 /// The faults that the file allows and that are possible. `transport` is absent if the links can have no faults.
 pub(super) fn kinds(file: &Description, transport: Option<Transport>) -> Vec<FaultKind> {
-    let mut injectors = vec![Injector::Processes, Injector::Clients];
+    let mut injectors = vec![Injector::Processes];
+    if !file.client.stdio {
+        injectors.push(Injector::Clients);
+    }
     if file.listed_nodes().is_none() {
         injectors.extend([Injector::Supervisor, Injector::WallClock]);
     }

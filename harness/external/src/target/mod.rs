@@ -520,6 +520,9 @@ impl Target for External {
             (_, SocketAddr::V4(server)) if self.file.client.protocol == Protocol::Zookeeper => {
                 crate::zookeeper::client(server, !self.file.client.local_reads)
             }
+            _ if self.deployment().members[&node].place.client_proxy == Some(address) => {
+                Box::new(Caller::new(self.deployment(), node, name).through_proxies())
+            }
             _ => Box::new(Caller::new(self.deployment(), node, name)),
         };
         let has_earlier_data = match &self.info.site {

@@ -24,6 +24,7 @@ mod replay;
 mod restart_all;
 mod upgrade;
 
+pub use client_cut::ConnectionResets;
 pub use crash::{CrashPoint, CrashPointHit};
 pub use custom::CustomKind;
 pub use disk::DiskFault;

@@ -46,6 +46,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 pub(crate) use watchdog::watchdog;
 
+use crate::network::NO_CLIENT_PROXIES;
 use crate::placement::allow_many_files;
 use crate::recording::journal::Journal;
 use crate::world::{POLL_INTERVAL, World};
@@ -442,7 +443,14 @@ impl<'a> FaultInjector<'a> {
             Injection::Custom { name, nodes, repeats } => {
                 self.custom.begin(self.world, (fault, name, nodes), *repeats).await
             }
-            Injection::CutClients(nodes) => self.world.network.cut_clients(fault, nodes).await,
+            Injection::CutClients(nodes) => match &self.world.client_proxies {
+                Some(proxies) => proxies.begin(fault, nodes, None),
+                None => self.world.network.cut_clients(fault, nodes).await,
+            },
+            Injection::ResetClients { nodes, resets } => match &self.world.client_proxies {
+                Some(proxies) => proxies.begin(fault, nodes, Some(*resets)),
+                None => Outcome::failed(NO_CLIENT_PROXIES),
+            },
             Injection::Kill(nodes) => self.processes.kill(fault, nodes).await,
             Injection::Pause(nodes) => self.processes.pause(fault, nodes).await,
             Injection::Stall { nodes, stall_ms } => {
@@ -488,7 +496,11 @@ impl<'a> FaultInjector<'a> {
 
     async fn end(&self, fault: u64, injection: &Injection) -> Outcome {
         match injection {
-            Injection::Links { .. } | Injection::CutClients(_) => self.world.network.end(fault).await,
+            Injection::Links { .. } => self.world.network.end(fault).await,
+            Injection::CutClients(_) | Injection::ResetClients { .. } => match &self.world.client_proxies {
+                Some(proxies) => proxies.end(fault),
+                None => self.world.network.end(fault).await,
+            },
             Injection::Kill(nodes) | Injection::PowerLoss { nodes, .. } => {
                 self.processes.restart_in_turn(fault, nodes).await
             }

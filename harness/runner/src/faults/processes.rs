@@ -53,7 +53,7 @@ impl<'a> Processes<'a> {
         self.hold(node, |holds| holds.paused_by.clear());
         self.world.note_death(node).await;
         let stopped = signal.await.inspect(|_| self.world.stopped.begin(node));
-        self.world.network.refresh_port(node);
+        self.world.refresh_port(node);
         done(node, stopped)
     }
 

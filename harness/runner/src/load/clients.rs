@@ -1,8 +1,6 @@
 //! The clients: one task for each thread, which runs one operation at a time.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::SocketAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use ordalia_generator::{Op, Reply, Thread};
@@ -10,10 +8,9 @@ use ordalia_history::OpError;
 use ordalia_node::{Body, NodeId};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep};
 
 use crate::blame::stopped::Stopped;
-use crate::network::Network;
 use crate::target::{Client, ClientKind};
 use crate::world::World;
 
@@ -72,13 +69,12 @@ impl Clients {
         let mut unstarted = BTreeSet::new();
         for thread in 0..threads {
             let (sender, receiver) = mpsc::channel(1);
-            let connect = |(node, address): (&NodeId, &SocketAddr)| {
-                (*node, world.target.client(*node, *address, &format!("c{thread}")))
+            let connect = |&node: &NodeId| {
+                (node, world.target.client(node, world.client_address(node), &format!("c{thread}")))
             };
             let worker = Worker {
                 thread,
-                clients: world.addresses.iter().map(connect).collect(),
-                network: Arc::clone(&world.network),
+                clients: world.nodes.iter().map(connect).collect(),
                 stopped: world.stopped.clone(),
                 timeout,
                 is_hurried: is_hurried.subscribe(),
@@ -143,7 +139,6 @@ impl Clients {
 struct Worker {
     thread: Thread,
     clients: BTreeMap<NodeId, Box<dyn Client>>,
-    network: Arc<dyn Network>,
     stopped: Stopped,
     /// The timeout of a client that is not patient.
     timeout: Duration,
@@ -193,18 +188,7 @@ impl Worker {
     async fn call(&mut self, job: &mut Job) -> Option<Reply> {
         let client = self.clients.get_mut(&job.node)?;
         let sent = Instant::now();
-
-        // A cut between the client and the node can drop the request, or later the reply. The client cannot tell which, and
-        // waits for its whole timeout in both cases.
-        let mut reply = None;
-        if !self.network.client_drops(job.node) {
-            reply = Some(client.call(&job.request, job.timeout).await);
-        }
-        let Some(reply) = reply.filter(|_| !self.network.client_drops(job.node)) else {
-            sleep_until(sent + job.timeout).await;
-            return Some(Reply::Lost(OpError::with_text("timeout", "the client is cut off")));
-        };
-
+        let reply = client.call(&job.request, job.timeout).await;
         if reply.is_handled() {
             // A redirect also counts as a response from the first node.
             self.stopped.note_answer(job.node, &job.request, sent.into_std());

@@ -13,9 +13,9 @@ use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, Outcome};
 use ordalia_node::NodeId;
 use ordalia_store::record::LinkTotals;
 
+use super::Network;
 use super::namespaces::{PacketCounters, Path, PathEndpoint, ShaperStats, address, router_address};
 use super::packets::{PacketFaults, PacketRules, outcome, path, paths_of_clients};
-use super::{ClientCuts, Network};
 use crate::lock;
 use crate::target::{BoxedFuture, Transport};
 
@@ -29,8 +29,6 @@ pub(crate) struct EmulatedNetwork {
     faults: PacketFaults,
     /// The links of each current cut.
     cuts: Mutex<BTreeMap<u64, Vec<Link>>>,
-    /// Clients pass no relay, so they drop their own requests.
-    client_cuts: ClientCuts,
     /// The links whose faults the last heal could not remove.
     unhealed: Mutex<Vec<Link>>,
 }
@@ -76,7 +74,6 @@ impl EmulatedNetwork {
             transport,
             faults: PacketFaults::default(),
             cuts: Mutex::default(),
-            client_cuts: ClientCuts::default(),
             unhealed: Mutex::default(),
         }
     }
@@ -143,13 +140,9 @@ impl Network for EmulatedNetwork {
 
     fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, Outcome> {
         if self.transport != Transport::Packets {
-            return self.client_cuts.begin(fault, nodes);
+            return Box::pin(async { Outcome::failed(super::NO_CLIENT_PROXIES) });
         }
         outcome(self.faults.begin(self, fault, paths_of_clients(nodes), LinkChange::Cut(CutMode::Drop)))
-    }
-
-    fn client_drops(&self, node: NodeId) -> bool {
-        self.client_cuts.drops(node)
     }
 
     fn mute<'a>(&'a self, _: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, io::Result<()>> {
@@ -162,9 +155,6 @@ impl Network for EmulatedNetwork {
 
     fn end(&self, fault: u64) -> BoxedFuture<'_, Outcome> {
         outcome(async move {
-            if let Some(ended) = self.client_cuts.end(fault) {
-                return Ok(ended);
-            }
             let mut ended = self.faults.end(self, fault).await?;
             // As with a proxy, the cut of a relay that the nodes use counts even if it was idle.
             for link in lock(&self.cuts).remove(&fault).unwrap_or_default() {

@@ -5,11 +5,13 @@
 //! deterministic engine emulates both proxies and namespaces.
 //!
 //! # All link faults go through a `Network`
-//! A `Network` modifies links, cuts off clients, heals faults and returns evidence. Only `world/wires.rs`
-//! chooses between proxies, namespaces and the placement's own network. A test without link faults uses an
-//! empty proxy network.
+//! A `Network` modifies links, heals faults and returns evidence. Only `world/wires.rs` chooses between proxies,
+//! namespaces and the placement's own network. A test without link faults uses an empty proxy network.
+//!
+//! Faults on client connections use `ClientProxies`. A router cuts clients off by itself, which also works if
+//! they discover the addresses of the nodes.
 
-mod client_cuts;
+mod client_proxies;
 mod emulated;
 pub mod filter;
 pub mod namespaces;
@@ -18,7 +20,7 @@ pub mod proxy;
 
 use std::io;
 
-pub(crate) use client_cuts::ClientCuts;
+pub(crate) use client_proxies::ClientProxies;
 pub(crate) use emulated::EmulatedNetwork;
 pub use namespaces::faults::NamespaceNetwork;
 use ordalia_nemesis::{FaultKind, Link, LinkChange, Outcome};
@@ -28,6 +30,9 @@ pub use proxy::faults::ProxyNetwork;
 
 use crate::placement::LaunchSpec;
 use crate::target::BoxedFuture;
+
+/// Why a fault on client connections cannot be added to a running test.
+pub(crate) const NO_CLIENT_PROXIES: &str = "the clients connect directly; include client-cut in --faults";
 
 /// The network for one test. Faults are identified by number, and the effects of overlapping faults on a link
 /// are combined.
@@ -58,13 +63,10 @@ pub trait Network: Send + Sync {
         change: LinkChange,
     ) -> BoxedFuture<'a, Outcome>;
 
-    /// Cuts nodes off from all clients. The cut is in effect when this method returns.
-    fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, Outcome>;
-
-    /// Returns whether the client itself must drop a request to, or a response from, this node because the
-    /// network cannot. Each `true` result is counted as evidence of the cut.
-    fn client_drops(&self, _node: NodeId) -> bool {
-        false
+    /// Cuts nodes off from all clients, if their traffic passes this network. The cut is in effect when this method
+    /// returns.
+    fn cut_clients<'a>(&'a self, _fault: u64, _nodes: &'a [NodeId]) -> BoxedFuture<'a, Outcome> {
+        Box::pin(async { Outcome::failed(NO_CLIENT_PROXIES) })
     }
 
     /// Silences nodes that are about to lose power, so that their peers do not see the connections close.

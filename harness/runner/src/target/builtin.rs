@@ -147,6 +147,8 @@ impl Target for BuiltInTarget {
         };
         faults
             .retain(|kind| !kind.is_of_links() || injectors.iter().any(|injector| injector.supports(*kind)));
+        // The clients of another protocol derive their port from the node's, so they cannot use a proxy.
+        faults.retain(|kind| *kind != FaultKind::ClientCut || self.own_transport.is_none());
         let support = match self.new_executable {
             // What the other build claims is not known.
             Some(_) => {

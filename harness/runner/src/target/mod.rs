@@ -58,6 +58,8 @@ pub struct NodeEnvironment {
     pub nodes: Vec<NodeId>,
     /// The reserved address at which the node must listen for peers and clients.
     pub listen: SocketAddr,
+    /// The proxy through which the workload's clients reach the node, in a test with faults on client connections.
+    pub client_proxy: Option<SocketAddr>,
     /// The address at which the node reaches each neighbour: the proxy of that link, or the peer itself.
     pub peers: BTreeMap<NodeId, SocketAddr>,
     /// Each node's listen address. Traffic sent to these addresses bypasses the proxies.
@@ -102,6 +104,7 @@ impl NodeEnvironment {
             node,
             nodes: addresses.keys().copied().collect(),
             listen: addresses[&node],
+            client_proxy: None,
             peers: peers[&node].clone(),
             addresses: addresses.clone(),
             data: files.join("data"),
@@ -197,7 +200,8 @@ pub trait Target: Send + Sync {
         self.status(address, timeout)
     }
 
-    /// Creates a client for one node. The client connects on first use.
+    /// Creates a client for one node. `address` is the node's listen address, or its
+    /// [client proxy](NodeEnvironment::client_proxy). The client connects on first use.
     fn client(&self, node: NodeId, address: SocketAddr, name: &str) -> Box<dyn Client>;
 
     /// Creates the placement for nodes that run [locally](crate::placement::Site::Here). Called once per run.

@@ -33,7 +33,7 @@ use ordalia_store::record::{DiskTotals, Redactor, RunDirectory};
 use tokio::time::sleep;
 
 use crate::blame::stopped::Stopped;
-use crate::network::Network;
+use crate::network::{ClientProxies, Network};
 use crate::placement::{
     LaunchHook, LaunchSpec, MachineRequest, Placement, PlacementError, Staging, StartEvidence,
 };
@@ -74,6 +74,8 @@ pub(crate) struct World<'t> {
     /// The nodes that serve clients.
     pub(crate) for_clients: Vec<NodeId>,
     pub(crate) network: Arc<dyn Network>,
+    /// Present if the schedule has faults on client connections that the network cannot inject.
+    pub(crate) client_proxies: Option<ClientProxies>,
     pub(crate) stopped: Stopped,
     /// The first sign that the description of the system is wrong, so that clients or faults cannot work. It ends the run.
     pub(crate) client_error: OnceLock<String>,
@@ -139,7 +141,11 @@ impl<'t> World<'t> {
         let mut placement = opened.map_err(|error| output.abandon(target, error))?;
         let wires = Wires::lay(target, settings, placement.as_mut())?;
         let placement = Arc::<dyn Placement>::from(placement);
-        let places = places(&wires, records, placement.as_ref(), settings, directory, service_url);
+        let client_proxies = wires.open_client_proxies(target, settings)?;
+        let mut places = places(&wires, records, placement.as_ref(), settings, directory, service_url);
+        for place in &mut places {
+            place.client_proxy = client_proxies.as_ref().map(|proxies| proxies.address(place.node));
+        }
         let Wires { addresses, network, .. } = wires;
         let not_started = RunError::system("cannot start the nodes' companion service");
         let companion =
@@ -164,6 +170,7 @@ impl<'t> World<'t> {
             nodes,
             addresses,
             network,
+            client_proxies,
             disks: DiskCounts::default(),
             damages: Damages::default(),
             holds: Holds::default(),
@@ -184,6 +191,19 @@ impl<'t> World<'t> {
             redactor,
             staging,
         })
+    }
+
+    /// The address at which the workload's clients reach a node.
+    pub(crate) fn client_address(&self, node: NodeId) -> SocketAddr {
+        self.client_proxies.as_ref().map_or(self.addresses[&node], |proxies| proxies.address(node))
+    }
+
+    /// Tells the proxies that a node may have opened or closed its port.
+    pub(crate) fn refresh_port(&self, node: NodeId) {
+        self.network.refresh_port(node);
+        if let Some(proxies) = &self.client_proxies {
+            proxies.refresh_port(node);
+        }
     }
 
     /// Changes a launch so that its processes run in the network of a node.
@@ -300,7 +320,7 @@ impl<'t> World<'t> {
         self.join_network(node, &mut launch);
         let (evidence, pipes) = self.placement.start(node, &launch).await?;
         self.deaths.note_start(node);
-        self.network.refresh_port(node);
+        self.refresh_port(node);
         lock(&self.status_connections).remove(&node);
         // A node that has ended again has no network that could need its faults.
         if let Err(error) = self.network.follow_start(node).await
@@ -421,7 +441,7 @@ impl<'t> World<'t> {
         loop {
             self.check_target()?;
             let Err(last_seen) = self.is_ready(node).await else {
-                self.network.refresh_port(node);
+                self.refresh_port(node);
                 if self.is_supervised {
                     let noted = self.placement.order(node, MachineRequest::NoteReady).await;
                     noted.map_err(RunError::system("cannot reach a supervisor"))?;

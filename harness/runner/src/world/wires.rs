@@ -5,11 +5,11 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use ordalia_nemesis::Injector;
+use ordalia_nemesis::{Fault, Injector, TimedFault};
 use ordalia_node::NodeId;
 
 use crate::network::proxy::Proxies;
-use crate::network::{EmulatedNetwork, NamespaceNetwork, Network, ProxyNetwork, namespaces};
+use crate::network::{ClientProxies, EmulatedNetwork, NamespaceNetwork, Network, ProxyNetwork, namespaces};
 use crate::placement::{Placement, allow_many_files};
 use crate::target::{Ports, Target, Transport};
 use crate::{RunError, TestSettings};
@@ -88,6 +88,24 @@ impl Wires {
             peers.entry(from).or_default().insert(to, proxies.address(from, to)?);
         }
         Ok(Self { addresses, peers, network: Arc::new(ProxyNetwork::new(proxies, wiring)) })
+    }
+
+    /// Opens the proxies in front of the nodes, if the schedule has a fault that needs them.
+    pub fn open_client_proxies(
+        &self,
+        target: &dyn Target,
+        settings: &TestSettings,
+    ) -> Result<Option<ClientProxies>, RunError> {
+        let has_router = has_router(target, settings);
+        let needs_proxies = |timed: &TimedFault| match &timed.fault {
+            Fault::ClientCut(cut) => cut.resets.is_some() || !has_router,
+            _ => false,
+        };
+        if !settings.schedule.faults.iter().any(needs_proxies) {
+            return Ok(None);
+        }
+        allow_many_files();
+        Ok(Some(ClientProxies::open(&self.addresses, settings.seed())?))
     }
 
     /// Where each node reaches its neighbours without proxies.

@@ -10,9 +10,9 @@ use ordalia_node::NodeId;
 use tokio::sync::Mutex;
 
 use super::{Counts, Filter, Opening, Reply, Request};
+use crate::network::Network;
 use crate::network::namespaces::{PacketCounters, Path, ShaperStats};
 use crate::network::packets::{PacketFaults, PacketRules, link, outcome, path};
-use crate::network::{ClientCuts, Network};
 use crate::target::BoxedFuture;
 
 /// Starts the filter of a node.
@@ -34,7 +34,6 @@ pub(crate) struct FilterNetwork {
     spared_ports: Vec<u16>,
     seed: u64,
     faults: PacketFaults,
-    clients: ClientCuts,
 }
 
 struct Node {
@@ -66,8 +65,7 @@ impl FilterNetwork {
         let nodes = nodes
             .into_iter()
             .map(|(node, name, address)| (node, Node { name, address, slot: Mutex::default() }));
-        let (faults, clients) = Default::default();
-        Self { start, lifetime, nodes: nodes.collect(), spared_ports, seed, faults, clients }
+        Self { start, lifetime, nodes: nodes.collect(), spared_ports, seed, faults: PacketFaults::default() }
     }
 
     /// Starts a filter that has the current states.
@@ -192,21 +190,8 @@ impl Network for FilterNetwork {
         outcome(self.faults.begin(self, fault, links.iter().map(path).collect(), change))
     }
 
-    fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, Outcome> {
-        self.clients.begin(fault, nodes)
-    }
-
-    fn client_drops(&self, node: NodeId) -> bool {
-        self.clients.drops(node)
-    }
-
     fn end(&self, fault: u64) -> BoxedFuture<'_, Outcome> {
-        outcome(async move {
-            match self.clients.end(fault) {
-                Some(ended) => Ok(ended),
-                None => self.faults.end(self, fault).await,
-            }
-        })
+        outcome(self.faults.end(self, fault))
     }
 
     fn heal(&self) -> BoxedFuture<'_, ()> {

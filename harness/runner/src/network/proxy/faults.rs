@@ -1,5 +1,4 @@
-//! Faults in a proxy network, implemented as link rules with the link counters as evidence. Clients bypass
-//! the proxies, so they drop their own requests.
+//! Faults in a proxy network, implemented as link rules with the link counters as evidence.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -14,7 +13,7 @@ use serde_json::{Value, json};
 
 use crate::lock;
 use crate::network::proxy::{LinkCounters, Mode, Proxies, ProxyError, Rule};
-use crate::network::{ClientCuts, Network, affected};
+use crate::network::{Network, affected};
 use crate::target::{BoxedFuture, Transport, Wiring};
 
 /// The timeout of a test connection over an idle link.
@@ -37,7 +36,6 @@ pub struct ProxyNetwork {
     proxies: Proxies,
     wiring: Wiring,
     changes: Mutex<Changes>,
-    client_cuts: ClientCuts,
     /// The links that have delivered nothing since the heal, each with the bytes that it had delivered before.
     silent: Mutex<BTreeMap<Link, u64>>,
 }
@@ -48,13 +46,7 @@ impl ProxyNetwork {
         if wiring.transport == Transport::Streams {
             proxies.carry_streams();
         }
-        Self {
-            proxies,
-            wiring,
-            changes: Mutex::default(),
-            client_cuts: ClientCuts::default(),
-            silent: Mutex::default(),
-        }
+        Self { proxies, wiring, changes: Mutex::default(), silent: Mutex::default() }
     }
 
     fn counters(&self, link: Link) -> LinkCounters {
@@ -102,9 +94,6 @@ impl ProxyNetwork {
     }
 
     fn end_fault(&self, fault: u64) -> Result<Outcome, ProxyError> {
-        if let Some(ended) = self.client_cuts.end(fault) {
-            return Ok(ended);
-        }
         let mut changes = lock(&self.changes);
         let Some((change, links)) = changes.remove(&fault).filter(|(_, links)| !links.is_empty()) else {
             return Ok(Outcome::default());
@@ -173,14 +162,6 @@ impl Network for ProxyNetwork {
         Box::pin(async move {
             self.begin_change(fault, links, change).unwrap_or_else(|why| Outcome::failed(&why))
         })
-    }
-
-    fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, Outcome> {
-        self.client_cuts.begin(fault, nodes)
-    }
-
-    fn client_drops(&self, node: NodeId) -> bool {
-        self.client_cuts.drops(node)
     }
 
     fn mute<'a>(&'a self, _: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, io::Result<()>> {

@@ -47,6 +47,8 @@ pub(crate) struct Link {
     pub answers: Direction,
     /// Announces each power loss of one of the two nodes to the open connections.
     pub power_losses: watch::Sender<NodeId>,
+    /// Tells the open connections to reset themselves.
+    pub resets: watch::Sender<()>,
 }
 
 impl Link {
@@ -65,6 +67,7 @@ impl Link {
             requests,
             answers,
             power_losses: watch::Sender::new(from),
+            resets: watch::Sender::new(()),
         }
     }
 
@@ -220,9 +223,11 @@ async fn handle(link: Arc<Link>, from: TcpStream, mut rules: Rules) {
 
     let from = Endpoint::new(from);
     let to = Endpoint::new(to);
+    let mut resets = link.resets.subscribe();
     let ending = tokio::select! {
-        // After a heal, the sockets must stop dropping segments before any data is forwarded.
+        // A reset, and the end of dropping segments after a heal, must come before any data is forwarded.
         biased;
+        _ = resets.changed() => Ending::Rejected,
         Err(ending) = from.follow_cuts(rules.clone()), if link.carries_streams() => ending,
         Err(ending) = to.follow_cuts(rules.clone()), if link.carries_streams() => ending,
         ending = relay(&link, rules.clone(), &from, &to) => ending,

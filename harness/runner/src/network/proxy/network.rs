@@ -214,6 +214,15 @@ impl Proxies {
         }
     }
 
+    /// Resets the open connections of a link, and discards the data that they hold. New connections are not affected.
+    ///
+    /// # Errors
+    /// Fails if there is no such link.
+    pub fn reset_connections(&self, from: NodeId, to: NodeId) -> Result<(), ProxyError> {
+        self.entry(from, to)?.link.resets.send_replace(());
+        Ok(())
+    }
+
     /// Sets all links to [`Rule::pass`].
     pub fn heal(&self) {
         for entry in self.links.values() {

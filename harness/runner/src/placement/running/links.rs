@@ -6,13 +6,12 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 use ordalia_nemesis::{FaultKind, Link, LinkChange, Outcome};
-use ordalia_node::NodeId;
 use serde_json::json;
 use tokio::sync::Mutex;
 
 use super::{LinkCommands, Shell, quoted};
 use crate::lock;
-use crate::network::{ClientCuts, Network};
+use crate::network::Network;
 use crate::target::BoxedFuture;
 
 /// The [`Network`] whose links are cut and healed by the commands of the user.
@@ -20,7 +19,6 @@ pub(super) struct CommandedLinks {
     shell: Arc<Shell>,
     /// The lock also keeps the commands in order.
     cuts: Mutex<Cuts>,
-    clients: ClientCuts,
 }
 
 #[derive(Default)]
@@ -33,7 +31,7 @@ struct Cuts {
 
 impl CommandedLinks {
     pub(super) fn new(shell: Arc<Shell>) -> Self {
-        Self { shell, cuts: Mutex::default(), clients: ClientCuts::default() }
+        Self { shell, cuts: Mutex::default() }
     }
 
     fn commands(&self, link: Link) -> io::Result<&LinkCommands> {
@@ -123,19 +121,8 @@ impl Network for CommandedLinks {
         })
     }
 
-    fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> BoxedFuture<'a, Outcome> {
-        self.clients.begin(fault, nodes)
-    }
-
-    fn client_drops(&self, node: NodeId) -> bool {
-        self.clients.drops(node)
-    }
-
     fn end(&self, fault: u64) -> BoxedFuture<'_, Outcome> {
         Box::pin(async move {
-            if let Some(ended) = self.clients.end(fault) {
-                return ended;
-            }
             let mut cuts = self.cuts.lock().await;
             cuts.current.remove(&fault);
             self.heal_unused(&cuts)

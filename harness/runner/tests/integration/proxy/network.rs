@@ -52,13 +52,3 @@ async fn a_heal_opens_a_link_whose_fault_has_not_ended() {
     network.heal().await;
     assert_eq!(network.broken_links().await, []);
 }
-
-#[tokio::test]
-async fn the_requests_that_clients_drop_are_the_evidence_of_their_cut() {
-    let network = network().await;
-    network.cut_clients(1, &[TO]).await;
-    assert!(network.client_drops(TO) && !network.client_drops(FROM));
-    let ended = network.end(1).await;
-    assert_eq!((ended.effective, ended.evidence["dropped"].as_u64()), (Some(true), Some(1)));
-    assert!(!network.client_drops(TO));
-}

@@ -104,9 +104,10 @@ impl World<'_> {
             }
             Injection::Leave { nodes, one_by_one } => self.begin_leave(fault, nodes, *one_by_one),
             // Such schedules are refused before the start.
-            Injection::CutClients(_) | Injection::Custom { .. } | Injection::Stall { .. } => {
-                Outcome::default()
-            }
+            Injection::CutClients(_)
+            | Injection::ResetClients { .. }
+            | Injection::Custom { .. }
+            | Injection::Stall { .. } => Outcome::default(),
             Injection::Restart { .. } => Outcome::default(),
             Injection::Crash { nodes, after, .. } => self.begin_crash(fault, nodes, *after),
             Injection::Links { links, change } => self.begin_change(fault, links, *change),
@@ -126,9 +127,10 @@ impl World<'_> {
             Injection::Pause(nodes) => self.end_pause(fault, nodes),
             Injection::Byzantine { nodes, .. } => self.end_byzantine(nodes, fault),
             Injection::Leave { nodes, .. } => self.end_leave(fault, nodes),
-            Injection::CutClients(_) | Injection::Custom { .. } | Injection::Stall { .. } => {
-                Outcome::default()
-            }
+            Injection::CutClients(_)
+            | Injection::ResetClients { .. }
+            | Injection::Custom { .. }
+            | Injection::Stall { .. } => Outcome::default(),
             Injection::Restart { nodes, .. } => {
                 Outcome::gather(vec![self.begin_kill(fault, nodes), self.end_kill(fault, nodes)])
             }

@@ -1,0 +1,216 @@
+//! Faults on the clients' own sockets, injected by a proxy in front of each node.
+//!
+//! Only a test with such faults has these proxies. Probes and the preload always connect directly.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use ordalia_nemesis::{ConnectionResets, Outcome};
+use ordalia_node::NodeId;
+use serde_json::json;
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+use crate::lock;
+use crate::network::proxy::{LinkCounters, Proxies, ProxyError, Rule};
+
+/// The sender on each link, which stands for all clients.
+const CLIENTS: NodeId = NodeId::new(u16::MAX);
+
+/// The time between two resets, in which the clients reconnect and retry.
+const RESET_PERIOD: Duration = Duration::from_millis(150);
+
+/// How long responses are held back before a reset. It is well below any client timeout.
+const HOLD_TIME: Duration = Duration::from_millis(50);
+
+/// The proxies between the clients and the nodes.
+#[derive(Debug)]
+pub(crate) struct ClientProxies {
+    links: Arc<Links>,
+    active: Mutex<BTreeMap<u64, ActiveFault>>,
+    /// The bytes that clients had sent to each node when its last fault ended.
+    sent_before: Mutex<BTreeMap<NodeId, u64>>,
+}
+
+#[derive(Debug)]
+struct ActiveFault {
+    /// The counters of each node's link at the start of the fault.
+    before: BTreeMap<NodeId, LinkCounters>,
+    /// The task that resets connections until it is dropped. `None` for a cut.
+    resetter: Option<JoinSet<Result<(), ProxyError>>>,
+}
+
+#[derive(Debug)]
+struct Links {
+    proxies: Proxies,
+    /// What each active fault currently blocks.
+    blocks: Mutex<BTreeMap<(NodeId, u64), Block>>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Block {
+    Responses,
+    Everything,
+}
+
+impl ClientProxies {
+    /// Opens a proxy for each of these client addresses.
+    pub(crate) fn open(addresses: &BTreeMap<NodeId, SocketAddr>, seed: u64) -> Result<Self, ProxyError> {
+        let endpoints = Vec::from_iter(addresses.keys().copied().chain([CLIENTS]));
+        let proxies = Proxies::start_where(&endpoints, seed, |from, _| from == CLIENTS)?;
+        for (&node, &address) in addresses {
+            proxies.set_upstream(node, address)?;
+        }
+        proxies.carry_streams();
+        let links = Arc::new(Links { proxies, blocks: Mutex::default() });
+        Ok(Self { links, active: Mutex::default(), sent_before: Mutex::default() })
+    }
+
+    /// The address at which clients reach a node.
+    pub(crate) fn address(&self, node: NodeId) -> SocketAddr {
+        self.links.proxies.address(CLIENTS, node).expect("every node has a client proxy")
+    }
+
+    /// Makes a node's proxy accept or refuse connections, as the node itself now does.
+    pub(crate) fn refresh_port(&self, node: NodeId) {
+        self.links.proxies.refresh_upstream(node);
+    }
+
+    /// Cuts the clients off from some nodes, or starts to reset their connections.
+    pub(crate) fn begin(&self, fault: u64, nodes: &[NodeId], resets: Option<ConnectionResets>) -> Outcome {
+        let before = nodes.iter().map(|&node| (node, self.links.counters(node))).collect();
+        let resetter = resets.map(|resets| {
+            let mut task = JoinSet::new();
+            task.spawn(Arc::clone(&self.links).reset_repeatedly(fault, nodes.to_vec(), resets));
+            task
+        });
+        lock(&self.active).insert(fault, ActiveFault { before, resetter });
+        let block = resets.is_none().then_some(Block::Everything);
+        self.links
+            .set_block(fault, nodes, block)
+            .map_or_else(|why| Outcome::failed(&why), |()| Outcome::default())
+    }
+
+    /// Ends a fault, and returns the evidence of its effect.
+    pub(crate) fn end(&self, fault: u64) -> Outcome {
+        let Some(ActiveFault { before, mut resetter }) = lock(&self.active).remove(&fault) else {
+            return Outcome::default();
+        };
+        let failure = resetter.as_mut().and_then(JoinSet::try_join_next);
+        let is_cut = resetter.take().is_none();
+
+        let mut resets = 0;
+        let mut sent_bytes = 0;
+        for (&node, before) in &before {
+            let after = self.links.counters(node);
+            resets += after.connections_rejected - before.connections_rejected;
+            sent_bytes += after.delivered_bytes
+                - lock(&self.sent_before).insert(node, after.delivered_bytes).unwrap_or(0);
+        }
+        let unblocked = self.links.set_block(fault, &Vec::from_iter(before.into_keys()), None);
+        if let Some(why) = failure.and_then(|joined| joined.ok()?.err()).or(unblocked.err()) {
+            return Outcome::failed(&why);
+        }
+
+        // A library that discovers the real addresses of the nodes stops using the proxies.
+        let effective = (sent_bytes > 0 && (is_cut || resets > 0)).then_some(true);
+        Outcome { effective, evidence: json!({"sent_bytes": sent_bytes, "resets": resets}), error: None }
+    }
+}
+
+impl Links {
+    fn counters(&self, node: NodeId) -> LinkCounters {
+        self.proxies.counters(CLIENTS, node).expect("every node has a client proxy")
+    }
+
+    /// Sets what a fault blocks on the links to some nodes. Each link gets the strictest block of all its faults.
+    fn set_block(&self, fault: u64, nodes: &[NodeId], block: Option<Block>) -> Result<(), ProxyError> {
+        let mut blocks = lock(&self.blocks);
+        for &node in nodes {
+            match block {
+                Some(block) => blocks.insert((node, fault), block),
+                None => blocks.remove(&(node, fault)),
+            };
+            let strictest = blocks.range((node, 0)..=(node, u64::MAX)).map(|(_, block)| *block).max();
+            let (requests, responses) = match strictest {
+                None => (Rule::pass(), Rule::pass()),
+                Some(Block::Responses) => (Rule::pass(), Rule::drop()),
+                Some(Block::Everything) => (Rule::drop(), Rule::drop()),
+            };
+            self.proxies.set_rules(CLIENTS, node, requests, responses)?;
+        }
+        Ok(())
+    }
+
+    /// Resets the connections to some nodes periodically. Returns only if a proxy fails.
+    async fn reset_repeatedly(
+        self: Arc<Self>,
+        fault: u64,
+        nodes: Vec<NodeId>,
+        resets: ConnectionResets,
+    ) -> Result<(), ProxyError> {
+        loop {
+            if resets == ConnectionResets::BeforeResponse {
+                self.set_block(fault, &nodes, Some(Block::Responses))?;
+                sleep(HOLD_TIME).await;
+            }
+            for &node in &nodes {
+                self.proxies.reset_connections(CLIENTS, node)?;
+            }
+            self.set_block(fault, &nodes, None)?;
+            sleep(RESET_PERIOD).await;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::ErrorKind;
+
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::{TcpListener, TcpStream};
+
+    use super::*;
+
+    const NODE: NodeId = NodeId::new(1);
+
+    /// The proxies of one node, and the two ends of a connection through them.
+    async fn connected() -> (ClientProxies, TcpStream, TcpStream) {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let proxies = ClientProxies::open(&[(NODE, listener.local_addr().unwrap())].into(), 1).unwrap();
+        let client = TcpStream::connect(proxies.address(NODE)).await.unwrap();
+        let (server, _) = listener.accept().await.unwrap();
+        (proxies, client, server)
+    }
+
+    async fn send(client: &mut TcpStream, server: &mut TcpStream) {
+        client.write_u8(1).await.unwrap();
+        assert_eq!(server.read_u8().await.unwrap(), 1);
+    }
+
+    #[tokio::test]
+    async fn a_client_gets_a_reset_instead_of_the_response_to_a_delivered_request() {
+        let (proxies, mut client, mut server) = connected().await;
+        send(&mut client, &mut server).await;
+        proxies.begin(1, &[NODE], Some(ConnectionResets::BeforeResponse));
+        // The resetter's first step holds the responses back.
+        tokio::task::yield_now().await;
+        server.write_u8(2).await.unwrap();
+
+        assert_eq!(client.read_u8().await.unwrap_err().kind(), ErrorKind::ConnectionReset);
+        assert_eq!(proxies.end(1).effective, Some(true));
+    }
+
+    #[tokio::test]
+    async fn a_cut_counts_only_if_clients_have_used_the_proxy_since_the_last_fault() {
+        let (proxies, mut client, mut server) = connected().await;
+        send(&mut client, &mut server).await;
+        let effects = [1, 2].map(|fault| {
+            proxies.begin(fault, &[NODE], None);
+            proxies.end(fault).effective
+        });
+        assert_eq!(effects, [Some(true), None]);
+    }
+}
