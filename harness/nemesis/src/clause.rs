@@ -141,9 +141,9 @@ impl Injection {
             Injection::Clock { nodes, .. } => format!("{} had clock skew", around.with_roles(nodes)),
             Injection::Disk { nodes, .. } => format!("{} had a faulty disk", around.with_roles(nodes)),
             Injection::Leave { nodes, .. } => around.were(nodes, "temporarily removed from the cluster"),
-            Injection::Restart { nodes, to: Some(Version::New) } => around.were(nodes, "upgraded"),
-            Injection::Restart { nodes, to: Some(Version::Old) } => around.were(nodes, "downgraded"),
-            Injection::Restart { nodes, to: None } => around.were(nodes, "stopped and restarted"),
+            Injection::Restart { nodes, to: Some(Version::New), .. } => around.were(nodes, "upgraded"),
+            Injection::Restart { nodes, to: Some(Version::Old), .. } => around.were(nodes, "downgraded"),
+            Injection::Restart { nodes, to: None, .. } => around.were(nodes, "stopped and restarted"),
             Injection::Custom { name, nodes, .. } => around.were(nodes, &format!("hit by the {name} fault")),
             Injection::Links { links, change } => describe_links(links, *change, around),
         }

@@ -93,7 +93,8 @@ mod tests {
 
     #[test]
     fn a_rolling_restart_changes_no_version() {
-        let effects = |to| Fault::from(Upgrade { targets: Targets::Nodes(NodeId::all(3)), to }).effects();
+        let effects =
+            |to| Fault::from(Upgrade { targets: Targets::Nodes(NodeId::all(3)), to, when: None }).effects();
         assert_eq!(effects(None), [FaultEffect::EndsProcess]);
         assert!(effects(Some(crate::Version::New)).contains(&FaultEffect::ChangesVersion));
     }

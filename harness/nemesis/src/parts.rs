@@ -189,6 +189,9 @@ pub enum Injection {
         nodes: Vec<NodeId>,
         /// The version to run after the restart, if it changes.
         to: Option<Version>,
+        /// See [`Upgrade::when`](crate::Upgrade::when).
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        when: Option<crate::ShutdownMoment>,
     },
     /// Start a target-defined fault. Healing stops it.
     Custom {

@@ -29,7 +29,9 @@ pub(super) fn kinds(file: &Description, transport: Option<Transport>) -> Vec<Fau
     let is_allowed = |kind: &FaultKind| {
         let has_table = matches!(kind, FaultKind::Custom | FaultKind::Membership)
             || *kind == FaultKind::Upgrade && file.upgrade.is_some();
-        has_table || file.faults.allows(*kind)
+        // A system that survives a kill must also survive a clean restart, which is a variant of an upgrade.
+        let is_implied = *kind == FaultKind::Upgrade && file.faults.allows(FaultKind::Kill);
+        has_table || is_implied || file.faults.allows(*kind)
     };
     let has_commands =
         |kind: &FaultKind| file.running.as_ref().is_none_or(|running| has_commands(running, *kind));

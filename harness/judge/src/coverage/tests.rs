@@ -289,7 +289,7 @@ fn the_summary_names_a_crash_point_that_was_reached() {
 
 #[test]
 fn a_rolling_restart_is_no_evidence_for_an_upgrade() {
-    let upgrade = |at_ms, to| TimedFault::new(at_ms, 1, Upgrade { targets: node(1), to });
+    let upgrade = |at_ms, to| TimedFault::new(at_ms, 1, Upgrade { targets: node(1), to, when: None });
     let mut run = Run::new(vec![upgrade(10_000, Some(Version::New)), upgrade(20_000, None)], &[(1, 1)]);
     run.missed = vec![0];
     assert_eq!(run.unmet(), ["upgrade with acknowledged data at risk"]);

@@ -31,7 +31,7 @@ pub use disk::DiskFault;
 pub use partition::PartitionShape;
 pub use power_loss::UnsyncedDataLoss;
 use serde::{Deserialize, Serialize};
-pub use upgrade::Version;
+pub use upgrade::{ShutdownMoment, Version};
 
 use crate::definition::{Definition, KindInfo};
 use crate::{Link, Targets};

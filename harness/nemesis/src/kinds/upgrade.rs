@@ -6,7 +6,7 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, Trait, Variant, weighted};
+use crate::definition::{Definition, KindInfo, ParameterError, Trait, Variant, weighted};
 use crate::label::targets_label;
 use crate::sampler::FaultSampler;
 use crate::{Injection, Roles, Targets};
@@ -21,6 +21,19 @@ pub struct Upgrade {
     /// The version to run after the restart. If `None`, each node keeps its version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to: Option<Version>,
+    /// The moment at which each node is shut down. If `None`, it is shut down under load.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub when: Option<ShutdownMoment>,
+}
+
+/// A moment at which shutting down is rarely tested. The clients send nothing until the node is ready again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ShutdownMoment {
+    /// When the node is idle, and once more before its next process has received a request.
+    Idle,
+    /// As soon as the node has recovered from being killed.
+    AfterRecovery,
 }
 
 /// One of the two versions of a target.
@@ -56,11 +69,23 @@ pub(crate) const INFO: KindInfo = KindInfo {
             1,
             "performs a rolling restart of all nodes, which works with any target (opt-in)",
         ),
+        Variant::new(
+            "idle-restart",
+            1,
+            "pauses the clients, and restarts each node cleanly twice in a row (opt-in)",
+        ),
+        Variant::new(
+            "early-restart",
+            1,
+            "kills each node, and restarts it cleanly as soon as it has recovered (opt-in)",
+        ),
     ],
     table: &[
         weighted("up", 2, 500, 2500),
         weighted("down", 1, 500, 2500),
         weighted("restart", 0, 1000, 3000),
+        weighted("idle-restart", 0, 300, 1500),
+        weighted("early-restart", 0, 300, 1500),
     ],
     draw: |variant, draw| {
         let to = match variant {
@@ -68,7 +93,12 @@ pub(crate) const INFO: KindInfo = KindInfo {
             "up" | "down" if draw.upgraded.len() < draw.nodes.len() => Some(Version::New),
             _ => None,
         };
-        Upgrade { targets: Targets::Nodes(sample_nodes(to, draw)), to }.into()
+        let when = match variant {
+            "idle-restart" => Some(ShutdownMoment::Idle),
+            "early-restart" => Some(ShutdownMoment::AfterRecovery),
+            _ => None,
+        };
+        Upgrade { targets: Targets::Nodes(sample_nodes(to, draw)), to, when }.into()
     },
 };
 
@@ -87,16 +117,25 @@ fn sample_nodes(to: Option<Version>, draw: &mut FaultSampler) -> Vec<NodeId> {
 
 impl Definition for Upgrade {
     fn resolve(&self, roles: &Roles, _: &[NodeId]) -> Option<Injection> {
-        self.targets.resolve(roles).map(|nodes| Injection::Restart { nodes, to: self.to })
+        self.targets.resolve(roles).map(|nodes| Injection::Restart { nodes, to: self.to, when: self.when })
     }
 
     fn label(&self, resolved: Option<&Injection>) -> String {
-        let what = match self.to {
-            Some(Version::New) => "upgrade",
-            Some(Version::Old) => "downgrade",
-            None => "rolling restart of",
+        let what = match (self.to, self.when) {
+            (Some(Version::New), _) => "upgrade",
+            (Some(Version::Old), _) => "downgrade",
+            (None, None) => "rolling restart of",
+            (None, Some(ShutdownMoment::Idle)) => "idle restart of",
+            (None, Some(ShutdownMoment::AfterRecovery)) => "kill, recovery and restart of",
         };
         format!("{what} {}", targets_label(&self.targets, resolved))
+    }
+
+    fn check(&self) -> Result<(), ParameterError> {
+        if self.to.is_some() && self.when.is_some() {
+            return Err(ParameterError::OutOfRange("expected either `to` or `when`, found both".to_owned()));
+        }
+        Ok(())
     }
 
     fn ends_in_turn(&self) -> bool {
@@ -118,7 +157,7 @@ mod tests {
             let mut upgraded = BTreeSet::new();
             let mut versions = Vec::new();
             for timed in schedule.faults {
-                let Fault::Upgrade(Upgrade { targets: Targets::Nodes(nodes), to }) = timed.fault else {
+                let Fault::Upgrade(Upgrade { targets: Targets::Nodes(nodes), to, .. }) = timed.fault else {
                     panic!()
                 };
                 assert!(nodes.into_iter().all(|node| match to {

@@ -505,7 +505,9 @@ impl<'a> FaultInjector<'a> {
                 self.processes.restart_in_turn(fault, nodes).await
             }
             Injection::Leave { nodes, .. } => self.patiently(self.membership.end(fault, nodes)).await,
-            Injection::Restart { nodes, to } => self.restarts.run(&self.processes, fault, nodes, *to).await,
+            Injection::Restart { nodes, to, when } => {
+                Box::pin(self.restarts.run(&self.processes, fault, nodes, (*to, *when))).await
+            }
             Injection::Custom { name, nodes, .. } => {
                 self.patiently(self.custom.end(self.world, (fault, name, nodes), &|| self.is_disturbed()))
                     .await

@@ -1,8 +1,8 @@
-//! Rolling restarts, upgrades and downgrades.
+//! Clean restarts, upgrades and downgrades.
 
 use std::time::{Duration, Instant};
 
-use ordalia_nemesis::{Outcome, Version};
+use ordalia_nemesis::{Outcome, ShutdownMoment, Version};
 use ordalia_node::NodeId;
 use serde_json::json;
 use tokio::sync::Mutex;
@@ -17,6 +17,9 @@ use crate::world::{POLL_INTERVAL, World};
 
 /// How long a node may take to shut down. Many systems can change their version only after a clean shutdown.
 const GRACE: Duration = Duration::from_secs(10);
+
+/// How long a node gets no requests before it counts as idle.
+const IDLE_TIME: Duration = Duration::from_millis(300);
 
 /// How long to keep querying an unresponsive node for its version.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -70,7 +73,7 @@ impl Restarts {
         processes: &Processes<'_>,
         fault: u64,
         nodes: &[NodeId],
-        to: Option<Version>,
+        (to, when): (Option<Version>, Option<ShutdownMoment>),
     ) -> Outcome {
         // The wait is limited, so that the restarts of a slow system do not pile up.
         let limit = if to.is_some() { processes.world.info.timing.start } else { Duration::ZERO };
@@ -84,14 +87,39 @@ impl Restarts {
                     superseded(node, "has no other version to switch to")
                 }
                 Some(version) => change_version(processes, fault, node, version).await,
-                None => {
-                    let stopped = processes.stop(fault, node, GRACE).await;
-                    Outcome::gather(vec![stopped, processes.restart(fault, &[node]).await])
-                }
+                None => match when {
+                    Some(when) => restart_twice(processes, fault, node, when).await,
+                    None => restart_cleanly(processes, fault, node).await,
+                },
             });
         }
         Outcome::gather(outcomes)
     }
+}
+
+async fn restart_cleanly(processes: &Processes<'_>, fault: u64, node: NodeId) -> Outcome {
+    let stopped = processes.stop(fault, node, GRACE).await;
+    Outcome::gather(vec![stopped, processes.restart(fault, &[node]).await])
+}
+
+/// Restarts a node, and then shuts it down cleanly before it has received a request. Such a process has all its data from
+/// recovery, and may fail to store it again.
+async fn restart_twice(processes: &Processes<'_>, fault: u64, node: NodeId, when: ShutdownMoment) -> Outcome {
+    let _paused = processes.world.pause_load();
+    let first = match when {
+        ShutdownMoment::Idle => {
+            sleep(IDLE_TIME).await;
+            restart_cleanly(processes, fault, node).await
+        }
+        ShutdownMoment::AfterRecovery => {
+            let killed = processes.kill(fault, &[node]).await;
+            Outcome::gather(vec![killed, processes.restart(fault, &[node]).await])
+        }
+    };
+    if first.error.is_some() || processes.world.holds.is_down(node) {
+        return first;
+    }
+    Outcome::gather(vec![first, restart_cleanly(processes, fault, node).await])
 }
 
 async fn change_version(processes: &Processes<'_>, fault: u64, node: NodeId, version: Version) -> Outcome {

@@ -86,6 +86,7 @@ impl Load<'_> {
     pub(crate) async fn run(&mut self, limit: Duration, stop: &mut watch::Receiver<bool>) -> io::Result<()> {
         let end = Instant::now() + limit;
         let mut ending = *stop.borrow();
+        let mut pauses = self.world.load_pauses.subscribe();
         loop {
             if ending || Instant::now() >= end {
                 ending = true;
@@ -93,7 +94,9 @@ impl Load<'_> {
                 self.patient = None;
                 self.clients.hurry();
             }
-            let Next::Wait { until } = self.invoke_all()? else { return Ok(()) };
+            let is_paused = !ending && *pauses.borrow_and_update() > 0;
+            let next = if is_paused { Next::Wait { until: None } } else { self.invoke_all()? };
+            let Next::Wait { until } = next else { return Ok(()) };
 
             // Once the phase is ending, nothing more is invoked, so only completions are awaited.
             let wake_at = until.map_or(end, |until| until.min(end));
@@ -102,6 +105,7 @@ impl Load<'_> {
                 // If the sender is dropped, this branch is disabled.
                 Ok(_) = stop.wait_for(|stop| *stop), if !ending => ending = true,
                 done = self.clients.done() => self.complete_all(done)?,
+                _ = pauses.changed(), if is_paused => {}
                 () = sleep_until(wake_at), if !ending => {}
             }
         }

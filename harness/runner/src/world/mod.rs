@@ -30,6 +30,7 @@ use ordalia_driver::FollowerCapabilities;
 use ordalia_nemesis::{ClusterView, Version};
 use ordalia_node::{NodeGroup, NodeId};
 use ordalia_store::record::{DiskTotals, Redactor, RunDirectory};
+use tokio::sync::watch;
 use tokio::time::sleep;
 
 use crate::blame::stopped::Stopped;
@@ -82,6 +83,8 @@ pub(crate) struct World<'t> {
     pub(crate) disks: DiskCounts,
     pub(crate) damages: Damages,
     pub(crate) holds: Holds,
+    /// The number of faults that currently keep the clients from invoking operations.
+    pub(crate) load_pauses: watch::Sender<usize>,
     pub(crate) followers: Mutex<Followers>,
     deaths: Deaths,
     /// Whether any node has become ready with the new version.
@@ -109,6 +112,15 @@ pub(crate) struct World<'t> {
     pub(crate) redactor: Redactor,
     /// Present if the nodes write outside the run directory. Dropped last, when all logs are complete.
     pub(crate) staging: Option<Staging>,
+}
+
+/// Keeps the load paused until it is dropped.
+pub(crate) struct LoadPause<'a>(&'a watch::Sender<usize>);
+
+impl Drop for LoadPause<'_> {
+    fn drop(&mut self) {
+        self.0.send_modify(|count| *count -= 1);
+    }
 }
 
 impl<'t> World<'t> {
@@ -174,6 +186,7 @@ impl<'t> World<'t> {
             disks: DiskCounts::default(),
             damages: Damages::default(),
             holds: Holds::default(),
+            load_pauses: watch::Sender::new(0),
             followers: Mutex::default(),
             deaths: Deaths::default(),
             new_version_works: AtomicBool::new(false),
@@ -191,6 +204,12 @@ impl<'t> World<'t> {
             redactor,
             staging,
         })
+    }
+
+    /// Keeps the clients from invoking further operations. Those in progress complete as usual.
+    pub(crate) fn pause_load(&self) -> LoadPause<'_> {
+        self.load_pauses.send_modify(|count| *count += 1);
+        LoadPause(&self.load_pauses)
     }
 
     /// The address at which the workload's clients reach a node.
