@@ -86,7 +86,7 @@ impl ClusterView {
 
     /// Returns the current role assignments, such as the leader.
     pub fn roles(&self) -> Roles {
-        Roles { leader: self.leader().map(|(node, _)| node), trigger: None }
+        Roles { leader: self.leader().map(|(node, _)| node), trigger: None, message: None }
     }
 }
 

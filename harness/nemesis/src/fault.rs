@@ -112,7 +112,7 @@ mod tests {
     #[test]
     fn the_role_trigger_is_not_the_leader() {
         let nodes = NodeId::all(3);
-        let roles = Roles { leader: Some(nodes[1]), trigger: Some(nodes[2]) };
+        let roles = Roles { leader: Some(nodes[1]), trigger: Some(nodes[2]), message: None };
         let full = Fault::from(Disk { targets: Targets::Role(Role::Trigger), fault: DiskFault::Full });
         assert_eq!(full.role(), Some(Role::Trigger));
         let expected = Injection::Disk { nodes: vec![nodes[2]], fault: DiskFault::Full };

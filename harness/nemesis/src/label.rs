@@ -129,7 +129,7 @@ mod tests {
     }
 
     fn roles(leader: NodeId) -> Roles {
-        Roles { leader: Some(leader), trigger: None }
+        Roles { leader: Some(leader), trigger: None, message: None }
     }
 
     fn partition(shape: PartitionShape, links: Vec<Link>) -> String {

@@ -91,6 +91,8 @@ pub struct Roles {
     pub leader: Option<NodeId>,
     /// The node that fired the trigger that a fault waits for.
     pub trigger: Option<NodeId>,
+    /// The link of the message that fired that trigger, if a message did.
+    pub message: Option<Link>,
 }
 
 /// A fault whose roles are resolved. These are the only operations that the runner and the simulator implement. All

@@ -108,7 +108,7 @@ impl Run {
     fn records(&self) -> Vec<FaultRecord> {
         let mut records = Vec::new();
         for timed in &self.schedule.faults {
-            let roles = Roles { leader: Some(NodeId::new(1)), trigger: None };
+            let roles = Roles { leader: Some(NodeId::new(1)), trigger: None, message: None };
             let start = FaultRecord {
                 time: timed.at_ms * 1_000_000,
                 fault: timed.id,

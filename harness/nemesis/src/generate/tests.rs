@@ -325,7 +325,8 @@ fn without_a_known_leader_each_node_is_cut_off_and_killed_for_longer_than_a_fail
     for schedule in slow_schedules(&subject, &slow_profile()) {
         let mut removed = std::collections::BTreeSet::new();
         for timed in schedule.faults.iter().take(10).filter(|timed| timed.for_ms >= 30_000) {
-            let injection = timed.fault.resolve(&crate::Roles { leader: None, trigger: None }, &nodes);
+            let injection =
+                timed.fault.resolve(&crate::Roles { leader: None, trigger: None, message: None }, &nodes);
             removed.insert((timed.fault.kind(), injection.unwrap().removed(&nodes)));
         }
         assert_eq!(removed.len(), 10, "{schedule:?}");
@@ -489,7 +490,7 @@ fn halves_that_follow_the_leader_put_it_on_the_smaller_side() {
     let schedule = generate_for(1, &ClusterUnderTest::new(5), 10_000, &requested("partition:halves"));
     let timed = schedule.faults.iter().find(|timed| timed.fault.role().is_some()).unwrap();
     let nodes = NodeId::all(5);
-    let roles = crate::Roles { leader: Some(nodes[3]), trigger: None };
+    let roles = crate::Roles { leader: Some(nodes[3]), trigger: None, message: None };
     let Some(crate::Injection::Links { links, .. }) = timed.fault.resolve(&roles, &nodes) else { panic!() };
     assert_eq!(links, crate::both_ways(&[nodes[3], nodes[0]], &[nodes[1], nodes[2], nodes[4]]));
 }

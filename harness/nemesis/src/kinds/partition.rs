@@ -55,6 +55,8 @@ ordalia_node::named! {
         Star = "star",
         /// The leader isolated from the rest. The leader is resolved when the fault starts.
         Leader = "leader",
+        /// One link that is in use: the way back for a message that was just sent. It is resolved when the fault starts.
+        Busy = "busy",
     }
 }
 
@@ -70,9 +72,14 @@ const VARIANTS: &[Variant] = &[
     Variant::new("star", 3, "cuts all links except those to and from one hub node"),
     Variant { leader: true, ..Variant::new("leader", 2, "isolates the current leader") },
     Variant::new(
+        "busy",
+        2,
+        "waits for a message between any two nodes, and cuts the link back to its sender (opt-in)",
+    ),
+    Variant::new(
         "unanswered",
         2,
-        "starts a one-way partition just after a message is sent, blocking its response (simulator only)",
+        "starts a one-way partition just after a message is sent, blocking its response (opt-in for real processes)",
     ),
 ];
 
@@ -96,6 +103,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
         // Only on request: with the shapes above, more different executions are possible.
         weighted("star", 0, 1500, 3000),
         swept("unanswered", 2, 300, 2000).on(TimedFault::MESSAGE),
+        weighted("busy", 0, 1000, 2500).on(TimedFault::MESSAGE),
     ],
     draw: |variant, draw| {
         // `unanswered` differs only in its trigger.
@@ -127,6 +135,8 @@ impl Definition for Partition {
             let mut side = vec![leader];
             side.extend(others.drain(..companions));
             both_ways(&side, &others)
+        } else if self.links.is_empty() && self.shape == PartitionShape::Busy {
+            vec![roles.message?.reversed()]
         } else {
             self.links.clone()
         };
@@ -144,6 +154,7 @@ impl Definition for Partition {
         }
         match (self.shape, center(cut)) {
             (PartitionShape::Leader, _) if cut.is_empty() => "partition leader".to_owned(),
+            (PartitionShape::Busy, _) if cut.is_empty() => "partition a busy link".to_owned(),
             (PartitionShape::Leader, Some(leader)) => format!("partition leader ({leader})"),
             (shape, _) if cut.is_empty() => format!("partition {shape} around the leader"),
             (shape, _) => format!("partition {shape}: {}", sides_label(cut)),
@@ -177,8 +188,8 @@ impl PartitionShape {
         }
     }
 
-    /// The links to cut for this shape among these nodes, which must be enough for it. None for
-    /// [`PartitionShape::Leader`], which is resolved when the fault begins.
+    /// The links to cut for this shape among these nodes, which must be enough for it. None for the shapes that
+    /// are resolved when the fault begins.
     pub(crate) fn cut(self, nodes: &[NodeId], rng: &mut Rng) -> Vec<Link> {
         let order = rng.shuffled(nodes);
         let count = order.len();
@@ -192,7 +203,7 @@ impl PartitionShape {
             PartitionShape::Bridge => bridge(&order),
             PartitionShape::OneWay => one_way_cut(&order, rng),
             PartitionShape::Star => all_links(&order[1..]),
-            PartitionShape::Leader => Vec::new(),
+            PartitionShape::Leader | PartitionShape::Busy => Vec::new(),
         }
     }
 }
@@ -326,6 +337,17 @@ mod tests {
             assert_eq!(sizes.pop(), Some(nodes.len()), "{cut:?}");
             assert!(sizes.iter().all(|size| *size == 2), "{cut:?}");
         }
+    }
+
+    #[test]
+    fn a_busy_partition_cuts_the_way_back_of_a_message() {
+        let nodes = NodeId::all(3);
+        let busy =
+            Partition { shape: PartitionShape::Busy, links: Vec::new(), mode: CutMode::Drop, hub: None };
+        let sent = Link { from: nodes[2], to: nodes[0] };
+        let expected =
+            Injection::Links { links: vec![sent.reversed()], change: LinkChange::Cut(CutMode::Drop) };
+        assert_eq!(busy.resolve(&Roles { message: Some(sent), ..Roles::default() }, &nodes), Some(expected));
     }
 
     #[test]

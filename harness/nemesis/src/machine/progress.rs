@@ -280,7 +280,7 @@ impl Moment<'_> {
                     let next_ns = self.now_ns.saturating_add(self.polling.interval_ns);
                     return wait(State::Polling { first_leader: Some(elected) }, next_ns);
                 }
-                elected.map(|(node, _)| Roles { leader: Some(node), trigger: Some(node) })
+                elected.map(|(node, _)| Roles { leader: Some(node), trigger: Some(node), message: None })
             }
             Some(name) => {
                 let node = self
@@ -308,9 +308,9 @@ impl Moment<'_> {
 
     /// Handles a trigger that the driver has reported. A message that does not concern the injection is ignored.
     fn fire(&self, node: NodeId, receiver: Option<NodeId>, view: &ClusterView) -> Transition {
-        let is_concerned =
-            |injection: &Injection| receiver.is_none_or(|to| concerns(Link { from: node, to }, injection));
-        match self.resolve(Roles { trigger: Some(node), ..view.roles() }).filter(is_concerned) {
+        let message = receiver.map(|to| Link { from: node, to });
+        let is_concerned = |injection: &Injection| message.is_none_or(|sent| concerns(sent, injection));
+        match self.resolve(Roles { trigger: Some(node), message, ..view.roles() }).filter(is_concerned) {
             Some(injection) => self.delay(injection),
             None => (State::Listening, None, NemesisAction::Idle),
         }

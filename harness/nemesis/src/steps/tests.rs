@@ -82,7 +82,7 @@ fn the_script_of_a_schedule_makes_the_same_injections_at_the_same_times() {
     let subject = ClusterUnderTest { triggers: ClusterUnderTest::electing(4).triggers, ..cluster() };
     let profile = Profile::parse("all,triggers,membership,upgrade:restart,clock:strobe").unwrap();
     let nodes = NodeId::all(4);
-    let roles = Roles { leader: Some(nodes[1]), trigger: Some(nodes[2]) };
+    let roles = Roles { leader: Some(nodes[1]), trigger: Some(nodes[2]), message: None };
     let effect = |timed: &TimedFault| {
         (
             timed.at_ms,

@@ -34,7 +34,7 @@ use membership::Membership;
 use ordalia_history::nanos;
 use ordalia_host::HostFault;
 use ordalia_nemesis::{
-    ClusterView, Fault, FaultHandle, FaultStartTime, Injection, Input, Nemesis, NemesisAction, Outcome,
+    ClusterView, Fault, FaultHandle, FaultStartTime, Injection, Input, Link, Nemesis, NemesisAction, Outcome,
     PollingConfig, Role, Schedule, Step, TimedFault, Upgrade, WakeReason,
 };
 use ordalia_node::NodeId;
@@ -298,6 +298,10 @@ impl<'a> FaultInjector<'a> {
     async fn fired(&self, listener: Option<&(TimedFault, String)>) -> Option<Input> {
         let (timed, trigger) = listener?;
         let node = match trigger.as_str() {
+            TimedFault::MESSAGE => {
+                let Link { from, to } = self.wait_for_traffic().await;
+                return Some(Input::Fired { node: from, receiver: Some(to), view: ClusterView::default() });
+            }
             TimedFault::SERVED => self.wait_until_served(self.service?).await,
             own => self.world.target.probes()?.wait_for_trigger(own).await,
         };
@@ -307,6 +311,20 @@ impl<'a> FaultInjector<'a> {
             _ => ClusterView::default(),
         };
         Some(Input::Fired { node, receiver: None, view })
+    }
+
+    /// Waits until some links carry data, and returns one of them.
+    async fn wait_for_traffic(&self) -> Link {
+        let before = self.world.network.activity().await;
+        loop {
+            sleep(POLL_INTERVAL).await;
+            let mut busy = self.world.network.activity().await;
+            busy.retain(|link, count| before.get(link).is_some_and(|earlier| *count > *earlier));
+            // The counters are as good as a random number, and keep a deterministic run repeatable.
+            if let Some(index) = busy.values().sum::<u64>().checked_rem(busy.len() as u64) {
+                return Vec::from_iter(busy.into_keys())[index as usize];
+            }
+        }
     }
 
     /// Waits until a node serves that no fault affects, and returns that node.

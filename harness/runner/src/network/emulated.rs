@@ -15,7 +15,7 @@ use ordalia_store::record::LinkTotals;
 
 use super::Network;
 use super::namespaces::{PacketCounters, Path, PathEndpoint, ShaperStats, address, router_address};
-use super::packets::{PacketFaults, PacketRules, outcome, path, paths_of_clients};
+use super::packets::{PacketFaults, PacketRules, outcome, passed_packets, path, paths_of_clients};
 use crate::lock;
 use crate::target::{BoxedFuture, Transport};
 
@@ -182,6 +182,10 @@ impl Network for EmulatedNetwork {
             }
         };
         self.links.iter().map(total).collect()
+    }
+
+    fn activity(&self) -> BoxedFuture<'_, BTreeMap<Link, u64>> {
+        Box::pin(passed_packets(self, &self.links))
     }
 
     fn heal(&self) -> BoxedFuture<'_, ()> {

@@ -18,6 +18,7 @@ pub mod namespaces;
 mod packets;
 pub mod proxy;
 
+use std::collections::BTreeMap;
 use std::io;
 
 pub(crate) use client_proxies::ClientProxies;
@@ -92,6 +93,11 @@ pub trait Network: Send + Sync {
 
     /// Returns the links that have not been observed to work since [`heal`](Self::heal).
     fn broken_links(&self) -> BoxedFuture<'_, Vec<Link>>;
+
+    /// Returns a number for each link that grows whenever the link carries data. Empty if the network cannot tell.
+    fn activity(&self) -> BoxedFuture<'_, BTreeMap<Link, u64>> {
+        Box::pin(async { BTreeMap::new() })
+    }
 
     /// Returns each link's traffic totals, or an empty list if the network does not count messages.
     fn totals(&self) -> Vec<LinkTotals> {

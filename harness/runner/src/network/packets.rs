@@ -93,6 +93,12 @@ impl PacketFaults {
     }
 }
 
+/// The packets that have passed each of these links so far. Empty if the counters cannot be read.
+pub(super) async fn passed_packets(rules: &dyn PacketRules, links: &[Link]) -> BTreeMap<Link, u64> {
+    let counters = rules.packets(&Vec::from_iter(links.iter().map(path))).await.unwrap_or_default();
+    links.iter().copied().zip(counters.iter().map(|counters| counters.passed)).collect()
+}
+
 /// Gives some paths the rules of all current faults.
 async fn apply(rules: &dyn PacketRules, paths: &[Path], faults: &BTreeMap<u64, Change>) -> io::Result<()> {
     let state = |path: &Path| {

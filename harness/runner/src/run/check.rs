@@ -81,6 +81,10 @@ fn check_fault(target: &TargetInfo, fault: &TimedFault, is_direct: bool) -> Resu
     let triggers = target.triggers();
     let mut observable: Vec<&str> = triggers.iter().map(String::as_str).collect();
     observable.extend([TimedFault::NEW_LEADER, TimedFault::SERVED]);
+    // Real networks only count the traffic on each link, which is too coarse for a fault in a node.
+    if kind.is_of_links() {
+        observable.push(TimedFault::MESSAGE);
+    }
     if let Some(trigger) = fault.triggers().find(|name| !observable.contains(name)) {
         let is_declared = target.fault_model.triggers.iter().any(|declared| declared.name == trigger);
         let why = if is_declared || TimedFault::SIMULATED_TRIGGERS.contains(&trigger) {

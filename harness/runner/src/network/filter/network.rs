@@ -12,7 +12,7 @@ use tokio::sync::Mutex;
 use super::{Counts, Filter, Opening, Reply, Request};
 use crate::network::Network;
 use crate::network::namespaces::{PacketCounters, Path, ShaperStats};
-use crate::network::packets::{PacketFaults, PacketRules, link, outcome, path};
+use crate::network::packets::{PacketFaults, PacketRules, link, outcome, passed_packets, path};
 use crate::target::BoxedFuture;
 
 /// Starts the filter of a node.
@@ -192,6 +192,10 @@ impl Network for FilterNetwork {
 
     fn end(&self, fault: u64) -> BoxedFuture<'_, Outcome> {
         outcome(self.faults.end(self, fault))
+    }
+
+    fn activity(&self) -> BoxedFuture<'_, BTreeMap<Link, u64>> {
+        Box::pin(async { passed_packets(self, &self.filtered_links().await).await })
     }
 
     fn heal(&self) -> BoxedFuture<'_, ()> {

@@ -1,5 +1,6 @@
 //! Link faults between network namespaces, implemented as rules in the router and its packet queue.
 
+use std::collections::BTreeMap;
 use std::io;
 
 use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, Outcome};
@@ -10,7 +11,9 @@ use super::rules::QUEUED;
 use super::tools::run;
 use super::{PacketCounters, Path, Router, Rule, ShaperStats, address};
 use crate::network::Network;
-use crate::network::packets::{PacketFaults, PacketRules, link, outcome, path, paths_of_clients};
+use crate::network::packets::{
+    PacketFaults, PacketRules, link, outcome, passed_packets, path, paths_of_clients,
+};
 use crate::placement::LaunchSpec;
 use crate::target::BoxedFuture;
 
@@ -121,6 +124,10 @@ impl Network for NamespaceNetwork {
 
     fn end(&self, fault: u64) -> BoxedFuture<'_, Outcome> {
         outcome(self.faults.end(self, fault))
+    }
+
+    fn activity(&self) -> BoxedFuture<'_, BTreeMap<Link, u64>> {
+        Box::pin(passed_packets(self, &self.links))
     }
 
     fn heal(&self) -> BoxedFuture<'_, ()> {

@@ -205,6 +205,11 @@ impl Network for ProxyNetwork {
         })
     }
 
+    fn activity(&self) -> BoxedFuture<'_, BTreeMap<Link, u64>> {
+        let links = self.proxies.links().into_iter().map(Link::from);
+        Box::pin(std::future::ready(links.map(|link| (link, self.counters(link).delivered_bytes)).collect()))
+    }
+
     fn take_forwarded(&self) -> Vec<ForwardedData> {
         self.proxies.take_traffic()
     }
