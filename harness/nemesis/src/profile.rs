@@ -93,7 +93,8 @@ impl Profile {
 
     /// Returns a test's default faults, in [`Profile::parse`] syntax: the faults in [`Profile::default`] that
     /// the target tolerates, or pauses and delays if there are none. Byzantine faults are added if tolerated,
-    /// along with any kinds that the target [declares](crate::FaultCapabilities::declared).
+    /// along with any kinds that the target [declares](crate::FaultCapabilities::declared). A target that declares power
+    /// losses also gets crash points.
     pub fn usual(scope: &AllowedFaults) -> String {
         let claimed =
             |kinds: [FaultKind; 2]| Self::new(kinds.into_iter().filter(|kind| scope.claimed.contains(kind)));
@@ -103,6 +104,10 @@ impl Profile {
         }
         let declared = scope.support.declared.iter().filter(|kind| scope.claimed.contains(kind));
         profile.kinds.extend(declared.map(|kind| (*kind, BTreeSet::new())));
+        // A kill rarely falls between two file operations, which is where recovery bugs hide.
+        if profile.kinds.contains_key(&FaultKind::PowerLoss) && scope.claimed.contains(&FaultKind::Crash) {
+            profile.kinds.insert(FaultKind::Crash, BTreeSet::new());
+        }
         if profile.is_none() {
             profile = claimed([FaultKind::Pause, FaultKind::Delay]);
         }

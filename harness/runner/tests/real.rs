@@ -225,6 +225,7 @@ fn settings(results: &std::path::Path) -> TestSettings {
         allows_hazards: false,
         has_drawn_kinds: false,
         lacks_failover: false,
+        unsent_requests: Vec::new(),
         is_calibration: false,
     }
 }

@@ -123,7 +123,7 @@ mod tests {
         assert_eq!(all("durable = true"), all("") + ",power-loss");
         for (keys, usual) in [
             ("", "kill,partition"),
-            ("durable = true\ndisk = {}", "kill,partition,disk,power-loss"),
+            ("durable = true\ndisk = {}", "kill,partition,crash,disk,power-loss"),
             ("faults = ['clock', 'pause']", "clock"),
             ("faults.add = ['clock']", "kill,partition,clock"),
             ("faults = { kinds = ['kill'], add = ['disk'] }", "kill,disk"),

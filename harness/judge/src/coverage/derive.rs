@@ -17,8 +17,9 @@ use crate::Stats;
 use crate::run::required_reads;
 
 /// The common effects of faults, each with its name in the "not tested" line.
-pub(super) const COMMON_EFFECTS: [(FaultEffect, &str); 8] = [
+pub(super) const COMMON_EFFECTS: [(FaultEffect, &str); 9] = [
     (FaultEffect::EndsProcess, "crashes"),
+    (FaultEffect::InterruptsStep, "crash points"),
     (FaultEffect::CutsLinks, "partitions"),
     (FaultEffect::Pauses, "pauses"),
     (FaultEffect::StallsThreads, "thread stalls (pause:thread)"),
@@ -257,6 +258,7 @@ fn add_optional(info: &RunInfo, entries: &mut Vec<CoverageEntry>) {
         let is_relevant = match effect {
             // Native threads overtake each other without help.
             FaultEffect::StallsThreads => info.plan.deterministic,
+            FaultEffect::InterruptsStep => info.target_file.is_some(),
             _ => info.nodes > 1 || !FaultEffect::OF_LINKS.contains(&effect),
         };
         if is_relevant {
@@ -269,6 +271,15 @@ fn add_optional(info: &RunInfo, entries: &mut Vec<CoverageEntry>) {
         && (plan.preload.is_some() || plan.failover_time.is_some() || plan.value_size.is_some())
     {
         optional.push(Requirement::LargeValues);
+    }
+    if info.target_file.is_some() {
+        optional.push(Requirement::OldProcess);
+    }
+    if info.has_compacted.is_some() {
+        optional.extend([Requirement::TornWrite, Requirement::Compaction]);
+    }
+    if !info.unsent_requests.is_empty() {
+        optional.push(Requirement::Requests(info.unsent_requests.clone()));
     }
     entries.extend(
         optional.into_iter().map(|requirement| CoverageEntry::new(requirement, RequirementScope::Optional)),

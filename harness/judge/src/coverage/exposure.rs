@@ -39,9 +39,10 @@ impl Exposure {
 
         let mut responses_ns = BTreeMap::<String, Vec<u64>>::new();
         run.history.each_of_clients(&mut |operation| {
-            let Some(time_ns) = operation.completed_ns.filter(|_| operation.received_response()) else {
+            let Some(time_ns) = operation.completed_ns else { return };
+            if !operation.received_response() {
                 return;
-            };
+            }
             let kind = operation_kind(&operation.f, &operation.input);
             responses_ns.entry(kind.to_owned()).or_default().push(time_ns);
             if operation.outcome == Outcome::Ok && !only_reads(&operation.f, &operation.input) {
@@ -60,12 +61,7 @@ impl Exposure {
             let length_ns = fault.active_ns.end.min(load_end_ns).saturating_sub(fault.active_ns.start);
             exposure.outage_ns = exposure.outage_ns.max(length_ns);
         }
-
-        let windows = Vec::from_iter(faults.effective.iter().map(|fault| &fault.window));
-        for node in ordalia_node::NodeId::all(run.info.nodes) {
-            let age_ns = longest_life_ns(&node.to_string(), &windows, load_end_ns);
-            exposure.process_age_ns = exposure.process_age_ns.max(age_ns);
-        }
+        exposure.process_age_ns = process_age_ns(run, faults, load_end_ns);
         exposure
     }
 
@@ -101,6 +97,13 @@ fn written_bytes(f: &str, input: &Value) -> u64 {
         Value::Null => 0,
         other => other.to_string().len() as u64,
     }
+}
+
+/// The longest time for which any process ran under load.
+pub(super) fn process_age_ns(run: &Replayed<'_>, faults: &FaultEvidence<'_>, load_end_ns: u64) -> u64 {
+    let windows = Vec::from_iter(faults.effective.iter().map(|fault| &fault.window));
+    let nodes = ordalia_node::NodeId::all(run.info.nodes);
+    nodes.iter().map(|node| longest_life_ns(&node.to_string(), &windows, load_end_ns)).max().unwrap_or(0)
 }
 
 /// The longest part of the load in which no fault could end the process of a node. `faults` are in chronological order.

@@ -10,19 +10,23 @@ use ordalia_store::record::{RunInfo, StateHash};
 use super::attempts::{advise_on_miss, unresolved_misses};
 use super::derive::{COMMON_EFFECTS, derive, may_name_leader};
 use super::disturbances::Disturbances;
+use super::exposure::process_age_ns;
 use super::failovers::{FailoverEvidence, Leadership};
 use super::faults::FaultEvidence;
 use super::requests::mark_if_failed;
 use super::writes::Writes;
 use super::{Coverage, CoverageEntry, Exposure, Requirement, RequirementScope, is_shortage};
 use crate::Stats;
-use crate::run::{Replayed, advise_on_unread, required_reads};
+use crate::run::{Replayed, advise_on_unread, required_reads, torn_writes};
 
 /// The maximum number of power losses whose writes at risk are listed.
 const MAX_LISTED: usize = 8;
 
 /// The minimum size of a large value, in bytes. It is about one page, and is the size of the preloaded values.
 const LARGE_VALUE_BYTES: u64 = 4_000;
+
+/// The age from which a process counts as old, in nanoseconds. Many timers and leases expire within it.
+const OLD_PROCESS_NS: u64 = 60_000_000_000;
 
 /// The evidence of one run.
 struct Evidence<'a> {
@@ -32,6 +36,7 @@ struct Evidence<'a> {
     faults: &'a FaultEvidence<'a>,
     failovers: FailoverEvidence<'a>,
     longest_fault_ns: u64,
+    process_age_ns: u64,
     has_large_values: bool,
 }
 
@@ -83,6 +88,7 @@ pub(crate) fn measure(
         faults: &faults,
         failovers,
         longest_fault_ns,
+        process_age_ns: process_age_ns(run, &faults, writes.load_end_ns),
         has_large_values,
     };
     coverage.requirements = derive(run.info, run.schedule, criteria, operations);
@@ -172,6 +178,11 @@ impl Evidence<'_> {
                 }
             }
             Requirement::LargeValues => entry.observed = u64::from(self.has_large_values),
+            Requirement::OldProcess => entry.observed = u64::from(self.process_age_ns >= OLD_PROCESS_NS),
+            Requirement::Compaction => entry.observed = u64::from(info.has_compacted == Some(true)),
+            Requirement::TornWrite => entry.observed = torn_writes(self.run.faults),
+            // A run lists only the requests that its workload never sends.
+            Requirement::Requests(_) => {}
             // `Stats` has counted these, because only the workload knows what an observation is.
             Requirement::AnyOperation
             | Requirement::Responses(_)

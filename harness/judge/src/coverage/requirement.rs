@@ -61,6 +61,14 @@ pub enum Requirement {
     Effect(String),
     /// The system acknowledged large values, in the preload or in the load phase.
     LargeValues,
+    /// A process ran under load for at least a minute.
+    OldProcess,
+    /// A running node removed, replaced or shortened a data file.
+    Compaction,
+    /// A power loss kept only the beginning of a write.
+    TornWrite,
+    /// The workload sent these types of request, which the target declares. A run lists only those that it does not send.
+    Requests(Vec<String>),
     /// A search tested something that its target declares, identified by a phrase such as `the store workload`.
     Planned(String),
     /// A batch ran every seed in a closed range, or at least one seed in an open range.
@@ -90,7 +98,11 @@ impl Requirement {
             | Self::Role(_)
             | Self::Timeout(_)
             | Self::Effect(_)
-            | Self::LargeValues => true,
+            | Self::LargeValues
+            | Self::OldProcess
+            | Self::Compaction
+            | Self::TornWrite
+            | Self::Requests(_) => true,
             // A batch judges the attempts of all its runs together.
             Self::DueFailovers => true,
             // A node that cannot be read may have lost the data of this very run.
@@ -147,6 +159,12 @@ impl fmt::Display for Requirement {
             }
             Self::Effect(name) => f.write_str(name),
             Self::LargeValues => f.write_str("large values"),
+            Self::OldProcess => f.write_str("processes that run for a minute or longer"),
+            Self::Compaction => f.write_str(
+                "compaction (no data file was rewritten or rotated; lower the system's threshold for that)",
+            ),
+            Self::TornWrite => f.write_str("torn writes (power-loss:torn)"),
+            Self::Requests(names) => write!(f, "{} requests (a search sends them)", names.join(", ")),
             Self::Planned(phrase) => f.write_str(phrase),
             Self::Seeds => f.write_str("the requested seeds"),
             Self::Completion => f.write_str("a complete batch"),

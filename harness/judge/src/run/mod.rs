@@ -46,6 +46,7 @@ pub use recorded::RecordedRun;
 pub(crate) use recorded::Replayed;
 pub use status::StatusCheckCaveats;
 pub use suspects::SuspectFaults;
+pub(crate) use suspects::torn_writes;
 pub use weaker::judge_claim;
 
 use ordalia_store::record::{PreloadCheck, RunInfo, StatusSample};

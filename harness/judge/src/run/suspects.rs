@@ -39,6 +39,18 @@ struct Discarded {
     bytes: u64,
     /// The number of creations, renames and removals that were undone.
     names: u64,
+    /// The number of writes of which only the beginning was kept.
+    #[serde(default)]
+    torn: u64,
+}
+
+/// The number of writes that the power losses in these records have torn.
+pub(crate) fn torn_writes(records: &[FaultRecord]) -> u64 {
+    let entries = records.iter().filter_map(|record| record.evidence.as_array()).flatten();
+    entries
+        .filter_map(|entry| PowerLoss::deserialize(entry).ok())
+        .map(|loss| loss.lost.torn)
+        .fold(0, u64::saturating_add)
 }
 
 impl<'a> SuspectFaults<'a> {

@@ -85,6 +85,7 @@ impl RealTest {
         let command =
             command_to_repeat(given, &plan_to_repeat(given, &plan, &schedule), catalog.program(), results);
         let settings = TestSettings {
+            unsent_requests: unsent_requests(target.as_ref(), &workload, &plan),
             plan,
             schedule,
             results: results.to_owned(),
@@ -369,6 +370,16 @@ fn plan_to_repeat(given: &TestPlan, plan: &TestPlan, schedule: &Schedule) -> Tes
         fail_fast: false,
         ..plan.clone()
     }
+}
+
+/// The requests of a target file that a workload does not send. A randomized test leaves them to the other tests of its batch.
+fn unsent_requests(target: &dyn Target, workload: &WorkloadDescriptor, plan: &TestPlan) -> Vec<String> {
+    let mut info = target.info();
+    if plan.randomize || !TestPlan::is_file(&plan.target) || !info.programs.is_empty() {
+        return Vec::new();
+    }
+    info.supports.retain(|request| !workload.requires.contains(request));
+    info.supports
 }
 
 /// Whether the target declares that it has no failover, or its cluster cannot have one.

@@ -224,7 +224,11 @@ impl Test<'_> {
             started => started?,
         }
         crate::faults::check_cluster(world, &self.settings.schedule).await?;
-        let preloaded = Box::pin(self.preload(world)).await?;
+        let preloaded = tokio::select! {
+            biased;
+            never = world.watch_for_compaction() => match never {},
+            preloaded = Box::pin(self.preload(world)) => preloaded?,
+        };
         let clients = self.start_clients(world).await;
         self.fit_schedule(world).await?;
 
@@ -251,6 +255,7 @@ impl Test<'_> {
         if let Some(stalls) = stalls {
             stalls.finish(&mut self.info);
         }
+        self.info.has_compacted = world.has_compacted();
         self.info.survivors = world.stopped.survivors();
         self.info.damaged = world.damages.names(&world.nodes);
         self.info.interference = world.interference().await;
@@ -320,7 +325,7 @@ impl Test<'_> {
     async fn crash_first_start(&mut self, world: &World<'_>) {
         match first_start::crash(world, &self.settings.schedule, self.settings.plan.liveness()).await {
             Ok(Crashed { violation: Some(why), .. }) => {
-                self.info.findings.push(Finding::violation(LIVENESS, "first-start", why))
+                self.info.findings.push(Finding::violation(LIVENESS, Finding::FIRST_START, why))
             }
             Ok(Crashed { points: 0, .. }) => {}
             Ok(Crashed { points, .. }) => self.observer.note(&format!(
@@ -494,6 +499,7 @@ impl Test<'_> {
             Err(error) = mark_logs(world, recorder, &directory) => Err(recording(directory.root())(error)),
             Err(error) = monitor.watch() => Err(recording(&path)(error)),
             never = world.probe_stopped() => match never {},
+            never = world.watch_for_compaction() => match never {},
             never = crate::faults::watchdog(world) => match never {},
             outcome = wait_for_mistake(world, workload) => outcome,
             () = deadline => {
@@ -569,6 +575,7 @@ fn describe(target: &dyn Target, settings: &TestSettings) -> RunInfo {
         nodes,
         plan: TestPlan { mode: Mode::Real, ..plan.clone() }.with_real_defaults(),
         lacks_failover: settings.lacks_failover,
+        unsent_requests: settings.unsent_requests.clone(),
         proxied: !plan.direct && target.info().wiring.transport != Transport::Packets,
         placed: target.info().site.record(nodes),
         namespaces: has_router(target, settings),

@@ -25,6 +25,9 @@ pub struct TestSettings {
     pub has_drawn_kinds: bool,
     /// Whether the target declares that it has no failover, regardless of the plan.
     pub lacks_failover: bool,
+    /// The types of request that the target file declares, but that the workload does not send.
+    #[serde(default)]
+    pub unsent_requests: Vec<String>,
     /// Whether the run is a calibration. If so, it waits up to the plan's `recovery-time` for the cluster to
     /// recover from each fault, and the load phase ends as soon as a wait times out, a node exits or the
     /// preload fails.

@@ -1,6 +1,7 @@
 //! The processes and the network of one test.
 
 mod advice;
+mod compaction;
 mod damages;
 mod deaths;
 mod disks;
@@ -41,6 +42,7 @@ use crate::placement::{
 use crate::target::{
     CachedConnection, ClientKind, CompanionHandle, NodeEnvironment, Target, TargetError, TargetInfo,
 };
+use crate::world::compaction::Compaction;
 use crate::world::damages::Damages;
 use crate::world::deaths::Deaths;
 use crate::world::disks::DiskCounts;
@@ -87,6 +89,7 @@ pub(crate) struct World<'t> {
     pub(crate) load_pauses: watch::Sender<usize>,
     pub(crate) followers: Mutex<Followers>,
     deaths: Deaths,
+    compaction: Compaction,
     /// Whether any node has become ready with the new version.
     new_version_works: AtomicBool,
     seed: u64,
@@ -189,6 +192,7 @@ impl<'t> World<'t> {
             load_pauses: watch::Sender::new(0),
             followers: Mutex::default(),
             deaths: Deaths::default(),
+            compaction: Compaction::default(),
             new_version_works: AtomicBool::new(false),
             seed: settings.seed(),
             is_direct: settings.plan.direct,

@@ -115,6 +115,7 @@ pub fn settings(results: &Path, schedule: Schedule) -> TestSettings {
         allows_hazards: false,
         has_drawn_kinds: false,
         lacks_failover: false,
+        unsent_requests: Vec::new(),
         is_calibration: false,
     }
 }

@@ -181,6 +181,13 @@ pub struct RunInfo {
     /// measure it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub largest_value_bytes: Option<u64>,
+    /// Whether a running node removed, replaced or shortened a data file. Absent unless the target is durable and runs
+    /// natively on the controller's machine.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub has_compacted: Option<bool>,
+    /// The types of request that the target file declares, but that the workload does not send.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unsent_requests: Vec<String>,
     /// Whether the run was simulated, with virtual time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub simulated: bool,

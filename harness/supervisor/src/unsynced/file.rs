@@ -367,6 +367,11 @@ impl UnsyncedFile {
         Ok(lost)
     }
 
+    /// The length of the last unsynced write, or 0 if there is none.
+    pub(super) fn last_write_bytes(&self) -> u64 {
+        self.writes.last().map_or(0, |write| write.offsets.end - write.offsets.start)
+    }
+
     /// Undoes all writes and these resizes, the latest first.
     fn undo_all(&self, disk: &Disk<'_>, which: Resizes) -> io::Result<u64> {
         let mut lost = 0;

@@ -46,6 +46,9 @@ pub struct PowerLossReport {
     /// The number of bytes lost by the most affected files, keyed by path within the data directory.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub largest: BTreeMap<String, u64>,
+    /// The number of writes of which only the beginning was kept.
+    #[serde(default)]
+    pub torn: usize,
     /// The number of creations, renames and removals that were undone.
     pub names: usize,
     /// The number of writes observed while the node was [ready](crate::Supervisor::note_ready), plus the
@@ -198,6 +201,9 @@ fn undo(
             DataLossMode::Blocks => Undo::Blocks(rng.random()),
             DataLossMode::Growth => Undo::Growth,
         })?;
+        if loss == DataLossMode::Torn && (1..file.last_write_bytes()).contains(&bytes) {
+            lost.torn += 1;
+        }
         if bytes > 0
             && let Some(path) = *path
         {

@@ -65,6 +65,9 @@ fn is_zero(number: &usize) -> bool {
 }
 
 impl Finding {
+    /// The kind of finding for a node that cannot start after a crash during its first start. It precedes all scheduled faults.
+    pub const FIRST_START: &str = "first-start";
+
     /// The kind used by properties that can be violated in only one way, such as invariants. Headlines omit it,
     /// because it adds nothing to the property's name.
     pub const GENERIC_KIND: &'static str = "broken";
@@ -131,6 +134,9 @@ impl Finding {
     /// active at some point between them. A single incorrect operation or state can be a delayed effect of
     /// any earlier fault.
     pub fn can_be_caused_by(&self, fault: &FaultWindow) -> bool {
+        if self.kind == Self::FIRST_START {
+            return false;
+        }
         let was_skipped = fault.end_ns == Some(fault.start_ns);
         let Some(interval) = self.facts.interval else { return !was_skipped };
         let was_over = fault.end_ns.is_some_and(|healed| healed < interval.start_ns);

@@ -1,0 +1,118 @@
+//! Notices whether a durable system ever compacts or rotates its files. If it does not, that code is not tested.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::{Duration, Instant};
+
+use ordalia_nemesis::FaultKind;
+use tokio::task::spawn_blocking;
+use tokio::time::sleep;
+
+use super::World;
+
+/// The time between two listings of a small data directory.
+const PERIOD: Duration = Duration::from_millis(200);
+
+/// The pause after a listing is at least this multiple of its duration, so that large directories stay cheap.
+const PAUSE_FACTOR: u32 = 50;
+
+/// A smaller file is taken for a lock or for metadata.
+const MIN_DATA_BYTES: u64 = 256;
+
+/// The inode and the length of each file, by its path.
+type Listing = BTreeMap<PathBuf, (u64, u64)>;
+
+/// Whether a compaction has been seen.
+#[derive(Debug, Default)]
+pub(super) struct Compaction(AtomicBool);
+
+impl World<'_> {
+    /// Whether a running node has removed, replaced or shortened a data file. `None` if its files are not watched.
+    pub(crate) fn has_compacted(&self) -> Option<bool> {
+        let is_durable = self.info.support.declared.contains(&FaultKind::PowerLoss);
+        // A guest of the deterministic engine must not depend on real inode numbers.
+        (is_durable && self.info.site.is_here() && !self.is_guest).then(|| self.compaction.0.load(Relaxed))
+    }
+
+    /// Watches the data directories until the future is dropped.
+    pub(crate) async fn watch_for_compaction(&self) -> Infallible {
+        let mut earlier = BTreeMap::new();
+        while self.has_compacted() == Some(false) {
+            let begun = Instant::now();
+            for (&node, launch) in &self.launches {
+                let Some(pid) = self.placement.pid(node) else { continue };
+                let directory = launch.data_directory.clone();
+                let Ok(listing) = spawn_blocking(move || list(&directory)).await else { continue };
+                // Faults change the files of a node that is down, so both listings must belong to one process.
+                if let Some((earlier_pid, before)) = earlier.get(&node)
+                    && *earlier_pid == pid
+                    && self.placement.pid(node) == Some(pid)
+                    && has_discarded_data(before, &listing)
+                {
+                    self.compaction.0.store(true, Relaxed);
+                }
+                earlier.insert(node, (pid, listing));
+            }
+            sleep(PERIOD.max(begun.elapsed() * PAUSE_FACTOR)).await;
+        }
+        std::future::pending().await
+    }
+}
+
+/// Lists the regular files below a directory, except for those that vanish meanwhile.
+fn list(root: &Path) -> Listing {
+    let mut listing = Listing::new();
+    let mut directories = vec![root.to_owned()];
+    while let Some(directory) = directories.pop() {
+        for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+            let Ok(metadata) = entry.metadata() else { continue };
+            if metadata.is_dir() {
+                directories.push(entry.path());
+            } else if metadata.is_file() {
+                listing.insert(entry.path(), (metadata.ino(), metadata.len()));
+            }
+        }
+    }
+    listing
+}
+
+/// Whether a file with data was removed, replaced or shortened between two listings.
+fn has_discarded_data(before: &Listing, after: &Listing) -> bool {
+    before.iter().any(|(path, &(inode, length))| {
+        let is_kept = after
+            .get(path)
+            .is_some_and(|&(new_inode, new_length)| new_inode == inode && new_length >= length);
+        length >= MIN_DATA_BYTES && !is_kept
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn log(inode: u64, length: u64) -> Listing {
+        [("log".into(), (inode, length))].into()
+    }
+
+    #[test]
+    fn a_growing_file_is_not_compacted() {
+        assert!(!has_discarded_data(&log(1, 1_000), &log(1, 2_000)));
+    }
+
+    #[test]
+    fn a_compaction_removes_replaces_or_shortens_a_file() {
+        for after in [Listing::new(), log(2, 2_000), log(1, 0)] {
+            assert!(has_discarded_data(&log(1, 1_000), &after), "{after:?}");
+        }
+    }
+
+    #[test]
+    fn removing_a_lock_file_is_no_compaction() {
+        assert!(!has_discarded_data(&log(1, 5), &Listing::new()));
+    }
+}
