@@ -36,7 +36,8 @@ pub struct Profile {
     pub agenda: crate::GuaranteedFaults,
     /// Whether the seed chose the kinds, so that a schedule need not contain each of them.
     pub is_sampled: bool,
-    /// Whether this is one of many short tests, as in a search. Its administrative operations then come in bursts.
+    /// Whether this is one of many short tests, as in a search. Clock faults and bursts of administrative
+    /// operations then continue in the background of the other faults.
     pub is_randomized: bool,
     /// Whether the list contains `all`, which requests only the kinds that are possible in the cluster.
     pub has_all: bool,

@@ -1,9 +1,11 @@
 //! Generates schedules from a seed.
 //!
 //! A schedule overlays one or more *mixes* of [moves](crate::moves). Each preset is a [`dense`] mix, and the listed fault kinds
-//! together are a [`sparse`] one. A mix yields *bouts*, which the [`timeline`] separates by gaps and waits.
+//! together are a [`sparse`] one. A mix yields *bouts*, which the [`timeline`] separates by gaps and waits. A randomized
+//! test may also have a continuous [`background`].
 
 mod agenda;
+mod background;
 pub(crate) mod dense;
 mod sparse;
 #[cfg(test)]
@@ -41,6 +43,25 @@ pub fn generate(seed: u64, nodes: u16, duration_ms: u64, profile: &Profile) -> S
 /// phase is too short for the agenda, the required faults are packed closely together, and a fault is
 /// [omitted](Schedule::missing_faults) only if it still does not fit.
 pub fn generate_for(seed: u64, subject: &ClusterUnderTest, duration_ms: u64, profile: &Profile) -> Schedule {
+    let Some((foreground, background)) = background::split(profile) else {
+        return generate_foreground(seed, subject, duration_ms, profile);
+    };
+    let Schedule { mut faults, mut request, .. } =
+        generate_foreground(seed, subject, duration_ms, &foreground);
+    let added = background::accompany(&faults, seed, subject, duration_ms, &background);
+    faults.extend(added);
+    if let Some(request) = &mut request {
+        request.faults.extend(SparseBouts::new(seed, subject, duration_ms, &background).request().faults);
+    }
+    Schedule { request, ..into_schedule(faults, seed, subject, profile) }
+}
+
+fn generate_foreground(
+    seed: u64,
+    subject: &ClusterUnderTest,
+    duration_ms: u64,
+    profile: &Profile,
+) -> Schedule {
     let sparse = || SparseBouts::new(seed, subject, duration_ms, profile);
     let generate = |sparse: SparseBouts<'_>| complete(lay_out(sparse), seed, subject, duration_ms, profile);
     if profile.agenda == GuaranteedFaults::Empty {
@@ -75,7 +96,8 @@ pub struct RequiredLoadTime {
 
 /// Returns the load duration that a profile's agenda requires.
 pub fn needed_ms(subject: &ClusterUnderTest, profile: &Profile) -> RequiredLoadTime {
-    SparseBouts::new(0, subject, 0, profile).with_agenda().needed()
+    let foreground = background::split(profile).map(|(foreground, _)| foreground);
+    SparseBouts::new(0, subject, 0, foreground.as_ref().unwrap_or(profile)).with_agenda().needed()
 }
 
 /// Overlays the faults of the sparse mix with the presets of the profile.
@@ -105,7 +127,15 @@ fn complete(
             )));
         }
     }
+    into_schedule(faults, seed, subject, profile)
+}
 
+fn into_schedule(
+    faults: Vec<crate::TimedFault>,
+    seed: u64,
+    subject: &ClusterUnderTest,
+    profile: &Profile,
+) -> Schedule {
     let mut schedule = Schedule::new(subject.size(), Some(seed), faults);
 
     // The first fault waits for data, whichever mix it belongs to.

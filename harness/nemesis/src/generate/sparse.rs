@@ -5,6 +5,8 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
+use ordalia_history::FaultEffect;
+
 use super::RequiredLoadTime;
 use super::agenda::{self, Item, Purpose};
 use super::timeline::{Bouts, Gap};
@@ -29,6 +31,9 @@ const AGENDA_STREAM: u64 = 101;
 const MIN_ITEM_MS: u64 = 300;
 /// The shortest sampled length of a fault that stands for its kind. A blink may be over before it has had an effect.
 const MIN_KIND_MS: u64 = 1_500;
+
+/// The divisor for the outages and the gaps of a [hurried](is_hurried) test.
+const HURRY: u64 = 3;
 
 /// The shortest fault and the shortest gap of a packed agenda, in milliseconds.
 const MIN_PACKED_MS: u64 = 100;
@@ -78,7 +83,8 @@ impl<'a> SparseBouts<'a> {
         let (scale_percent, quiet_ms) = if profile.pace.is_some() || profile.fixed_ms.is_some() {
             // These faults have their lengths for a reason, so a short interval does not shorten them.
             let mean_ms = profile.fixed_ms.unwrap_or(pace.stretched_ms(table.mean_ms()));
-            (100, interval_ms.saturating_sub(mean_ms).max(pace.calm_ms()))
+            let calm_ms = if is_hurried(profile) { pace.calm_ms() / HURRY } else { pace.calm_ms() };
+            (100, interval_ms.saturating_sub(mean_ms).max(calm_ms))
         } else {
             fit_interval(interval_ms, table.mean_ms(), table.kinds() > 1)
         };
@@ -249,6 +255,7 @@ impl<'a> SparseBouts<'a> {
                 (row, self.sample_duration_ms(row).max(MIN_KIND_MS))
             }
         };
+        let drawn_ms = self.hurried_ms(item.kind, drawn_ms);
 
         // The spare time is shared with the failovers that are still to come, and in a packed agenda with all later items.
         let is_sharing = |later: &&Item| later.purpose == Purpose::Failover || self.packed_gap_ms.is_some();
@@ -284,7 +291,13 @@ impl<'a> SparseBouts<'a> {
         let drawn_ms = self.sample_duration_ms(row);
         // These limits do not apply to a duration that is measured in election timeouts.
         let for_ms = if row.by_election { drawn_ms } else { drawn_ms.clamp(shortest, longest) };
-        self.place(room, for_ms, kind, row)
+        self.place(room, self.hurried_ms(kind, for_ms), kind, row)
+    }
+
+    /// Shortens a fault that only keeps nodes down, in a test that has no failover to wait for.
+    fn hurried_ms(&self, kind: FaultKind, for_ms: u64) -> u64 {
+        let is_shortened = is_hurried(self.profile) && kind.effects().contains(&FaultEffect::EndsProcess);
+        if is_shortened { for_ms.min(MIN_ITEM_MS.max(for_ms / HURRY)) } else { for_ms }
     }
 
     /// A fault at the start of `room` with this duration, unless the profile fixes another one. `None` if it does not fit.
@@ -354,6 +367,12 @@ impl Bouts for SparseBouts<'_> {
         }
         Gap { calm_ms, wait, waiting_ms: self.pace.planned_recovery_ms() }
     }
+}
+
+/// Whether a test is one of many short ones, and its system never fails over. Then the number of recoveries matters more than the
+/// length of each outage.
+fn is_hurried(profile: &Profile) -> bool {
+    profile.is_randomized && profile.pace.as_ref().is_some_and(|pace| pace.failover_ms.is_none())
 }
 
 /// Whether two kinds may overlap. They must be different, and not both stop nodes: a killed process cannot be paused,

@@ -24,7 +24,7 @@ pub struct Custom {
 
 impl Custom {
     /// The number of repeats in a burst. Many bugs need an operation to be undone by a later one, such as a shard that returns.
-    pub(crate) const BURST_REPEATS: u64 = 20;
+    pub(crate) const BURST_REPEATS: u64 = 6;
 }
 
 /// What the nemesis knows about a fault that a target defines.

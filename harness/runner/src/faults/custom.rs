@@ -5,8 +5,8 @@
 //! previous occurrence, in which case its response must be stable before the fault starts and different
 //! afterwards. For a failpoint that terminates its node, the exit itself is the evidence.
 
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
@@ -39,14 +39,19 @@ const PERIOD: Duration = Duration::from_millis(200);
 const REPEAT_DELAY: Duration = Duration::from_millis(40);
 
 /// No event of a burst starts after this time, so that a slow command does not hold up the schedule.
-const BURST_LIMIT: Duration = Duration::from_secs(2);
+const BURST_LIMIT: Duration = Duration::from_millis(500);
 
 /// The maximum length of a response quoted as evidence, in characters.
 const SHOWN: usize = 200;
 
-/// For each name and node, the number of the fault that has started it.
+/// The custom faults of a test.
 #[derive(Debug, Default)]
-pub(super) struct Started(Mutex<BTreeMap<(String, NodeId), u64>>);
+pub(super) struct Started {
+    /// For each name and node, the number of the fault that has started it.
+    active: Mutex<BTreeMap<(String, NodeId), u64>>,
+    /// The names whose proof has been seen to be stable without the fault.
+    stable_proofs: Mutex<BTreeSet<String>>,
+}
 
 /// A custom fault on one node.
 struct Instance<'a> {
@@ -66,11 +71,17 @@ impl Started {
         let Some(faults) = world.target.custom_faults() else {
             return Outcome::failed("this target defines no faults");
         };
+        // A slow burst is not overtaken by the next one, which could also change its proof.
+        if repeats > 0 && lock(&self.active).keys().any(|(active, _)| active == name) {
+            return Outcome::gather(
+                nodes.iter().map(|node| superseded(*node, "an earlier burst is in progress")).collect(),
+            );
+        }
         let begin = async |node: NodeId| {
             if world.placement.pid(node).is_none() {
                 return superseded(node, "is down");
             }
-            match lock(&self.0).entry((name.to_owned(), node)) {
+            match lock(&self.active).entry((name.to_owned(), node)) {
                 Entry::Vacant(free) => free.insert(fault),
                 Entry::Occupied(_) => return superseded(node, "already has this fault"),
             };
@@ -83,7 +94,7 @@ impl Started {
                 // The command may fail because of its own effect.
                 return instance.run_start().await.map_or_else(missed, |()| Outcome::default());
             }
-            match instance.before().await {
+            match instance.before(&self.stable_proofs).await {
                 Ok(before) => {
                     let started = instance.start(before).await;
                     if started.is_ok() && faults.shape(name) == CustomFaultEffect::Event {
@@ -92,7 +103,7 @@ impl Started {
                     started.unwrap_or_else(missed)
                 }
                 Err(why) => {
-                    lock(&self.0).remove(&(name.to_owned(), node));
+                    lock(&self.active).remove(&(name.to_owned(), node));
                     missed(why)
                 }
             }
@@ -109,7 +120,7 @@ impl Started {
         let Some(faults) = world.target.custom_faults() else { return Outcome::default() };
         let end = async |node: NodeId| {
             let key = (name.to_owned(), node);
-            if lock(&self.0).get(&key) != Some(&fault) {
+            if lock(&self.active).get(&key) != Some(&fault) {
                 return Outcome::default();
             }
             let patience = Patience::new(world.info.timing.start, is_disturbed);
@@ -119,7 +130,7 @@ impl Started {
                 CustomFaultEffect::State => instance.stop(patience).await,
                 CustomFaultEffect::Exit => Ok(instance.restart(fault).await),
             };
-            lock(&self.0).remove(&key);
+            lock(&self.active).remove(&key);
             stopped.unwrap_or_else(|why| {
                 // The system would be blamed for what the fault still does to it.
                 Outcome::failed(
@@ -163,7 +174,7 @@ impl Instance<'_> {
     }
 
     /// The proof before the start. Fails if no later one could show anything.
-    async fn before(&self) -> Result<FaultProbeResult, TargetError> {
+    async fn before(&self, stable_proofs: &Mutex<BTreeSet<String>>) -> Result<FaultProbeResult, TargetError> {
         // A node that is still starting passes no proof, whatever it will say later.
         self.world
             .is_ready(self.node)
@@ -176,13 +187,14 @@ impl Instance<'_> {
                     .to_owned(),
             ));
         }
-        if before.passes {
+        if before.passes && !lock(stable_proofs).contains(self.name) {
             sleep(STEADY).await;
             if self.prove().await? != before {
                 return Err(TargetError::Command(
                     "the proof's response changes even without the fault".to_owned(),
                 ));
             }
+            lock(stable_proofs).insert(self.name.to_owned());
         }
         Ok(before)
     }

@@ -11,7 +11,7 @@ use std::time::Duration;
 use ordalia_history::FaultEffect;
 use ordalia_history::verdict::text::duration;
 use ordalia_judge::{CoverageShortfall, find_shortfall};
-use ordalia_nemesis::{Fault, TimedFault};
+use ordalia_nemesis::{Fault, FaultKind, TimedFault};
 use ordalia_store::plan::span;
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -88,6 +88,10 @@ impl Test<'_> {
         // If the records cannot be read, the final verdict reports that.
         let mut shortfall = found.unwrap_or_default();
         shortfall.faults.retain(|timed| self.can_repeat(timed));
+        if self.settings.plan.randomize {
+            // These have run in the background all along, so one more would miss too.
+            shortfall.faults.retain(|timed| timed.fault.kind() != FaultKind::Clock);
+        }
         for timed in &mut shortfall.faults {
             accept_any_crash_point(timed);
         }

@@ -1,0 +1,139 @@
+//! The background of a randomized test: faults that take no node away, and can therefore continue throughout.
+//!
+//! Clock skew and administrative operations rarely do harm on their own. If they took turns with the other faults, a short test
+//! would have few of each, and hardly any overlap.
+
+use crate::moves::{SingleFaults, Span};
+use crate::rng::Rng;
+use crate::{ClusterUnderTest, FaultKind, Profile, TimedFault};
+
+/// The first stream of random numbers. Each kind has its own.
+const FIRST_STREAM: u64 = 201;
+
+/// The start of a background that has no other faults to follow, in milliseconds.
+const LEAD_MS: u64 = 300;
+
+/// The time for one burst of a one-off event, in milliseconds.
+const BURST_MS: u64 = 500;
+
+/// The range for the length of a clock fault, in milliseconds.
+const CLOCK_MS: (u64, u64) = (400, 1_200);
+
+/// The shortest fault, in milliseconds.
+const SHORTEST_MS: u64 = 200;
+
+/// Splits a profile into its foreground and its background. `None` if it has no background.
+pub(super) fn split(profile: &Profile) -> Option<(Profile, Profile)> {
+    // Faults of a given duration, and those that are aimed at a role, keep their turns.
+    if !profile.is_randomized || profile.fixed_ms.is_some() {
+        return None;
+    }
+    let mut foreground = profile.clone();
+    let mut background = Profile {
+        kinds: [].into(),
+        aims: Vec::new(),
+        presets: [].into(),
+        needs_failover: false,
+        ..profile.clone()
+    };
+    background.kinds.extend(foreground.kinds.remove_entry(&FaultKind::Clock));
+
+    (background.custom, foreground.custom) =
+        profile.custom.iter().cloned().partition(|custom| custom.is_event);
+    if !background.custom.is_empty() {
+        background.kinds.entry(FaultKind::Custom).or_default();
+    }
+    if foreground.custom.is_empty() {
+        foreground.kinds.remove(&FaultKind::Custom);
+    }
+    (!background.is_none()).then_some((foreground, background))
+}
+
+/// Returns back-to-back faults of each kind in `profile`, which accompany the sorted `foreground` faults. Without any, they fill
+/// the load.
+pub(super) fn accompany(
+    foreground: &[TimedFault],
+    seed: u64,
+    subject: &ClusterUnderTest,
+    duration_ms: u64,
+    profile: &Profile,
+) -> Vec<TimedFault> {
+    let stages = stages(foreground, duration_ms);
+    let mut faults = Vec::new();
+    for (stream, &kind) in (FIRST_STREAM..).zip(profile.kinds.keys()) {
+        let mut singles = SingleFaults::new(subject, profile, Rng::new(seed, stream));
+        for stage in &stages {
+            let mut start_ms = stage.start_ms;
+            while start_ms + SHORTEST_MS <= stage.end_ms()
+                && let Some((_, row)) = singles.sample(|other| other == kind)
+            {
+                let wanted_ms = match kind {
+                    FaultKind::Clock => singles.rng().between(CLOCK_MS.0, CLOCK_MS.1),
+                    _ => BURST_MS,
+                };
+                let span = Span::between(start_ms, stage.end_ms().min(start_ms + wanted_ms));
+                faults.push(singles.make(kind, row, span));
+                start_ms = span.end_ms() + 1;
+            }
+        }
+    }
+    faults
+}
+
+/// The periods between the waits of a schedule. A wait lasts until all earlier faults are over, so no fault may span one.
+fn stages(foreground: &[TimedFault], duration_ms: u64) -> Vec<Span> {
+    let Some(end_ms) = foreground.iter().map(TimedFault::end_ms).max() else {
+        return vec![Span::between(LEAD_MS, LEAD_MS.max(duration_ms.saturating_mul(4) / 5))];
+    };
+    let mut bounds = vec![foreground[0].at_ms];
+    bounds.extend(foreground[1..].iter().filter(|timed| timed.wait.is_some()).map(|timed| timed.at_ms));
+    bounds.push(end_ms);
+    bounds.windows(2).map(|pair| Span::between(pair[0], pair[1])).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{GuaranteedFaults, Schedule, SystemTiming, generate};
+
+    use super::*;
+
+    fn schedule(faults: &str, seed: u64) -> Schedule {
+        let profile = Profile {
+            is_randomized: true,
+            pace: Some(SystemTiming::default()),
+            agenda: GuaranteedFaults::Brief,
+            ..Profile::parse(faults).unwrap()
+        };
+        generate(seed, 3, 20_000, &profile)
+    }
+
+    fn of_kind(schedule: &Schedule, kind: FaultKind) -> Vec<&TimedFault> {
+        schedule.faults.iter().filter(|timed| timed.fault.kind() == kind).collect()
+    }
+
+    #[test]
+    fn each_partition_meets_a_clock_fault() {
+        for seed in 0..20 {
+            let schedule = schedule("partition,clock", seed);
+            for cut in of_kind(&schedule, FaultKind::Partition) {
+                let overlaps = |clock: &&TimedFault| clock.at_ms < cut.end_ms() && cut.at_ms < clock.end_ms();
+                assert!(of_kind(&schedule, FaultKind::Clock).iter().any(overlaps), "seed {seed}");
+            }
+        }
+    }
+
+    #[test]
+    fn no_background_fault_spans_a_wait() {
+        let schedule = schedule("partition,clock", 1);
+        for waiting in schedule.faults.iter().filter(|timed| timed.wait.is_some()) {
+            let earlier = &schedule.faults[..waiting.id as usize];
+            assert!(earlier.iter().all(|timed| timed.end_ms() <= waiting.at_ms));
+        }
+    }
+
+    #[test]
+    fn a_background_fault_is_still_required() {
+        let request = schedule("partition,clock", 1).request.unwrap();
+        assert!(request.faults.iter().any(|fault| fault.kind == FaultKind::Clock));
+    }
+}
