@@ -47,7 +47,8 @@ pub(crate) use resolve::{Resolved, check_value_size, resolve_simulated};
 pub use runner::{as_usage, block_on, runtime};
 #[cfg(feature = "real")]
 pub(crate) use sampling::{
-    CoveredWorkload, Focus, STALLS, Scenario, TestSpace, fault_list, sample_schedule, vary_cluster,
+    CLEAN_RESTARTS, CoveredWorkload, Focus, STALLS, Scenario, TRANSIENT_DISK_ERRORS, TestSpace, fault_list,
+    sample_schedule, vary_cluster,
 };
 #[cfg(feature = "real")]
 pub(crate) use scope::real as real_scope;

@@ -14,7 +14,7 @@ use ordalia_runner::TestSettings;
 use serde::{Deserialize, Serialize};
 
 use super::planner::{Magnitude, TestChoice};
-use crate::run::STALLS;
+use crate::run::{CLEAN_RESTARTS, STALLS, TRANSIENT_DISK_ERRORS};
 
 /// The result of one test in a search.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,15 +71,31 @@ impl SearchTestResult {
         if let Some(preset) = Preset::named(name) {
             return preset.kinds().iter().any(|kind| self.has_effective(kind.name()));
         }
-        // A stalled thread is no evidence for a paused node.
-        if name == FaultKind::Pause.name() && self.choice.faults.iter().any(|fault| fault == STALLS) {
-            return false;
+        // A stalled thread is no evidence for a paused node, nor a restart for an upgrade, nor one error for a broken disk.
+        let substitutes = [
+            (FaultKind::Pause, STALLS),
+            (FaultKind::Upgrade, CLEAN_RESTARTS[0]),
+            (FaultKind::Disk, TRANSIENT_DISK_ERRORS[0]),
+        ];
+        for (kind, variant) in substitutes {
+            if name == kind.name() && self.choice.faults.iter().any(|fault| fault == variant) {
+                return false;
+            }
         }
         let mut entries = self.coverage.iter().flat_map(|coverage| &coverage.requirements);
         entries.any(|entry| match &entry.requirement {
-            Requirement::Fault(fault) => entry.is_met() && fault.to_string() == name,
+            // If a kind stands for several variants, the test requires each of them.
+            Requirement::Fault(fault) => {
+                entry.is_met() && fault.custom.as_deref().unwrap_or(fault.kind.name()) == name
+            }
             _ => false,
         })
+    }
+
+    /// Whether the test had this requirement, and did not meet it.
+    pub(super) fn lacks(&self, requirement: &Requirement) -> bool {
+        let mut entries = self.coverage.iter().flat_map(|coverage| &coverage.requirements);
+        entries.any(|entry| entry.requirement == *requirement && !entry.is_met())
     }
 
     /// Whether the system acknowledged a value of about this many bytes. The longest values of a range are just below its end.

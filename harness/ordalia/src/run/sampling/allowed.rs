@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_nemesis::{FaultKind, Injector, Profile};
+use ordalia_nemesis::{CustomKind, FaultKind, Injector, Profile};
 use ordalia_runner::check_rotate_leaders;
 use ordalia_runner::target::Target;
 use ordalia_store::plan::TestPlan;
@@ -60,7 +60,7 @@ impl<'a> Allowed<'a> {
     pub fn left_out(&self) -> Vec<String> {
         let mut by_reason = BTreeMap::<String, Vec<&str>>::new();
         for &kind in FaultKind::ALL {
-            // These exist only for built-in nodes, or are never sampled.
+            // These exist only for some targets, or have a scenario of their own.
             let is_special = [FaultKind::Byzantine, FaultKind::ClientCut, FaultKind::Custom].contains(&kind);
             if is_special || self.kinds.contains(&kind) {
                 continue;
@@ -107,26 +107,35 @@ impl<'a> Allowed<'a> {
         self.has("partition:leader") && check_rotate_leaders(self.target, self.nodes).is_ok()
     }
 
-    /// Returns the names of the custom faults.
-    pub fn custom_faults(&self) -> Vec<String> {
+    fn custom_faults(&self) -> impl Iterator<Item = CustomKind> {
         let all =
             Profile::parse_for("all", &self.cluster.scope).map(|profile| profile.custom).unwrap_or_default();
-        all.into_iter().map(|custom| custom.name).filter(|name| self.has(name)).collect()
+        all.into_iter().filter(|custom| self.has(&custom.name))
+    }
+
+    /// Returns the names of the custom faults that are one-off events, such as administrative operations.
+    pub fn custom_events(&self) -> Vec<String> {
+        self.custom_faults().filter(|custom| custom.is_event).map(|custom| custom.name).collect()
     }
 
     /// Returns the names of all fault kinds and custom faults that are possible.
     pub fn names(&self) -> Vec<String> {
         let kinds = self.kinds.iter().filter(|kind| **kind != FaultKind::Custom && self.has(kind.name()));
-        kinds.map(|kind| kind.name().to_owned()).chain(self.custom_faults()).collect()
+        kinds
+            .map(|kind| kind.name().to_owned())
+            .chain(self.custom_faults().map(|custom| custom.name))
+            .collect()
     }
 
-    /// For each kind whose name stands for a list of variants, returns the names of those that are possible.
+    /// For each kind whose name stands for a list of variants, returns the names of those that are possible. Clock faults run in
+    /// the background, where all variants fit into one test.
     pub fn variants(&self) -> BTreeMap<String, Vec<String>> {
         let mut by_kind = BTreeMap::new();
         for (kind, variants) in self.target.info().support.default_variants {
             let names = variants.iter().map(|variant| format!("{kind}:{variant}"));
             by_kind.insert(kind.name().to_owned(), names.filter(|name| self.has(name)).collect());
         }
+        by_kind.remove(FaultKind::Clock.name());
         by_kind
     }
 

@@ -18,10 +18,10 @@ use loads::{load_for, sample_load};
 use ordalia_nemesis::Schedule;
 use ordalia_runner::placement::Site;
 use ordalia_runner::target::Target;
-use ordalia_store::plan::{LoadProfile, PreloadSize, Rate, TestPlan};
+use ordalia_store::plan::{FailoverExpectation, LoadProfile, PreloadSize, Rate, TestPlan};
 use sampler::SettingSampler;
 use scenarios::scenarios;
-pub(crate) use scenarios::{Focus, STALLS, Scenario};
+pub(crate) use scenarios::{CLEAN_RESTARTS, Focus, STALLS, Scenario, TRANSIENT_DISK_ERRORS};
 pub(crate) use workloads::CoveredWorkload;
 use workloads::{covered_workloads, unsent_requests, with_cluster};
 
@@ -192,7 +192,10 @@ fn has_given_faults(plan: &TestPlan) -> bool {
 fn sample_faults(plan: &mut TestPlan, allowed: &Allowed<'_>, seed: u64) {
     let draws = SettingSampler(seed);
     if plan.schedule.is_none() {
-        plan.fault_interval = plan.fault_interval.or(draws.millis("fault-interval", FAULT_INTERVALS_MS));
+        // Long intervals give a new leader time to settle.
+        let has_failovers = plan.failover_time != Some(FailoverExpectation::Never);
+        let intervals = if has_failovers { FAULT_INTERVALS_MS } else { &FAULT_INTERVALS_MS[..1] };
+        plan.fault_interval = plan.fault_interval.or(draws.millis("fault-interval", intervals));
     }
     if has_given_faults(plan) {
         return;

@@ -14,8 +14,18 @@ use crate::run::fitting::is_replicated;
 /// Stalls of single threads, which widen the races of a steady load.
 pub(crate) const STALLS: &str = "pause:thread";
 /// The disk errors after which a process may keep running.
-const TRANSIENT_DISK_ERRORS: [&str; 4] =
+pub(crate) const TRANSIENT_DISK_ERRORS: [&str; 4] =
     ["disk:failed-write", "disk:failed-sync", "disk:brief-full", "disk:short-write"];
+
+/// The clean restarts at the moments that a restart under load does not cover.
+pub(crate) const CLEAN_RESTARTS: [&str; 2] = ["upgrade:idle-restart", "upgrade:early-restart"];
+/// The faults on the sockets of the clients.
+const CLIENT_FAULTS: [&str; 3] = ["client-cut:lost-response", "client-cut:reset", "client-cut:one"];
+/// A cut of a link that carries traffic. In many topologies, most links carry none.
+const BUSY_LINK: &str = "partition:busy";
+
+/// The damage to stored data that a target file declares with its `[disk]` table.
+const CORRUPTION: &str = "disk:flip";
 
 /// A power loss that waits until a file grows, which takes large values.
 const FILE_GROWTH: &str = "power-loss:growth";
@@ -96,22 +106,28 @@ pub(super) fn scenarios(allowed: &Allowed<'_>) -> Vec<Scenario> {
     let plan = allowed.plan;
     let slowest = plan.failover_time.and_then(FailoverExpectation::time).max(plan.recovery_time);
     let tolerated = allowed.names();
-    let mut companions = allowed.custom_faults();
+    let mut companions = allowed.custom_events();
     companions.extend(tolerated.iter().filter(|name| *name == FaultKind::Clock.name()).cloned());
 
     let mut dense = dense(allowed, slowest);
     let mut sparse = sparse(allowed, &tolerated);
-    // A preset with a companion does not wait for recoveries, which only a quick system can follow.
-    let is_quick = slowest <= Some(MAX_QUICK_TIME);
-    for scenario in sparse.iter_mut().chain(dense.iter_mut().filter(|_| is_quick)) {
+    add_companions(&mut sparse, &companions);
+    // Only a quick system can follow a dense preset and its companions at once.
+    if slowest <= Some(MAX_QUICK_TIME) {
+        add_companions(&mut dense, &companions);
+    }
+
+    // Dense presets find the most bugs, but take minutes on a slow system.
+    if slowest > Some(MAX_DENSE_TIME) { [sparse, dense].concat() } else { [dense, sparse].concat() }
+}
+
+fn add_companions(scenarios: &mut [Scenario], companions: &[String]) {
+    for scenario in scenarios {
         if !matches!(scenario.focus, Focus::Age | Focus::Outage) {
             scenario.companions =
                 companions.iter().filter(|name| !scenario.needs.contains(name)).cloned().collect();
         }
     }
-
-    // Dense presets find the most bugs, but take minutes on a slow system.
-    if slowest > Some(MAX_DENSE_TIME) { [sparse, dense].concat() } else { [dense, sparse].concat() }
 }
 
 /// One scenario for each preset that suits the cluster. `slowest` is its failover or recovery time.
@@ -161,6 +177,13 @@ fn sparse(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
             scenarios.push(Scenario::new("disk-errors", Focus::Storage, &needs).required());
         }
     }
+    if allowed
+        .variants()
+        .get(FaultKind::Disk.name())
+        .is_some_and(|names| names.iter().any(|name| name == CORRUPTION))
+    {
+        scenarios.push(Scenario::new("corruption", Focus::DenseStorage, &[CORRUPTION]).required());
+    }
     if allowed.has(FILE_GROWTH) {
         scenarios.push(Scenario::new("file-growth", Focus::Storage, &[FILE_GROWTH]));
     }
@@ -175,6 +198,13 @@ fn sparse(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
     scenarios.extend(outages(allowed));
     let stalls = Vec::from_iter(allowed.has_optional(STALLS).then_some(STALLS));
     scenarios.push(Scenario::new("steady", Focus::Age, &stalls).required());
+    if allowed.has("kill") && CLEAN_RESTARTS.iter().all(|name| allowed.has_optional(name)) {
+        scenarios.push(Scenario::new("clean-restarts", Focus::DenseStorage, &CLEAN_RESTARTS).required());
+    }
+    scenarios.extend(client_faults(allowed));
+    if allowed.has(BUSY_LINK) {
+        scenarios.push(Scenario::new("busy-links", Focus::Protocol, &[BUSY_LINK]));
+    }
 
     // Each other fault leads its own scenario, in which it meets partitions and restarts.
     for name in tolerated.iter().map(String::as_str) {
@@ -189,6 +219,15 @@ fn sparse(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
         }
     }
     scenarios
+}
+
+/// The scenario with faults on client connections. `None` unless the nodes are local, because a proxy changes their address.
+fn client_faults(allowed: &Allowed<'_>) -> Option<Scenario> {
+    let info = allowed.target.info();
+    let is_possible = info.site.is_here() && CLIENT_FAULTS.iter().all(|name| allowed.has_optional(name));
+    // The built-in clients never retry, so without a client library only the nodes are tested.
+    let scenario = Scenario::new("client-faults", Focus::Protocol, &CLIENT_FAULTS);
+    is_possible.then_some(Scenario { is_required: info.has_client_programs, ..scenario })
 }
 
 /// The scenario in which nodes stay away for long. `None` if nothing could notice that.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use ordalia_judge::Requirement;
 use serde::{Deserialize, Serialize};
 
 use crate::run::TestSpace;
@@ -44,7 +45,8 @@ impl Goal {
             Self::Scenario(name) => {
                 let has_main =
                     choice.faults.first().is_none_or(|main| main.contains(':') || tested.has_effective(main));
-                choice.scenario == *name && !choice.is_replaced && has_main
+                let has_trigger = !tested.lacks(&Requirement::TriggeredFault(None));
+                choice.scenario == *name && !choice.is_replaced && has_main && has_trigger
             }
         }
     }

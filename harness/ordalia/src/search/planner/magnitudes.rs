@@ -2,8 +2,11 @@
 
 use std::time::Duration;
 
+use ordalia_judge::Requirement;
+
 use super::{MAX_EARLY_ATTEMPTS, Magnitude, Planner};
 use crate::run::{Focus, Scenario};
+use crate::search::SearchTestResult;
 
 /// The value sizes, in bytes. They span several pages, exceed a 16-bit length, and come close to common request limits.
 const VALUE_BYTES: [u64; 3] = [16_000, 100_000, 500_000];
@@ -63,7 +66,7 @@ impl Planner<'_> {
             return Some(Magnitude::Values(size));
         }
         let is_pending = probes.iter().any(|attempt| attempt.result.is_none());
-        probe.filter(|_| !is_pending && probes.len() < MAX_EARLY_ATTEMPTS)
+        if is_pending || probes.len() >= MAX_EARLY_ATTEMPTS { None } else { probe }
     }
 
     /// A volume for which there is enough time and disk space.
@@ -81,6 +84,13 @@ impl Planner<'_> {
                 && (self.limits.has_room_for)(size * u64::from(nodes))
                 && !self.has_exceeded(|past| matches!(past, Magnitude::Volume(own) if own <= size))
         };
+        // A system that has not compacted its files at one volume gets the next one early.
+        let has_not_compacted = |tested: &&SearchTestResult| {
+            matches!(tested.choice.magnitude, Some(Magnitude::Volume(_)))
+                && tested.lacks(&Requirement::Compaction)
+        };
+        let level = level
+            + self.attempts.iter().filter_map(|attempt| attempt.result).filter(has_not_compacted).count();
         VOLUME_BYTES.into_iter().take(level + 1).rfind(|size| is_possible(*size)).map(Magnitude::Volume)
     }
 

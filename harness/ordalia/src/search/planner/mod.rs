@@ -73,7 +73,9 @@ impl Planner<'_> {
 
         let mut faults = scenario.needs.clone();
         faults.extend(self.added_faults(scenario));
-        faults.extend(self.companion(scenario, &workload));
+        if self.has_background(scenario) {
+            faults.extend_from_slice(&scenario.companions);
+        }
         TestChoice { scenario: scenario.name.clone(), workload, faults, magnitude, is_replaced: false }
     }
 
@@ -186,18 +188,14 @@ impl Planner<'_> {
         added
     }
 
-    /// A background fault that the workload or the scenario has not met. Later, every other test has one.
-    fn companion(&self, scenario: &Scenario, workload: &str) -> Option<String> {
-        let counts = |fault: &&String| {
-            let with_workload =
-                self.count(|choice| choice.workload == workload && choice.faults.contains(fault));
-            (with_workload, self.count_with(scenario, fault))
-        };
-        let companion = scenario.companions.iter().min_by_key(counts)?;
-        let (with_workload, with_scenario) = counts(&companion);
-        let is_wanted =
-            with_workload == 0 || with_scenario == 0 || self.attempts_of(scenario).count() % 2 == 1;
-        is_wanted.then(|| companion.clone())
+    /// Whether the next test of a scenario gets its companions, as every other one does. The first two tests of a protocol both
+    /// do, so that different workloads meet them. Storage tests begin without them, because a command makes files durable.
+    fn has_background(&self, scenario: &Scenario) -> bool {
+        let count = self.attempts_of(scenario).count();
+        match scenario.focus {
+            Focus::Protocol => count == 0 || count % 2 == 1,
+            _ => count >= 3 && count % 2 == 1,
+        }
     }
 
     fn attempts_of(&self, scenario: &Scenario) -> impl Iterator<Item = &Attempt<'_>> {
