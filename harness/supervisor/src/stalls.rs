@@ -3,8 +3,8 @@
 //! Many races need one thread to stand still while another completes a whole request. The window is usually next to a call that
 //! takes or releases a lock, or that changes a file or a mapping.
 //!
-//! Each system call rests for a while after a stall. Frequent calls therefore cannot crowd out rare ones, and the node makes
-//! progress. Within that limit, calls are chosen at random, so that the stall does not always hit the first call of a request.
+//! Only one call stalls at a time, so that the other threads can overtake it. A stall is followed by an equally long rest, in which
+//! the node makes progress. Only a rarer system call can stall during that rest, so frequent calls do not crowd out rare ones.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -15,11 +15,9 @@ use rand_chacha::ChaCha8Rng;
 
 use crate::seccomp::{Condition, Rule};
 
-/// One in so many calls stalls, unless its system call is resting.
-const ODDS: u32 = 8;
-
-/// A system call rests for this multiple of a stall's length, counted from the start of the stall.
-const REST_FACTOR: u32 = 4;
+/// One in so many calls stalls, for the most frequent system call and for the rarest ones.
+const MAX_ODDS: u64 = 128;
+const MIN_ODDS: u64 = 2;
 
 const SHORTEST: Duration = Duration::from_millis(1);
 
@@ -48,8 +46,17 @@ pub(crate) fn futex_wake() -> Rule {
 pub(crate) struct Stalls {
     longest: Duration,
     rng: ChaCha8Rng,
-    /// When each system call may stall again, by its number.
-    rests_until: BTreeMap<i64, Instant>,
+    /// How often each system call has been made, by its number.
+    counts: BTreeMap<i64, u64>,
+    last: Option<Stall>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Stall {
+    /// The number of the system call.
+    number: i64,
+    end: Instant,
+    length: Duration,
 }
 
 impl Stalls {
@@ -57,18 +64,32 @@ impl Stalls {
         Self {
             longest: longest.max(SHORTEST),
             rng: ChaCha8Rng::seed_from_u64(seed),
-            rests_until: BTreeMap::new(),
+            counts: BTreeMap::new(),
+            last: None,
         }
     }
 
     /// Returns the time until which a call with this number stalls, if it does.
     pub(crate) fn choose(&mut self, number: i64, now: Instant) -> Option<Instant> {
-        let is_resting = self.rests_until.get(&number).is_some_and(|until| now < *until);
-        if is_resting || !self.rng.random_ratio(1, ODDS) {
+        *self.counts.entry(number).or_default() += 1;
+        if self.last.is_some_and(|last| now < last.end) {
+            return None;
+        }
+        if let Some(last) = self.last
+            && now < last.end + last.length
+            && self.counts[&number] >= self.counts[&last.number]
+        {
+            return None;
+        }
+
+        // Each system call gets a similar number of stalls, however rare it is.
+        let most = self.counts.values().copied().max().unwrap_or(1);
+        let odds = (MAX_ODDS * self.counts[&number] / most).max(MIN_ODDS);
+        if self.rng.random_range(0..odds) > 0 {
             return None;
         }
         let length = self.rng.random_range(SHORTEST..=self.longest);
-        self.rests_until.insert(number, now + REST_FACTOR * length);
+        self.last = Some(Stall { number, end: now + length, length });
         Some(now + length)
     }
 }
@@ -94,14 +115,26 @@ mod tests {
 
     #[test]
     fn a_frequent_call_stalls_for_only_a_part_of_the_time() {
-        assert!(lengths().into_iter().sum::<Duration>() < Duration::from_secs(3));
+        assert!(lengths().into_iter().sum::<Duration>() < Duration::from_secs(5));
     }
 
     #[test]
-    fn a_resting_call_does_not_protect_others() {
+    fn only_one_call_stalls_at_a_time() {
         let mut stalls = Stalls::new(LONGEST, 1);
         let now = Instant::now();
-        let counts = [0, 1].map(|number| (0..1000).filter_map(|_| stalls.choose(number, now)).count());
-        assert_eq!(counts, [1, 1]);
+        assert_eq!((0..10_000).filter_map(|call| stalls.choose(call % 2, now)).count(), 1);
+    }
+
+    #[test]
+    fn a_rare_call_stalls_about_as_often_as_a_frequent_one() {
+        let mut stalls = Stalls::new(LONGEST, 1);
+        let start = Instant::now();
+        let mut counts = [0, 0];
+        for call in 0..100_000 {
+            let number = usize::from(call % 100 == 0);
+            let now = start + call * Duration::from_micros(100);
+            counts[number] += u32::from(stalls.choose(number as i64, now).is_some());
+        }
+        assert!(2 * counts[1] > counts[0], "{counts:?}");
     }
 }
