@@ -195,7 +195,9 @@ fn sparse(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
         scenarios.push(scenario.adding(&[&links[..], &["pause"]].concat(), tolerated));
     }
 
-    scenarios.extend(outages(allowed));
+    // Roles depend on each other in ways that no other scenario tests, and the wait for a stuck one can take minutes.
+    let position = if allowed.cluster.subject.groups.len() > 1 { 0 } else { scenarios.len() };
+    scenarios.splice(position..position, outages(allowed));
     let stalls = Vec::from_iter(allowed.has_optional(STALLS).then_some(STALLS));
     scenarios.push(Scenario::new("steady", Focus::Age, &stalls).required());
     if allowed.has("kill") && CLEAN_RESTARTS.iter().all(|name| allowed.has_optional(name)) {

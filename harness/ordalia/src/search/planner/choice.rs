@@ -4,7 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use ordalia_history::verdict::text::bytes;
-use ordalia_store::plan::{PreloadSize, TestPlan, ValueSize, span};
+use ordalia_store::plan::{Concurrency, PreloadSize, Rate, TestPlan, ValueSize, span};
 use serde::{Deserialize, Serialize};
 
 use crate::run::fitting::rate_for_values;
@@ -18,6 +18,8 @@ const PROBE_OPERATIONS: f64 = 200.0;
 const MIN_PROBE_RATE: f64 = 10.0;
 /// The shortest values of a probe have about this many bytes.
 const MIN_PROBE_BYTES: u64 = 8;
+/// The rate of a quiet test, in operations per second.
+const QUIET_RATE: f64 = 20.0;
 /// The load before and after a long outage, in addition to the recovery.
 const OUTAGE_MARGIN: Duration = Duration::from_secs(4);
 
@@ -33,6 +35,9 @@ pub struct TestChoice {
     /// What is larger than usual in this test.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub magnitude: Option<Magnitude>,
+    /// Whether the load is so light that the system is idle most of the time.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_quiet: bool,
     /// True if the scenario did not fit the user's settings, so that the seed chose the faults instead.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_replaced: bool,
@@ -72,6 +77,11 @@ impl TestChoice {
         // Otherwise the printed command would calibrate again, and add a preload that the test did not have.
         if plan.first_write_time.is_some() {
             plan.preload.get_or_insert(PreloadSize(0));
+        }
+
+        if self.is_quiet {
+            plan.rate.get_or_insert(Rate(Some(QUIET_RATE)));
+            plan.concurrency.get_or_insert(Concurrency::PerNode(1));
         }
 
         let first_write = plan.first_write_time.unwrap_or_default();
@@ -127,6 +137,9 @@ impl fmt::Display for TestChoice {
         f.write_str(&self.workload)?;
         if !self.faults.is_empty() {
             write!(f, " · {}", fault_list(&self.faults))?;
+        }
+        if self.is_quiet {
+            f.write_str(" · light load")?;
         }
         let time = |seconds| span::text(Duration::from_secs(seconds));
         match self.magnitude {

@@ -76,7 +76,17 @@ impl Planner<'_> {
         if self.has_background(scenario) {
             faults.extend_from_slice(&scenario.companions);
         }
-        TestChoice { scenario: scenario.name.clone(), workload, faults, magnitude, is_replaced: false }
+        // Keepalives, long polls and idle timeouts act only on connections that wait, so every other outage hits an idle system.
+        let is_quiet =
+            scenario.focus == Focus::Outage && self.attempts_of(scenario).count().is_multiple_of(2);
+        TestChoice {
+            scenario: scenario.name.clone(),
+            workload,
+            faults,
+            magnitude,
+            is_quiet,
+            is_replaced: false,
+        }
     }
 
     /// A scenario that still owes something, or else the one that is furthest behind its share.
