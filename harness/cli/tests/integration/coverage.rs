@@ -77,6 +77,10 @@ fn remove_evidence(requirement: &Requirement, run: &mut SimRun, budget: &mut Bud
         | Requirement::Timeout(_)
         | Requirement::Effect(_)
         | Requirement::LargeValues
+        | Requirement::OldProcess
+        | Requirement::Compaction
+        | Requirement::TornWrite
+        | Requirement::Requests(_)
         | Requirement::Planned(_)
         | Requirement::Seeds
         | Requirement::Completion

@@ -26,6 +26,7 @@ mod resolution;
 mod roles;
 mod searching;
 mod status;
+mod survivable_faults;
 mod systems;
 mod versions;
 mod without_faults;
