@@ -89,6 +89,12 @@ impl Profile {
         is_required && self.kinds.get(&kind).is_some_and(|variants| variants.len() > 1)
     }
 
+    /// Whether this is one of many short tests of a system that never fails over. The number of recoveries then matters more
+    /// than the length of each outage.
+    pub fn is_hurried(&self) -> bool {
+        self.is_randomized && self.pace.as_ref().is_some_and(|pace| pace.failover_ms.is_none())
+    }
+
     /// The default mean time between faults, in milliseconds.
     pub const DEFAULT_INTERVAL_MS: u64 = 1500;
 

@@ -32,7 +32,7 @@ const MIN_ITEM_MS: u64 = 300;
 /// The shortest sampled length of a fault that stands for its kind. A blink may be over before it has had an effect.
 const MIN_KIND_MS: u64 = 1_500;
 
-/// The divisor for the outages and the gaps of a [hurried](is_hurried) test.
+/// The divisor for the outages and the gaps of a [hurried](Profile::is_hurried) test.
 const HURRY: u64 = 3;
 
 /// The shortest fault and the shortest gap of a packed agenda, in milliseconds.
@@ -83,7 +83,7 @@ impl<'a> SparseBouts<'a> {
         let (scale_percent, quiet_ms) = if profile.pace.is_some() || profile.fixed_ms.is_some() {
             // These faults have their lengths for a reason, so a short interval does not shorten them.
             let mean_ms = profile.fixed_ms.unwrap_or(pace.stretched_ms(table.mean_ms()));
-            let calm_ms = if is_hurried(profile) { pace.calm_ms() / HURRY } else { pace.calm_ms() };
+            let calm_ms = if profile.is_hurried() { pace.calm_ms() / HURRY } else { pace.calm_ms() };
             (100, interval_ms.saturating_sub(mean_ms).max(calm_ms))
         } else {
             fit_interval(interval_ms, table.mean_ms(), table.kinds() > 1)
@@ -167,9 +167,10 @@ impl<'a> SparseBouts<'a> {
         for item in &self.agenda {
             let longest_ms = match item.form {
                 Some((_, length)) => length.range_ms().1,
+                None if self.profile.is_hurried() => MIN_KIND_MS,
                 None => self.pace.stretched_ms(TABLE_LONGEST_MS),
             };
-            let fault_ms = self.profile.fixed_ms.unwrap_or(longest_ms);
+            let fault_ms = self.profile.fixed_ms.unwrap_or(self.hurried_ms(item.kind, longest_ms));
             agenda_ms = agenda_ms.saturating_add(fault_ms).saturating_add(self.longest_gap_ms());
             if item.is_required() {
                 required_ms =
@@ -296,7 +297,9 @@ impl<'a> SparseBouts<'a> {
 
     /// Shortens a fault that only keeps nodes down, in a test that has no failover to wait for.
     fn hurried_ms(&self, kind: FaultKind, for_ms: u64) -> u64 {
-        let is_shortened = is_hurried(self.profile) && kind.effects().contains(&FaultEffect::EndsProcess);
+        let is_shortened = self.profile.is_hurried()
+            && kind != FaultKind::Disk
+            && kind.effects().contains(&FaultEffect::EndsProcess);
         if is_shortened { for_ms.min(MIN_ITEM_MS.max(for_ms / HURRY)) } else { for_ms }
     }
 
@@ -367,12 +370,6 @@ impl Bouts for SparseBouts<'_> {
         }
         Gap { calm_ms, wait, waiting_ms: self.pace.planned_recovery_ms() }
     }
-}
-
-/// Whether a test is one of many short ones, and its system never fails over. Then the number of recoveries matters more than the
-/// length of each outage.
-fn is_hurried(profile: &Profile) -> bool {
-    profile.is_randomized && profile.pace.as_ref().is_some_and(|pace| pace.failover_ms.is_none())
 }
 
 /// Whether two kinds may overlap. They must be different, and not both stop nodes: a killed process cannot be paused,

@@ -99,7 +99,7 @@ pub(crate) fn time_limit(plan: &TestPlan, subject: &ClusterUnderTest, profile: &
         let longest_ms = LONG_TEST_MS.max(needed.failover_ms.unwrap_or(u64::MAX).saturating_mul(4));
         needed_ms = needed_ms.min(longest_ms.max(needed.required_ms.saturating_mul(5) / 4));
     }
-    if profile.agenda == GuaranteedFaults::Brief {
+    if profile.agenda == GuaranteedFaults::Brief && (!profile.is_hurried() || profile.fixed_ms.is_some()) {
         // A brief agenda may be empty, and it is followed by at least one random fault.
         needed_ms += profile.fixed_ms.unwrap_or(pace.long_fault_ms() / 2) + pace.planned_recovery_ms();
         needed_ms = needed_ms.saturating_mul(10) / 9;
