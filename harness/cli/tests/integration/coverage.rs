@@ -80,6 +80,7 @@ fn remove_evidence(requirement: &Requirement, run: &mut SimRun, budget: &mut Bud
         | Requirement::OldProcess
         | Requirement::Compaction
         | Requirement::TornWrite
+        | Requirement::RestartAfterDiskError
         | Requirement::Requests(_)
         | Requirement::Planned(_)
         | Requirement::Seeds

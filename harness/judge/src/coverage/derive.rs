@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use ordalia_history::verdict::{Budget, History, VerdictCriteria};
 use ordalia_history::{FaultEffect, nanos};
 use ordalia_nemesis::{
-    FaultKind, HealTrigger, Outage, PossibleLeader, RequestedFault, Schedule, TimedFault, WaitCondition,
+    Fault, FaultKind, HealTrigger, Outage, PossibleLeader, RequestedFault, Schedule, TimedFault,
+    WaitCondition,
 };
 use ordalia_node::NodeGroup;
 use ordalia_store::plan::FailoverExpectation;
@@ -110,11 +111,18 @@ fn add_faults(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEnt
             ));
         }
     }
+    if schedule.faults.iter().any(is_transient_disk_error) {
+        entries.push(CoverageEntry::new(Requirement::RestartAfterDiskError, RequirementScope::Optional));
+    }
     for fault in scheduled {
         if !requested.iter().any(|other| other.kind == fault.kind && other.custom == fault.custom) {
             entries.push(CoverageEntry::new(Requirement::Fault(fault), RequirementScope::Optional));
         }
     }
+}
+
+pub(super) fn is_transient_disk_error(timed: &TimedFault) -> bool {
+    matches!(&timed.fault, Fault::Disk(disk) if disk.fault.is_transient())
 }
 
 /// Returns whether another node could take over from the one that serves.

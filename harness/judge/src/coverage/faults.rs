@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use ordalia_history::verdict::text::duration;
-use ordalia_history::{FaultPhase, FaultWindow};
+use ordalia_history::{FaultEffect, FaultPhase, FaultWindow};
 use ordalia_nemesis::{FaultRecord, HealTrigger, Injection, RecoveryWaitOutcome, RequestedFault, TimedFault};
 use ordalia_node::NodeId;
 use serde::Deserialize;
 
+use super::derive::is_transient_disk_error;
 use super::writes::Writes;
 use crate::run::Replayed;
 
@@ -193,6 +194,23 @@ impl<'a> FaultEvidence<'a> {
             Some(error) => format!("it had no effect: {error}; {change}"),
             None => format!("it had no effect (missing: {}); {change}", timed.fault.kind().evidence()),
         }
+    }
+
+    /// The number of transient disk errors after which one of their nodes had to recover from its files.
+    pub fn restarted_disk_errors(&self) -> u64 {
+        let is_restarted = |error: &&Effective<'_>| {
+            let records = self.records.get(&error.timed.id).into_iter().flatten();
+            let mut entries = records.filter_map(|record| record.evidence.as_array()).flatten();
+            let ends_node = |later: &Effective<'_>| {
+                later.window.start_ns > error.window.start_ns
+                    && later.window.has(FaultEffect::EndsProcess)
+                    && !later.window.has(FaultEffect::DisturbsDisk)
+                    && later.window.nodes.iter().any(|node| error.window.nodes.contains(node))
+            };
+            entries.any(|entry| entry["restarted"] == true) || self.effective.iter().any(ends_node)
+        };
+        self.counted().filter(|fault| is_transient_disk_error(fault.timed)).filter(is_restarted).count()
+            as u64
     }
 
     /// Whether a fault hit nodes of this role and no others.

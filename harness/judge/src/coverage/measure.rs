@@ -181,6 +181,7 @@ impl Evidence<'_> {
             Requirement::OldProcess => entry.observed = u64::from(self.process_age_ns >= OLD_PROCESS_NS),
             Requirement::Compaction => entry.observed = u64::from(info.has_compacted == Some(true)),
             Requirement::TornWrite => entry.observed = torn_writes(self.run.faults),
+            Requirement::RestartAfterDiskError => entry.observed = self.faults.restarted_disk_errors(),
             // A run lists only the requests that its workload never sends.
             Requirement::Requests(_) => {}
             // `Stats` has counted these, because only the workload knows what an observation is.

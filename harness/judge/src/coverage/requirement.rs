@@ -67,6 +67,8 @@ pub enum Requirement {
     Compaction,
     /// A power loss kept only the beginning of a write.
     TornWrite,
+    /// A node was killed after it had continued past a transient disk error, or was restarted because it had not.
+    RestartAfterDiskError,
     /// The workload sent these types of request, which the target declares. A run lists only those that it does not send.
     Requests(Vec<String>),
     /// A search tested something that its target declares, identified by a phrase such as `the store workload`.
@@ -102,6 +104,7 @@ impl Requirement {
             | Self::OldProcess
             | Self::Compaction
             | Self::TornWrite
+            | Self::RestartAfterDiskError
             | Self::Requests(_) => true,
             // A batch judges the attempts of all its runs together.
             Self::DueFailovers => true,
@@ -164,6 +167,9 @@ impl fmt::Display for Requirement {
                 "compaction (no data file was rewritten or rotated; lower the system's threshold for that)",
             ),
             Self::TornWrite => f.write_str("torn writes (power-loss:torn)"),
+            Self::RestartAfterDiskError => f.write_str(
+                "a restart after a disk error, which would reveal its damage (add power-loss to --faults)",
+            ),
             Self::Requests(names) => write!(f, "{} requests (a search sends them)", names.join(", ")),
             Self::Planned(phrase) => f.write_str(phrase),
             Self::Seeds => f.write_str("the requested seeds"),

@@ -102,17 +102,15 @@ pub(super) fn items(
     }
     // A search leaves this to its tests without partitions. A slow system gets too few random faults to have it by chance.
     let is_about_restarts = profile.is_randomized && !profile.kinds.contains_key(&FaultKind::Partition);
+    let blackout = blackout(table);
     if is_full || (is_about_restarts && !has_presets) {
-        // Only if all copies of a write are hit at once does it matter whether they were durable.
-        let whole = |kind: FaultKind| {
-            Some((kind, *table.rows_of(kind).iter().find(|row| row.variant == "all" && row.aim.is_none())?))
-        };
-        if let Some((kind, row)) = whole(FaultKind::PowerLoss).or(whole(FaultKind::Kill)) {
-            items.push(Item::new(kind, row, Length::Below(TABLE_FAILOVER_MS), Purpose::Breadth));
-        }
+        items.extend(blackout.clone());
     }
     if !profile.is_sampled {
         require_kinds(&mut items, profile, table, unit_ms);
+    }
+    if let Some(blackout) = blackout {
+        restart_after_disk_errors(&mut items, &blackout, profile);
     }
     if !has_presets || !profile.is_sampled {
         items.extend(roles(subject, profile, unit_ms, rng));
@@ -121,6 +119,32 @@ pub(super) fn items(
         items.extend(further_lengths(&removals, pace, rng));
     }
     items
+}
+
+/// A brief power loss or kill of all nodes. Only if all copies of a write are hit at once does it matter whether they were durable.
+fn blackout(table: &FaultTable) -> Option<Item> {
+    [FaultKind::PowerLoss, FaultKind::Kill].into_iter().find_map(|kind| {
+        let row = table.rows_of(kind).iter().find(|row| row.variant == "all" && row.aim.is_none())?;
+        Some(Item::new(kind, *row, Length::Below(TABLE_FAILOVER_MS), Purpose::Breadth))
+    })
+}
+
+/// Adds a `blackout` after the last transient disk error, because only recovery shows its damage. A hurried test gets one after
+/// each error, before a compaction can repair the damage.
+fn restart_after_disk_errors(items: &mut Vec<Item>, blackout: &Item, profile: &Profile) {
+    for position in (0..items.len()).rev() {
+        let Item { kind, form, .. } = &items[position];
+        if *kind == FaultKind::Disk && form.is_some_and(|(row, _)| is_transient_error(row.variant)) {
+            items.insert(position + 1, blackout.clone());
+            if !profile.is_hurried() {
+                return;
+            }
+        }
+    }
+}
+
+fn is_transient_error(variant: &str) -> bool {
+    FaultKind::Disk.info().variants.iter().any(|known| known.name == variant && known.needs_durability)
 }
 
 /// What the verdict requires of a schedule with these items.
@@ -191,7 +215,12 @@ fn require_variant(items: &mut Vec<Item>, kind: FaultKind, row: Weighted, unit_m
     match items.iter_mut().find(|item| is_same(item)) {
         Some(item) if item.is_required() => {}
         Some(item) => item.purpose = Purpose::Requested,
-        None => items.push(Item::new(kind, row, Length::Near(unit_ms), Purpose::Requested)),
+        None => {
+            // A node needs some time to show that it has recovered from an error.
+            let is_transient = kind == FaultKind::Disk && is_transient_error(row.variant);
+            let length_ms = if is_transient { unit_ms.max(row.min_ms) } else { unit_ms };
+            items.push(Item::new(kind, row, Length::Near(length_ms), Purpose::Requested));
+        }
     }
 }
 
@@ -200,6 +229,12 @@ fn require_kinds(items: &mut Vec<Item>, profile: &Profile, table: &FaultTable, u
     for kind in table.listed_kinds().filter(|kind| profile.kinds.contains_key(kind)) {
         for row in distinct_variants(kind, profile, table) {
             require_variant(items, kind, row, unit_ms);
+        }
+        if let [row] = table.rows_of(kind)
+            && kind == FaultKind::Disk
+            && is_transient_error(row.variant)
+        {
+            require_variant(items, kind, *row, unit_ms);
         }
         if items.iter().any(|item| item.kind == kind && item.is_required()) {
             continue;

@@ -500,3 +500,18 @@ fn equal_halves_request_no_failover() {
     let schedule = generate_for(1, &ClusterUnderTest::new(4), 10_000, &requested("partition:halves"));
     assert_eq!(schedule.request.unwrap().failovers, []);
 }
+
+#[test]
+fn a_restart_follows_the_last_required_disk_error() {
+    let profile = Profile {
+        pace: Some(crate::SystemTiming::default()),
+        agenda: GuaranteedFaults::Full,
+        ..Profile::parse("disk:failed-write,disk:failed-sync,power-loss").unwrap()
+    };
+    for seed in 0..20 {
+        let faults = generate(seed, 3, 30_000, &profile).faults;
+        let mut errors = faults.iter().filter(|timed| timed.fault.kind() == FaultKind::Disk);
+        let next = &faults[errors.nth(1).unwrap().id as usize + 1];
+        assert_eq!(next.fault.kind(), FaultKind::PowerLoss, "seed {seed}");
+    }
+}
