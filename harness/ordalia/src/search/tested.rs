@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use ordalia_campaign::not_valid;
 use ordalia_campaign::shard::TestResult;
@@ -96,6 +97,12 @@ impl SearchTestResult {
     pub(super) fn lacks(&self, requirement: &Requirement) -> bool {
         let mut entries = self.coverage.iter().flat_map(|coverage| &coverage.requirements);
         entries.any(|entry| entry.requirement == *requirement && !entry.is_met())
+    }
+
+    /// The longest time for which a process ran under load.
+    pub(super) fn process_age(&self) -> Duration {
+        let exposure = self.coverage.as_ref().and_then(|coverage| coverage.exposure.as_ref());
+        Duration::from_nanos(exposure.map_or(0, |exposure| exposure.process_age_ns))
     }
 
     /// Whether the system acknowledged a value of about this many bytes. The longest values of a range are just below its end.

@@ -62,6 +62,8 @@ pub(crate) enum Focus {
     DenseStorage,
     /// Recovery, with large values and volumes from the first test on.
     Storage,
+    /// Recovery from faults that need many writes, each of several pages.
+    MultiPage,
     /// Processes that grow old under a steady load.
     Age,
     /// Nodes that stay away for a long time.
@@ -91,7 +93,7 @@ impl Scenario {
         Self { is_required: true, ..self }
     }
 
-    /// Lets the tests add those of `candidates` that are among the `tolerated` faults.
+    /// Lets the tests add the `candidates` that are `tolerated`.
     fn adding(self, candidates: &[&str], tolerated: &[String]) -> Self {
         let adds = candidates.iter().map(|name| (*name).to_owned());
         Self {
@@ -174,7 +176,7 @@ fn sparse(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
         if !needs.is_empty() {
             // The damage of a mishandled error shows only after a restart.
             needs.push(restart);
-            scenarios.push(Scenario::new("disk-errors", Focus::Storage, &needs).required());
+            scenarios.push(Scenario::new("disk-errors", Focus::MultiPage, &needs).required());
         }
     }
     if allowed
@@ -185,7 +187,7 @@ fn sparse(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
         scenarios.push(Scenario::new("corruption", Focus::DenseStorage, &[CORRUPTION]).required());
     }
     if allowed.has(FILE_GROWTH) {
-        scenarios.push(Scenario::new("file-growth", Focus::Storage, &[FILE_GROWTH]));
+        scenarios.push(Scenario::new("file-growth", Focus::MultiPage, &[FILE_GROWTH]));
     }
     // These tests have no restart, which could repair what a partition has broken.
     let links =
@@ -199,7 +201,9 @@ fn sparse(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
     let position = if allowed.cluster.subject.groups.len() > 1 { 0 } else { scenarios.len() };
     scenarios.splice(position..position, outages(allowed));
     let stalls = Vec::from_iter(allowed.has_optional(STALLS).then_some(STALLS));
-    scenarios.push(Scenario::new("steady", Focus::Age, &stalls).required());
+    // Without other nodes, races between threads are the only concurrency that there is.
+    let weight = if allowed.nodes == 1 { 4 } else { 1 };
+    scenarios.push(Scenario { weight, ..Scenario::new("steady", Focus::Age, &stalls).required() });
     if allowed.has("kill") && CLEAN_RESTARTS.iter().all(|name| allowed.has_optional(name)) {
         scenarios.push(Scenario::new("clean-restarts", Focus::DenseStorage, &CLEAN_RESTARTS).required());
     }
@@ -213,7 +217,7 @@ fn sparse(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
         if !restarts.contains(&name) && !links.contains(&name) {
             let scenario = match name {
                 "disk" => {
-                    Scenario::new(name, Focus::Storage, &[name]).adding(&["power-loss", "kill"], tolerated)
+                    Scenario::new(name, Focus::MultiPage, &[name]).adding(&["power-loss", "kill"], tolerated)
                 }
                 _ => Scenario::new(name, Focus::Protocol, &[name]).adding(&["partition", "kill"], tolerated),
             };

@@ -27,12 +27,11 @@ impl Planner<'_> {
         let count = self.attempts_of(scenario).count();
         let level = count / TURNS;
         match (scenario.focus, count % TURNS) {
-            (Focus::Age, 0) if self.limits.may_choose_times => {
-                Some(Magnitude::Age(self.affordable(&AGE_SECONDS, level)))
-            }
+            (Focus::Age, 0) if self.limits.may_choose_times => self.age(level),
             (Focus::Outage, _) => Some(Magnitude::Outage(self.affordable(&OUTAGE_SECONDS, count / 2))),
-            (Focus::Storage, 0) | (Focus::DenseStorage | Focus::Age, 1) | (Focus::Protocol, 2) => {
-                self.values(level)
+            (Focus::MultiPage, 0 | 1) | (Focus::Age, 1 | 2) => self.values(0),
+            (Focus::Storage, 0) | (Focus::DenseStorage, 1) | (Focus::MultiPage | Focus::Protocol, 2) => {
+                self.values(level + 1)
             }
             (Focus::Storage | Focus::DenseStorage, 2) => self.volume(level),
             _ => None,
@@ -46,23 +45,30 @@ impl Planner<'_> {
         *fitting.unwrap_or(&seconds[0])
     }
 
-    /// Large values, or a probe if the system has not yet shown that it accepts them.
-    fn values(&self, level: usize) -> Option<Magnitude> {
+    /// The next process age, unless other tests have come close to it anyway.
+    fn age(&self, level: usize) -> Option<Magnitude> {
+        let seconds = self.affordable(&AGE_SECONDS, level);
+        let mut results = self.attempts.iter().filter_map(|attempt| attempt.result);
+        let is_reached = results.any(|tested| tested.process_age() * 10 >= Duration::from_secs(seconds) * 9);
+        (!is_reached).then_some(Magnitude::Age(seconds))
+    }
+
+    /// Values of at most the size with this index, or a probe if the system has not yet shown that it accepts them.
+    fn values(&self, index: usize) -> Option<Magnitude> {
         let has_workload = self.space.workloads.iter().any(|workload| workload.takes_large_values);
         if !self.space.takes_large_data || !has_workload || self.space.plan.value_size.is_some() {
             return None;
         }
-        // The smallest size is only for systems that reject the second one.
         let is_exceeded = |size: u64| {
             self.has_exceeded(
                 |past| matches!(past, Magnitude::Values(own) | Magnitude::ValueProbe(own) if own <= size),
             )
         };
-        let size = *VALUE_BYTES.iter().take(level + 2).rfind(|size| !is_exceeded(**size))?;
+        let size = *VALUE_BYTES.iter().take(index + 1).rfind(|size| !is_exceeded(**size))?;
 
         let probe = Some(Magnitude::ValueProbe(size));
         let probes = Vec::from_iter(self.attempts.iter().filter(|attempt| attempt.choice.magnitude == probe));
-        if probes.iter().filter_map(|attempt| attempt.result).any(|tested| tested.has_written(size)) {
+        if self.attempts.iter().filter_map(|attempt| attempt.result).any(|tested| tested.has_written(size)) {
             return Some(Magnitude::Values(size));
         }
         let is_pending = probes.iter().any(|attempt| attempt.result.is_none());

@@ -23,7 +23,7 @@ use crate::run::{CoveredWorkload, Focus, Scenario, TestSpace};
 
 /// How often a goal is tried ahead of its turn. A fault that can never take effect must not use up the budget.
 const MAX_EARLY_ATTEMPTS: usize = 2;
-/// The most faults that a test adds to those of its scenario. Each of them makes the test longer.
+/// The most faults that a test adds to its scenario. Each of them makes the test longer.
 const MAX_ADDED_FAULTS: usize = 2;
 /// A long test counts as one ordinary test for each so many seconds.
 const SECONDS_PER_TEST: u64 = 20;
@@ -146,7 +146,7 @@ impl Planner<'_> {
     }
 
     /// The workload that suits the magnitude and has a request that the scenario has not met, or else the one that is furthest
-    /// behind its share.
+    /// behind its share of the similar tests. The default workload wins a tie.
     fn workload(&self, scenario: &Scenario, magnitude: Option<Magnitude>) -> &CoveredWorkload {
         let workloads = &self.space.workloads;
         let is_suitable = |workload: &&CoveredWorkload| match magnitude {
@@ -164,15 +164,25 @@ impl Planner<'_> {
         let rank = |workload: &&CoveredWorkload| {
             let is_new =
                 workload.is_required && workload.requests.iter().any(|request| !met.contains(&request));
-            let count =
-                self.count(|choice| choice.workload == workload.name && choice.scenario != PROBE) as u64;
-            (!is_new, (count + 1) * SHARE_UNIT / self.weight_of(workload))
+            let is_own = |choice: &TestChoice| choice.workload == workload.name;
+            let similar = self.count(|choice| is_own(choice) && self.is_similar(choice, scenario)) as u64;
+            let share = (similar + 1) * SHARE_UNIT / self.weight_of(workload);
+            (!is_new, share, **workload != workloads[0], self.count(is_own))
         };
         workloads
             .iter()
             .filter(is_suitable)
             .min_by_key(rank)
             .expect("a magnitude is chosen only if a workload suits it")
+    }
+
+    /// Whether an earlier test and a scenario are both about recovery, or both about something else.
+    fn is_similar(&self, choice: &TestChoice, scenario: &Scenario) -> bool {
+        let is_storage = |scenario: &Scenario| {
+            matches!(scenario.focus, Focus::Storage | Focus::DenseStorage | Focus::MultiPage)
+        };
+        let earlier = self.space.scenarios.iter().find(|earlier| earlier.name == choice.scenario);
+        earlier.is_some_and(|earlier| is_storage(earlier) == is_storage(scenario))
     }
 
     /// A workload gets fewer tests if only some bugs need it, or if another one sends all its requests.
