@@ -24,7 +24,7 @@ impl Fault {
         }
     }
 
-    /// Returns the fault's effects, as recorded in the history. They are those of its kind, with a few
+    /// Returns the fault's effects, as recorded in the history. They match its kind, with a few
     /// exceptions: for example, a rolling restart keeps the version, and a crash may lose data.
     pub fn effects(&self) -> &'static [FaultEffect] {
         match self {

@@ -36,7 +36,7 @@ impl Faults {
 /// A custom fault, defined in a `[faults.NAME]` table.
 #[derive(Debug, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "`kinds`, `add`, or a table that defines a custom fault")]
 pub(crate) struct CustomSpec {
     pub start: Words,
     pub stop: Option<Words>,

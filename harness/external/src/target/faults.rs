@@ -71,9 +71,11 @@ pub(super) fn support(file: &Description, options: &Values) -> FaultCapabilities
         |is_claimed| claims.iter().filter(|claim| claim.1 == is_claimed).map(|claim| claim.0).collect();
     let disk = ["slow", "restart", "full", "error"].into_iter().chain(file.disk.as_ref().map(|_| "flip"));
     let custom = file.faults.custom.iter();
+    let mut declared: Vec<FaultKind> = with(true);
+    declared.extend(file.faults.add.iter().filter(|kind| claims.iter().all(|claim| claim.0 != **kind)));
     FaultCapabilities {
         on_request: with(false),
-        declared: with(true),
+        declared,
         versions,
         custom: custom
             .map(|(name, fault)| CustomKind {
@@ -126,6 +128,7 @@ mod tests {
             ("durable = true\ndisk = {}", "kill,partition,crash,disk,power-loss"),
             ("faults = ['clock', 'pause']", "clock"),
             ("faults.add = ['clock']", "kill,partition,clock"),
+            ("faults.add = ['pause']", "kill,pause,partition"),
             ("faults = { kinds = ['kill'], add = ['disk'] }", "kill,disk"),
             ("upgrade.program = 'serve2'", "kill,partition,upgrade"),
             ("upgrade.program = ''", "kill,partition"),

@@ -87,7 +87,7 @@ impl<'a> Allowed<'a> {
             FaultKind::Crash if !info.site.is_here() => {
                 "crash points only work with processes that Ordalia starts locally"
             }
-            FaultKind::Upgrade => "there is no second version",
+            FaultKind::Upgrade => "there is no second version to change to",
             _ if !self.cluster.scope.possible.contains(&kind) => match info.note {
                 Some(note) if kind.is_of_links() => return note,
                 _ => {
@@ -96,8 +96,10 @@ impl<'a> Allowed<'a> {
                 }
             },
             FaultKind::PowerLoss if is_described => "the target file does not set durable = true",
-            FaultKind::Disk if is_described => "the target file has no [disk] table",
-            _ if is_described => "not listed in `faults` in the target file",
+            FaultKind::Disk if is_described => {
+                "slow, full and corrupted disks are opt-in; enable them with `add` in [faults], or with a [disk] table"
+            }
+            _ if is_described => "opt-in; enable with `add` in the target file's [faults] table",
             _ => "injected only if listed in --faults",
         };
         why.to_owned()
