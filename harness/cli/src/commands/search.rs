@@ -91,6 +91,7 @@ fn conclude(catalog: &Catalog, plan: &TestPlan, searched: &SearchSummary, output
     }
     outputs.write_junit(|| vec![searched.test_case(&format!("search {}", plan.target_words()))])?;
     if let Some(run) = &finding {
+        note!("to reproduce: {}", ordalia::run::info_of(run)?.command);
         note_shrink(catalog, run.root());
     }
     Ok(Some(searched.verdict))
@@ -127,6 +128,9 @@ fn describe_exposure(exposure: &Exposure) -> Vec<String> {
     let mut lines = Vec::new();
     for (position, row) in coverage_matrix(exposure).lines().enumerate() {
         lines.push(format!("{:12}{row}", if position == 0 { "coverage" } else { "" }));
+    }
+    if !lines.is_empty() {
+        lines.push(format!("{:12}(the number of faults that met each operation)", ""));
     }
     let largest = [
         (exposure.value_bytes, format!("a value of {}", bytes(exposure.value_bytes))),

@@ -119,7 +119,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
         Variant::new("error", 1, "fails writes or syncs with EIO (opt-in for built-in targets)"),
         transient(
             "failed-write",
-            "fails one write with EIO, without a restart (opt-in; real processes only)",
+            "fails one write with EIO; a node that recovers keeps running (opt-in; real processes only)",
         ),
         transient(
             "failed-sync",
@@ -127,7 +127,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
         ),
         transient(
             "brief-full",
-            "fills the disk for a moment, without a restart (opt-in; real processes only)",
+            "fills the disk for a moment; a node that recovers keeps running (opt-in; real processes only)",
         ),
         transient(
             "short-write",
