@@ -148,10 +148,13 @@ fn workloads(file: &Description) -> Vec<String> {
     if let Some(named) = &file.defaults.0.workload {
         return vec![named.clone()];
     }
-    // A built-in client can send more than the system behind it may support or guarantee.
-    let is_declared = file.client.operations.is_some() || !file.requests.is_empty();
-    let names = covering_workloads(&file.operations(), is_declared);
+    let names = covering_workloads(&file.operations(), declares_requests(file));
     names.into_iter().map(str::to_owned).collect()
+}
+
+/// Whether a file lists its requests. A built-in client can send more than the system behind it may support or guarantee.
+fn declares_requests(file: &Description) -> bool {
+    file.client.operations.is_some() || !file.requests.is_empty()
 }
 
 /// Selects each workload that sends a request that the earlier ones do not. Unless the `offered` requests are declared, the
@@ -196,6 +199,14 @@ impl System for Described {
 
     fn workloads(&self) -> Vec<String> {
         workloads(&self.description)
+    }
+
+    fn required_requests(&self) -> Vec<String> {
+        let has_named_workload = self.description.defaults.0.workload.is_some();
+        if has_named_workload || !declares_requests(&self.description) {
+            return Vec::new();
+        }
+        self.description.operations()
     }
 
     fn is_resizable(&self) -> bool {

@@ -36,6 +36,11 @@ pub trait System: Debug + Send + Sync {
         self.defaults().workload.iter().cloned().collect()
     }
 
+    /// Returns the types of request that a search must send to be valid, because the description lists them explicitly.
+    fn required_requests(&self) -> Vec<String> {
+        Vec::new()
+    }
+
     /// Returns whether a search may vary the node count, which requires that the description sets no count
     /// and passes each node its peers.
     fn is_resizable(&self) -> bool;

@@ -53,6 +53,8 @@ pub(crate) struct TestSpace {
     pub variants: BTreeMap<String, Vec<String>>,
     /// Whether tests may write large values and volumes.
     pub takes_large_data: bool,
+    /// The requests that the user's target file declares, but that none of the workloads sends.
+    pub unsent_requests: Vec<String>,
     /// What no test has, grouped by reason.
     pub left_out: Vec<String>,
 }
@@ -97,10 +99,17 @@ impl TestSpace {
             space.variants = allowed.variants();
             space.left_out = allowed.left_out();
         }
-        let unsent = unsent_requests(&info, &workloads);
-        if matches!(entry, RunnableTarget::System(_)) && info.programs.is_empty() && !unsent.is_empty() {
-            let why = "no workload of this search sends these requests; choose one with --workload";
+        let mut unsent = unsent_requests(&info, &workloads);
+        if let RunnableTarget::System(system) = &entry
+            && info.programs.is_empty()
+            && !unsent.is_empty()
+        {
+            let why = "no workload for the target's claims sends these requests; choose one with --workload";
             space.left_out.push(format!("{}: {why}", unsent.join(", ")));
+            if given.workload.is_none() && given.claim.is_none() && TestPlan::is_file(&plan.target) {
+                unsent.retain(|request| system.required_requests().contains(request));
+                space.unsent_requests = unsent;
+            }
         }
         // A system that was already running keeps what is written to it, and a custom checker may expect small numbers.
         space.takes_large_data = plan.preload != Some(PreloadSize(0))

@@ -19,6 +19,8 @@ pub(in crate::search) enum Goal {
     Fault(String),
     /// The main fault of this scenario took effect in one of its tests.
     Scenario(String),
+    /// A declared type of request that no workload of the search sends. It cannot be reached.
+    Request(String),
 }
 
 impl Goal {
@@ -29,6 +31,7 @@ impl Goal {
         let mut goals = BTreeSet::from_iter(space.faults.iter().cloned().map(Self::Fault));
         goals.extend(workloads.map(|workload| Self::Workload(workload.name.clone())));
         goals.extend(scenarios.map(|scenario| Self::Scenario(scenario.name.clone())));
+        goals.extend(space.unsent_requests.iter().cloned().map(Self::Request));
         goals
     }
 
@@ -40,6 +43,7 @@ impl Goal {
         }
         match self {
             Self::Workload(name) => choice.workload == *name,
+            Self::Request(_) => false,
             Self::Fault(name) => tested.has_effective(name),
             // A variant is never declared, so a program may give it no opportunity.
             Self::Scenario(name) => {
@@ -56,6 +60,7 @@ impl fmt::Display for Goal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Workload(name) => write!(f, "the {name} workload"),
+            Self::Request(name) => write!(f, "{name} requests, which the target file declares"),
             Self::Fault(name) => write!(f, "{name} faults"),
             Self::Scenario(name) => write!(f, "the {name} scenario"),
         }
