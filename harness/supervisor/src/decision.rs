@@ -455,9 +455,10 @@ impl State {
     /// Whether a [`SyscallFault::HeldGrowth`] blocks the sync of this file.
     fn holds_growth(&mut self, inode: Inode, since: Option<Instant>) -> bool {
         let fault = self.faults.values_mut().find(|fault| fault.disturbance == SyscallFault::HeldGrowth);
-        let Some(fault) = fault.filter(|_| self.unsynced.has_growth_and_overwrite(inode)) else {
+        let Some(fault) = fault else { return false };
+        if !self.unsynced.has_growth_and_overwrite(inode) {
             return false;
-        };
+        }
         fault.effect.calls += u64::from(since.is_none());
         true
     }

@@ -29,7 +29,10 @@ pub(crate) fn perform(caller: Caller, write: Write) -> io::Result<Option<usize>>
 
 /// Returns `None` if the write is too small to split, or if a plain write cannot stand in for it.
 fn first_half(caller: Caller, write: Write) -> Option<Vec<u8>> {
-    let source = write.source.filter(|_| write.flags == 0)?;
+    if write.flags != 0 {
+        return None;
+    }
+    let source = write.source?;
     let buffers = match write.length {
         Length::Bytes(length) => Buffers::single(source, length),
         Length::Vectors { address, count } => caller.memory().read_buffers(address, count).ok()?,

@@ -370,7 +370,7 @@ impl RealTest {
             nodes: Some(self.settings().schedule.nodes),
             concurrency: given.concurrency,
             keys: given.keys,
-            value_size: given.value_size.filter(|_| workload.supports_value_size()),
+            value_size: if workload.supports_value_size() { given.value_size } else { None },
             max_txn_length: given.max_txn_length,
             max_writes_per_key: given.max_writes_per_key,
             claim: given.claim,

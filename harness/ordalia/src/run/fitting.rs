@@ -266,7 +266,10 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
         let limit = deterministic_rate_limit(plan);
         plan.rate = Some(Rate(Some(plan.real_rate().0.unwrap_or(f64::MAX).min(limit))));
     }
-    if let Some(size) = plan.value_size.filter(|_| plan.randomize && given.rate.is_none()) {
+    if let Some(size) = plan.value_size
+        && plan.randomize
+        && given.rate.is_none()
+    {
         let limit = rate_for_values(size.max, plan.time_limit());
         plan.rate = Some(Rate(Some(plan.real_rate().0.unwrap_or(f64::MAX).min(limit))));
     }
