@@ -18,7 +18,7 @@ use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
 use crate::placement::{
-    Exit, LaunchSpec, LocalPlacement, MachineRequest, MachineResponse, Placement, PlacementError,
+    Exit, LaunchSpec, LocalPlacement, MachineRequest, MachineResponse, Placement, PlacementError, SHELLS,
     installed_program,
 };
 use crate::world::{POLL_INTERVAL, World};
@@ -38,7 +38,6 @@ const MAX_POLL_TIME: Duration = Duration::from_millis(500);
 const WATCHDOG_RETRIES: usize = 3;
 /// The number of the only fault of each supervisor here.
 const FAULT: u64 = 0;
-const SHELLS: [&str; 5] = ["sh", "bash", "dash", "ksh", "zsh"];
 
 /// What the crashes during the first start have shown.
 #[derive(Debug, Default)]

@@ -81,6 +81,7 @@ pub use log::RESTART_MARK;
 pub(crate) use log::{SHOWN_LINES, tail as log_tail};
 pub use log_cap::{LogGaps, copy_log, is_capped};
 pub use loopback::{ListenerLookup, installed_program, own_address};
+pub(crate) use proc_stat::SHELLS;
 
 use ordalia_node::NodeId;
 pub use order::{MachineRequest, MachineResponse};

@@ -2,6 +2,9 @@
 
 use std::fs;
 
+/// The file names of common shells.
+pub(crate) const SHELLS: [&str; 5] = ["sh", "bash", "dash", "ksh", "zsh"];
+
 /// The states of all threads of a process, the main one first; empty if there is no such process.
 pub(crate) fn thread_states(pid: i32) -> Vec<char> {
     let main = state(&format!("/proc/{pid}/stat"));
@@ -27,6 +30,24 @@ pub(crate) fn children(pid: i32) -> Vec<i32> {
     let lists: String =
         threads.filter_map(|thread| fs::read_to_string(thread.path().join("children")).ok()).collect();
     lists.split_whitespace().filter_map(|child| child.parse().ok()).collect()
+}
+
+/// The programs that a shell and its nested shells have started. Empty if the process is no shell.
+pub(crate) fn programs_of_shell(pid: i32) -> Vec<i32> {
+    let mut programs = Vec::new();
+    let mut shells = Vec::from_iter(is_shell(pid).then_some(pid));
+    while let Some(shell) = shells.pop() {
+        for child in children(shell) {
+            if is_shell(child) { shells.push(child) } else { programs.push(child) }
+        }
+    }
+    programs
+}
+
+/// A script's process is named after the script, so this looks at the executable.
+fn is_shell(pid: i32) -> bool {
+    fs::read_link(format!("/proc/{pid}/exe"))
+        .is_ok_and(|program| SHELLS.iter().any(|name| program.ends_with(name)))
 }
 
 /// True if a thread of a process, or of one of its descendants, runs or waits for a processor or a disk.

@@ -41,14 +41,31 @@ impl NodeProcess {
     /// Sends SIGTERM, and SIGKILL after the grace period. Waits until everything that the process started has ended.
     pub async fn terminate(&self, grace: Duration) -> Result<StopEvidence, PlacementError> {
         let begun = Instant::now();
-        self.signal(Whom::Group, Signal::SIGTERM).await?;
+        // A wrapper script would exit at once, and its server would be killed in the middle of shutting down.
+        let programs = self.running.terminate_programs_of_shell();
+        if programs.is_empty() {
+            self.signal(Whom::Group, Signal::SIGTERM).await?;
+        }
         // A paused process must continue to handle the signal. It may have ended in the meantime.
         let _ = self.running.signal(Whom::Group, Signal::SIGCONT);
-        let forced = timeout(grace, self.running.wait()).await.is_err();
+        let forced = timeout(grace, self.wait_for_shutdown(&programs)).await.is_err();
         if forced {
             self.begin_kill();
         }
         self.wait_for_end(begun, forced).await
+    }
+
+    /// Waits until the process has ended. If it is a shell, it gets SIGTERM once its `programs` have exited.
+    async fn wait_for_shutdown(&self, programs: &[i32]) {
+        if !programs.is_empty() {
+            let is_running = |pid: &i32| thread_states(*pid).iter().any(|state| !matches!(state, 'Z' | 'X'));
+            while programs.iter().any(is_running) {
+                sleep(POLL_INTERVAL).await;
+            }
+            // The shell has usually ended with its last program.
+            let _ = self.running.signal(Whom::Group, Signal::SIGTERM);
+        }
+        self.running.wait().await;
     }
 
     /// Sends SIGSTOP to the process tree, and waits until all its threads have stopped.

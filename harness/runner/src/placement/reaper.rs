@@ -19,7 +19,7 @@ use tokio::sync::watch;
 use crate::lock;
 use crate::placement::Exit;
 use crate::placement::guard::Started;
-use crate::placement::proc_stat::thread_states;
+use crate::placement::proc_stat::{programs_of_shell, thread_states};
 use crate::placement::process_tree::{Pass, ProcessTree};
 
 #[derive(Debug, Default)]
@@ -117,6 +117,21 @@ impl Running {
             Whom::Group => killpg(self.pid, signal),
             Whom::Leader => kill(self.pid, signal),
         }
+    }
+
+    /// If the process is a shell, sends SIGTERM to its programs but not to itself. Returns their ids.
+    pub fn terminate_programs_of_shell(&self) -> Vec<i32> {
+        let mut guarded = lock(&self.shared);
+        if guarded.reaped || has_ended(self.pid) {
+            return Vec::new();
+        }
+        let programs = programs_of_shell(self.pid.as_raw());
+        for &program in &programs {
+            guarded.asked = true;
+            // A program that has just ended needs no signal.
+            let _ = kill(Pid::from_raw(program), Signal::SIGTERM);
+        }
+        programs
     }
 
     /// Makes one [pass](ProcessTree::stop_next) to stop the process tree. The pass is empty if the process

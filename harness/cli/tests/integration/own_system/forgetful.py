@@ -7,6 +7,7 @@ import socket
 import socketserver
 import sys
 import threading
+import time
 
 MODE, ADDRESS, DATA, FLAW = sys.argv[1:]
 HOST, PORT = ADDRESS.split(":")
@@ -39,6 +40,8 @@ class Handler(socketserver.StreamRequestHandler):
 
 def shut_down(*_):
     with lock:
+        # Shutting down takes a moment, which a wrapper script must not cut short.
+        time.sleep(0.1)
         # The bug: a process that has served nothing believes that it has nothing to keep.
         if FLAW == "idle-shutdown" and not has_served and totals:
             os.remove(LOG)
