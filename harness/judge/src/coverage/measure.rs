@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ordalia_history::FaultEffect;
 use ordalia_history::verdict::{Judgement, Verdict, VerdictCriteria};
-use ordalia_nemesis::{CrashPointHit, PossibleLeader};
+use ordalia_nemesis::{CrashPointHit, FaultKind, PossibleLeader};
 use ordalia_store::record::{RunInfo, StateHash};
 
 use super::attempts::{advise_on_miss, unresolved_misses};
@@ -173,8 +173,10 @@ impl Evidence<'_> {
             }
             Requirement::Effect(name) => {
                 for (effect, _) in COMMON_EFFECTS.iter().filter(|(_, known)| *known == name) {
-                    entry.observed =
-                        self.faults.counted().filter(|fault| fault.window.has(*effect)).count() as u64;
+                    // A clean shutdown ends a process too, but it is no crash.
+                    let faults =
+                        self.faults.counted().filter(|fault| fault.timed.fault.kind() != FaultKind::Upgrade);
+                    entry.observed = faults.filter(|fault| fault.window.has(*effect)).count() as u64;
                 }
             }
             Requirement::LargeValues => entry.observed = u64::from(self.has_large_values),

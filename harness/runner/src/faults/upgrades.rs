@@ -98,7 +98,12 @@ impl Restarts {
 }
 
 async fn restart_cleanly(processes: &Processes<'_>, fault: u64, node: NodeId) -> Outcome {
-    let stopped = processes.stop(fault, node, GRACE).await;
+    let mut stopped = processes.stop(fault, node, GRACE).await;
+    if stopped.evidence["forced"] == true {
+        stopped.effective = None;
+        stopped.error =
+            Some(format!("{node} did not exit within {GRACE:?} of SIGTERM, and was killed instead"));
+    }
     Outcome::gather(vec![stopped, processes.restart(fault, &[node]).await])
 }
 
@@ -112,7 +117,7 @@ async fn restart_twice(processes: &Processes<'_>, fault: u64, node: NodeId, when
             restart_cleanly(processes, fault, node).await
         }
         ShutdownMoment::AfterRecovery => {
-            let killed = processes.kill(fault, &[node]).await;
+            let killed = without_proof(processes.kill(fault, &[node]).await);
             Outcome::gather(vec![killed, processes.restart(fault, &[node]).await])
         }
     };
