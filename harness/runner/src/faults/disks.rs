@@ -142,6 +142,7 @@ async fn end_transient(
     let mut outcome = shown(node, true, &effect);
     outcome.evidence["restarted"] = json!(!has_recovered);
     if has_recovered {
+        world.allow_late_exit(node);
         return outcome;
     }
     Outcome::gather(vec![outcome, processes.restart_now(fault, &[node]).await])

@@ -30,12 +30,19 @@ pub(crate) struct Deaths {
     noted: Mutex<Vec<(Instant, NodeDeath)>>,
     /// The nodes whose latest process has ended, and is among them unless a fault explains that.
     dead: Mutex<BTreeSet<NodeId>>,
+    /// The nodes whose latest process has kept running after a disk error. It may still decide to exit.
+    after_disk_error: Mutex<BTreeSet<NodeId>>,
 }
 
 impl Deaths {
     /// Call this when a node has a new process.
     pub(super) fn note_start(&self, node: NodeId) {
         lock(&self.dead).remove(&node);
+        lock(&self.after_disk_error).remove(&node);
+    }
+
+    fn may_exit(&self, node: NodeId) -> bool {
+        lock(&self.after_disk_error).contains(&node)
     }
 }
 
@@ -45,6 +52,11 @@ impl World<'_> {
         self.placement.try_exit(node).is_some_and(|exit| !exit.asked)
     }
 
+    /// Allows the current process of a node to exit at any later time, because it has had a disk error. It is then restarted.
+    pub(crate) fn allow_late_exit(&self, node: NodeId) {
+        lock(&self.deaths.after_disk_error).insert(node);
+    }
+
     /// Whether a node has exited by itself, and neither a fault nor a watchdog accounts for that. It is a finding, and waiting for
     /// the node is pointless.
     pub(crate) fn has_crashed(&self, node: NodeId) -> bool {
@@ -52,12 +64,13 @@ impl World<'_> {
             && !self.info.has_watchdog
             && !self.holds.is_excused(node)
             && !self.damages.has(node)
+            && !self.deaths.may_exit(node)
     }
 
     /// Whether a node has ended by itself, and it is the watchdog's task to start it.
     pub(crate) fn is_watched(&self, node: NodeId) -> bool {
         let is_of_fault = self.holds.is_down(node) || self.holds.is_excused(node) || self.damages.has(node);
-        self.info.has_watchdog && self.has_died(node) && !is_of_fault
+        (self.info.has_watchdog || self.deaths.may_exit(node)) && self.has_died(node) && !is_of_fault
     }
 
     /// Returns true if the service manager of the real system would start a node again that has ended like this.
@@ -80,12 +93,13 @@ impl World<'_> {
         self.has_died(node)
     }
 
-    /// Notes the end of the latest process of a node, unless a fault explains it. On damaged data a node may exit or abort.
+    /// Notes the end of the latest process of a node, unless a fault explains it. On a bad disk a node may exit or abort.
     /// Neither a request to stop nor a change of the members explains a crash such as a segmentation fault.
     pub(crate) async fn note_death(&self, node: NodeId) {
         let Some(exit) = self.placement.try_exit(node) else { return };
         let signal = exit.signal.as_deref();
-        let refuses_data = self.damages.has(node) && signal.is_none_or(|name| name == "SIGABRT");
+        let has_bad_disk = self.damages.has(node) || self.deaths.may_exit(node);
+        let refuses_data = has_bad_disk && signal.is_none_or(|name| name == "SIGABRT");
         let is_explained = exit.asked || refuses_data || self.holds.is_excused(node);
         let is_crash =
             matches!(signal, Some("SIGSEGV" | "SIGILL" | "SIGFPE")) && !self.holds.allows_crash(node);
