@@ -10,6 +10,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use ordalia_nemesis::FaultKind;
+use ordalia_node::NodeId;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
 
@@ -41,11 +42,16 @@ impl World<'_> {
 
     /// Watches the data directories until the future is dropped.
     pub(crate) async fn watch_for_compaction(&self) -> Infallible {
-        let mut earlier = BTreeMap::new();
+        let mut earlier = BTreeMap::<NodeId, (i32, Listing)>::new();
         while self.has_compacted() == Some(false) {
             let begun = Instant::now();
             for (&node, launch) in &self.launches {
                 let Some(pid) = self.placement.pid(node) else { continue };
+                // Recovery may rewrite files too, but that is not the code in question.
+                let is_new = earlier.get(&node).is_none_or(|(earlier_pid, _)| *earlier_pid != pid);
+                if is_new && self.is_ready(node).await.is_err() {
+                    continue;
+                }
                 let directory = launch.data_directory.clone();
                 let Ok(listing) = spawn_blocking(move || list(&directory)).await else { continue };
                 // Faults change the files of a node that is down, so both listings must belong to one process.
