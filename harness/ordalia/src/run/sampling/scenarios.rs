@@ -197,9 +197,6 @@ fn sparse(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
         scenarios.push(scenario.adding(&[&links[..], &["pause"]].concat(), tolerated));
     }
 
-    // Roles depend on each other in ways that no other scenario tests, and the wait for a stuck one can take minutes.
-    let position = if allowed.cluster.subject.groups.len() > 1 { 0 } else { scenarios.len() };
-    scenarios.splice(position..position, outages(allowed));
     let stalls = Vec::from_iter(allowed.has_optional(STALLS).then_some(STALLS));
     // Without other nodes, races between threads are the only concurrency that there is.
     let weight = if allowed.nodes == 1 { 4 } else { 1 };
@@ -224,6 +221,11 @@ fn sparse(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
             scenarios.push(scenario);
         }
     }
+
+    // Long outages are optional, so they come last. But roles depend on each other in ways that no other scenario tests, and
+    // the wait for a stuck one can take minutes.
+    let position = if allowed.cluster.subject.groups.len() > 1 { 0 } else { scenarios.len() };
+    scenarios.splice(position..position, outages(allowed));
     scenarios
 }
 
