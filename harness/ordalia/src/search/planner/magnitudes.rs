@@ -28,6 +28,9 @@ impl Planner<'_> {
         let level = count / TURNS;
         match (scenario.focus, count % TURNS) {
             (Focus::Age, 0) if self.limits.may_choose_times => self.age(level),
+            (Focus::DenseStorage, 1) if self.lacks_compaction() => {
+                self.volume(level).or_else(|| self.values(level + 1))
+            }
             (Focus::Outage, _) => Some(Magnitude::Outage(self.affordable(&OUTAGE_SECONDS, count / 2))),
             (Focus::MultiPage, 0 | 1) | (Focus::Age, 1 | 2) => self.values(0),
             (Focus::Storage, 0) | (Focus::DenseStorage, 1) | (Focus::MultiPage | Focus::Protocol, 2) => {
@@ -43,6 +46,17 @@ impl Planner<'_> {
         let fitting =
             seconds.iter().take(level + 1).rfind(|time| 3 * **time <= self.limits.remaining.as_secs());
         *fitting.unwrap_or(&seconds[0])
+    }
+
+    /// Whether the system is durable, and has not compacted its files in any test.
+    fn lacks_compaction(&self) -> bool {
+        let mut results = self
+            .attempts
+            .iter()
+            .filter_map(|attempt| attempt.result)
+            .filter(|tested| tested.coverage.is_some())
+            .peekable();
+        results.peek().is_some() && results.all(|tested| tested.lacks(&Requirement::Compaction))
     }
 
     /// The next process age, unless other tests have come close to it anyway.
