@@ -43,6 +43,9 @@ const VALUE_SIZE: ValueSize = ValueSize { min: Some(8), max: 1_000 };
 const LARGE_VALUE_BYTES: f64 = 40e6;
 /// The highest default share of write-once keys, in percent of all operations.
 const MAX_WRITE_ONCE_PERCENT: f64 = 25.0;
+/// The same in a randomized test whose values exceed a page. Each new key then makes the store allocate, split or remap.
+const MAX_GROWING_PERCENT: f64 = 75.0;
+const PAGE_BYTES: u64 = 4_096;
 /// A test has about this many write-once keys at most, because each of them is read from every node at the end.
 const WRITE_ONCE_KEYS: f64 = 800.0;
 /// The load after the last fault, in addition to the recovery.
@@ -346,7 +349,9 @@ pub(crate) fn add_write_once_keys(plan: &mut TestPlan) {
     let has_registers = matches!(plan.workload.as_deref(), Some("register" | "plain-register"));
     if has_registers && (plan.randomize || plan.preload.is_some_and(|preload| preload.0 > 0)) {
         let operations = plan.real_rate().0.unwrap_or(f64::MAX) * plan.time_limit().as_secs_f64();
-        let percent = (100.0 * WRITE_ONCE_KEYS / operations).clamp(1.0, MAX_WRITE_ONCE_PERCENT);
+        let has_large_values = plan.randomize && plan.value_size.is_some_and(|size| size.max > PAGE_BYTES);
+        let max_percent = if has_large_values { MAX_GROWING_PERCENT } else { MAX_WRITE_ONCE_PERCENT };
+        let percent = (100.0 * WRITE_ONCE_KEYS / operations).clamp(1.0, max_percent);
         plan.write_once.get_or_insert(percent as u64);
     }
 }

@@ -27,7 +27,7 @@ impl Planner<'_> {
         let count = self.attempts_of(scenario).count();
         let level = count / TURNS;
         match (scenario.focus, count % TURNS) {
-            (Focus::Age, 0) if self.limits.may_choose_times => self.age(level),
+            (Focus::Age, 0) if self.limits.may_choose_times => self.age(level).or_else(|| self.values(0)),
             (Focus::DenseStorage, 1) if self.lacks_compaction() => {
                 self.volume(level).or_else(|| self.values(level + 1))
             }
