@@ -49,6 +49,8 @@ pub(crate) struct Scenario {
     pub companions: Vec<String>,
     /// Its share of the tests, relative to the other scenarios.
     pub weight: u64,
+    /// The number of tests that it gets in the first round, before its magnitudes grow.
+    pub first_tests: usize,
     /// Whether a search must run it to be valid.
     pub is_required: bool,
 }
@@ -80,6 +82,7 @@ impl Scenario {
             adds: Vec::new(),
             companions: Vec::new(),
             weight: 1,
+            first_tests: 1,
             is_required: false,
         }
     }
@@ -151,8 +154,11 @@ fn dense(allowed: &Allowed<'_>, slowest: Option<Duration>) -> Vec<Scenario> {
     let mut scenarios = Vec::new();
     for (preset, focus, is_suitable, weight) in presets {
         if is_suitable && allowed.has(preset.name()) {
+            // Elections and snapshot transfers have more crash points than one test can reach.
+            let first_tests = if preset == Preset::CrashPoints && fails_over && weight > 1 { 2 } else { 1 };
             scenarios.push(Scenario {
                 weight,
+                first_tests,
                 ..Scenario::new(preset.name(), focus, &[preset.name()]).required()
             });
         }

@@ -24,7 +24,7 @@ const TIME_PER_MEGABYTE: Duration = Duration::from_millis(250);
 impl Planner<'_> {
     /// Returns the magnitude for the next test of a scenario.
     pub(super) fn magnitude(&self, scenario: &Scenario) -> Option<Magnitude> {
-        let count = self.attempts_of(scenario).count();
+        let count = self.attempts_of(scenario).count().saturating_sub(scenario.first_tests - 1);
         let level = count / TURNS;
         match (scenario.focus, count % TURNS) {
             (Focus::Age, 0) if self.limits.may_choose_times => self.age(level).or_else(|| self.values(0)),

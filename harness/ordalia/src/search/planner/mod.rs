@@ -98,7 +98,7 @@ impl Planner<'_> {
             .filter(|scenario| scenario.focus != Focus::Outage || self.limits.may_choose_times);
         let urgent = possible.clone().filter(|scenario| self.is_urgent(scenario));
         let scenario = urgent
-            .min_by_key(|scenario| self.attempts_of(scenario).count())
+            .min_by_key(|scenario| self.attempts_of(scenario).count() / scenario.first_tests)
             .or_else(|| possible.min_by_key(|scenario| self.share_after_next(scenario)));
         scenario.expect("every space has a scenario that needs no special times")
     }
@@ -108,6 +108,9 @@ impl Planner<'_> {
         let count = self.attempts_of(scenario).count();
         if scenario.focus == Focus::Outage {
             return count == 0;
+        }
+        if scenario.is_required && count < scenario.first_tests {
+            return true;
         }
         // A short time limit may leave no room for a fault, however often it is chosen.
         if count >= MAX_EARLY_ATTEMPTS + scenario.adds.len() {
