@@ -2,6 +2,7 @@
 //!
 //! All of this is a function of the plan, so a seed gives one test for one timing, whether that was measured or declared.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use ordalia_history::verdict::text::many;
@@ -43,9 +44,10 @@ const VALUE_SIZE: ValueSize = ValueSize { min: Some(8), max: 1_000 };
 const LARGE_VALUE_BYTES: f64 = 40e6;
 /// The highest default share of write-once keys, in percent of all operations.
 const MAX_WRITE_ONCE_PERCENT: f64 = 25.0;
-/// The same in a randomized test whose values exceed a page. Each new key then makes the store allocate, split or remap.
+/// The same in a randomized test whose values span [`FEW_PAGES`]. Each new key then makes the store allocate, split or remap.
+/// Larger values make it grow quickly enough anyway.
 const MAX_GROWING_PERCENT: f64 = 75.0;
-const PAGE_BYTES: u64 = 4_096;
+const FEW_PAGES: Range<u64> = 4_096..32_768;
 /// A test has about this many write-once keys at most, because each of them is read from every node at the end.
 const WRITE_ONCE_KEYS: f64 = 800.0;
 /// The load after the last fault, in addition to the recovery.
@@ -349,8 +351,8 @@ pub(crate) fn add_write_once_keys(plan: &mut TestPlan) {
     let has_registers = matches!(plan.workload.as_deref(), Some("register" | "plain-register"));
     if has_registers && (plan.randomize || plan.preload.is_some_and(|preload| preload.0 > 0)) {
         let operations = plan.real_rate().0.unwrap_or(f64::MAX) * plan.time_limit().as_secs_f64();
-        let has_large_values = plan.randomize && plan.value_size.is_some_and(|size| size.max > PAGE_BYTES);
-        let max_percent = if has_large_values { MAX_GROWING_PERCENT } else { MAX_WRITE_ONCE_PERCENT };
+        let is_growing = plan.randomize && plan.value_size.is_some_and(|size| FEW_PAGES.contains(&size.max));
+        let max_percent = if is_growing { MAX_GROWING_PERCENT } else { MAX_WRITE_ONCE_PERCENT };
         let percent = (100.0 * WRITE_ONCE_KEYS / operations).clamp(1.0, max_percent);
         plan.write_once.get_or_insert(percent as u64);
     }
