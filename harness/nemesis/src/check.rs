@@ -285,6 +285,7 @@ impl Fault {
             Some(Targets::Nodes(nodes)) => return check_list(id, nodes, "node"),
             // The role is resolved when the fault begins.
             _ if self.role().is_some() => return Ok(()),
+            _ if matches!(self, Self::Partition(partition) if partition.waits_for_message()) => return Ok(()),
             _ => {}
         }
         check_list(id, self.links(), "link")?;

@@ -140,8 +140,9 @@ fn an_impossible_schedule_is_reported_before_the_test_starts() {
         r#"{"id":0,"at_ms":10,"for_ms":10,"kind":"disk","targets":{"nodes":["n1","n2"]},"fault":"flip"}"#;
     let file = schedule(results.path(), &format!("{{{head},\"faults\":[{flip}]}}"));
     run(&file, 254, &["fault 0 is a disk", "corrupt data on up to 2 of 3 nodes"]);
-    let cut = r#"{"id":0,"at_ms":10,"for_ms":10,"trigger":"message","kind":"partition","shape":"one-way","links":[["n1","n2"]]}"#;
-    let file = schedule(results.path(), &format!("{{{head},\"faults\":[{cut}]}}"));
+    let kill =
+        r#"{"id":0,"at_ms":10,"for_ms":10,"trigger":"message","kind":"kill","targets":{"nodes":["n1"]}}"#;
+    let file = schedule(results.path(), &format!("{{{head},\"faults\":[{kill}]}}"));
     run(&file, 254, &["fault 0 waits for message", "ordalia sim"]);
     let trigger =
         r#"{"id":0,"at_ms":10,"for_ms":10,"trigger":"snapshot","kind":"kill","targets":{"role":"trigger"}}"#;

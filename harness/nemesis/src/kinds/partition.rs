@@ -124,6 +124,11 @@ impl Partition {
     fn waits_for_leader(&self) -> bool {
         self.links.is_empty() && self.shape.can_follow_leader()
     }
+
+    /// Whether the next message decides which link it cuts.
+    pub(crate) fn waits_for_message(&self) -> bool {
+        self.links.is_empty() && self.shape == PartitionShape::Busy
+    }
 }
 
 impl Definition for Partition {
@@ -135,7 +140,7 @@ impl Definition for Partition {
             let mut side = vec![leader];
             side.extend(others.drain(..companions));
             both_ways(&side, &others)
-        } else if self.links.is_empty() && self.shape == PartitionShape::Busy {
+        } else if self.waits_for_message() {
             vec![roles.message?.reversed()]
         } else {
             self.links.clone()

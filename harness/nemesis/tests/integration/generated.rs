@@ -4,6 +4,9 @@ use ordalia_nemesis::{Fault, Link, Profile, Roles, Schedule, TimedFault, generat
 use ordalia_node::NodeId;
 use proptest::prelude::*;
 
+/// The message that a busy partition waits for.
+const MESSAGE: Link = Link { from: NodeId::new(1), to: NodeId::new(2) };
+
 /// A profile from any list of known names.
 fn profile() -> impl Strategy<Value = Profile> {
     let names = proptest::sample::subsequence(Profile::known(), 1..6);
@@ -15,7 +18,7 @@ fn profile() -> impl Strategy<Value = Profile> {
 
 /// The links of a fault, resolved with a leader.
 fn links(timed: &TimedFault, nodes: u16) -> Vec<Link> {
-    let roles = Roles { leader: Some(NodeId::new(nodes)), trigger: None, message: None };
+    let roles = Roles { leader: Some(NodeId::new(nodes)), trigger: None, message: Some(MESSAGE) };
     match timed.fault.resolve(&roles, &NodeId::all(nodes)) {
         Some(ordalia_nemesis::Injection::Links { links, .. }) => links,
         _ => Vec::new(),
@@ -37,7 +40,7 @@ proptest! {
         prop_assert_eq!(schedule.seed, Some(seed));
         for timed in &schedule.faults {
             prop_assert!(!timed.fault.label(None).is_empty());
-            let roles = Roles { leader: Some(NodeId::new(1)), trigger: Some(NodeId::new(nodes)), message: None };
+            let roles = Roles { leader: Some(NodeId::new(1)), trigger: Some(NodeId::new(nodes)), message: Some(MESSAGE) };
             let resolved = timed.fault.resolve(&roles, &NodeId::all(nodes)).is_some();
             prop_assert!(resolved);
             prop_assert!(links(timed, nodes).iter().all(|link| link.from != link.to));
