@@ -19,7 +19,7 @@ const BURST_MS: u64 = 500;
 /// The range for the length of a clock fault, in milliseconds.
 const CLOCK_MS: (u64, u64) = (400, 1_200);
 
-/// The shortest fault, in milliseconds.
+/// A shorter rest of a stage is added to its last fault, in milliseconds.
 const SHORTEST_MS: u64 = 200;
 
 /// Splits a profile into its foreground and its background. `None` if it has no background.
@@ -64,14 +64,16 @@ pub(super) fn accompany(
         let mut singles = SingleFaults::new(subject, profile, Rng::new(seed, stream));
         for stage in &stages {
             let mut start_ms = stage.start_ms;
-            while start_ms + SHORTEST_MS <= stage.end_ms()
+            while start_ms < stage.end_ms()
                 && let Some((_, row)) = singles.sample(|other| other == kind)
             {
                 let wanted_ms = match kind {
                     FaultKind::Clock => singles.rng().between(CLOCK_MS.0, CLOCK_MS.1),
                     _ => BURST_MS,
                 };
-                let span = Span::between(start_ms, stage.end_ms().min(start_ms + wanted_ms));
+                let is_last = start_ms + wanted_ms + SHORTEST_MS > stage.end_ms();
+                let span =
+                    Span::between(start_ms, if is_last { stage.end_ms() } else { start_ms + wanted_ms });
                 faults.push(singles.make(kind, row, span));
                 start_ms = span.end_ms() + 1;
             }
