@@ -200,7 +200,7 @@ fn compare_files(first: (&str, &str), second: (&str, &str)) -> (TestPlan, String
 #[test]
 fn a_comparison_names_the_fault_that_only_one_side_tolerates() {
     let (plan, notes) = compare_files(("", QUICK), ("durable = true", QUICK));
-    assert_eq!(plan.faults.unwrap(), "kill,partition");
+    assert_eq!(plan.faults.unwrap(), "crash,kill,partition");
     assert!(notes.contains("omitted for all sides: power-loss (not declared by a.toml)."), "{notes}");
 }
 
