@@ -199,3 +199,21 @@ fn parallel_tests_have_different_scenarios() {
         running.push(choice);
     }
 }
+
+#[test]
+fn the_first_long_outage_hits_an_idle_system_and_the_second_a_busy_one() {
+    let mut tests = search(60, limits, succeed);
+    tests.retain(|tested| tested.choice.scenario == "long-outage");
+    assert_eq!([tests[0].choice.is_quiet, tests[1].choice.is_quiet], [true, false]);
+}
+
+#[test]
+fn a_test_whose_trigger_never_fired_does_not_reach_its_scenario() {
+    let mut tested = search(1, limits, succeed).remove(0);
+    let goal = Goal::Scenario(tested.choice.scenario.clone());
+    assert!(goal.is_reached_by(&tested));
+
+    let missed = CoverageEntry::new(Requirement::TriggeredFault(None), RequirementScope::Run);
+    tested.coverage.as_mut().unwrap().requirements.push(missed);
+    assert!(!goal.is_reached_by(&tested));
+}
