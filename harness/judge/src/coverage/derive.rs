@@ -100,7 +100,8 @@ fn add_faults(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEnt
         entries.push(CoverageEntry::new(Requirement::AnyFault, RequirementScope::Run));
     }
     for fault in &requested {
-        entries.push(CoverageEntry::new(Requirement::Fault(fault.clone()), RequirementScope::Run));
+        let fault = with_stall_variant(fault.clone(), &schedule.faults);
+        entries.push(CoverageEntry::new(Requirement::Fault(fault), RequirementScope::Run));
     }
     if let Some(request) = schedule.request.as_ref().filter(|request| !request.triggers.is_empty()) {
         entries.push(CoverageEntry::new(Requirement::TriggeredFault(None), RequirementScope::Run));
@@ -116,8 +117,22 @@ fn add_faults(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEnt
     }
     for fault in scheduled {
         if !requested.iter().any(|other| other.kind == fault.kind && other.custom == fault.custom) {
+            let fault = with_stall_variant(fault, &schedule.faults);
             entries.push(CoverageEntry::new(Requirement::Fault(fault), RequirementScope::Optional));
         }
+    }
+}
+
+/// Names the variant of a request that only stalls of single threads satisfy, because they are no evidence for a paused node.
+fn with_stall_variant(requested: RequestedFault, faults: &[TimedFault]) -> RequestedFault {
+    let is_stall =
+        |timed: &&TimedFault| matches!(&timed.fault, Fault::Pause(pause) if pause.stall_ms.is_some());
+    let matching = Vec::from_iter(faults.iter().filter(|timed| requested.matches(timed)));
+    match matching.first() {
+        Some(first) if matching.iter().all(is_stall) && requested.role.is_none() => {
+            RequestedFault { variant: first.variant.clone(), ..requested }
+        }
+        _ => requested,
     }
 }
 
