@@ -87,12 +87,13 @@ fn list(root: &Path) -> Listing {
     listing
 }
 
-/// Whether a file with data was removed, replaced or shortened between two listings.
+/// Whether a file with data was removed, replaced or halved between two listings. A file that loses less may just have had a
+/// failed write undone.
 fn has_discarded_data(before: &Listing, after: &Listing) -> bool {
     before.iter().any(|(path, &(inode, length))| {
         let is_kept = after
             .get(path)
-            .is_some_and(|&(new_inode, new_length)| new_inode == inode && new_length >= length);
+            .is_some_and(|&(new_inode, new_length)| new_inode == inode && new_length > length / 2);
         length >= MIN_DATA_BYTES && !is_kept
     })
 }
@@ -115,6 +116,11 @@ mod tests {
         for after in [Listing::new(), log(2, 2_000), log(1, 0)] {
             assert!(has_discarded_data(&log(1, 1_000), &after), "{after:?}");
         }
+    }
+
+    #[test]
+    fn undoing_the_last_write_is_no_compaction() {
+        assert!(!has_discarded_data(&log(1, 1_000), &log(1, 900)));
     }
 
     #[test]
