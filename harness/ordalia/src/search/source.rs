@@ -1,7 +1,5 @@
 //! The tests of a search, as an endless source of jobs for the pool.
 
-use super::admission::Admission;
-use ordalia_store::record::{DiskFull, RunDirectory, has_room_for};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
@@ -14,8 +12,10 @@ use ordalia_history::verdict::text::many;
 use ordalia_judge::RunVerdict;
 use ordalia_runner::Observer;
 use ordalia_store::plan::span;
+use ordalia_store::record::{DiskFull, RunDirectory, RunInfo, has_room_for};
 use tokio::sync::watch;
 
+use super::admission::Admission;
 use super::planner::{Attempt, Goal, Limits, Magnitude, Planner, TestChoice};
 use super::summary::Expected;
 use super::{Search, SearchTestResult, SearchWatcher};
@@ -252,8 +252,9 @@ impl JobSource for TestSource<'_> {
     }
 
     fn finish(&mut self, test: Self::Job, ended: Ended) -> Result<(), Error> {
+        let info = ended.run.as_deref().and_then(read_info);
         if let Some(admission) = &mut self.admission
-            && ended.run.as_deref().is_some_and(has_suffered)
+            && info.as_ref().is_some_and(has_suffered)
             && let Some(limit) = admission.note_overload(self.running.len())
         {
             (self.watcher.note)(&format!(
@@ -271,6 +272,7 @@ impl JobSource for TestSource<'_> {
 
         let settings = test.settings();
         let mut tested = SearchTestResult::new(settings.seed(), choice, span::in_ms(self.elapsed()));
+        tested.preload_rate = info.and_then(|info| info.preload_rate);
         match ended.verdict {
             Ok(verdict) => {
                 tested.add_verdict(&verdict, settings);
@@ -312,11 +314,13 @@ impl JobSource for TestSource<'_> {
     }
 }
 
+/// Reads the description of a run. `None` if the run failed before it wrote one.
+fn read_info(run: &Path) -> Option<RunInfo> {
+    crate::run::info_of(&RunDirectory::open(run).ok()?).ok()
+}
+
 /// True if the controller of a run could not run for more than a twentieth of its time.
-fn has_suffered(run: &Path) -> bool {
-    let Some(info) = RunDirectory::open(run).ok().and_then(|run| crate::run::info_of(&run).ok()) else {
-        return false;
-    };
+fn has_suffered(info: &RunInfo) -> bool {
     let stalled_ns: u64 = info.stalls.iter().map(|stall| stall.end_ns.saturating_sub(stall.start_ns)).sum();
     info.phases.last().is_some_and(|phase| stalled_ns > phase.end_ns / 20)
 }

@@ -39,6 +39,9 @@ pub struct SearchTestResult {
     /// True if the test's values or data were too large for the system, which says nothing about its guarantees.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub exceeds_limit: bool,
+    /// How fast the system accepted the test's preload, in bytes per second. Absent without a complete preload.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub preload_rate: Option<u64>,
 }
 
 impl SearchTestResult {
@@ -54,6 +57,7 @@ impl SearchTestResult {
             coverage: None,
             triggers: BTreeMap::new(),
             exceeds_limit: false,
+            preload_rate: None,
         }
     }
 
@@ -67,10 +71,13 @@ impl SearchTestResult {
         self.verdict == Verdict::Unknown && !self.is_thin() && !self.exceeds_limit
     }
 
-    /// Whether a fault took effect. `name` is a fault kind, a custom fault or a preset.
+    /// Whether a fault took effect. `name` is a fault kind, a custom fault, a preset, or the only chosen variant of a kind.
     pub(super) fn has_effective(&self, name: &str) -> bool {
         if let Some(preset) = Preset::named(name) {
             return preset.kinds().iter().any(|kind| self.has_effective(kind.name()));
+        }
+        if let Some((kind, _)) = name.split_once(':') {
+            return self.choice.faults.iter().any(|fault| fault == name) && self.has_effective(kind);
         }
         // A stalled thread is no evidence for a paused node, nor a restart for an upgrade, nor one error for a broken disk.
         let substitutes = [

@@ -33,10 +33,13 @@ impl Test<'_> {
         let preloader = Preloader::new(world, self.preload_timeout());
         let written = tokio::select! {
             biased;
-            written = preloader.write(bytes, plan.liveness().max(warm_up)) => written,
-            Ok(_) = self.interrupt.wait_for(|is_interrupted| *is_interrupted) => Ok(()),
+            written = preloader.write(bytes, plan.liveness().max(warm_up)) => written.map(Some),
+            Ok(_) = self.interrupt.wait_for(|is_interrupted| *is_interrupted) => Ok(None),
         };
         world.check_target()?;
+        if let Ok(rate) = written {
+            self.info.preload_rate = rate;
+        }
 
         // The test continues after a failure, because its load may show the cause. Its verdict cannot be valid.
         if let Err(error) = written {

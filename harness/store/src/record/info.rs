@@ -197,6 +197,9 @@ pub struct RunInfo {
     /// The time from the start of the first node until the cluster worked, in milliseconds. Absent in the simulator.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub start_ms: Option<u64>,
+    /// How fast the system accepted the preloaded data, in bytes per second. Absent unless it accepted all of it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub preload_rate: Option<u64>,
     /// Why the requested data could not be preloaded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub preload_error: Option<String>,

@@ -20,8 +20,8 @@ use ordalia_runner::placement::Site;
 use ordalia_runner::target::Target;
 use ordalia_store::plan::{FailoverExpectation, LoadProfile, PreloadSize, Rate, TestPlan};
 use sampler::SettingSampler;
-use scenarios::scenarios;
 pub(crate) use scenarios::{CLEAN_RESTARTS, Focus, STALLS, Scenario, TRANSIENT_DISK_ERRORS};
+use scenarios::{CORRUPTION, declares_corruption, scenarios};
 pub(crate) use workloads::CoveredWorkload;
 use workloads::{covered_workloads, unsent_requests, with_cluster};
 
@@ -47,7 +47,7 @@ pub(crate) struct TestSpace {
     pub workloads: Vec<CoveredWorkload>,
     /// The kinds of test. There is at least one.
     pub scenarios: Vec<Scenario>,
-    /// The fault kinds and custom faults that the target tolerates. Empty if the faults were specified.
+    /// The fault kinds, custom faults and variants that the target declares. Empty if the faults were specified.
     pub faults: Vec<String>,
     /// The variants of each fault kind that stands for several. A test that names such a kind needs time for all of them.
     pub variants: BTreeMap<String, Vec<String>>,
@@ -96,6 +96,7 @@ impl TestSpace {
         if !has_given_faults(&plan) {
             space.scenarios = scenarios(&allowed);
             space.faults = allowed.names();
+            space.faults.extend(declares_corruption(&allowed).then(|| CORRUPTION.to_owned()));
             space.variants = allowed.variants();
             space.left_out = allowed.left_out();
         }
@@ -212,7 +213,7 @@ fn sample_faults(plan: &mut TestPlan, allowed: &Allowed<'_>, seed: u64) {
 
     // Only a search has the time for long outages.
     let mut scenarios = scenarios(allowed);
-    scenarios.retain(|scenario| scenario.focus != Focus::Outage);
+    scenarios.retain(|scenario| !matches!(scenario.focus, Focus::Outage | Focus::Compaction));
     let Scenario { needs, adds, .. } = &scenarios[(seed % scenarios.len() as u64) as usize];
 
     let added = adds.iter().filter(|name| draws.index(name, 2) == 0);

@@ -11,6 +11,8 @@ use ordalia_store::plan::FailoverExpectation;
 use super::allowed::Allowed;
 use crate::run::fitting::is_replicated;
 
+/// The faults that end a process. The first one that a target tolerates leads its scenario.
+const RESTARTS: [&str; 4] = ["kill", "power-loss", "restart-all", "crash"];
 /// Stalls of single threads, which widen the races of a steady load.
 pub(crate) const STALLS: &str = "pause:thread";
 /// The disk errors after which a process may keep running.
@@ -25,7 +27,7 @@ const CLIENT_FAULTS: [&str; 3] = ["client-cut:lost-response", "client-cut:reset"
 const BUSY_LINK: &str = "partition:busy";
 
 /// The damage to stored data that a target file declares with its `[disk]` table.
-const CORRUPTION: &str = "disk:flip";
+pub(super) const CORRUPTION: &str = "disk:flip";
 
 /// A power loss that waits until a file grows, which takes large values.
 const FILE_GROWTH: &str = "power-loss:growth";
@@ -66,6 +68,8 @@ pub(crate) enum Focus {
     Storage,
     /// Recovery from faults that need many writes, each of several pages.
     MultiPage,
+    /// Recovery from a compaction, in a system that compacts its files only when it holds a lot of data.
+    Compaction,
     /// Processes that grow old under a steady load.
     Age,
     /// Nodes that stay away for a long time.
@@ -168,37 +172,12 @@ fn dense(allowed: &Allowed<'_>, slowest: Option<Duration>) -> Vec<Scenario> {
 
 /// The scenarios with one or two faults at a time. Together they have all `tolerated` faults.
 fn sparse(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
-    let first_of = |names: &[&'static str]| names.iter().copied().find(|name| allowed.has(name));
-    let mut scenarios = Vec::new();
+    let mut scenarios = storage(allowed, tolerated);
 
-    let restarts = ["kill", "power-loss", "restart-all", "crash"];
-    if let Some(main) = first_of(&restarts) {
-        let scenario = Scenario::new("restarts", Focus::Storage, &[main]).required();
-        scenarios.push(scenario.adding(&[&restarts[..], &["partition"]].concat(), tolerated));
-    }
-    if let Some(restart) = first_of(&["power-loss"]) {
-        let mut needs =
-            Vec::from_iter(TRANSIENT_DISK_ERRORS.into_iter().filter(|name| allowed.has_optional(name)));
-        if !needs.is_empty() {
-            // The damage of a mishandled error shows only after a restart.
-            needs.push(restart);
-            scenarios.push(Scenario::new("disk-errors", Focus::MultiPage, &needs).required());
-        }
-    }
-    if allowed
-        .variants()
-        .get(FaultKind::Disk.name())
-        .is_some_and(|names| names.iter().any(|name| name == CORRUPTION))
-    {
-        scenarios.push(Scenario::new("corruption", Focus::DenseStorage, &[CORRUPTION]).required());
-    }
-    if allowed.has(FILE_GROWTH) {
-        scenarios.push(Scenario::new("file-growth", Focus::MultiPage, &[FILE_GROWTH]));
-    }
     // These tests have no restart, which could repair what a partition has broken.
     let links =
         Vec::from_iter(allowed.kinds.iter().filter(|kind| kind.is_of_links()).map(|kind| kind.name()));
-    if let Some(main) = first_of(&["partition"]).or_else(|| first_of(&links)) {
+    if let Some(main) = first_allowed(allowed, &["partition"]).or_else(|| first_allowed(allowed, &links)) {
         let scenario = Scenario::new("network", Focus::Protocol, &[main]).required();
         scenarios.push(scenario.adding(&[&links[..], &["pause"]].concat(), tolerated));
     }
@@ -215,17 +194,13 @@ fn sparse(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
         scenarios.push(Scenario::new("busy-links", Focus::Protocol, &[BUSY_LINK]));
     }
 
-    // Each other fault leads its own scenario, in which it meets partitions and restarts.
     for name in tolerated.iter().map(String::as_str) {
-        if !restarts.contains(&name) && !links.contains(&name) {
-            let scenario = match name {
-                "disk" => {
-                    Scenario::new(name, Focus::MultiPage, &[name]).adding(&["power-loss", "kill"], tolerated)
-                }
-                _ => Scenario::new(name, Focus::Protocol, &[name]).adding(&["partition", "kill"], tolerated),
-            };
-            scenarios.push(scenario);
+        if !RESTARTS.contains(&name) && !links.contains(&name) {
+            scenarios.push(led_by(name, tolerated));
         }
+    }
+    if let Some(main) = first_allowed(allowed, &[Preset::Blackouts.name(), "power-loss"]) {
+        scenarios.push(Scenario::new("compaction", Focus::Compaction, &[main]));
     }
 
     // Long outages are optional, so they come last. But roles depend on each other in ways that no other scenario tests, and
@@ -233,6 +208,47 @@ fn sparse(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
     let position = if allowed.cluster.subject.groups.len() > 1 { 0 } else { scenarios.len() };
     scenarios.splice(position..position, outages(allowed));
     scenarios
+}
+
+fn first_allowed<'n>(allowed: &Allowed<'_>, names: &[&'n str]) -> Option<&'n str> {
+    names.iter().copied().find(|name| allowed.has(name))
+}
+
+/// The scenarios in which nodes recover from their files.
+fn storage(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
+    let mut scenarios = Vec::new();
+    if let Some(main) = first_allowed(allowed, &RESTARTS) {
+        let scenario = Scenario::new("restarts", Focus::Storage, &[main]).required();
+        scenarios.push(scenario.adding(&[&RESTARTS[..], &["partition"]].concat(), tolerated));
+    }
+
+    let mut needs =
+        Vec::from_iter(TRANSIENT_DISK_ERRORS.into_iter().filter(|name| allowed.has_optional(name)));
+    if !needs.is_empty() && allowed.has("power-loss") {
+        // The damage of a mishandled error shows only after a restart.
+        needs.push("power-loss");
+        scenarios.push(Scenario::new("disk-errors", Focus::MultiPage, &needs).required());
+    }
+    if declares_corruption(allowed) {
+        scenarios.push(Scenario::new("corruption", Focus::DenseStorage, &[CORRUPTION]).required());
+    }
+    if allowed.has(FILE_GROWTH) {
+        scenarios.push(Scenario::new("file-growth", Focus::MultiPage, &[FILE_GROWTH]));
+    }
+    scenarios
+}
+
+/// Whether the target claims to tolerate damage to its stored data.
+pub(super) fn declares_corruption(allowed: &Allowed<'_>) -> bool {
+    allowed.variants().get(FaultKind::Disk.name()).into_iter().flatten().any(|name| name == CORRUPTION)
+}
+
+/// The scenario of a fault that no other scenario has. There it meets partitions and restarts.
+fn led_by(name: &str, tolerated: &[String]) -> Scenario {
+    if name == FaultKind::Disk.name() {
+        return Scenario::new(name, Focus::MultiPage, &[name]).adding(&["power-loss", "kill"], tolerated);
+    }
+    Scenario::new(name, Focus::Protocol, &[name]).adding(&["partition", "kill"], tolerated)
 }
 
 /// The scenario with faults on client connections. `None` unless the nodes are local, because a proxy changes their address.

@@ -15,7 +15,7 @@ use crate::search::SearchTestResult;
 pub(in crate::search) enum Goal {
     /// A test of this workload was completed. The test's own requirements cover its operations.
     Workload(String),
-    /// A fault of this kind, or this custom fault, took effect.
+    /// A fault of this kind or variant, or this custom fault, took effect.
     Fault(String),
     /// The main fault of this scenario took effect in one of its tests.
     Scenario(String),
@@ -45,7 +45,7 @@ impl Goal {
             Self::Workload(name) => choice.workload == *name,
             Self::Request(_) => false,
             Self::Fault(name) => tested.has_effective(name),
-            // A variant is never declared, so a program may give it no opportunity.
+            // A program may give a variant no opportunity. If it has declared the variant, that is a goal of its own.
             Self::Scenario(name) => {
                 let has_main =
                     choice.faults.first().is_none_or(|main| main.contains(':') || tested.has_effective(main));

@@ -6,7 +6,6 @@ use ordalia_judge::Requirement;
 
 use super::{MAX_EARLY_ATTEMPTS, Magnitude, Planner};
 use crate::run::{Focus, Scenario};
-use crate::search::SearchTestResult;
 
 /// The value sizes, in bytes. They span several pages, exceed a 16-bit length, and come close to common request limits.
 const VALUE_BYTES: [u64; 3] = [16_000, 100_000, 500_000];
@@ -18,8 +17,6 @@ const OUTAGE_SECONDS: [u64; 4] = [10, 30, 90, 300];
 
 /// The tests of a scenario take this many turns before their magnitudes grow.
 const TURNS: usize = 3;
-/// The time that a preload of one megabyte takes on one node of a quick system, including its final reads.
-const TIME_PER_MEGABYTE: Duration = Duration::from_millis(250);
 
 impl Planner<'_> {
     /// Returns the magnitude for the next test of a scenario.
@@ -28,9 +25,7 @@ impl Planner<'_> {
         let level = count / TURNS;
         match (scenario.focus, count % TURNS) {
             (Focus::Age, 0) if self.limits.may_choose_times => self.age(level).or_else(|| self.values(0)),
-            (Focus::DenseStorage, 1) if self.lacks_compaction() => {
-                self.volume(level).or_else(|| self.values(level + 1))
-            }
+            (Focus::Compaction, _) => self.volume(VOLUME_BYTES.len()),
             (Focus::Outage, _) => Some(Magnitude::Outage(self.affordable(&OUTAGE_SECONDS, count / 2))),
             (Focus::MultiPage, 0 | 1) | (Focus::Age, 1 | 2) => self.values(0),
             (Focus::Storage, 0) | (Focus::DenseStorage, 1) | (Focus::MultiPage | Focus::Protocol, 2) => {
@@ -41,22 +36,30 @@ impl Planner<'_> {
         }
     }
 
-    /// The longest time up to `level` that leaves most of the remaining budget to other tests, but at least the first one.
+    /// Whether so many seconds leave most of the remaining budget to other tests.
+    fn can_afford(&self, seconds: u64) -> bool {
+        3 * seconds <= self.limits.remaining.as_secs()
+    }
+
+    /// The longest affordable time up to `level`, but at least the first one.
     fn affordable(&self, seconds: &[u64], level: usize) -> u64 {
-        let fitting =
-            seconds.iter().take(level + 1).rfind(|time| 3 * **time <= self.limits.remaining.as_secs());
+        let fitting = seconds.iter().take(level + 1).rfind(|time| self.can_afford(**time));
         *fitting.unwrap_or(&seconds[0])
     }
 
-    /// Whether the system is durable, and has not compacted its files in any test.
-    fn lacks_compaction(&self) -> bool {
-        let mut results = self
-            .attempts
-            .iter()
-            .filter_map(|attempt| attempt.result)
-            .filter(|tested| tested.coverage.is_some())
-            .peekable();
-        results.peek().is_some() && results.all(|tested| tested.lacks(&Requirement::Compaction))
+    /// Whether only a volume can make the system compact its files: no ordinary test has done so, and the scenario's own tests,
+    /// if it has had any, have.
+    pub(super) fn needs_volume_to_compact(&self, scenario: &Scenario) -> bool {
+        let mut has_results = false;
+        for attempt in self.attempts {
+            let Some(tested) = attempt.result.filter(|tested| tested.coverage.is_some()) else { continue };
+            has_results = true;
+            let has_compacted = !tested.lacks(&Requirement::Compaction);
+            if has_compacted != (attempt.choice.scenario == scenario.name) {
+                return false;
+            }
+        }
+        has_results && self.magnitude(scenario).is_some()
     }
 
     /// The next process age, unless other tests have come close to it anyway.
@@ -89,28 +92,21 @@ impl Planner<'_> {
         if is_pending || probes.len() >= MAX_EARLY_ATTEMPTS { None } else { probe }
     }
 
-    /// A volume for which there is enough time and disk space.
+    /// The largest volume up to `level` for which there is enough time and disk space.
     fn volume(&self, level: usize) -> Option<Magnitude> {
         let has_workload = self.space.workloads.iter().any(|workload| workload.takes_preload());
         if !self.space.takes_large_data || !has_workload || !self.limits.may_choose_volume {
             return None;
         }
-        let nodes = u32::from(self.limits.nodes);
-        let slowdown =
-            self.space.plan.sustained_rate.map_or(1.0, |rate| (1_000.0 / rate.max(1) as f64).max(1.0));
+        // Until a preload has shown how fast the system is, only the smallest volume is safe.
+        let rate = self.attempts.iter().filter_map(|attempt| attempt.result?.preload_rate).max();
         let is_possible = |size: u64| {
-            let time = (TIME_PER_MEGABYTE * (nodes + 1)).mul_f64(slowdown * size as f64 / 1e6);
-            time * 2 <= self.limits.remaining
-                && (self.limits.has_room_for)(size * u64::from(nodes))
+            let seconds = rate.map_or(0, |rate| size / rate.max(1));
+            (rate.is_some() || size == VOLUME_BYTES[0])
+                && self.can_afford(seconds)
+                && (self.limits.has_room_for)(size * u64::from(self.limits.nodes))
                 && !self.has_exceeded(|past| matches!(past, Magnitude::Volume(own) if own <= size))
         };
-        // A system that has not compacted its files at one volume gets the next one early.
-        let has_not_compacted = |tested: &&SearchTestResult| {
-            matches!(tested.choice.magnitude, Some(Magnitude::Volume(_)))
-                && tested.lacks(&Requirement::Compaction)
-        };
-        let level = level
-            + self.attempts.iter().filter_map(|attempt| attempt.result).filter(has_not_compacted).count();
         VOLUME_BYTES.into_iter().take(level + 1).rfind(|size| is_possible(*size)).map(Magnitude::Volume)
     }
 

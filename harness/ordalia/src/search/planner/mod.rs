@@ -91,22 +91,22 @@ impl Planner<'_> {
 
     /// A scenario that still owes something, or else the one that is furthest behind its share.
     fn scenario(&self) -> &Scenario {
-        let possible = self
-            .space
-            .scenarios
-            .iter()
-            .filter(|scenario| scenario.focus != Focus::Outage || self.limits.may_choose_times);
+        let possible = self.space.scenarios.iter().filter(|scenario| match scenario.focus {
+            Focus::Outage => self.limits.may_choose_times,
+            Focus::Compaction => self.needs_volume_to_compact(scenario),
+            _ => true,
+        });
         let urgent = possible.clone().filter(|scenario| self.is_urgent(scenario));
         let scenario = urgent
             .min_by_key(|scenario| self.attempts_of(scenario).count() / scenario.first_tests)
             .or_else(|| possible.min_by_key(|scenario| self.share_after_next(scenario)));
-        scenario.expect("every space has a scenario that needs no special times")
+        scenario.expect("every space has a scenario that is always possible")
     }
 
     /// Whether a scenario is required and has not been run successfully, or has a fault that has never taken effect.
     fn is_urgent(&self, scenario: &Scenario) -> bool {
         let count = self.attempts_of(scenario).count();
-        if scenario.focus == Focus::Outage {
+        if matches!(scenario.focus, Focus::Outage | Focus::Compaction) {
             return count == 0;
         }
         if scenario.is_required && count < scenario.first_tests {
@@ -182,7 +182,10 @@ impl Planner<'_> {
     /// Whether an earlier test and a scenario are both about recovery, or both about something else.
     fn is_similar(&self, choice: &TestChoice, scenario: &Scenario) -> bool {
         let is_storage = |scenario: &Scenario| {
-            matches!(scenario.focus, Focus::Storage | Focus::DenseStorage | Focus::MultiPage)
+            matches!(
+                scenario.focus,
+                Focus::Storage | Focus::DenseStorage | Focus::MultiPage | Focus::Compaction
+            )
         };
         let earlier = self.space.scenarios.iter().find(|earlier| earlier.name == choice.scenario);
         earlier.is_some_and(|earlier| is_storage(earlier) == is_storage(scenario))

@@ -40,6 +40,7 @@ fn space() -> TestSpace {
             Scenario { adds: names("kill:one"), ..Scenario::new("long-outage", Focus::Outage, &[]) },
             Scenario { companions: Vec::new(), ..required("steady", Focus::Age, &[], "") },
             Scenario::new("clock", Focus::Protocol, &["clock"]),
+            Scenario::new("compaction", Focus::Compaction, &["power-loss"]),
         ],
         faults: names("kill partition power-loss restart-all clock move"),
         takes_large_data: true,
@@ -71,6 +72,7 @@ fn succeed(choice: TestChoice) -> SearchTestResult {
     SearchTestResult {
         verdict: Verdict::Valid,
         coverage: Some(coverage),
+        preload_rate: Some(2_000_000),
         ..SearchTestResult::new(0, choice, 0)
     }
 }
@@ -216,4 +218,58 @@ fn a_test_whose_trigger_never_fired_does_not_reach_its_scenario() {
     let missed = CoverageEntry::new(Requirement::TriggeredFault(None), RequirementScope::Run);
     tested.coverage.as_mut().unwrap().requirements.push(missed);
     assert!(!goal.is_reached_by(&tested));
+}
+
+/// A valid test of a system that compacts its files once it holds so many bytes.
+fn compact_at(threshold: u64, choice: TestChoice) -> SearchTestResult {
+    let has_compacted = matches!(choice.magnitude, Some(Magnitude::Volume(size)) if size >= threshold);
+    let entry = CoverageEntry {
+        observed: u64::from(has_compacted),
+        ..CoverageEntry::new(Requirement::Compaction, RequirementScope::Optional)
+    };
+    let mut tested = succeed(choice);
+    tested.coverage.as_mut().unwrap().requirements.push(entry);
+    tested
+}
+
+fn compaction_volumes(tests: &[SearchTestResult]) -> Vec<Magnitude> {
+    let own = tests.iter().filter(|tested| tested.choice.scenario == "compaction");
+    own.filter_map(|tested| tested.choice.magnitude).collect()
+}
+
+#[test]
+fn a_system_that_has_not_compacted_gets_the_largest_volume_in_the_first_round() {
+    let tests = search(7, limits, |choice| compact_at(64_000_000, choice));
+    assert_eq!(compaction_volumes(&tests), [Magnitude::Volume(80_000_000)]);
+}
+
+#[test]
+fn a_slow_preload_limits_the_volume() {
+    let slow = |choice| SearchTestResult { preload_rate: Some(50_000), ..compact_at(64_000_000, choice) };
+    assert_eq!(compaction_volumes(&search(7, limits, slow)), [Magnitude::Volume(8_000_000)]);
+}
+
+#[test]
+fn a_volume_that_causes_no_compaction_is_tried_only_once() {
+    assert_eq!(compaction_volumes(&search(40, limits, |choice| compact_at(u64::MAX, choice))).len(), 1);
+}
+
+#[test]
+fn a_system_that_compacts_in_ordinary_tests_needs_no_volume_for_it() {
+    assert_eq!(compaction_volumes(&search(40, limits, succeed)), []);
+}
+
+#[test]
+fn another_variant_of_its_kind_is_no_evidence_for_a_declared_variant() {
+    let goal = Goal::Fault("disk:flip".to_owned());
+    let with = |faults| succeed(TestChoice { faults: names(faults), ..TestChoice::default() });
+    assert!(goal.is_reached_by(&with("disk:flip")));
+    assert!(!goal.is_reached_by(&with("disk:truncate")));
+}
+
+#[test]
+fn a_declared_variant_must_take_effect() {
+    let choice = TestChoice { faults: names("disk:flip"), ..TestChoice::default() };
+    let missed = SearchTestResult { choice, ..succeed(TestChoice::default()) };
+    assert!(!Goal::Fault("disk:flip".to_owned()).is_reached_by(&missed));
 }

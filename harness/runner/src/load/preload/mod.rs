@@ -63,10 +63,11 @@ impl<'w> Preloader<'w> {
     }
 
     /// Writes about `bytes` of values that do not compress. `limit` is the longest wait for a cluster that does not serve.
+    /// Returns the rate at which the system accepted them, in bytes per second.
     ///
     /// # Errors
     /// Fails if the system does not store such values.
-    pub(crate) async fn write(&self, bytes: u64, limit: Duration) -> Result<(), PreloadError> {
+    pub(crate) async fn write(&self, bytes: u64, limit: Duration) -> Result<u64, PreloadError> {
         // A small number comes first, so that a cluster that does not serve yet is not taken for one that refuses large values.
         // A short text then shows that the client and the system preserve text, so that a changed value is the system's fault.
         let mut first = Writer::new(self.world, self.timeout);
@@ -79,7 +80,10 @@ impl<'w> Preloader<'w> {
             self.acknowledged.borrow_mut().push(NUMBER_KEY);
         }
 
-        let Err(error) = self.write_large(&mut first, bytes, limit).await else { return Ok(()) };
+        let begun = Instant::now();
+        let Err(error) = self.write_large(&mut first, bytes, limit).await else {
+            return Ok((bytes as f64 / begun.elapsed().as_secs_f64()) as u64);
+        };
         // The watchdog does not run yet, so even a node that counts on it stays down.
         if let Some(node) = self.world.nodes.iter().find(|node| self.world.has_died(**node)) {
             return Err(PreloadError::Exited(*node));
