@@ -54,6 +54,8 @@ const WRITE_ONCE_KEYS: f64 = 800.0;
 const TAIL_MS: u64 = 2_000;
 /// How long a queue may take to redeliver the messages of a failed consumer. Visibility timeouts of up to two minutes are common.
 const REDELIVERY_TIME: Duration = Duration::from_secs(150);
+/// The time for an agenda assumes the longest form of each fault. From this length on, that leaves room for random faults too.
+const SPACIOUS_AGENDA_MS: u64 = 25_000;
 /// A slower system gets shorter faults after its first failover, so that its default test takes about this time.
 const LONG_TEST_MS: u64 = 360_000;
 
@@ -104,7 +106,8 @@ pub(crate) fn time_limit(plan: &TestPlan, subject: &ClusterUnderTest, profile: &
         let longest_ms = LONG_TEST_MS.max(needed.failover_ms.unwrap_or(u64::MAX).saturating_mul(4));
         needed_ms = needed_ms.min(longest_ms.max(needed.required_ms.saturating_mul(5) / 4));
     }
-    if profile.agenda == GuaranteedFaults::Brief && (!profile.is_hurried() || profile.fixed_ms.is_some()) {
+    let has_room = profile.fixed_ms.is_none() && (profile.is_hurried() || needed_ms >= SPACIOUS_AGENDA_MS);
+    if profile.agenda == GuaranteedFaults::Brief && !has_room {
         // A brief agenda may be empty, and it is followed by at least one random fault.
         needed_ms += profile.fixed_ms.unwrap_or(pace.long_fault_ms() / 2) + pace.planned_recovery_ms();
         needed_ms = needed_ms.saturating_mul(10) / 9;

@@ -55,6 +55,8 @@ pub(crate) struct Scenario {
     pub first_tests: usize,
     /// Whether a search must run it to be valid.
     pub is_required: bool,
+    /// Whether its first test comes after all tests that a valid verdict needs.
+    pub can_wait: bool,
 }
 
 /// What the tests of a scenario exercise, which determines the magnitudes that grow from one test to the next.
@@ -88,6 +90,7 @@ impl Scenario {
             weight: 1,
             first_tests: 1,
             is_required: false,
+            can_wait: false,
         }
     }
 
@@ -200,13 +203,17 @@ fn sparse(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
         }
     }
     if let Some(main) = first_allowed(allowed, &[Preset::Blackouts.name(), "power-loss"]) {
-        scenarios.push(Scenario::new("compaction", Focus::Compaction, &[main]));
+        scenarios
+            .push(Scenario { can_wait: true, ..Scenario::new("compaction", Focus::Compaction, &[main]) });
     }
 
     // Long outages are optional, so they come last. But roles depend on each other in ways that no other scenario tests, and
     // the wait for a stuck one can take minutes.
-    let position = if allowed.cluster.subject.groups.len() > 1 { 0 } else { scenarios.len() };
-    scenarios.splice(position..position, outages(allowed));
+    if allowed.cluster.subject.groups.len() > 1 {
+        scenarios.splice(..0, outages(allowed));
+    } else {
+        scenarios.extend(outages(allowed).map(|scenario| Scenario { can_wait: true, ..scenario }));
+    }
     scenarios
 }
 

@@ -23,8 +23,8 @@ use crate::run::{CoveredWorkload, Focus, Scenario, TestSpace};
 
 /// How often a goal is tried ahead of its turn. A fault that can never take effect must not use up the budget.
 const MAX_EARLY_ATTEMPTS: usize = 2;
-/// The most faults that a test adds to its scenario. Each of them makes the test longer.
-const MAX_ADDED_FAULTS: usize = 2;
+/// The most faults that a test adds to its scenario. Each makes the test longer, but costs less than a test of its own.
+const MAX_ADDED_FAULTS: usize = 4;
 /// A long test counts as one ordinary test for each so many seconds.
 const SECONDS_PER_TEST: u64 = 20;
 /// A common multiple of all weights, which keeps the shares whole numbers.
@@ -89,7 +89,7 @@ impl Planner<'_> {
         }
     }
 
-    /// A scenario that still owes something, or else the one that is furthest behind its share.
+    /// An urgent scenario, or else the one that is furthest behind its share.
     fn scenario(&self) -> &Scenario {
         let possible = self.space.scenarios.iter().filter(|scenario| match scenario.focus {
             Focus::Outage => self.limits.may_choose_times,
@@ -98,7 +98,9 @@ impl Planner<'_> {
         });
         let urgent = possible.clone().filter(|scenario| self.is_urgent(scenario));
         let scenario = urgent
-            .min_by_key(|scenario| self.attempts_of(scenario).count() / scenario.first_tests)
+            .min_by_key(|scenario| {
+                (scenario.can_wait, self.attempts_of(scenario).count() / scenario.first_tests)
+            })
             .or_else(|| possible.min_by_key(|scenario| self.share_after_next(scenario)));
         scenario.expect("every space has a scenario that is always possible")
     }
@@ -106,6 +108,7 @@ impl Planner<'_> {
     /// Whether a scenario is required and has not been run successfully, or has a fault that has never taken effect.
     fn is_urgent(&self, scenario: &Scenario) -> bool {
         let count = self.attempts_of(scenario).count();
+        // These cover magnitudes that no other scenario reaches early, so they get one test in the first round.
         if matches!(scenario.focus, Focus::Outage | Focus::Compaction) {
             return count == 0;
         }

@@ -40,7 +40,7 @@ fn space() -> TestSpace {
             Scenario { adds: names("kill:one"), ..Scenario::new("long-outage", Focus::Outage, &[]) },
             Scenario { companions: Vec::new(), ..required("steady", Focus::Age, &[], "") },
             Scenario::new("clock", Focus::Protocol, &["clock"]),
-            Scenario::new("compaction", Focus::Compaction, &["power-loss"]),
+            Scenario { can_wait: true, ..Scenario::new("compaction", Focus::Compaction, &["power-loss"]) },
         ],
         faults: names("kill partition power-loss restart-all clock move"),
         takes_large_data: true,
@@ -272,4 +272,17 @@ fn a_declared_variant_must_take_effect() {
     let choice = TestChoice { faults: names("disk:flip"), ..TestChoice::default() };
     let missed = SearchTestResult { choice, ..succeed(TestChoice::default()) };
     assert!(!Goal::Fault("disk:flip".to_owned()).is_reached_by(&missed));
+}
+
+#[test]
+fn an_optional_scenario_waits_for_the_second_attempt_at_a_fault() {
+    let mut tests = search(9, limits, |choice| {
+        let mut tested = miss_clock(choice);
+        let entry = CoverageEntry::new(Requirement::Compaction, RequirementScope::Optional);
+        tested.coverage.as_mut().unwrap().requirements.push(entry);
+        tested
+    });
+    tests.retain(|tested| ["clock", "compaction"].contains(&tested.choice.scenario.as_str()));
+    let order = Vec::from_iter(tests.iter().map(|tested| tested.choice.scenario.as_str()));
+    assert_eq!(order[..3], ["clock", "clock", "compaction"]);
 }
