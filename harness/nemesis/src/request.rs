@@ -56,6 +56,11 @@ impl RequestedFault {
         Self { kind, custom: None, role: None, variant: None }
     }
 
+    /// Creates a request for stalls of single threads.
+    pub fn stalls() -> Self {
+        Self { variant: Some(crate::Pause::THREAD.to_owned()), ..Self::new(FaultKind::Pause) }
+    }
+
     /// Returns the request that a scheduled fault would satisfy, ignoring its role.
     pub fn satisfied_by(timed: &TimedFault) -> Self {
         let kind = timed.fault.kind();
@@ -68,7 +73,9 @@ impl RequestedFault {
         timed.fault.kind() == self.kind
             && self.custom.as_deref().is_none_or(|name| name == timed.fault.name())
             && (self.role.is_none() || timed.group == self.role)
-            && (self.variant.is_none() || timed.variant == self.variant)
+            && (self.variant.is_none()
+                || timed.variant == self.variant
+                || timed.fault.evidence_name() == self.to_string())
     }
 }
 

@@ -125,15 +125,10 @@ fn add_faults(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEnt
 
 /// Names the variant of a request that only stalls of single threads satisfy, because they are no evidence for a paused node.
 fn with_stall_variant(requested: RequestedFault, faults: &[TimedFault]) -> RequestedFault {
-    let is_stall =
-        |timed: &&TimedFault| matches!(&timed.fault, Fault::Pause(pause) if pause.stall_ms.is_some());
-    let matching = Vec::from_iter(faults.iter().filter(|timed| requested.matches(timed)));
-    match matching.first() {
-        Some(first) if matching.iter().all(is_stall) && requested.role.is_none() => {
-            RequestedFault { variant: first.variant.clone(), ..requested }
-        }
-        _ => requested,
-    }
+    let stalls = RequestedFault::stalls();
+    let count = |request: &RequestedFault| faults.iter().filter(|timed| request.matches(timed)).count();
+    let has_only_stalls = count(&stalls) > 0 && count(&stalls) == count(&requested);
+    if requested == RequestedFault::new(FaultKind::Pause) && has_only_stalls { stalls } else { requested }
 }
 
 pub(super) fn is_transient_disk_error(timed: &TimedFault) -> bool {

@@ -288,6 +288,15 @@ fn the_summary_names_a_crash_point_that_was_reached() {
 }
 
 #[test]
+fn stalled_threads_are_not_listed_as_a_pause() {
+    let stalls = TimedFault::new(10_000, 1_000, Pause { targets: node(1), stall_ms: Some(20) });
+    let entries = Run::new(vec![stalls], &[(1, 1)]).coverage().requirements;
+    let is_met = |fault| entries.iter().any(|entry| entry.requirement == fault && entry.is_met());
+    assert!(is_met(Requirement::Fault(RequestedFault::stalls())));
+    assert!(!is_met(Requirement::Fault(RequestedFault::new(FaultKind::Pause))));
+}
+
+#[test]
 fn a_rolling_restart_is_no_evidence_for_an_upgrade() {
     let upgrade = |at_ms, to| TimedFault::new(at_ms, 1, Upgrade { targets: node(1), to, when: None });
     let mut run = Run::new(vec![upgrade(10_000, Some(Version::New)), upgrade(20_000, None)], &[(1, 1)]);
