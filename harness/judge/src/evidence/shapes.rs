@@ -40,12 +40,20 @@ struct Tally {
     committed: u64,
 }
 
+impl Tally {
+    /// How many of so many transactions would commit at the same rate. `None` if this tally is empty.
+    fn expected_of(self, invoked: u64) -> Option<u64> {
+        (invoked * self.committed).checked_div(self.invoked)
+    }
+}
+
 /// The transactions since the last commit of one shape.
 #[derive(Clone, Copy, Default)]
 struct SinceCommit {
     shaped: Tally,
     others: Tally,
-    has_committed: bool,
+    /// The transactions of the shape up to and including its last commit.
+    earlier: Tally,
     /// Whether the most recent other transaction received a response, which shows that the system was up.
     is_serving: bool,
 }
@@ -72,16 +80,19 @@ impl ShapeEvidence {
         for (since, (_, has_shape)) in self.shapes.iter_mut().zip(SHAPES) {
             let is_shaped = operation.input.as_array().is_some_and(|steps| has_shape(steps));
             if is_shaped && operation.outcome == Outcome::Ok {
-                *since = SinceCommit { has_committed: true, ..SinceCommit::default() };
+                let invoked = since.earlier.invoked + since.shaped.invoked + 1;
+                let earlier = Tally { invoked, committed: since.earlier.committed + 1 };
+                *since = SinceCommit { earlier, ..SinceCommit::default() };
                 continue;
             }
+            let has_committed = since.earlier.committed > 0;
             // While one commit waits for a slow disk, a serializable store may abort everything that conflicts with it.
-            if since.has_committed && operation.invoked_ns < self.stalled_until_ns {
+            if has_committed && operation.invoked_ns < self.stalled_until_ns {
                 continue;
             }
             if !is_shaped {
                 since.is_serving = operation.received_response();
-            } else if since.has_committed && !since.is_serving && !operation.received_response() {
+            } else if has_committed && !since.is_serving && !operation.received_response() {
                 // A load may end in an outage. That the final reads commit afterwards says nothing about the shape.
                 continue;
             }
@@ -107,11 +118,11 @@ impl ShapeEvidence {
 
     /// Makes the verdict unknown if all transactions of one shape failed, or all from some time on, while others committed.
     pub fn judge(&self, judgement: &mut Judgement) {
-        for (SinceCommit { shaped, others, has_committed, .. }, (what, _)) in
-            self.shapes.into_iter().zip(SHAPES)
-        {
-            let expected = (shaped.invoked * others.committed).checked_div(others.invoked).unwrap_or(0);
-            let (enough, last) = if has_committed {
+        for (SinceCommit { shaped, others, earlier, .. }, (what, _)) in self.shapes.into_iter().zip(SHAPES) {
+            // Under contention, a shape may always have committed far less often than the others.
+            let like_others = others.expected_of(shaped.invoked).unwrap_or(0);
+            let expected = like_others.min(earlier.expected_of(shaped.invoked).unwrap_or(u64::MAX));
+            let (enough, last) = if earlier.committed > 0 {
                 (ENOUGH_EXPECTED_LATE_COMMITS, "last ")
             } else {
                 (ENOUGH_EXPECTED_COMMITS, "")
@@ -203,6 +214,11 @@ mod tests {
     #[test]
     fn early_commits_are_no_evidence_for_the_rest_of_the_run() {
         assert!(reasons(40, |at| at % 4 < 2 || at < 20)[0].starts_with("none of the last 70 transactions"));
+    }
+
+    #[test]
+    fn a_shape_that_always_commits_rarely_may_fail_many_times_in_a_row() {
+        assert_eq!(reasons(100, |at| at % 4 < 2 || (at < 240 && at % 40 < 4)), [""; 0]);
     }
 
     #[test]
