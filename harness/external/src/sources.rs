@@ -53,6 +53,14 @@ fn is_installed(path: &Path) -> bool {
     ["/usr", "/bin", "/sbin", "/lib", "/etc"].iter().any(|tree| path.starts_with(tree))
 }
 
+/// Returns the log of installations of the conda environment that contains a file, unless the project is in it too.
+fn conda_history(file: &Path, project: &Path) -> Option<PathBuf> {
+    let project = project.canonicalize().ok()?;
+    let file = file.canonicalize().ok()?;
+    let outside = file.ancestors().take_while(|directory| !project.starts_with(directory));
+    outside.map(|directory| directory.join("conda-meta/history")).find(|history| history.is_file())
+}
+
 fn file_name_bytes(path: &Path) -> &[u8] {
     path.file_name().unwrap_or_default().as_encoded_bytes()
 }
@@ -70,7 +78,7 @@ pub(crate) enum Origin {
     Source,
     /// A compiled program, or another binary file of the project.
     Binary,
-    /// A program in `PATH`, or a file of the operating system. Its references are not followed.
+    /// A program in `PATH`, or a file of the operating system or of a conda environment. Its references are not followed.
     Installed,
 }
 
@@ -192,8 +200,15 @@ impl Sources {
                 return None;
             }
             let is_in_project = self.roots.iter().any(|root| file.starts_with(root));
-            let origin =
-                if is_installed(&file) && !is_in_project { Origin::Installed } else { self.follow(&file) };
+            let origin = if is_installed(&file) && !is_in_project {
+                Origin::Installed
+            } else if let Some(history) = conda_history(&file, &self.roots[0]) {
+                // The libraries of an environment would take minutes to search. Its history changes whenever they do.
+                self.found.insert(history, Origin::Installed);
+                Origin::Installed
+            } else {
+                self.follow(&file)
+            };
             self.found.insert(file, origin);
         }
         (self.entries <= MAX_ENTRIES).then_some(self.found)

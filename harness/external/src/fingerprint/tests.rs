@@ -104,6 +104,13 @@ fn an_installed_program_counts_only_on_this_machine() {
 }
 
 #[test]
+fn the_history_of_a_conda_environment_stands_in_for_its_libraries() {
+    let files = [("env/conda-meta/history", ""), ("env/bin/server", "\0../lib"), ("env/lib/libicu.so", "\0")];
+    let project = Project::new("node.command = 'env/bin/server {listen}'", &files);
+    project.assert_notices(&["env/bin/server", "env/conda-meta/history"], &["env/lib/libicu.so"]);
+}
+
+#[test]
 fn the_build_context_and_the_mounts_of_a_compose_file_count() {
     let services = "services: {db: {build: ./db, volumes: ['./db.json:/db.json:ro']}}";
     let project = Project::new(
