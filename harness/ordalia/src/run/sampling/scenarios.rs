@@ -199,7 +199,11 @@ fn sparse(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
 
     for name in tolerated.iter().map(String::as_str) {
         if !RESTARTS.contains(&name) && !links.contains(&name) {
-            scenarios.push(led_by(name, tolerated));
+            // It costs less to cover a fault in a test that is required anyway.
+            let can_wait = scenarios
+                .iter()
+                .any(|other| other.is_required && other.adds.iter().any(|added| added == name));
+            scenarios.push(Scenario { can_wait, ..led_by(name, tolerated) });
         }
     }
     if let Some(main) = first_allowed(allowed, &[Preset::Blackouts.name(), "power-loss"]) {
@@ -250,7 +254,7 @@ pub(super) fn declares_corruption(allowed: &Allowed<'_>) -> bool {
     allowed.variants().get(FaultKind::Disk.name()).into_iter().flatten().any(|name| name == CORRUPTION)
 }
 
-/// The scenario of a fault that no other scenario has. There it meets partitions and restarts.
+/// The scenario of a fault that leads no other scenario. There it meets partitions and restarts.
 fn led_by(name: &str, tolerated: &[String]) -> Scenario {
     if name == FaultKind::Disk.name() {
         return Scenario::new(name, Focus::MultiPage, &[name]).adding(&["power-loss", "kill"], tolerated);
