@@ -54,10 +54,12 @@ impl World<'_> {
                 }
                 let directory = launch.data_directory.clone();
                 let Ok(listing) = spawn_blocking(move || list(&directory)).await else { continue };
-                // Faults change the files of a node that is down, so both listings must belong to one process.
+                // Faults change the files of a node that is down, so both listings must belong to one process. A
+                // snapshot during a shutdown is not the code in question either.
                 if let Some((earlier_pid, before)) = earlier.get(&node)
                     && *earlier_pid == pid
                     && self.placement.pid(node) == Some(pid)
+                    && !self.holds.is_down(node)
                     && has_discarded_data(before, &listing)
                 {
                     self.compaction.0.store(true, Relaxed);
