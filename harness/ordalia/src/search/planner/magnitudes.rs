@@ -99,7 +99,7 @@ impl Planner<'_> {
             return None;
         }
         // Until a preload has shown how fast the system is, only the smallest volume is safe.
-        let rate = self.attempts.iter().filter_map(|attempt| attempt.result?.preload_rate).max();
+        let rate = self.median_preload_rate();
         let is_possible = |size: u64| {
             let seconds = rate.map_or(0, |rate| size / rate.max(1));
             (rate.is_some() || size == VOLUME_BYTES[0])
@@ -108,6 +108,14 @@ impl Planner<'_> {
                 && !self.has_exceeded(|past| matches!(past, Magnitude::Volume(own) if own <= size))
         };
         VOLUME_BYTES.into_iter().take(level + 1).rfind(|size| is_possible(*size)).map(Magnitude::Volume)
+    }
+
+    /// The median rate of the preloads so far, in bytes per second. Most of them are brief, so their rates vary widely.
+    fn median_preload_rate(&self) -> Option<u64> {
+        let mut rates =
+            Vec::from_iter(self.attempts.iter().filter_map(|attempt| attempt.result?.preload_rate));
+        rates.sort_unstable();
+        rates.get(rates.len() / 2).copied()
     }
 
     /// Whether a test with a matching magnitude has exceeded a limit of the system.
