@@ -152,7 +152,8 @@ fn a_gate_resumes() {
 fn a_search_resumes() {
     let directory = results();
     let here = directory.path();
-    let command = "search raft-kv -w register -n 3 -t 1s -r 100 -j 1 --faults none --seed 0 --json";
+    let command =
+        "search raft-kv -w register -n 3 -t 1s -r 100 -j 1 --faults none --preload none --seed 0 --json";
     kill_repeatedly(here, command);
 
     // A search has no last test, so its journal must have the seeds from the first one on.
