@@ -239,6 +239,11 @@ mod tests {
     }
 
     #[test]
+    fn a_failure_of_the_first_start_precedes_every_fault() {
+        assert_eq!(suspect_of_write_at(0, Finding::FIRST_START, &[("n1", 500)]), None);
+    }
+
+    #[test]
     fn a_power_loss_that_discarded_far_more_is_preferred() {
         assert_eq!(suspect(LinearizabilityFailure::LOST_WRITE, &[("n1", 270), ("n3", 122_589)]), 1);
     }

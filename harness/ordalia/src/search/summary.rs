@@ -256,6 +256,13 @@ mod tests {
     }
 
     #[test]
+    fn a_declared_request_that_no_workload_sends_leaves_the_verdict_unknown() {
+        let expected = Expected { goals: [Goal::Request("scan".into())].into(), ..Expected::default() };
+        let searched = SearchSummary::new(&[valid(1, true)], &expected, false, &[]);
+        assert_eq!(searched.verdict, Verdict::Unknown);
+    }
+
+    #[test]
     fn a_violation_counts_although_the_search_was_interrupted() {
         let found = SearchTestResult { verdict: Verdict::Invalid, ..valid(0, false) };
         assert_eq!(searched(&[found], true).verdict, Verdict::Invalid);

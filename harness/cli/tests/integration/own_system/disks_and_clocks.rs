@@ -175,6 +175,15 @@ fn a_node_may_exit_on_a_transient_error_but_not_ignore_it() {
 #[needs("python3")]
 #[nightly]
 #[test]
+fn a_node_may_exit_some_time_after_a_transient_error() {
+    let keeper =
+        Keeper::under_repeated(r#""kind":"disk","fault":{"failed-write":{"skip":0}}"#, &[(200, 1_200)]);
+    keeper.run("--flaw exits-later", 0, "VALID");
+}
+
+#[needs("python3")]
+#[nightly]
+#[test]
 fn a_transient_error_that_no_call_receives_has_no_effect() {
     Keeper::under(FAILED_SYNC).run("--in elsewhere", 2, "had no effect");
 }

@@ -52,7 +52,7 @@ def serve():
     if os.path.exists(LOG):
         for line in open(LOG):
             apply(json.loads(line))
-    signal.signal(signal.SIGTERM, shut_down)
+    signal.signal(signal.SIGTERM, signal.SIG_IGN if FLAW == "no-shutdown" else shut_down)
     socketserver.ThreadingTCPServer.allow_reuse_address = True
     socketserver.ThreadingTCPServer((HOST, int(PORT)), Handler).serve_forever()
 

@@ -82,6 +82,9 @@ def put(key, value):
         elif flaw == "turns-read-only":
             log.close()
             raise
+        elif flaw == "exits-later":
+            threading.Timer(1.5, os._exit, [1]).start()
+            raise
         elif flaw != "ignores-errors":
             os._exit(1)
     values[key] = value

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use ordalia_tiers::{needs, second_tier};
+use ordalia_tiers::{needs, nightly, second_tier};
 use tempfile::TempDir;
 
 use crate::support::{Background, ROOT, eventually, expect_in, json, ordalia, results};
@@ -181,6 +181,14 @@ fn a_search_starts_over_if_its_program_has_changed() {
     fs::write(here.join("fixed.py"), "raise SystemExit(3)").unwrap();
     let (status, said) = crate::support::command_in(here, &format!("{command} 501ms"));
     assert!(status != 0 && said.contains("fixed.py has changed"), "{said}");
+}
+
+#[needs("python3")]
+#[nightly]
+#[test]
+fn a_busy_partition_takes_effect_on_real_processes() {
+    let command = "run python-kv.toml -n 2 --faults partition:busy -t 6s -r 100 -c 24 --keys 1 --seed 2";
+    expect_in(example().path(), &format!("{command} --server fixed.py"), 0, "VALID");
 }
 
 #[second_tier]

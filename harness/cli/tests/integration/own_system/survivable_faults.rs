@@ -38,6 +38,13 @@ fn a_shutdown_straight_after_recovery_exposes_it_too() {
 #[needs("python3")]
 #[nightly]
 #[test]
+fn a_forced_stop_is_no_clean_restart() {
+    expect_run("no-shutdown", "upgrade:idle-restart", 2, "was killed instead");
+}
+
+#[needs("python3")]
+#[nightly]
+#[test]
 fn a_correct_service_and_client_pass_these_faults() {
     expect_run("none", "client-cut:lost-response,client-cut:reset,upgrade:idle-restart", 0, "VALID");
 }
