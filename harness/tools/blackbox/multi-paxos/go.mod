@@ -1,0 +1,3 @@
+module multi-paxos
+
+go 1.19
