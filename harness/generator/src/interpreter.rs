@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_history::verdict::{FinalReadResults, LivenessProbeResults, operation_kind};
+use ordalia_history::verdict::{FinalReadResults, LivenessProbeResults, probe_kind};
 use ordalia_history::{Event, EventType, Process, Value};
 use ordalia_node::NodeId;
 
@@ -318,7 +318,7 @@ impl<'g> Interpreter<'g> {
         self.update(time + self.phase_start, &event);
 
         // Remember each kind of operation with the lowest thread that invoked it, for the probe.
-        let kind_name = operation_kind(op.f, &op.value);
+        let kind_name = probe_kind(op.f, &op.value);
         let kind = self.kinds.entry(kind_name).or_insert(InvokedKind { f: op.f, thread });
         kind.thread = kind.thread.min(thread);
         InterpreterAction::Invoke(Box::new(Invocation { thread, process, op, event, node }))

@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::verdict::{
-    LivenessProbeOutcomes, LivenessProbeResults, NodeLivenessResults, operation_kind,
+    LivenessProbeOutcomes, LivenessProbeResults, NodeLivenessResults, probe_kind,
 };
 use ordalia_history::{Event, EventType, OpError};
 use ordalia_node::{ErrorCode, NodeGroup, NodeId};
@@ -176,7 +176,7 @@ impl<'w> LivenessProbe<'w> {
             visit = Visit { node: self.node_after(visit.node), ..Visit::default() };
         }
         visit.operations += 1;
-        visit.open = Some(operation_kind(op.f, &op.value));
+        visit.open = Some(probe_kind(op.f, &op.value));
         self.visits.insert(thread, visit);
     }
 

@@ -51,7 +51,7 @@ impl LivenessProbeOutcomes {
 pub struct NodeLivenessResults {
     /// The node name, such as `n2`.
     pub name: String,
-    /// The outcomes by [operation type](crate::verdict::operation_kind). Types that were not sent to the node
+    /// The outcomes by [operation type](crate::verdict::probe_kind). Types that were not sent to the node
     /// are absent.
     pub attempts: BTreeMap<String, LivenessProbeOutcomes>,
 }
@@ -79,7 +79,7 @@ impl NodeLivenessResults {
 pub struct LivenessProbeResults {
     /// How long the probe took, in nanoseconds.
     pub took_ns: u64,
-    /// The [operation types](crate::verdict::operation_kind) that must succeed. If empty, any operation is
+    /// The [operation types](crate::verdict::probe_kind) that must succeed. If empty, any operation is
     /// sufficient.
     pub kinds: BTreeSet<String>,
     /// Whether the target declares that nodes may reject requests that another node serves. If so, each node

@@ -10,8 +10,8 @@ use ordalia_history::verdict::details::Details;
 use ordalia_history::verdict::text::{many, one_line, shorten};
 use ordalia_history::verdict::wording::{at, describe, listed, node, span};
 use ordalia_history::verdict::{
-    Judgement, LivenessProbeOutcomes, LivenessProbeResults, Message, NodeLivenessResults, OperationSource,
-    Verdict, message, operation_kind,
+    Judgement, LivenessProbeOutcomes, LivenessProbeResults, MULTI_KEY_TXN, Message, NodeLivenessResults,
+    OperationSource, Verdict, WRITING_TXN, message, probe_kind,
 };
 use ordalia_history::{Operation, Outcome};
 use serde::{Deserialize, Serialize};
@@ -43,8 +43,12 @@ pub(super) fn judge_probe(
     judgement: &mut Judgement,
 ) {
     let failing: Vec<&str> = probed.failing_kinds().collect();
-    let (proven, untried): (Vec<&str>, Vec<&str>) =
+    let (mut proven, untried): (Vec<&str>, Vec<&str>) =
         failing.iter().partition(|kind| probed.attempts_of(kind).always_failed());
+    // If not even simple transactions commit, a finding about the others adds nothing.
+    if proven.contains(&WRITING_TXN) {
+        proven.retain(|kind| *kind != MULTI_KEY_TXN);
+    }
     for kind in proven {
         judge_kind(kind, probed, history, judgement);
     }
@@ -85,7 +89,7 @@ fn judge_kind(
     judgement: &mut Judgement,
 ) {
     let tried = failures(&probed.attempts_of(kind), probed);
-    let is_of_kind = |operation: &Operation| operation_kind(&operation.f, &operation.input) == kind;
+    let is_of_kind = |operation: &Operation| probe_kind(&operation.f, &operation.input) == kind;
     match last_success(history, is_of_kind) {
         Some(last) => judgement.broken(
             KIND_NOT_RECOVERED,
@@ -192,7 +196,7 @@ fn attempts(node: &NodeLivenessResults, kind: Option<&str>) -> LivenessProbeOutc
 fn sent_to(node: &NodeLivenessResults, kind: Option<&str>) -> impl Fn(&Operation) -> bool {
     move |operation| {
         operation.node.as_deref() == Some(node.name.as_str())
-            && kind.is_none_or(|kind| operation_kind(&operation.f, &operation.input) == kind)
+            && kind.is_none_or(|kind| probe_kind(&operation.f, &operation.input) == kind)
     }
 }
 

@@ -38,7 +38,8 @@ def answer(node, body):
         return {"type": "error", "code": 11, "text": "not now"}
     writes = any(step[0] != "r" for step in body["txn"])
     is_long = len(body["txn"]) > 1
-    if writes and (defect == "aborts" or defect == "aborts-long" and is_long or defect == "read-only-after-restart" and restarted):
+    aborts_long = defect == "aborts-long" or defect == "aborts-long-after-restart" and restarted
+    if writes and (defect == "aborts" or aborts_long and is_long or defect == "read-only-after-restart" and restarted):
         return {"type": "error", "code": 30, "text": "conflict"}
     return transact(body["txn"])
 
