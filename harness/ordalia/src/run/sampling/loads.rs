@@ -9,11 +9,16 @@ use ordalia_store::plan::{Concurrency, DEFAULT_LOAD, HOT_LOAD, LoadProfile, Test
 use super::allowed::Allowed;
 use super::sampler::SettingSampler;
 use super::scenarios::STALLS;
+use crate::catalog::WorkloadDescriptor;
 
 /// The maximum number of clients. Many servers accept only a hundred connections by default.
 const MAX_CLIENTS: usize = 90;
 /// The maximum number of clients per node, if each client is a process.
 const MAX_PROGRAMS_PER_NODE: usize = 6;
+/// A transaction touches up to this many keys by default.
+const KEYS_PER_TRANSACTION: u64 = 4;
+/// So many keys keep most concurrent transactions apart, and each key is still read soon after it was written.
+const MAX_TRANSACTION_KEYS: u64 = 16;
 /// Values above this length, in bytes, need the default client timeout.
 const MAX_QUICK_VALUE_BYTES: u64 = 4_000;
 /// The client timeout of a calibration. A longer time until the first write is due to an election, rather than to one request.
@@ -81,6 +86,7 @@ fn ends_process(kind: FaultKind) -> bool {
 pub(super) fn sample_load(
     plan: &mut TestPlan,
     load: &LoadProfile,
+    workload: &WorkloadDescriptor,
     allowed: &Allowed<'_>,
     draws: SettingSampler,
 ) {
@@ -90,7 +96,8 @@ pub(super) fn sample_load(
         if info.has_client_programs { MAX_PROGRAMS_PER_NODE } else { MAX_CLIENTS.div_ceil(nodes) };
     let clients = draws.pick("clients", load.clients_per_node).map(|clients| clients.min(max_clients));
     plan.concurrency = plan.concurrency.or(clients.map(Concurrency::PerNode));
-    plan.keys = plan.keys.or(draws.pick("keys", load.keys));
+    plan.keys =
+        plan.keys.or(draws.pick("keys", load.keys).map(|keys| keys_for(keys, plan, &workload.requires)));
     let timeout = draws.millis("client-timeout", load.client_timeouts_ms);
     plan.client_timeout = plan.client_timeout.or(timeout.max(Some(shortest_timeout(plan))));
     if plan.preload.is_some_and(|preload| preload.0 > 0) && info.programs.is_empty() {
@@ -101,6 +108,17 @@ pub(super) fn sample_load(
     {
         plan.burst_period
             .get_or_insert(Duration::from_millis(span::in_ms(timeout).clamp(100, 60_000)) * timeouts);
+    }
+}
+
+/// Scales the number of keys for a workload with these requests. On a few keys, a store with locks runs one transaction at a
+/// time and aborts the others, so a fault would catch hardly any in flight. Without faults, conflicts are the point of the test.
+fn keys_for(keys: u64, plan: &TestPlan, requests: &[String]) -> u64 {
+    let has_faults = !matches!(plan.faults.as_deref(), Some("none" | STALLS));
+    if has_faults && requests.iter().any(|request| request == "txn") {
+        (keys * KEYS_PER_TRANSACTION).min(MAX_TRANSACTION_KEYS)
+    } else {
+        keys
     }
 }
 
@@ -121,5 +139,14 @@ mod tests {
         let first_write = Duration::from_millis(760);
         let plan = TestPlan { first_write_time: Some(first_write), ..TestPlan::default() };
         assert!(shortest_timeout(&plan) > first_write);
+    }
+
+    #[test]
+    fn transactions_get_more_keys_unless_the_test_is_about_contention() {
+        let keys = |faults: &str, request: &str| {
+            let plan = TestPlan { faults: Some(faults.to_owned()), ..TestPlan::default() };
+            keys_for(2, &plan, &[request.to_owned()])
+        };
+        assert_eq!([keys("churn", "txn"), keys("churn", "write"), keys(STALLS, "txn")], [8, 2, 2]);
     }
 }

@@ -170,7 +170,7 @@ pub(super) fn sample_plan(
     }
     // Reads are not aimed at one node in a Byzantine protocol, whose clients trust no single node.
     plan.targeted_reads |= load.targeted_reads && !allowed.cluster.scope.tolerates_byzantine();
-    sample_load(&mut plan, load, &allowed, draws);
+    sample_load(&mut plan, load, &workload, &allowed, draws);
 
     let mut plan = with_default_rate(plan, &workload);
     plan.rate = plan.rate.or(draws.pick("rate", load.rates).map(|rate| Rate(Some(rate.into()))));
