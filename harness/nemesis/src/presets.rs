@@ -1,12 +1,12 @@
 //! Presets: the mixes of moves that `--faults` can name.
 
-use crate::AllowedFaults;
 use crate::FaultKind::{
     self, Bandwidth, Crash, Delay, Duplicate, Hold, Kill, Loss, Membership, Partition, Pause, PowerLoss,
     Replay,
 };
 use crate::generate::dense::{Bout, Mix, bout};
 use crate::moves::Move;
+use crate::{AllowedFaults, SystemTiming};
 
 ordalia_node::named! {
     /// A named mix of moves, which provokes rare interleavings.
@@ -82,6 +82,12 @@ impl Preset {
         }
     }
 
+    /// The moves of the preset for a system with this timing.
+    pub(crate) fn mix_for(self, pace: Option<&SystemTiming>) -> &'static Mix {
+        let never_fails_over = pace.is_some_and(|pace| pace.failover_ms.is_none());
+        if self == Preset::Churn && never_fails_over { &BRIEF_CHURN } else { self.mix() }
+    }
+
     /// The moves of the preset.
     pub(crate) fn mix(self) -> &'static Mix {
         match self {
@@ -137,6 +143,17 @@ const CHURN: Mix = Mix {
     ],
     kinds: &[Partition],
     optional_kinds: &[Delay, Pause, Kill],
+};
+
+/// The churn of a system that never fails over. Such a system only waits during a long partition. Its bugs lie in the requests
+/// that a fault catches in flight, so the faults are brief, and the load resumes between them.
+const BRIEF_CHURN: Mix = Mix {
+    bouts: &[
+        bout(&[Move::Stall], 4, (70, 270)).with_gap(50).under(LATENCY),
+        bout(&[Move::Stall, Move::Stall, Move::Pause], 5, (70, 270)).with_gap(50),
+        bout(&[Move::Split, Move::Restart], 2, (70, 200)).with_gap(50).under(LATENCY),
+    ],
+    ..CHURN
 };
 
 const SUCCESSION: Mix = Mix {

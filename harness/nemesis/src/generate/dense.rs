@@ -220,6 +220,18 @@ mod tests {
     }
 
     #[test]
+    fn the_churn_of_a_system_without_failover_has_brief_partitions_with_gaps() {
+        let pace = Some(SystemTiming { failover_ms: None, ..SystemTiming::default() });
+        let profile = Profile { pace, ..Profile::parse("churn").unwrap() };
+        let mut faults = generate_for(1, &ClusterUnderTest::new(3), 60_000, &profile).faults;
+        faults.retain(|timed| timed.fault.kind() == FaultKind::Partition);
+        assert!(faults.len() > 40, "{}", faults.len());
+        for pair in faults.windows(2) {
+            assert!(pair[0].for_ms < 1_000 && pair[0].end_ms() < pair[1].at_ms, "{pair:?}");
+        }
+    }
+
+    #[test]
     fn the_cluster_may_recover_at_least_every_forty_election_timeouts() {
         let faults = minute("churn", 3, &[]);
         let mut waited_ms = 0;

@@ -117,7 +117,7 @@ fn complete(
             let pace = profile.pace.as_ref();
             let rng = Rng::new(seed, stream);
             faults.extend(lay_out(DenseBouts::new(
-                preset.mix(),
+                preset.mix_for(pace),
                 subject,
                 scope,
                 pace,

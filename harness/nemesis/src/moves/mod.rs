@@ -70,6 +70,8 @@ pub enum Move {
     Isolate,
     /// The actor only sends, or only receives.
     OneWay,
+    /// The actor's messages wait, in one direction or in both, and then arrive.
+    Stall,
     /// The actor loses one peer.
     CutLink,
     /// Nodes that do not vote are cut off from those that do.
@@ -162,6 +164,7 @@ impl MoveBuilder<'_> {
             Move::Latency => self.latency(span),
             Move::Isolate => self.isolate(span),
             Move::OneWay => self.cut_one_way(span),
+            Move::Stall => self.stall(span),
             Move::CutLink => self.cut_link(span),
             Move::CutNonVoters => self.cut_non_voters(span),
             Move::Strand => self.strand(span),

@@ -67,6 +67,18 @@ impl MoveBuilder<'_> {
         }
     }
 
+    pub(super) fn stall(&mut self, span: Span) {
+        let actor = self.actor();
+        let others = self.others(actor);
+        let (shape, links) = match self.rng.random_range(0..4) {
+            0 => (PartitionShape::OneWay, one_way(&[actor], &others)),
+            1 => (PartitionShape::OneWay, one_way(&others, &[actor])),
+            _ => (PartitionShape::One, both_ways(&[actor], &others)),
+        };
+        // Whatever the mode of the bout, the messages are held: only silence makes the sender time out.
+        self.add(span.with(Partition { shape, links, mode: CutMode::Drop, hub: None }));
+    }
+
     pub(super) fn cut_link(&mut self, span: Span) {
         let actor = self.actor();
         let second = self.actor();

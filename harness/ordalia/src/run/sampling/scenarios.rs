@@ -147,7 +147,11 @@ fn dense(allowed: &Allowed<'_>, slowest: Option<Duration>) -> Vec<Scenario> {
     let is_slow = slowest > Some(MAX_DENSE_TIME);
     let fails_over = allowed.plan.failover_time != Some(FailoverExpectation::Never)
         && is_replicated(&allowed.cluster.subject.groups, allowed.cluster.is_external);
-    let weight = if slowest > Some(MAX_QUICK_TIME) { 1 } else { 2 };
+    let mut weight = if slowest > Some(MAX_QUICK_TIME) { 1 } else { 2 };
+    // A cluster without failover has about half of the presets, so each gets twice the tests.
+    if !fails_over && allowed.nodes > 1 {
+        weight *= 2;
+    }
     let presets = [
         (Preset::Churn, Focus::Protocol, true, weight),
         (Preset::Blackouts, Focus::DenseStorage, !is_slow, weight),
