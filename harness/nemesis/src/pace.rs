@@ -4,6 +4,8 @@
 pub(crate) const ELECTION_MS: u64 = 300;
 /// The failover time of such a system.
 pub(crate) const TABLE_FAILOVER_MS: u64 = 2 * ELECTION_MS;
+/// The longest failover time of a quick system.
+const MAX_QUICK_FAILOVER_MS: u64 = 1_000;
 /// A fault up to this length is a blink for any system, such as a restart by a service manager.
 const BLINK_MS: u64 = 300;
 /// The longest fault of the tables.
@@ -66,6 +68,11 @@ impl SystemTiming {
     /// The time by which faults are measured: the failover time, but at least that for which the tables are written.
     pub(crate) fn unit_ms(&self) -> u64 {
         self.failover_ms.unwrap_or(0).max(TABLE_FAILOVER_MS)
+    }
+
+    /// Returns whether a fault never has to wait long for a failover, because that takes at most a second or never happens.
+    pub fn is_quick(&self) -> bool {
+        self.unit_ms() <= MAX_QUICK_FAILOVER_MS
     }
 
     /// Converts a duration of the tables. It stays on the same side of the failover time. The longest one becomes twice the failover

@@ -6,7 +6,9 @@ use std::fmt;
 use thiserror::Error;
 
 use crate::table::FaultTable;
-use crate::{AllowedFaults, ClusterUnderTest, CustomKind, FaultKind, GroupFault, Preset, UpgradeSupport};
+use crate::{
+    AllowedFaults, ClusterUnderTest, CustomKind, FaultKind, GroupFault, Preset, SystemTiming, UpgradeSupport,
+};
 
 /// Which faults happen, how often, and how long they last.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,7 +33,7 @@ pub struct Profile {
     pub fixed_ms: Option<u64>,
     /// The system's timing. If set, fault durations scale with its failover time, and most faults wait for it
     /// to recover.
-    pub pace: Option<crate::SystemTiming>,
+    pub pace: Option<SystemTiming>,
     /// The faults that the schedule must have.
     pub agenda: crate::GuaranteedFaults,
     /// Whether the seed chose the kinds, so that a schedule need not contain each of them.
@@ -89,10 +91,10 @@ impl Profile {
         is_required && self.kinds.get(&kind).is_some_and(|variants| variants.len() > 1)
     }
 
-    /// Whether this is one of many short tests of a system that never fails over. The number of recoveries then matters more
-    /// than the length of each outage.
+    /// Whether this is one of many short tests of a system that fails over quickly, or never. The number of recoveries then
+    /// matters more than the length of each outage.
     pub fn is_hurried(&self) -> bool {
-        self.is_randomized && self.pace.as_ref().is_some_and(|pace| pace.failover_ms.is_none())
+        self.is_randomized && self.pace.as_ref().is_some_and(SystemTiming::is_quick)
     }
 
     /// The default mean time between faults, in milliseconds.

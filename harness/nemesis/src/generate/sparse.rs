@@ -12,7 +12,7 @@ use super::agenda::{self, Item, Purpose};
 use super::timeline::{Bouts, Gap};
 use crate::definition::Weighted;
 use crate::moves::{SingleFaults, Span};
-use crate::pace::{ELECTION_MS, TABLE_LONGEST_MS};
+use crate::pace::{ELECTION_MS, Length, TABLE_LONGEST_MS};
 use crate::rng::Rng;
 use crate::{
     ClusterUnderTest, FaultKind, FaultRequest, PartitionShape, Profile, Schedule, SystemTiming, TimedFault,
@@ -170,7 +170,7 @@ impl<'a> SparseBouts<'a> {
                 None if self.profile.is_hurried() => MIN_KIND_MS,
                 None => self.pace.stretched_ms(TABLE_LONGEST_MS),
             };
-            let fault_ms = self.profile.fixed_ms.unwrap_or(self.hurried_ms(item.kind, longest_ms));
+            let fault_ms = self.profile.fixed_ms.unwrap_or(self.hurried_item_ms(item, longest_ms));
             agenda_ms = agenda_ms.saturating_add(fault_ms).saturating_add(self.longest_gap_ms());
             if item.is_required() {
                 required_ms =
@@ -256,7 +256,7 @@ impl<'a> SparseBouts<'a> {
                 (row, self.sample_duration_ms(row).max(MIN_KIND_MS))
             }
         };
-        let drawn_ms = self.hurried_ms(item.kind, drawn_ms);
+        let drawn_ms = self.hurried_item_ms(item, drawn_ms);
 
         // The spare time is shared with the failovers that are still to come, and in a packed agenda with all later items.
         let is_sharing = |later: &&Item| later.purpose == Purpose::Failover || self.packed_gap_ms.is_some();
@@ -295,7 +295,15 @@ impl<'a> SparseBouts<'a> {
         self.place(room, self.hurried_ms(kind, for_ms), kind, row)
     }
 
-    /// Shortens a fault that only keeps nodes down, in a test that has no failover to wait for.
+    /// Shortens an item of a hurried test. One that must outlast a failover gets the shortest length that does.
+    fn hurried_item_ms(&self, item: &Item, for_ms: u64) -> u64 {
+        match item.form {
+            Some((_, length @ Length::Above(_))) if self.profile.is_hurried() => length.range_ms().0,
+            _ => self.hurried_ms(item.kind, for_ms),
+        }
+    }
+
+    /// Shortens a fault that only keeps nodes down, in a hurried test.
     fn hurried_ms(&self, kind: FaultKind, for_ms: u64) -> u64 {
         let is_shortened = self.profile.is_hurried()
             && kind != FaultKind::Disk

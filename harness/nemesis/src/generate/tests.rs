@@ -515,3 +515,30 @@ fn a_restart_follows_the_last_required_disk_error() {
         assert_eq!(next.fault.kind(), FaultKind::PowerLoss, "seed {seed}");
     }
 }
+
+/// A test of a search in a system with this failover time.
+fn searching(faults: &str, failover_ms: u64) -> Profile {
+    Profile {
+        pace: Some(SystemTiming { failover_ms: Some(failover_ms), ..SystemTiming::default() }),
+        agenda: GuaranteedFaults::Brief,
+        is_randomized: true,
+        needs_failover: true,
+        interval_ms: 700,
+        ..Profile::parse(faults).unwrap()
+    }
+}
+
+#[test]
+fn a_search_of_a_quick_system_needs_little_time_for_each_kind() {
+    let profile = searching("kill,restart-all,power-loss", 300);
+    let agenda_ms = needed_ms(&ClusterUnderTest::electing(3), &profile).agenda_ms;
+    assert!(agenda_ms < 8_000, "{agenda_ms}");
+}
+
+#[test]
+fn a_search_of_a_quick_system_does_not_shorten_its_failover() {
+    for seed in 0..20 {
+        let schedule = generate_for(seed, &ClusterUnderTest::electing(3), 10_000, &searching("kill", 1_000));
+        assert!(schedule.faults[0].for_ms >= 3_000, "seed {seed}");
+    }
+}

@@ -409,6 +409,15 @@ mod tests {
     }
 
     #[test]
+    fn a_long_agenda_gets_no_extra_time_for_random_faults() {
+        let plan = TestPlan { randomize: true, ..slow_system(&[]) };
+        let profile = timed_profile(Profile::parse("kill,partition").unwrap(), &plan);
+        let subject = ClusterUnderTest::new(3);
+        let agenda = Duration::from_millis(needed_ms(&subject, &profile).agenda_ms);
+        assert_eq!(time_limit(&plan, &subject, &profile), whole_seconds(agenda));
+    }
+
+    #[test]
     fn patient_clients_outlast_the_longest_fault_and_the_recovery() {
         let plan = fitted(&slow_system(&[]));
         let longest_ms = plan.pace().unwrap().long_fault_ms();

@@ -18,7 +18,7 @@ use loads::{load_for, sample_load};
 use ordalia_nemesis::Schedule;
 use ordalia_runner::placement::Site;
 use ordalia_runner::target::Target;
-use ordalia_store::plan::{FailoverExpectation, LoadProfile, PreloadSize, Rate, TestPlan};
+use ordalia_store::plan::{LoadProfile, PreloadSize, Rate, TestPlan};
 use sampler::SettingSampler;
 pub(crate) use scenarios::{CLEAN_RESTARTS, Focus, STALLS, Scenario, TRANSIENT_DISK_ERRORS};
 use scenarios::{CORRUPTION, declares_corruption, scenarios};
@@ -202,16 +202,16 @@ fn has_given_faults(plan: &TestPlan) -> bool {
 fn sample_faults(plan: &mut TestPlan, allowed: &Allowed<'_>, seed: u64) {
     let draws = SettingSampler(seed);
     if plan.schedule.is_none() {
-        // Long intervals give a new leader time to settle.
-        let has_failovers = plan.failover_time != Some(FailoverExpectation::Never);
-        let intervals = if has_failovers { FAULT_INTERVALS_MS } else { &FAULT_INTERVALS_MS[..1] };
+        // Long intervals give a new leader time to settle. A quick system has done so when it has recovered.
+        let is_quick = plan.pace().is_some_and(|pace| pace.is_quick());
+        let intervals = if is_quick { &FAULT_INTERVALS_MS[..1] } else { FAULT_INTERVALS_MS };
         plan.fault_interval = plan.fault_interval.or(draws.millis("fault-interval", intervals));
     }
     if has_given_faults(plan) {
         return;
     }
 
-    // Only a search has the time for long outages.
+    // Only a search has the time for long outages and large volumes.
     let mut scenarios = scenarios(allowed);
     scenarios.retain(|scenario| !matches!(scenario.focus, Focus::Outage | Focus::Compaction));
     let Scenario { needs, adds, .. } = &scenarios[(seed % scenarios.len() as u64) as usize];
