@@ -16,8 +16,8 @@ ordalia_node::named! {
         Figure8 = "figure-8",
         /// The membership changes during a partition.
         SplitChange = "split-change",
-        /// Rounds of a few election timeouts, each with up to three random moves.
-        Rounds = "rounds",
+        /// Steps of a few election timeouts, each with up to three random moves.
+        Mixed = "mixed",
         /// A deposed leader is re-elected, and receives responses from its earlier term.
         Comeback = "comeback",
         /// Partitions, one-way cuts and short pauses, back to back and under link latency.
@@ -47,8 +47,8 @@ impl Preset {
                 "removes nodes during a partition, so that both sides might believe they have a \
                  majority; finds unsafe membership changes"
             }
-            Preset::Rounds => {
-                "randomly combines partitions, restarts and message delays in rounds that last about \
+            Preset::Mixed => {
+                "randomly combines partitions, restarts and message delays in steps that last about \
                  one election; finds bugs in leader changes"
             }
             Preset::Comeback => {
@@ -93,7 +93,7 @@ impl Preset {
         match self {
             Preset::Figure8 => &FIGURE_8,
             Preset::SplitChange => &SPLIT_CHANGE,
-            Preset::Rounds => &ROUNDS,
+            Preset::Mixed => &MIXED,
             Preset::Comeback => &COMEBACK,
             Preset::Churn => &CHURN,
             Preset::Succession => &SUCCESSION,
@@ -209,7 +209,7 @@ const CATCH_UP: Mix = Mix {
 const TRIGGERS: Mix =
     Mix { bouts: &[bout(&[Move::AtTrigger], 1, (400, 700))], kinds: &[Kill], optional_kinds: &[Pause] };
 
-const ROUNDS: Mix = Mix {
+const MIXED: Mix = Mix {
     bouts: &[
         bout(&[Move::Split, Move::Elect, Move::Isolate], 3, (150, 400)),
         bout(&[Move::Random], 1, (100, 700)),

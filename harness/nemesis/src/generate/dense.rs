@@ -280,7 +280,7 @@ mod tests {
 
     #[test]
     fn random_moves_use_only_the_faults_that_the_target_claims() {
-        let faults = minute("rounds", 5, Preset::Rounds.mix().optional_kinds);
+        let faults = minute("mixed", 5, Preset::Mixed.mix().optional_kinds);
         assert!(faults.len() > 10);
         assert!(faults.iter().all(|timed| timed.fault.kind() == FaultKind::Partition));
     }

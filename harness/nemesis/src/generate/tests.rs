@@ -12,7 +12,7 @@ use crate::{
 
 #[test]
 fn same_arguments_give_the_same_bytes_and_other_seeds_other_schedules() {
-    let profile = Profile::parse("all,rounds,figure-8").unwrap();
+    let profile = Profile::parse("all,mixed,figure-8").unwrap();
     let text = |seed| generate_for(seed, &ClusterUnderTest::electing(5), 30_000, &profile).to_json();
     assert_eq!(text(7), text(7));
     assert_ne!(text(7), text(8));
@@ -52,7 +52,7 @@ fn two_groups(first: u16, all: u16) -> ClusterUnderTest {
 
 #[test]
 fn one_group_is_the_whole_cluster() {
-    let profile = Profile::parse("all,rounds,figure-8,triggers").unwrap();
+    let profile = Profile::parse("all,mixed,figure-8,triggers").unwrap();
     for seed in 0..10 {
         let whole = generate_for(seed, &ClusterUnderTest::electing(5), 30_000, &profile);
         assert_eq!(generate_for(seed, &two_groups(5, 5), 30_000, &profile).to_json(), whole.to_json());
@@ -167,7 +167,7 @@ fn the_triggers_mix_is_empty_for_a_target_without_triggers() {
 #[test]
 fn without_a_leader_no_fault_targets_the_leader() {
     let subject = ClusterUnderTest { groups: NodeGroup::all_leaderless(5), ..ClusterUnderTest::electing(5) };
-    let profile = Profile::parse("all,triggers,rounds").unwrap();
+    let profile = Profile::parse("all,triggers,mixed").unwrap();
     for seed in 0..10 {
         let schedule = generate_for(seed, &subject, 60_000, &profile);
         assert!(schedule.faults.len() > 10);

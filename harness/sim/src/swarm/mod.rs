@@ -177,14 +177,14 @@ impl Swarm {
             profile.agenda = GuaranteedFaults::Required;
             profile.needs_failover = NodeGroup::has_spare_elector(&subject.groups);
         }
-        // Rounds constantly take nodes down. With one more down permanently, a small cluster would hardly
+        // This preset constantly takes nodes down. With one more down permanently, a small cluster would hardly
         // ever respond.
-        let has_drawn_rounds = self.profile.is_none() && profile.presets.contains(&Preset::Rounds);
-        let needs_all_nodes = has_drawn_rounds && nodes < MIN_NODES_WITH_SPARE;
+        let is_mixed = self.profile.is_none() && profile.presets.contains(&Preset::Mixed);
+        let needs_all_nodes = is_mixed && nodes < MIN_NODES_WITH_SPARE;
 
         let mut drawn = self.sample_faults(seed, &subject, profile, &scope);
         if needs_all_nodes {
-            // A removed member may not return either, because the rounds stop each leader before it can add the member.
+            // A removed member may not return either, because its moves stop each leader before it can add the member.
             let first_change_ms = span::in_ms(plan.time_limit()) / 4;
             let is_early_change = |timed: &TimedFault| {
                 timed.fault.kind() == FaultKind::Membership && timed.at_ms < first_change_ms

@@ -41,7 +41,7 @@ impl Swarm {
         let faults = SampledSettings {
             nodes,
             // Other faults would disturb the steps of an exact sequence.
-            kinds: if preset == Preset::Rounds { self.added_kinds(&mut rng) } else { BTreeSet::new() },
+            kinds: if preset == Preset::Mixed { self.added_kinds(&mut rng) } else { BTreeSet::new() },
             preset: Some(preset),
             interval_ms: rng.between(1_000, 3_000),
             environment: fast(independent.environment),
@@ -50,7 +50,7 @@ impl Swarm {
 
         // The loads and the exact sequences are made for a plain replica set. Other clusters only get the random moves.
         if NodeGroup::electing(&(self.groups)(nodes, &self.plan.options)).len() < usize::from(nodes) {
-            return (preset == Preset::Rounds).then_some(SampledSettings { rate: LIGHT_RATE, ..faults });
+            return (preset == Preset::Mixed).then_some(SampledSettings { rate: LIGHT_RATE, ..faults });
         }
         Some(self.with_load(faults, load, &mut rng))
     }
@@ -83,7 +83,7 @@ impl Swarm {
         has_free_faults && plan.time_limit() >= SHORTEST_LOAD && has_timeout && (3..=9).contains(&nodes)
     }
 
-    /// Returns faults to add to the rounds, such as disk and clock faults, for which there are no moves.
+    /// Returns faults to add to the `mixed` preset, such as disk and clock faults, for which there are no moves.
     fn added_kinds(&self, rng: &mut Rng) -> BTreeSet<FaultKind> {
         use FaultKind::{Byzantine, Crash, Delay, Hold, Kill, Membership, Partition, Pause, Replay};
         let chance = |kind: FaultKind| match kind {
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn rounds_take_no_node_of_three_down_for_good() {
+    fn mixed_moves_take_no_node_of_three_down_for_good() {
         let plan = TestPlan { nodes: Some(3), ..TestPlan::default() };
         let mut with_profile = tests(&electing(plan));
         with_profile.retain(|test| test.plan.targeted_reads);
@@ -191,17 +191,17 @@ mod tests {
     }
 
     #[test]
-    fn rounds_remove_no_member_of_three_before_clients_have_had_answers() {
+    fn mixed_moves_remove_no_member_of_three_before_clients_have_had_answers() {
         let plan = TestPlan { nodes: Some(3), ..TestPlan::default() };
         let quarter_ms = plan.time_limit().as_millis() as u64 / 4;
         let mut swarm = electing(plan);
         swarm.scope = AllowedFaults::everything()
             .supporting(FaultCapabilities { is_simulated: true, ..FaultCapabilities::default() });
-        let has_rounds = |seed: &u64| {
+        let is_mixed = |seed: &u64| {
             let draws = swarm.correlated(*seed, &swarm.independent(*seed));
-            draws.is_some_and(|draws| draws.preset == Some(Preset::Rounds))
+            draws.is_some_and(|draws| draws.preset == Some(Preset::Mixed))
         };
-        let faults = (0..200).filter(has_rounds).flat_map(|seed| swarm.test(seed).schedule.faults);
+        let faults = (0..200).filter(is_mixed).flat_map(|seed| swarm.test(seed).schedule.faults);
         let changes = faults.filter(|timed| timed.fault.kind() == FaultKind::Membership);
         assert!(changes.map(|timed| timed.at_ms).min().unwrap() >= quarter_ms);
     }

@@ -327,7 +327,7 @@ fn runs_with_every_kind_of_fault_are_deterministic() {
         "partition:unanswered",
         "kill,pause,triggers",
         "all,triggers",
-        "all,rounds",
+        "all,mixed",
     ];
     for kind in kinds {
         let profile = Profile { interval_ms: 400, ..Profile::parse(kind).unwrap() };

@@ -108,9 +108,9 @@ pub type SimulatedProfile = (Preset, &'static LoadProfile);
 
 /// The profiles of simulated seeds, with their weights. With `None`, a seed keeps its independent choices.
 pub const SIMULATED_SHARES: &[(Option<SimulatedProfile>, usize)] = &[
-    (Some((Preset::Rounds, &SIMULATED_LIGHT_LOAD)), 10),
+    (Some((Preset::Mixed, &SIMULATED_LIGHT_LOAD)), 10),
     (None, 2),
-    (Some((Preset::Rounds, &SIMULATED_HOT_LOAD)), 1),
+    (Some((Preset::Mixed, &SIMULATED_HOT_LOAD)), 1),
     (Some((Preset::Figure8, &SIMULATED_SCRIPTED_LOAD)), 1),
     (Some((Preset::Comeback, &SIMULATED_PATIENT_LOAD)), 1),
     (Some((Preset::SplitChange, &SIMULATED_SCRIPTED_LOAD)), 1),

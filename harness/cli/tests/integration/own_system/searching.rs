@@ -206,7 +206,7 @@ fn sequences_of_faults_need_no_election_timeout_but_refuse_a_wrong_one() {
         fs::write(&path, format!("{line}\n{file}")).unwrap();
         expect_in(
             directory.path(),
-            "run python-kv.toml -n 3 --faults rounds -t 30s --dry-run",
+            "run python-kv.toml -n 3 --faults mixed -t 30s --dry-run",
             status,
             expected,
         );
