@@ -10,6 +10,9 @@ use std::time::{Duration, Instant};
 const WINDOW: Duration = Duration::from_millis(1_500);
 /// With a larger busy share of all processors, no further test begins.
 const MAX_BUSY: f64 = 0.7;
+/// A lowered limit rises by one after so many tests in a row without contention. One stall of the machine must not slow the
+/// rest of a long search.
+const CALM_TESTS: usize = 4;
 
 /// The time that all processors have spent, in ticks of the kernel.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -44,11 +47,15 @@ pub(super) struct Admission {
     ticks: Ticks,
     /// The maximum number of concurrent tests. It is lowered whenever a test suffers from contention.
     limit: usize,
+    /// The limit at the start, beyond which it never rises.
+    max_limit: usize,
+    /// The number of tests without contention since the last one with it, or since the limit last rose.
+    calm_tests: usize,
 }
 
 impl Admission {
     pub(super) fn new(limit: usize) -> Self {
-        Self { window_start: Instant::now(), ticks: Ticks::now(), limit }
+        Self { window_start: Instant::now(), ticks: Ticks::now(), limit, max_limit: limit, calm_tests: 0 }
     }
 
     /// True if a test may begin beside those that are running. The caller then begins one.
@@ -63,11 +70,21 @@ impl Admission {
 
     /// Notes that a test has suffered while so many were running, itself included. Returns the limit if it has fallen.
     pub(super) fn note_overload(&mut self, running: usize) -> Option<usize> {
+        self.calm_tests = 0;
         let limit = running.saturating_sub(1).max(1);
         (limit < self.limit).then(|| {
             self.limit = limit;
             limit
         })
+    }
+
+    /// Notes that a test has finished without suffering from contention.
+    pub(super) fn note_calm(&mut self) {
+        self.calm_tests += 1;
+        if self.calm_tests == CALM_TESTS {
+            self.calm_tests = 0;
+            self.limit = self.max_limit.min(self.limit + 1);
+        }
     }
 }
 
@@ -89,5 +106,19 @@ mod tests {
         assert_eq!(admission.note_overload(1), None);
         assert!(!admission.admits(1));
         assert!(admission.admits(0));
+    }
+
+    #[test]
+    fn after_calm_tests_the_limit_rises_again_up_to_its_start() {
+        let mut admission = Admission::new(3);
+        admission.note_overload(2);
+        let mut limits = Vec::new();
+        for _ in 0..3 {
+            for _ in 0..CALM_TESTS {
+                admission.note_calm();
+            }
+            limits.push(admission.limit);
+        }
+        assert_eq!(limits, [2, 3, 3]);
     }
 }

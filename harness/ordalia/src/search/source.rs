@@ -253,14 +253,15 @@ impl JobSource for TestSource<'_> {
 
     fn finish(&mut self, test: Self::Job, ended: Ended) -> Result<(), Error> {
         let info = ended.run.as_deref().and_then(read_info);
-        if let Some(admission) = &mut self.admission
-            && info.as_ref().is_some_and(has_suffered)
-            && let Some(limit) = admission.note_overload(self.running.len())
-        {
-            (self.watcher.note)(&format!(
-                "the machine was overloaded; now running at most {} at a time",
-                many(limit, "test")
-            ));
+        if let Some(admission) = &mut self.admission {
+            if !info.as_ref().is_some_and(has_suffered) {
+                admission.note_calm();
+            } else if let Some(limit) = admission.note_overload(self.running.len()) {
+                let tests = many(limit, "test");
+                (self.watcher.note)(&format!(
+                    "the machine was overloaded; now running at most {tests} at a time"
+                ));
+            }
         }
         let choice = self.running.remove(&test.settings().seed()).expect("every job is noted when it starts");
 
