@@ -33,6 +33,8 @@ pub struct Driver<'a, 'e, E> {
     pub(crate) election_timeout: Option<Duration>,
     /// The number for the next fault that the driver makes itself.
     pub(crate) next_fault: u64,
+    /// Whether the schedule has rounds, which are followed by audits.
+    has_rounds: bool,
     /// The number of operations of the load. The final operations may depend on it.
     invoked_in_load: u64,
     /// How long the load has lasted.
@@ -58,6 +60,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
             groups,
             election_timeout,
             next_fault,
+            has_rounds: schedule.has_rounds(),
             invoked_in_load: 0,
             load_duration: Duration::ZERO,
             is_silent: false,
@@ -112,6 +115,7 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
         if self.engine.info().plan.targeted_reads {
             let reads =
                 StaleReadProbes::new(NodeGroup::for_clients(&self.groups), self.engine.last_known_leader());
+            let reads = if self.has_rounds { reads.with_audits() } else { reads };
             self.engine.interpreter().add_targeted_reads(reads);
         }
         self.engine.run_load().await?;

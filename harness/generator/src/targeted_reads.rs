@@ -8,6 +8,8 @@
 //!   leader.
 //! - A write has overtaken an earlier request to that node. Clients can detect this without waiting for a
 //!   status poll.
+//!
+//! An *audit* reads back all recent writes from one node. It exposes a replica that has diverged, before a snapshot repairs it.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -17,6 +19,9 @@ use crate::{Op, Thread};
 
 /// How many writes are read back after each change of the leader.
 const WRITES: u32 = 3;
+
+/// An audit reads back at most this many of the latest writes.
+const AUDITED_WRITES: usize = 200;
 
 /// Schedules reads on nodes that may be stale, based only on client requests and replies and on which node
 /// claims to be the leader.
@@ -31,6 +36,19 @@ pub struct StaleReadProbes {
     open: BTreeMap<Thread, Request>,
     /// The number of requests so far.
     requests: u64,
+    /// `None` unless [`StaleReadProbes::with_audits`] was called.
+    audits: Option<Audits>,
+}
+
+/// What the audits must read.
+#[derive(Clone, Debug, Default)]
+struct Audits {
+    /// The reads for the latest acknowledged writes, each with the number of its write.
+    reads: VecDeque<(u64, Op)>,
+    /// The number of acknowledged writes so far.
+    writes: u64,
+    /// That number at the time of each node's last audit.
+    audited: BTreeMap<NodeId, u64>,
 }
 
 /// A request without a reply.
@@ -46,7 +64,27 @@ impl StaleReadProbes {
     /// Creates targeted reads for the given nodes and initial leader.
     pub fn new(nodes: Vec<NodeId>, leader: Option<NodeId>) -> Self {
         let (due, open) = Default::default();
-        Self { nodes, leader, old_leader: None, writes_left: 0, due, open, requests: 0 }
+        Self { nodes, leader, old_leader: None, writes_left: 0, due, open, requests: 0, audits: None }
+    }
+
+    /// Remembers the acknowledged writes for [`StaleReadProbes::audit`].
+    #[must_use]
+    pub fn with_audits(self) -> Self {
+        Self { audits: Some(Audits::default()), ..self }
+    }
+
+    /// Reads back the writes that were acknowledged since a node's last audit. The node is the `leader` if that serves clients,
+    /// and otherwise the one that was audited least recently.
+    pub fn audit(&mut self, leader: Option<NodeId>) {
+        let Some(audits) = &mut self.audits else { return };
+        let rank = |node: &&NodeId| (Some(**node) != leader, audits.audited.get(*node).copied());
+        let Some(&node) = self.nodes.iter().min_by_key(rank) else { return };
+        let since = audits.audited.insert(node, audits.writes);
+        for (number, read) in &audits.reads {
+            if Some(*number) > since {
+                self.due.push_back((read.clone(), node));
+            }
+        }
     }
 
     /// Records the node to which a thread sends its operation.
@@ -58,6 +96,14 @@ impl StaleReadProbes {
     /// Records that a thread's write was acknowledged. Call this before the interpreter completes the write.
     /// `read` is an operation that would observe it, and `leader` is the current leader.
     pub fn note_write(&mut self, thread: Thread, read: &Op, leader: Option<NodeId>) {
+        if let Some(Audits { reads, writes, .. }) = &mut self.audits {
+            *writes += 1;
+            reads.retain(|(_, earlier)| earlier != read);
+            reads.push_back((*writes, read.clone()));
+            if reads.len() > AUDITED_WRITES {
+                reads.pop_front();
+            }
+        }
         if leader.is_some() && leader != self.leader {
             self.old_leader = self.leader;
             self.leader = leader;
@@ -140,6 +186,27 @@ mod tests {
         aim.note_end(READER);
         aim.note_end(2);
         assert!(asked(&mut aim, None).is_empty());
+    }
+
+    #[test]
+    fn an_audit_reads_what_its_node_has_not_been_asked_for() {
+        let mut aim = StaleReadProbes::new(NodeId::all(3), None).with_audits();
+        let mut write_and_audit = |key: u64, leader: u16| {
+            aim.note_request(WRITER, NodeId::new(1));
+            aim.note_write(WRITER, &Op { f: "read", key: Some(key.into()), value: Value::Null }, None);
+            aim.note_end(WRITER);
+            aim.audit(Some(NodeId::new(leader)));
+            let mut keys = Vec::new();
+            while let Some((read, node)) = aim.take(READER) {
+                assert_eq!(node, NodeId::new(leader));
+                keys.extend(read.key.and_then(|key| key.as_u64()));
+                aim.note_end(READER);
+            }
+            keys
+        };
+        assert_eq!(write_and_audit(1, 2), [1]);
+        assert_eq!(write_and_audit(2, 2), [2]);
+        assert_eq!(write_and_audit(3, 3), [1, 2, 3]);
     }
 
     #[test]

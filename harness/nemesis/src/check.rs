@@ -244,6 +244,21 @@ impl TimedFault {
             );
             return Err(ValidationError::Settings { id, why });
         }
+        if let Some(until) = &self.until
+            && until.count != 1
+            && (until.count == 0 || !Self::COUNTED_TRIGGERS.contains(&until.trigger.as_str()))
+        {
+            let why = format!(
+                "until: expected a count of 1, or a higher one for {}; found {} for {}",
+                Self::COUNTED_TRIGGERS.join(" or "),
+                until.count,
+                until.trigger
+            );
+            return Err(ValidationError::Settings { id, why });
+        }
+        if let Some(part) = self.round {
+            part.check(self).map_err(|why| ValidationError::Settings { id, why: why.to_owned() })?;
+        }
         if self.trigger_node.is_some() && self.trigger.is_none() {
             let why = "trigger_node requires a trigger".to_owned();
             return Err(ValidationError::Settings { id, why });

@@ -11,7 +11,7 @@ use crate::{Injection, Link, LinkChange, Version};
 const MAX_ROLES: usize = 3;
 
 /// `n2`, `n1 and n3`, `n1–n5`
-fn named(nodes: &[NodeId]) -> String {
+pub(crate) fn named(nodes: &[NodeId]) -> String {
     let nodes = Vec::from_iter(BTreeSet::from_iter(nodes));
     match nodes[..] {
         [] => "no node".to_owned(),

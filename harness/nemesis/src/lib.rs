@@ -44,6 +44,7 @@ mod profile;
 mod record;
 mod request;
 mod rng;
+mod round;
 mod sampler;
 mod schedule;
 mod scope;
@@ -70,7 +71,7 @@ pub use kinds::*;
 pub use link_state::{LinkState, compose};
 pub use links::{all_links, both_ways, one_way};
 pub use machine::{
-    FaultHandle, FaultStartTime, Input, Nemesis, NemesisAction, PollingConfig, Step, WakeReason,
+    FaultHandle, FaultStartTime, Input, Listener, Nemesis, NemesisAction, PollingConfig, Step, WakeReason,
 };
 pub use outcome::Outcome;
 pub use pace::SystemTiming;
@@ -79,6 +80,7 @@ pub use presets::Preset;
 pub use profile::{Profile, ProfileError};
 pub use record::FaultRecord;
 pub use request::{FaultRequest, MAX_SUSPECTS, Outage, PossibleLeader, RequestedFault};
+pub use round::{PlayedRound, Round, RoundPart, Series};
 pub use schedule::{Schedule, TimedFault};
 pub use scope::{AllowedFaults, UnsupportedFaultError};
 pub use selection::NodeSelection;

@@ -7,7 +7,7 @@ use crate::{CutMode, LinkChange};
 /// The state of one directed link under all current faults. The default is a link without faults.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct LinkState {
-    /// Nothing is delivered.
+    /// Nothing is delivered. The mode is one [for packets](CutMode::for_packets).
     pub cut: Option<CutMode>,
     /// Milliseconds added to every message.
     pub delay_ms: u64,
@@ -50,8 +50,10 @@ pub fn compose(changes: &[LinkChange]) -> LinkState {
     let mut state = LinkState::default();
     for change in changes {
         match *change {
-            LinkChange::Cut(CutMode::Reject) => state.cut = Some(CutMode::Reject),
-            LinkChange::Cut(CutMode::Drop) => state.cut = state.cut.or(Some(CutMode::Drop)),
+            LinkChange::Cut(mode) if mode.for_packets() == CutMode::Reject => {
+                state.cut = Some(CutMode::Reject)
+            }
+            LinkChange::Cut(_) => state.cut = state.cut.or(Some(CutMode::Drop)),
             LinkChange::Delay { delay_ms, jitter_ms } => {
                 state.delay_ms = state.delay_ms.saturating_add(delay_ms);
                 state.jitter_ms = state.jitter_ms.saturating_add(jitter_ms);

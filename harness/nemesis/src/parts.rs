@@ -82,6 +82,24 @@ pub enum CutMode {
     Drop,
     /// Connections are reset.
     Reject,
+    /// Messages are held, and delivered when the cut ends. Connections can still be opened, so no sender is in the middle of a
+    /// TCP backoff at that time.
+    Stall,
+    /// Like [`Self::Stall`], but the connections are reset when the cut ends, and their messages are lost.
+    Discard,
+    /// Like [`Self::Discard`], but only the senders see the reset. The held messages arrive late, after newer ones.
+    Abandon,
+}
+
+impl CutMode {
+    /// Returns the closest mode for a network that does not terminate connections: [`Self::Drop`] or [`Self::Reject`].
+    #[must_use]
+    pub fn for_packets(self) -> Self {
+        match self {
+            Self::Drop | Self::Stall | Self::Abandon => Self::Drop,
+            Self::Reject | Self::Discard => Self::Reject,
+        }
+    }
 }
 
 /// The nodes that currently have a role.

@@ -32,6 +32,8 @@ ordalia_node::named! {
         CatchUp = "catch-up",
         /// Faults hit the node that fires one of the target's triggers.
         Triggers = "triggers",
+        /// Each round connects a bare majority until an event, and the next round replaces it at once.
+        Rounds = "rounds",
     }
 }
 
@@ -79,6 +81,10 @@ impl Preset {
                 "restarts a node, then kills the next node that fires one of the target's triggers \
                  ([triggers] in a target file)"
             }
+            Preset::Rounds => {
+                "connects one bare majority after another, each until an election, a disk write or an \
+                 acknowledged write; finds bugs in leader changes and log repair"
+            }
         }
     }
 
@@ -101,6 +107,7 @@ impl Preset {
             Preset::CrashPoints => &CRASH_POINTS,
             Preset::CatchUp => &CATCH_UP,
             Preset::Triggers => &TRIGGERS,
+            Preset::Rounds => &ROUNDS,
         }
     }
 
@@ -208,6 +215,9 @@ const CATCH_UP: Mix = Mix {
 
 const TRIGGERS: Mix =
     Mix { bouts: &[bout(&[Move::AtTrigger], 1, (400, 700))], kinds: &[Kill], optional_kinds: &[Pause] };
+
+/// Rounds have a generator of their own, which uses no moves.
+const ROUNDS: Mix = Mix { bouts: &[], kinds: &[Partition], optional_kinds: &[Delay, Pause, Kill, PowerLoss] };
 
 const MIXED: Mix = Mix {
     bouts: &[

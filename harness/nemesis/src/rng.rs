@@ -28,6 +28,16 @@ impl Rng {
         self.between(1, n) == 1
     }
 
+    /// True with a probability of `percent` %.
+    pub(crate) fn percent(&mut self, percent: u64) -> bool {
+        self.between(1, 100) <= percent
+    }
+
+    /// One item of a list, which must not be empty.
+    pub(crate) fn pick<T: Copy>(&mut self, list: &[T]) -> T {
+        list[self.index(list.len())]
+    }
+
     /// An index into a list of this length, which must not be empty.
     pub(crate) fn index(&mut self, len: usize) -> usize {
         self.between(0, (len as u64).saturating_sub(1)) as usize

@@ -3,7 +3,7 @@
 use ordalia_node::NodeId;
 use serde::{Deserialize, Serialize};
 
-use crate::{Fault, FaultRequest, HealTrigger, Injection, Role};
+use crate::{Fault, FaultRequest, HealTrigger, Injection, Role, RoundPart};
 
 /// A fault with its time.
 ///
@@ -23,8 +23,12 @@ pub struct TimedFault {
     /// offset from the earlier ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wait: Option<crate::WaitCondition>,
+    /// The fault's part in a series of rounds. Absent for a fault that has its own time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub round: Option<RoundPart>,
     /// The leader that this stage's faults assume. If a different node is the leader when the wait for
-    /// recovery ends, the two are swapped in all of those faults. Ignored without such a [wait](Self::wait).
+    /// recovery ends, the two are swapped in all of those faults. Ignored without such a [wait](Self::wait), except in the
+    /// partition of a [round](RoundPart::Next).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<NodeId>,
     /// The trigger for which it waits: [`TimedFault::NEW_LEADER`], or one that the target declares. Absent if it does
@@ -95,6 +99,17 @@ impl TimedFault {
     /// A trigger available for all targets with real processes: a node unaffected by faults has served many
     /// consecutive requests, including a write.
     pub const SERVED: &str = "served";
+
+    /// A trigger available for all targets: a node acknowledges a write that was invoked after the fault began to wait.
+    pub const ACKNOWLEDGED: &str = "acknowledged";
+
+    /// A trigger available for simulated and local nodes: a node sends its first message after a write to its disk, such as a
+    /// vote or the acknowledgement of an entry.
+    pub const DISK_WRITE: &str = "disk-write";
+
+    /// The triggers that can be [counted](HealTrigger::count).
+    pub const COUNTED_TRIGGERS: [&str; 2] = [Self::ACKNOWLEDGED, Self::DISK_WRITE];
+
     /// A trigger available for all simulated targets: a message is sent. For a link fault, the message's
     /// response must use one of the affected links; for other faults, an affected node must be the sender.
     pub const MESSAGE: &str = "message";
@@ -112,6 +127,7 @@ impl TimedFault {
             at_ms,
             for_ms,
             wait: None,
+            round: None,
             leader: None,
             trigger: None,
             trigger_node: None,
@@ -187,7 +203,9 @@ impl TimedFault {
             trigger_delay_ms: 0,
             ..self.clone()
         });
-        let to_its_time = self.until.is_some().then(|| Self { until: None, ..self.clone() });
+        // A round without its trigger would be a different test, rather than a simpler one.
+        let to_its_time =
+            (self.until.is_some() && self.round.is_none()).then(|| Self { until: None, ..self.clone() });
         let faults = self.fault.definition().simpler().into_iter();
         at_once
             .into_iter()

@@ -19,7 +19,7 @@ pub struct AllowedFaults {
     /// The assumptions of the target.
     assumes: SystemAssumptions,
     /// How many nodes may crash at a time, if only some may.
-    crash_limit: Option<CrashLimit>,
+    pub(crate) crash_limit: Option<CrashLimit>,
     /// Whether faults may violate the assumptions.
     is_beyond: bool,
     /// Whether its nodes exchange messages.

@@ -23,15 +23,34 @@ pub struct HealTrigger {
     /// The delay after the trigger, in milliseconds.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub delay_ms: u64,
+    /// How often the trigger must fire. Only `acknowledged` and `disk-write` can be counted.
+    #[serde(default = "once", skip_serializing_if = "is_once")]
+    pub count: u64,
+}
+
+fn once() -> u64 {
+    1
+}
+
+fn is_once(count: &u64) -> bool {
+    *count == 1
 }
 
 impl HealTrigger {
     /// The field of the evidence in the record [`Heal`](ordalia_history::FaultPhase::Heal) that says whether the trigger fired.
     pub const FIRED: &str = "trigger_fired";
 
+    /// The field of the same evidence that names the node that fired the trigger.
+    pub const FIRED_AT: &str = "trigger_node";
+
+    /// Heals the fault as soon as any node fires `trigger`.
+    pub fn new(trigger: &str) -> Self {
+        Self { trigger: trigger.to_owned(), node: None, delay_ms: 0, count: 1 }
+    }
+
     /// Heals the fault as soon as `node` fires `trigger`.
     pub fn at(node: NodeId, trigger: &str) -> Self {
-        Self { trigger: trigger.to_owned(), node: Some(node), delay_ms: 0 }
+        Self { node: Some(node), ..Self::new(trigger) }
     }
 
     /// Whether the trigger counts if this node fires it.
@@ -51,11 +70,14 @@ impl HealTrigger {
 }
 
 impl fmt::Display for HealTrigger {
-    /// `until new-leader`, or `until 5 ms after snapshot at n2`.
+    /// `until new-leader`, `until acknowledged ×2`, or `until 5 ms after snapshot at n2`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.delay_ms {
             0 => write!(f, "until {}", self.trigger)?,
             delay_ms => write!(f, "until {delay_ms} ms after {}", self.trigger)?,
+        }
+        if self.count > 1 {
+            write!(f, " ×{}", self.count)?;
         }
         self.node.map_or(Ok(()), |node| write!(f, " at {node}"))
     }

@@ -40,7 +40,9 @@ impl SupportedFaultVariants {
     /// Converts a generated fault into a supported one.
     pub(crate) fn fit(&self, fault: &mut Fault) {
         match fault {
-            Fault::Partition(partition) => replace_unless_among(&mut partition.mode, &self.cuts),
+            Fault::Partition(partition) if self.check_cut(partition.mode).is_err() => {
+                replace_unless_among(&mut partition.mode, &self.cuts);
+            }
             Fault::PowerLoss(loss) => {
                 replace_unless_among(&mut loss.loses, &self.losses);
                 if self.always_loses_names {
@@ -71,12 +73,12 @@ impl SupportedFaultVariants {
     }
 
     fn check_cut(&self, mode: CutMode) -> Result<(), UnsupportedFaultError> {
-        if self.cuts.contains(&mode) {
+        if self.cuts.contains(&mode.for_packets()) {
             return Ok(());
         }
-        Err(UnsupportedFaultError::UnsupportedVariant(match mode {
+        Err(UnsupportedFaultError::UnsupportedVariant(match mode.for_packets() {
             CutMode::Reject => "reset connections; its partitions hold all packets (`drop` mode)",
-            CutMode::Drop => "hold packets; its partitions reset connections (`reject` mode)",
+            _ => "hold packets; its partitions reset connections (`reject` mode)",
         }))
     }
 

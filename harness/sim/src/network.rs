@@ -123,11 +123,11 @@ impl<M: Clone> Network<M> {
         // A cut that drops packets holds the message, because TCP would send it again. A cut that rejects them loses it.
         let state = connection.state;
         match state.cut {
-            Some(CutMode::Drop) => return connection.hold(number, message),
             Some(CutMode::Reject) => {
                 connection.affected += 1;
                 return Delivery::NotSent;
             }
+            Some(_) => return connection.hold(number, message),
             None => {}
         }
 

@@ -18,6 +18,30 @@ fault = "kill:leader"
 for = "200ms"
 "#;
 
+/// Each round has as long as a test may take, so only its event can end it.
+const ROUNDS: &str = r#"
+[[step]]
+round = "next"
+leader = "n1"
+fault = "partition"
+nodes = ["n3"]
+until = "acknowledged"
+until-count = 2
+for = "20s"
+
+[[step]]
+round = "next"
+fault = "partition"
+nodes = ["n1"]
+until = "disk-write"
+for = "20s"
+
+[[step]]
+round = "same"
+fault = "kill"
+nodes = ["n2"]
+"#;
+
 fn directory(script: &str) -> TempDir {
     let directory = results();
     fs::write(directory.path().join("faults.toml"), script).unwrap();
@@ -35,6 +59,36 @@ fn a_script_runs_in_the_simulator() {
 fn a_script_runs_with_real_processes() {
     let command = "run raft-kv -n 3 -r 100 --schedule faults.toml --seed 1";
     expect_in(directory(CUT_THEN_KILL).path(), command, 0, "2 faults (kill 1, partition 1)");
+}
+
+/// Runs a command with the script of [`ROUNDS`], and checks that each round has ended at its event.
+fn assert_rounds_end_at_their_events(command: &str) {
+    let directory = directory(ROUNDS);
+    expect_in(directory.path(), command, 0, "3 faults (kill 1, partition 2)");
+    let records = fs::read_to_string(directory.path().join("results/latest/faults.jsonl")).unwrap();
+    assert_eq!(records.matches(r#""trigger_fired":true"#).count(), 2, "{records}");
+}
+
+#[test]
+fn rounds_end_at_their_events_in_the_simulator() {
+    assert_rounds_end_at_their_events("sim raft-kv -n 3 --schedule faults.toml -t 6s --seed 1");
+}
+
+#[second_tier]
+#[test]
+fn rounds_end_at_their_events_with_real_processes() {
+    assert_rounds_end_at_their_events("run raft-kv -n 3 -r 100 --schedule faults.toml --seed 1");
+}
+
+#[test]
+fn a_companion_without_a_round_is_refused_with_its_line() {
+    let directory = directory("[[step]]\nround = \"same\"\nfault = \"kill\"\n");
+    expect_in(
+        directory.path(),
+        "run raft-kv --schedule faults.toml",
+        254,
+        "faults.toml:3: round = \"same\" must",
+    );
 }
 
 #[test]

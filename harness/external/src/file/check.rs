@@ -474,7 +474,8 @@ impl Check<'_> {
     fn triggers(&self) -> Result<(), Mistake> {
         for (name, probe) in &self.file.triggers {
             let keys = ["triggers", name];
-            let is_free = ![TimedFault::NEW_LEADER, TimedFault::MESSAGE].contains(&name.as_str());
+            let built_in = [[TimedFault::NEW_LEADER, TimedFault::MESSAGE], TimedFault::COUNTED_TRIGGERS];
+            let is_free = !built_in.as_flattened().contains(&name.as_str());
             self.demand(is_name(name), &keys, "expected a name that contains only letters, digits, - and _")?;
             self.demand(is_free, &keys, format!("{name:?} is already in use; choose another name"))?;
             let is_plain =

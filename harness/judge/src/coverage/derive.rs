@@ -231,10 +231,11 @@ fn is_planned(
 
 /// Whether a fault is certain to last until the system has failed over.
 pub(super) fn outlasts_failover(info: &RunInfo, schedule: &Schedule, timed: &TimedFault) -> bool {
-    // A fault that another trigger ends may be over at once, and a disk fault restarts its node.
+    // A round, or a fault that another trigger ends, may be over at once, and a disk fault restarts its node.
     let ends_by_failover =
         |until: &HealTrigger| [TimedFault::NEW_LEADER, TimedFault::SERVED].contains(&&*until.trigger);
-    timed.until.as_ref().is_none_or(ends_by_failover)
+    timed.round.is_none()
+        && timed.until.as_ref().is_none_or(ends_by_failover)
         && timed.fault.kind() != FaultKind::Disk
         && timed.for_ms >= info.plan.pace().unwrap_or_default().shortest_failover_ms()
         && !disturbs_successor(schedule, timed)

@@ -63,7 +63,8 @@ impl FailoverEvidence<'_> {
         group: Option<&String>,
         disturbances: &Disturbances,
     ) -> Option<FailoverAttempt> {
-        let cause = fault.timed.outage()?;
+        // The quorum of a round may still be restarting, or repairing what earlier rounds have left.
+        let cause = fault.timed.outage().filter(|_| fault.timed.round.is_none())?;
         let node = match suspect {
             PossibleLeader::Leader(electing) => self.leadership.leader_at(fault.window.start_ns, electing)?,
             PossibleLeader::Node(node) => *node,

@@ -137,10 +137,11 @@ impl<'a> FaultEvidence<'a> {
         if !self.effective.iter().any(|fault| fault.timed.id == id) {
             return Some(self.explain_miss(timed));
         }
-        // A recorded fault may end at its time instead of its trigger, but a step of a script may not.
+        // A recorded fault may end at its time instead of its trigger, but a step of a script may not, unless it is a round.
         timed.origin.as_ref()?;
         for record in self.records.get(&id).into_iter().flatten() {
             if let Some(until) = &timed.until
+                && timed.round.is_none()
                 && record.evidence[HealTrigger::FIRED] == false
             {
                 let time = duration(timed.for_ms.saturating_mul(1_000_000));

@@ -117,6 +117,6 @@ fn failover_test(run: &Replayed<'_>, timed: &TimedFault, limit_ns: u64) -> Timed
     // The limit applies only from the end of the recovery from the previous fault.
     let margin_ms = run.info.plan.pace().unwrap_or_default().recovery_ms.saturating_add(1_000);
     // The delay gives the status monitor time to see the new leader.
-    let until = HealTrigger { trigger: TimedFault::SERVED.to_owned(), node: None, delay_ms: 500 };
+    let until = HealTrigger { delay_ms: 500, ..HealTrigger::new(TimedFault::SERVED) };
     TimedFault { for_ms: margin_ms.saturating_add(limit_ns / 1_000_000), until: Some(until), ..timed.clone() }
 }

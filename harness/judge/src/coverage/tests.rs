@@ -395,7 +395,7 @@ fn a_script_requires_a_failover_only_if_it_removes_the_leader_for_long_enough() 
 #[test]
 fn a_script_that_removes_the_new_leader_at_once_requires_no_failover() {
     let unmet_after = |pause_s: u64| {
-        let elected = HealTrigger { trigger: TimedFault::NEW_LEADER.to_owned(), node: None, delay_ms: 0 };
+        let elected = HealTrigger::new(TimedFault::NEW_LEADER);
         let first = kill(10, 30, Targets::Role(Role::Leader)).until(elected);
         let second =
             TimedFault { wait: Some(WaitCondition::EarlierFaults), ..kill(40 + pause_s, 1, node(2)) };

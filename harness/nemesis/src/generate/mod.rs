@@ -1,23 +1,25 @@
 //! Generates schedules from a seed.
 //!
-//! A schedule overlays one or more *mixes* of [moves](crate::moves). Each preset is a [`dense`] mix, and the listed fault kinds
+//! A schedule overlays one or more *mixes* of [moves](crate::moves). Each preset but [`rounds`] is a [`dense`] mix, and the listed fault kinds
 //! together are a [`sparse`] one. A mix yields *bouts*, which the [`timeline`] separates by gaps and waits. A randomized
 //! test may also have a continuous [`background`].
 
 mod agenda;
 mod background;
 pub(crate) mod dense;
+mod rounds;
 mod sparse;
 #[cfg(test)]
 mod tests;
 mod timeline;
 
 use dense::DenseBouts;
+use rounds::RoundBouts;
 use sparse::SparseBouts;
 use timeline::lay_out;
 
 use crate::rng::Rng;
-use crate::{ClusterUnderTest, Profile, Schedule};
+use crate::{ClusterUnderTest, Preset, Profile, Schedule};
 
 pub use agenda::GuaranteedFaults;
 
@@ -116,15 +118,11 @@ fn complete(
             let is_alone = faults.is_empty() && profile.presets.len() == 1;
             let pace = profile.pace.as_ref();
             let rng = Rng::new(seed, stream);
-            faults.extend(lay_out(DenseBouts::new(
-                preset.mix_for(pace),
-                subject,
-                scope,
-                pace,
-                is_alone,
-                duration_ms,
-                rng,
-            )));
+            let mix = preset.mix_for(pace);
+            faults.extend(match preset {
+                Preset::Rounds => lay_out(RoundBouts::new(subject, scope, pace, is_alone, duration_ms, rng)),
+                _ => lay_out(DenseBouts::new(mix, subject, scope, pace, is_alone, duration_ms, rng)),
+            });
         }
     }
     into_schedule(faults, seed, subject, profile)

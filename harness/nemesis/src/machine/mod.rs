@@ -4,18 +4,22 @@
 //! one step or for one node after the other, at its time or at a trigger. If it cannot begin before its end, it is skipped.
 //!
 //! The nemesis reads no clock and does no I/O. A driver calls [`Nemesis::step`] for a fault, first with
-//! [`Input::Start`]. It writes the record of the step, does what [`NemesisAction`] says, and passes the result to the next step.
+//! [`Input::Start`]. It writes the records of the step, does what [`NemesisAction`] says, and passes the result to the next step.
 //! Steps of different faults may interleave in any way. All times are nanoseconds since the start of the load.
+//!
+//! The first fault of a [series of rounds](crate::Series) stands for all of it. Its steps begin and end the other faults.
 
 mod progress;
+mod rounds;
 mod stages;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_node::{FaultTrigger, NodeId};
 use progress::Progress;
+use rounds::SeriesProgress;
 
 use crate::{ClusterView, Fault, FaultRecord, FaultRequest, Injection, Link, Outcome, Schedule, TimedFault};
 
@@ -26,8 +30,12 @@ pub struct Nemesis {
     faults: Vec<Progress>,
     /// The number of faults in the original schedule.
     planned: usize,
-    /// The faults that wait for [`Input::Fired`].
-    listening: BTreeSet<FaultHandle>,
+    /// The series of rounds, each under the handle of its first fault.
+    series: BTreeMap<FaultHandle, SeriesProgress>,
+    /// The other faults of the series. They ignore their inputs.
+    driven: BTreeSet<FaultHandle>,
+    /// The faults that wait for [`Input::Fired`], each with the time at which it began to wait.
+    listening: BTreeMap<FaultHandle, u64>,
     nodes: u16,
     seed: Option<u64>,
     leader: Option<NodeId>,
@@ -105,6 +113,8 @@ pub enum Input {
     View(ClusterView),
     /// A node has fired the trigger for which the fault [listens](Nemesis::listeners).
     Fired {
+        /// The name of the trigger.
+        trigger: String,
         /// The node that fired the trigger.
         node: NodeId,
         /// For [`TimedFault::MESSAGE`], the receiver of the node's message.
@@ -144,10 +154,27 @@ pub enum NemesisAction {
 /// The result of [`Nemesis::step`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Step {
-    /// A record that the driver must write before continuing.
-    pub record: Option<FaultRecord>,
+    /// The records that the driver must write before continuing.
+    pub records: Vec<FaultRecord>,
     /// The driver's next action.
     pub next: NemesisAction,
+}
+
+impl Step {
+    fn without_records(next: NemesisAction) -> Self {
+        Self { records: Vec::new(), next }
+    }
+}
+
+/// A fault that waits for [`Input::Fired`].
+#[derive(Clone, Debug, PartialEq)]
+pub struct Listener {
+    /// The fault. For a series of rounds, the partition of the current round.
+    pub timed: TimedFault,
+    /// The names of the triggers that the driver must report.
+    pub triggers: Vec<String>,
+    /// When the fault began to wait, in nanoseconds since the start of the load. Events with an earlier cause do not count.
+    pub since_ns: u64,
 }
 
 impl Nemesis {
@@ -158,10 +185,19 @@ impl Nemesis {
         for (position, timed) in schedule.faults.iter().cloned().enumerate() {
             faults.push(if stages.holds(position) { Progress::held(timed) } else { Progress::new(timed) });
         }
+        let mut series = BTreeMap::new();
+        let mut driven = BTreeSet::new();
+        for rounds in schedule.series() {
+            let progress = SeriesProgress::new(&rounds, &schedule.faults);
+            driven.extend(progress.members[1..].iter().copied().map(FaultHandle));
+            series.insert(FaultHandle(progress.members[0]), progress);
+        }
         Self {
             planned: faults.len(),
             faults,
-            listening: BTreeSet::new(),
+            series,
+            driven,
+            listening: BTreeMap::new(),
             nodes: schedule.nodes,
             seed: schedule.seed,
             leader: schedule.leader,
@@ -184,7 +220,7 @@ impl Nemesis {
     pub fn turn(&self, handle: FaultHandle) -> FaultStartTime {
         if self.stages.begin_at(handle.0) {
             FaultStartTime::AfterEarlier
-        } else if self.stages.holds(handle.0) {
+        } else if self.stages.holds(handle.0) || self.driven.contains(&handle) {
             FaultStartTime::WithPrevious
         } else {
             FaultStartTime::AtMs(self.faults[handle.0].timed.at_ms)
@@ -196,9 +232,12 @@ impl Nemesis {
     /// # Panics
     /// Panics if the handle belongs to another nemesis.
     pub fn step(&mut self, handle: FaultHandle, now_ns: u64, mut input: Input) -> Step {
+        if self.driven.contains(&handle) {
+            return Step::without_records(NemesisAction::Idle);
+        }
         if self.faults[handle.0].is_held() && !matches!(input, Input::Stop) {
             match self.stages.decide(handle.0, &self.faults, now_ns, &input, self.polling.interval_ns) {
-                stages::Decision::Hold(next) => return Step { record: None, next },
+                stages::Decision::Hold(next) => return Step::without_records(next),
                 stages::Decision::Release { start_ms, waited } => {
                     self.faults[handle.0].release(start_ms, waited)
                 }
@@ -207,23 +246,61 @@ impl Nemesis {
             input = Input::Start;
         }
 
-        let (planned, added) = self.faults.split_at_mut(self.planned);
-        if let Some(fault) = planned.get_mut(handle.0).filter(|fault| fault.is_ahead()) {
-            // Faults are numbered in order of time, so an added fault moves the numbers of all later ones.
-            let earlier = added.partition_point(|added| added.timed.at_ms < fault.timed.at_ms);
-            fault.timed.id = (handle.0 + earlier) as u64;
-        }
-
-        let fault = &mut self.faults[handle.0];
-        let step = fault.step(now_ns, input, self.nodes, &self.polling);
+        self.renumber(handle);
+        let (nodes, polling) = (self.nodes, &self.polling);
+        let step = match self.series.get_mut(&handle) {
+            Some(series) => {
+                let faults = &mut self.faults;
+                series.step(rounds::Context { faults, now_ns, nodes, polling, records: Vec::new() }, input)
+            }
+            None => self.faults[handle.0].step(now_ns, input, nodes, polling),
+        };
 
         // Keep the set of listeners up to date, so that a trigger does not need a search through all faults.
-        if fault.listens_for(&self.polling).is_some() {
-            self.listening.insert(handle);
+        if self.awaited_triggers(handle).next().is_some() {
+            self.listening.entry(handle).or_insert(now_ns);
         } else {
             self.listening.remove(&handle);
         }
         step
+    }
+
+    /// Updates the numbers of the faults that the next step of `handle` may begin. Faults are numbered in order of time, so an
+    /// added fault moves the numbers of all later ones.
+    fn renumber(&mut self, handle: FaultHandle) {
+        let (planned, added) = self.faults.split_at_mut(self.planned);
+        if added.is_empty() {
+            return;
+        }
+        let own = [handle.0];
+        for &position in self.series.get(&handle).map_or(&own[..], |series| &series.members) {
+            if let Some(fault) = planned.get_mut(position).filter(|fault| fault.is_ahead() || fault.is_held())
+            {
+                let earlier = added.partition_point(|added| added.timed.at_ms < fault.timed.at_ms);
+                fault.timed.id = (position + earlier) as u64;
+            }
+        }
+    }
+
+    /// The fault that a handle currently stands for.
+    fn current(&self, handle: FaultHandle) -> Option<&Progress> {
+        let partition = self.series.get(&handle).and_then(SeriesProgress::waiting_partition);
+        self.faults.get(partition.unwrap_or(handle.0))
+    }
+
+    /// Iterates over the triggers that the driver must report to a fault.
+    fn awaited_triggers(&self, handle: FaultHandle) -> impl Iterator<Item = &str> {
+        let series = self.series.get(&handle);
+        let is_in_round = series.is_some_and(|series| series.waiting_partition().is_some());
+        let fault = self.current(handle).filter(|_| series.is_none() || is_in_round);
+        let own = fault.and_then(|fault| fault.listens_for(&self.polling));
+        let of_rounds: &[&str] = if is_in_round { &TimedFault::COUNTED_TRIGGERS } else { &[] };
+        own.into_iter().chain(of_rounds.iter().copied())
+    }
+
+    /// Returns true if a handle stands for a series of rounds. A driver should not make its injections wait for the cluster.
+    pub fn is_series(&self, handle: FaultHandle) -> bool {
+        self.series.contains_key(&handle)
     }
 
     /// Returns the [assumed leader](TimedFault::leader) for the stage that starts with this fault.
@@ -267,7 +344,7 @@ impl Nemesis {
     /// Returns the latest end time of a fault whose stage is open, in milliseconds since the start of the
     /// load.
     pub fn end_ms(&self, handle: FaultHandle) -> u64 {
-        self.faults.get(handle.0).map_or(0, |fault| fault.start_ms.saturating_add(fault.timed.for_ms))
+        self.current(handle).map_or(0, |fault| fault.start_ms.saturating_add(fault.timed.for_ms))
     }
 
     /// Returns true if any fault is waiting for [`Input::Fired`].
@@ -275,16 +352,24 @@ impl Nemesis {
         !self.listening.is_empty()
     }
 
-    /// Returns the faults that are waiting for [`Input::Fired`] from the named trigger.
-    pub fn listeners(&self, trigger: &str) -> Vec<FaultHandle> {
-        let waits = |handle: &FaultHandle| self.faults[handle.0].listens_for(&self.polling) == Some(trigger);
-        self.listening.iter().copied().filter(waits).collect()
+    /// Returns the faults that have been waiting for [`Input::Fired`] from the named trigger since its cause, at `cause_ns`.
+    pub fn listeners(&self, trigger: &str, cause_ns: u64) -> Vec<FaultHandle> {
+        let mut listeners = Vec::new();
+        for (&handle, &since_ns) in &self.listening {
+            if since_ns <= cause_ns && self.awaited_triggers(handle).any(|awaited| awaited == trigger) {
+                listeners.push(handle);
+            }
+        }
+        listeners
     }
 
-    /// Returns a fault and the name of its trigger, if the fault waits for [`Input::Fired`].
-    pub fn listener(&self, handle: FaultHandle) -> Option<(&TimedFault, &str)> {
-        let fault = self.faults.get(handle.0)?;
-        Some((&fault.timed, fault.listens_for(&self.polling)?))
+    /// Returns what a fault listens for, if it waits for [`Input::Fired`].
+    pub fn listener(&self, handle: FaultHandle) -> Option<Listener> {
+        Some(Listener {
+            since_ns: *self.listening.get(&handle)?,
+            timed: self.current(handle)?.timed.clone(),
+            triggers: self.awaited_triggers(handle).map(str::to_owned).collect(),
+        })
     }
 
     /// Iterates over the active faults, yielding each label and the unhealed part of its injection.

@@ -24,6 +24,8 @@ pub(super) struct Progress {
     leader_before: Option<Option<Leader>>,
     /// The leaders of the other shards, which cannot be the successor of that leader.
     co_leaders: Vec<Leader>,
+    /// How often the trigger that ends the fault has fired.
+    firings: u64,
 }
 
 #[derive(Debug)]
@@ -70,6 +72,8 @@ struct InForce {
     left: Injection,
     /// The outcomes of the parts that have ended.
     ended: Vec<Outcome>,
+    /// The node that has fired the trigger that ends the fault.
+    ended_by: Option<NodeId>,
 }
 
 /// The state after an input, and what the driver must do.
@@ -84,6 +88,7 @@ impl Progress {
             state: State::Ahead,
             leader_before: None,
             co_leaders: Vec::new(),
+            firings: 0,
         }
     }
 
@@ -101,6 +106,21 @@ impl Progress {
         self.state = State::Ahead;
         self.start_ms = start_ms;
         self.waited = waited;
+    }
+
+    /// Makes the fault begin at its next [`Input::Start`], whatever its planned time.
+    pub(super) fn make_due(&mut self, now_ns: u64) {
+        self.state = State::Due;
+        self.start_ms = now_ns / 1_000_000;
+    }
+
+    /// The latest time at which the fault ends, in nanoseconds since the start of the load.
+    pub(super) fn end_ns(&self) -> u64 {
+        nanos(self.start_ms.saturating_add(self.timed.for_ms))
+    }
+
+    pub(super) fn is_awaiting(&self) -> bool {
+        matches!(self.state, State::Awaiting { .. })
     }
 
     pub(super) fn is_held(&self) -> bool {
@@ -140,6 +160,16 @@ impl Progress {
     }
 
     pub(super) fn step(&mut self, now_ns: u64, input: Input, nodes: u16, polling: &PollingConfig) -> Step {
+        if let Input::Fired { node, .. } = &input
+            && let Some(until) = self.timed.until.as_ref().filter(|until| until.accepts(*node))
+            && self.is_awaiting()
+        {
+            self.firings += 1;
+            if self.firings < until.count {
+                return Step::without_records(NemesisAction::Idle);
+            }
+        }
+
         // The transition takes the state by value. `Over` is only a placeholder.
         let state = std::mem::replace(&mut self.state, State::Over);
         if let Input::View(view) = &input {
@@ -163,7 +193,7 @@ impl Progress {
         };
         let (state, record, next) = moment.step(state, input);
         self.state = state;
-        Step { record, next }
+        Step { records: Vec::from_iter(record), next }
     }
 }
 
@@ -196,7 +226,7 @@ impl Moment<'_> {
             (State::Polling { first_leader }, Input::View(view)) => {
                 self.observe(first_leader.unwrap_or(view.leader()), &view)
             }
-            (State::Listening, Input::Fired { node, receiver, view }) if self.begins_at(node) => {
+            (State::Listening, Input::Fired { node, receiver, view, .. }) if self.begins_at(node) => {
                 self.fire(node, receiver, &view)
             }
             (State::Listening, Input::Alarm(WakeReason::GiveUp)) => self.skip(),
@@ -212,9 +242,9 @@ impl Moment<'_> {
             }
 
             // It waits for the trigger that ends it, but not beyond its own end.
-            (State::Awaiting { in_force, .. }, Input::Stop) => self.end_awaited(in_force, false),
+            (State::Awaiting { in_force, .. }, Input::Stop) => self.end_awaited(in_force),
             (State::Awaiting { in_force, .. }, Input::Alarm(_)) if self.now_ns >= self.end_ns() => {
-                self.end_awaited(in_force, false)
+                self.end_awaited(in_force)
             }
             (state @ State::Awaiting { .. }, Input::Alarm(WakeReason::Due)) => {
                 (state, None, NemesisAction::Observe)
@@ -223,9 +253,9 @@ impl Moment<'_> {
                 self.look_for_end(in_force, last_leader.unwrap_or(view.leader()), &view)
             }
             (State::Awaiting { in_force, .. }, Input::Fired { node, .. }) if self.ends_at(node) => {
-                self.release(in_force)
+                self.release(in_force, node)
             }
-            (State::Released(in_force), Input::Alarm(_) | Input::Stop) => self.end_awaited(in_force, true),
+            (State::Released(in_force), Input::Alarm(_) | Input::Stop) => self.end_awaited(in_force),
 
             // It ends, in one step or for one node after the other.
             (State::Active(in_force), Input::Alarm(WakeReason::Due)) => self.end_part(in_force),
@@ -330,7 +360,7 @@ impl Moment<'_> {
         let label = self.timed.label(Some(&injection));
         let resolved = serde_json::to_value(&injection).unwrap_or_default();
         let record = FaultRecord { resolved, ..self.first_record(FaultPhase::Start, &label) };
-        let in_force = InForce { label, left: injection.clone(), ended: Vec::new() };
+        let in_force = InForce { label, left: injection.clone(), ended: Vec::new(), ended_by: None };
         (State::Beginning(in_force), Some(record), NemesisAction::Begin(self.timed.id, injection))
     }
 
@@ -352,12 +382,12 @@ impl Moment<'_> {
     fn look_for_end(&self, in_force: InForce, last_leader: Option<Leader>, view: &ClusterView) -> Transition {
         let elected = view.successor(last_leader, self.co_leaders);
         let name = self.timed.until.as_ref().map(|until| until.trigger.as_str());
-        let has_fired = match name.and_then(|name| self.polling.trigger(name)) {
-            Some(trigger) => view.at(trigger).any(|node| self.ends_at(node)),
-            None => elected.is_some_and(|(node, _)| self.ends_at(node)),
+        let fired_at = match name.and_then(|name| self.polling.trigger(name)) {
+            Some(trigger) => view.at(trigger).find(|node| self.ends_at(*node)),
+            None => elected.map(|(node, _)| node).filter(|node| self.ends_at(*node)),
         };
-        if has_fired {
-            return self.release(in_force);
+        if let Some(node) = fired_at {
+            return self.release(in_force, node);
         }
         let interval_ns = if name == Some(TimedFault::NEW_LEADER) {
             self.polling.election_interval_ns(self.now_ns.saturating_sub(nanos(self.start_ms)))
@@ -373,10 +403,11 @@ impl Moment<'_> {
         self.timed.until.as_ref().is_some_and(|until| until.accepts(node))
     }
 
-    /// Ends the fault after the delay of its ending trigger, which has just fired.
-    fn release(&self, in_force: InForce) -> Transition {
+    /// Ends the fault after the delay of its ending trigger, which `node` has just fired.
+    fn release(&self, mut in_force: InForce, node: NodeId) -> Transition {
+        in_force.ended_by = Some(node);
         match self.timed.until.as_ref().map_or(0, |until| until.delay_ms) {
-            0 => self.end_awaited(in_force, true),
+            0 => self.end_awaited(in_force),
             delay_ms => wait(
                 State::Released(in_force),
                 self.now_ns.saturating_add(nanos(delay_ms)).min(self.end_ns()),
@@ -385,9 +416,12 @@ impl Moment<'_> {
     }
 
     /// Ends a fault that has waited for a trigger, and records whether the trigger fired.
-    fn end_awaited(&self, in_force: InForce, has_fired: bool) -> Transition {
+    fn end_awaited(&self, in_force: InForce) -> Transition {
+        let evidence = match in_force.ended_by {
+            Some(node) => json!({ HealTrigger::FIRED: true, HealTrigger::FIRED_AT: node }),
+            None => json!({ HealTrigger::FIRED: false }),
+        };
         let (state, record, next) = self.end(in_force);
-        let evidence = json!({ HealTrigger::FIRED: has_fired });
         (state, record.map(|record| FaultRecord { evidence, ..record }), next)
     }
 

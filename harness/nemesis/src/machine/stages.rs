@@ -137,10 +137,11 @@ mod tests {
             pending.sort_by_key(|(at_ns, ..)| *at_ns);
             let (now_ns, fault, input) = pending.remove(0);
             let step = nemesis.step(fault, now_ns, input);
-            records.extend(step.record.filter(|record| record.phase == FaultPhase::Start));
+            records.extend(step.records.into_iter().filter(|record| record.phase == FaultPhase::Start));
             let (at_ns, input) = match step.next {
                 NemesisAction::Wait(_, WakeReason::GiveUp) => {
-                    (now_ns, Input::Fired { node: NodeId::new(2), receiver: None, view: Default::default() })
+                    let (trigger, view) = (String::new(), Default::default());
+                    (now_ns, Input::Fired { trigger, node: NodeId::new(2), receiver: None, view })
                 }
                 NemesisAction::Wait(until_ns, alarm) => (until_ns.max(now_ns), Input::Alarm(alarm)),
                 NemesisAction::CheckRecovery { .. } => {
@@ -177,7 +178,7 @@ mod tests {
 
     #[test]
     fn a_stage_begins_early_if_a_trigger_ends_the_fault_before_it() {
-        let until = HealTrigger { trigger: "elected".to_owned(), node: None, delay_ms: 0 };
+        let until = HealTrigger::new("elected");
         let faults =
             vec![kill(100, 60_000, None).until(until), kill(60_400, 100, Some(WaitCondition::EarlierFaults))];
         let times_ms = times_ms(&starts(faults, 0));

@@ -35,8 +35,8 @@ impl Driver {
     }
 
     fn tell(&mut self, now_ms: u64, input: Input) {
-        let Step { record, next } = self.nemesis.step(FaultHandle(0), now_ms * MS, input);
-        self.records.extend(record);
+        let Step { records, next } = self.nemesis.step(FaultHandle(0), now_ms * MS, input);
+        self.records.extend(records);
         let (what, injection) = match next {
             NemesisAction::Wait(until_ns, alarm) => return self.alarms.push((until_ns / MS, alarm)),
             NemesisAction::Observe => return self.tell(now_ms, Input::View(self.view.clone())),
@@ -77,7 +77,7 @@ impl Driver {
         let node = NodeId::new(node);
         let receiver = receiver.map(NodeId::new);
         let view = self.view.clone();
-        self.run_until(now_ms).tell(now_ms, Input::Fired { node, receiver, view });
+        self.run_until(now_ms).tell(now_ms, Input::Fired { trigger: String::new(), node, receiver, view });
         self
     }
 
@@ -152,7 +152,7 @@ fn a_trigger_is_found_in_the_status_or_reported() {
 
     let mut reported = Driver::new(kill(Role::Trigger).on("append", 0));
     reported.fire(50, 1, None).run_until(100);
-    assert_eq!(["append", "snapshot"].map(|name| reported.nemesis.listeners(name).len()), [1, 0]);
+    assert_eq!(["append", "snapshot"].map(|name| reported.nemesis.listeners(name, u64::MAX).len()), [1, 0]);
     assert_eq!(
         reported.fire(130, 2, None).fire(140, 3, None).run_until(999).log,
         ["130 begin n2", "190 end n2"]
@@ -203,7 +203,7 @@ fn added_faults_have_the_numbers_of_the_final_schedule() {
     let due = || Input::Alarm(WakeReason::Due);
     let inputs =
         [(FaultHandle(0), due()), (FaultHandle(1), due()), (added, Input::Start), (FaultHandle(2), due())];
-    let numbers = inputs.map(|(handle, input)| nemesis.step(handle, 0, input).record.unwrap().fault);
+    let numbers = inputs.map(|(handle, input)| nemesis.step(handle, 0, input).records[0].fault);
     assert_eq!(numbers, [0, 1, 2, 3]);
     nemesis.shorten(added, 27);
     let pause = &nemesis.schedule().faults[2];
@@ -226,7 +226,7 @@ fn a_fault_ends_when_its_node_leads_again() {
 fn a_fault_ends_after_a_trigger_of_its_node_and_a_delay() {
     let until = |trigger| HealTrigger { delay_ms: 7, ..HealTrigger::at(NodeId::new(3), trigger) };
     let mut reported = Driver::new(pause_until(until("append")));
-    assert_eq!(reported.run_until(100).nemesis.listeners("append"), [FaultHandle(0)]);
+    assert_eq!(reported.run_until(100).nemesis.listeners("append", u64::MAX), [FaultHandle(0)]);
     reported.fire(120, 2, None).fire(130, 3, None);
     assert_eq!(reported.run_until(999).log, ["100 begin n1", "137 end n1"]);
     let mut polled = Driver::new(pause_until(until("election")));
@@ -246,7 +246,7 @@ fn a_fault_ends_at_its_time_if_its_trigger_does_not_fire() {
 
 #[test]
 fn a_successor_in_the_first_view_after_the_start_ends_the_fault() {
-    let until = HealTrigger { trigger: TimedFault::NEW_LEADER.to_owned(), node: None, delay_ms: 0 };
+    let until = HealTrigger::new(TimedFault::NEW_LEADER);
     let mut driver = Driver::new(pause_until(until));
     let before = driver.set(1, "leader", 1).view.clone();
     driver.set(2, "leader", 2).alarms.clear();
@@ -260,7 +260,7 @@ fn a_successor_in_the_first_view_after_the_start_ends_the_fault() {
 
 #[test]
 fn the_leader_of_another_shard_is_no_successor() {
-    let until = HealTrigger { trigger: TimedFault::NEW_LEADER.to_owned(), node: None, delay_ms: 0 };
+    let until = HealTrigger::new(TimedFault::NEW_LEADER);
     let mut driver = Driver::new(kill(Role::Leader).until(until));
     let status = |role: &str| Some(Status { role: role.into(), ..Status::default() });
     for (node, role) in [(1, "follower"), (2, "leader"), (3, "leader")] {

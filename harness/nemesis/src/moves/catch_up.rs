@@ -21,7 +21,7 @@ impl MoveBuilder<'_> {
         let Some(leader) = self.leader.or_else(|| self.voter()) else { return };
         let followers = without(&self.cluster.voters, &[leader]);
         let reign_ms = self.log_between(self.cluster.percent(3), self.cluster.percent(60));
-        let until = HealTrigger { trigger: TimedFault::NEW_LEADER.to_owned(), node: None, delay_ms: 0 };
+        let until = HealTrigger::new(TimedFault::NEW_LEADER);
 
         // At first the leader still receives forwarded requests, which lengthen its log.
         let cut_ms = span.start_ms + self.cluster.percent(80);

@@ -19,7 +19,7 @@ impl MoveBuilder<'_> {
         // Held messages would complete what the cut is meant to leave half done.
         let cut =
             Partition { shape: PartitionShape::Leader, links: Vec::new(), mode: CutMode::Reject, hub: None };
-        let until = HealTrigger { trigger: TimedFault::NEW_LEADER.to_owned(), node: None, delay_ms: 0 };
+        let until = HealTrigger::new(TimedFault::NEW_LEADER);
         let first = Span { length_ms: span.length_ms / 2, ..span };
         self.add(first.with(cut.clone()).until(until.clone()));
 

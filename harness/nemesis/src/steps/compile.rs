@@ -2,13 +2,13 @@
 
 use ordalia_node::{NodeGroup, NodeId};
 
-use super::{ScriptStep, StepError, StepStart};
+use super::{ScriptStep, StepError, StepStart, plain_mode};
 use crate::aim::{hit, retarget};
 use crate::rng::Rng;
 use crate::sampler::FaultSampler;
 use crate::{
-    ClusterUnderTest, CustomKind, CutMode, Fault, FaultKind, NodeSelection, Schedule, SystemTiming, Targets,
-    TimedFault, UnsyncedDataLoss, WaitCondition,
+    ClusterUnderTest, CustomKind, Fault, FaultKind, NodeSelection, RoundPart, Schedule, SystemTiming,
+    Targets, TimedFault, UnsyncedDataLoss, WaitCondition,
 };
 
 /// The parts of the name of a fault.
@@ -43,20 +43,17 @@ impl Schedule {
             let name = Name::parse(&step.fault, &subject.groups, custom).map_err(refuse)?;
             let fault = make_fault(step, &name, &mut draw).map_err(refuse)?;
 
-            let (from_ms, wait) = match (faults.last(), step.begin) {
-                (None, _) | (_, StepStart::AfterRecovery) => (end_ms, Some(recovery)),
-                (Some(_), StepStart::AfterEarlier) => (end_ms, Some(WaitCondition::EarlierFaults)),
-                (Some(previous), StepStart::WithPrevious) => (previous.at_ms, None),
+            let continued_ms = continue_series(step, &faults).map_err(|why| refuse(why.to_owned()))?;
+            let (from_ms, wait) = match (continued_ms, faults.last(), step.begin) {
+                (Some(at_ms), ..) => (at_ms, None),
+                (_, None, _) | (.., StepStart::AfterRecovery) => (end_ms, Some(recovery)),
+                (.., StepStart::AfterEarlier) => (end_ms, Some(WaitCondition::EarlierFaults)),
+                (_, Some(previous), StepStart::WithPrevious) => (previous.at_ms, None),
             };
-            // A trigger gets much time, because the step ends as soon as it fires.
-            let has_trigger = step.on.is_some() || step.until.is_some();
-            let default_ms =
-                if has_trigger { pace.long_fault_ms().saturating_mul(3) } else { pace.long_fault_ms() };
-            let mut timed = TimedFault::new(
-                from_ms.saturating_add(step.after_ms),
-                step.for_ms.unwrap_or(default_ms),
-                fault,
-            );
+            let for_ms = step.for_ms.unwrap_or_else(|| default_length_ms(step, &fault, pace));
+            let mut timed = TimedFault::new(from_ms.saturating_add(step.after_ms), for_ms, fault);
+            timed.round = step.round;
+            timed.leader = step.leader;
             timed.id = faults.len() as u64;
             timed.wait = wait;
             timed.until.clone_from(&step.until);
@@ -73,6 +70,37 @@ impl Schedule {
         }
         Ok(Schedule::new(nodes, None, faults))
     }
+}
+
+/// Returns the planned time of a step that continues the series of the `earlier` faults, or `None` if it has its own time.
+fn continue_series(step: &ScriptStep, earlier: &[TimedFault]) -> Result<Option<u64>, &'static str> {
+    let Some(part) = step.round else { return Ok(None) };
+    let has_own_time = step.begin != StepStart::AfterEarlier || step.after_ms > 0;
+    let previous = earlier.last().filter(|_| !has_own_time).and_then(|timed| Some((timed, timed.round?)));
+    match (part, previous) {
+        (RoundPart::Same, None | Some((_, RoundPart::All))) => Err(
+            "round = \"same\" must directly follow a step of its round, without `after`, `wait` or `overlap`",
+        ),
+        (RoundPart::Same, Some((previous, _))) | (_, Some((previous, RoundPart::All))) => {
+            Ok(Some(previous.at_ms))
+        }
+        (RoundPart::Next, Some(_)) => {
+            let partition = earlier.iter().rfind(|timed| timed.round == Some(RoundPart::Next));
+            Ok(partition.map(TimedFault::end_ms))
+        }
+        _ => Ok(None),
+    }
+}
+
+/// The duration of a step without `for`, in milliseconds.
+fn default_length_ms(step: &ScriptStep, fault: &Fault, pace: &SystemTiming) -> u64 {
+    // A round needs its restarted nodes, and ends its other faults by itself.
+    if matches!(step.round, Some(RoundPart::Same | RoundPart::All)) && fault.kind().crashes() {
+        return 1;
+    }
+    // A trigger gets much time, because the step ends as soon as it fires.
+    let has_trigger = step.on.is_some() || step.until.is_some();
+    if has_trigger { pace.long_fault_ms().saturating_mul(3) } else { pace.long_fault_ms() }
 }
 
 impl<'a> Name<'a> {
@@ -148,7 +176,7 @@ fn make_fault(step: &ScriptStep, name: &Name<'_>, draw: &mut FaultSampler) -> Re
 
     // A person who writes "cut off" or "power loss" means the plain form.
     match &mut fault {
-        Fault::Partition(partition) => partition.mode = CutMode::Drop,
+        Fault::Partition(partition) => partition.mode = plain_mode(step.round),
         Fault::PowerLoss(loss) if !["torn", "blocks", "growth"].contains(&variant) => {
             loss.loses = UnsyncedDataLoss::Everything
         }

@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 use ordalia_node::{NodeGroup, NodeId};
 use serde_json::Value;
 
-use super::{ScriptStep, StepStart};
+use super::{ScriptStep, StepStart, plain_mode};
 use crate::links::both_ways;
 use crate::{
-    CutMode, Fault, Link, PartitionShape, Role, Schedule, Targets, TimedFault, UnsyncedDataLoss,
+    Fault, Link, PartitionShape, Role, RoundPart, Schedule, Targets, TimedFault, UnsyncedDataLoss,
     WaitCondition,
 };
 
@@ -19,11 +19,18 @@ impl Schedule {
         let mut steps = Vec::new();
         let mut previous_ms = 0;
         let mut end_ms = 0;
-        for timed in &self.faults {
+        for (timed, continues_series) in self.in_script_order() {
             // The node that the schedule takes for the leader is known to lead only until the first fault.
-            let leader = if steps.is_empty() { self.leader } else { None };
-            let mut step = describe(timed, groups, leader, self.nodes);
-            if timed.at_ms < end_ms {
+            let leader = if steps.is_empty() && timed.round.is_none() { self.leader } else { None };
+            let mut step = describe(&timed, groups, leader, self.nodes);
+            if continues_series {
+                // A crash keeps its duration. The other companions end with their round.
+                if timed.round == Some(RoundPart::Same)
+                    && (timed.for_ms == 1 || !timed.fault.kind().crashes())
+                {
+                    step.for_ms = None;
+                }
+            } else if timed.at_ms < end_ms {
                 step.begin = StepStart::WithPrevious;
                 step.after_ms = timed.at_ms.saturating_sub(previous_ms);
             } else {
@@ -39,6 +46,25 @@ impl Schedule {
         }
         steps
     }
+
+    /// Lists the faults so that those of a series are together, each with whether it continues a series. A fault that has lost its
+    /// series, as in a shrunk schedule, becomes an ordinary one.
+    fn in_script_order(&self) -> Vec<(TimedFault, bool)> {
+        let all_series = self.series();
+        let mut faults = Vec::new();
+        for (position, timed) in self.faults.iter().enumerate() {
+            match all_series.iter().find(|series| series.faults().any(|member| member == position)) {
+                None => faults.push((TimedFault { round: None, ..timed.clone() }, false)),
+                Some(series) if series.faults().next() == Some(position) => {
+                    faults.extend(
+                        series.faults().map(|member| (self.faults[member].clone(), member != position)),
+                    );
+                }
+                Some(_) => {}
+            }
+        }
+        faults
+    }
 }
 
 /// The step of a fault, without its start.
@@ -50,6 +76,8 @@ fn describe(
 ) -> ScriptStep {
     let mut step = ScriptStep {
         fault: timed.fault.evidence_name().to_owned(),
+        round: timed.round,
+        leader: timed.leader.filter(|_| timed.round.is_some()),
         for_ms: Some(timed.for_ms),
         on: timed.trigger.clone().map(|trigger| (trigger, timed.trigger_delay_ms)),
         on_node: timed.trigger_node,
@@ -62,7 +90,9 @@ fn describe(
     step.settings.remove("kind");
     step.settings.remove("name");
     match &timed.fault {
-        Fault::Partition(partition) if partition.mode == CutMode::Drop => _ = step.settings.remove("mode"),
+        Fault::Partition(partition) if partition.mode == plain_mode(timed.round) => {
+            _ = step.settings.remove("mode")
+        }
         Fault::PowerLoss(loss) if loss.loses == UnsyncedDataLoss::Everything => {
             _ = step.settings.remove("loses")
         }

@@ -14,7 +14,7 @@ use ordalia_node::NodeId;
 use serde_json::{Map, Value};
 use thiserror::Error;
 
-use crate::HealTrigger;
+use crate::{CutMode, HealTrigger, RoundPart};
 
 /// One fault of a script.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -25,6 +25,10 @@ pub struct ScriptStep {
     pub nodes: Vec<NodeId>,
     /// The point from which [`after_ms`](Self::after_ms) is measured.
     pub begin: StepStart,
+    /// The step's part in a series of rounds. A step that continues a series has no time of its own.
+    pub round: Option<RoundPart>,
+    /// The leader that a round assumes. See [`TimedFault::leader`](crate::TimedFault::leader).
+    pub leader: Option<NodeId>,
     /// The time until the fault begins, in milliseconds.
     pub after_ms: u64,
     /// The duration, or with a trigger the longest duration, in milliseconds. With `None`, the fault outlasts a failover.
@@ -62,4 +66,9 @@ pub struct StepError {
     pub origin: Option<String>,
     /// What was expected.
     pub why: String,
+}
+
+/// The mode of a partition whose step names none.
+fn plain_mode(round: Option<RoundPart>) -> CutMode {
+    if round.is_some() { CutMode::Stall } else { CutMode::Drop }
 }

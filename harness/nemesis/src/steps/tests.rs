@@ -25,7 +25,7 @@ fn compile(steps: &[ScriptStep]) -> Result<Schedule, StepError> {
 
 #[test]
 fn a_step_begins_when_the_earlier_ones_are_over() {
-    let until = HealTrigger { trigger: TimedFault::NEW_LEADER.to_owned(), node: None, delay_ms: 0 };
+    let until = HealTrigger::new(TimedFault::NEW_LEADER);
     let cut = ScriptStep { after_ms: 5_000, until: Some(until), ..step("partition:leader") };
     let faults = compile(&[cut, step("kill:cache")]).unwrap().faults;
 

@@ -181,7 +181,7 @@ impl Steps<'_> {
     fn push_until(&mut self, trigger: &str, step: ScriptStep) {
         self.steps.push(ScriptStep {
             for_ms: Some(self.failover_limit_ms),
-            until: Some(HealTrigger { trigger: trigger.to_owned(), node: None, delay_ms: 0 }),
+            until: Some(HealTrigger::new(trigger)),
             ..step
         });
     }

@@ -366,7 +366,7 @@ mod tests {
         let mut timed = Vec::new();
         let mut records = Vec::new();
         for (id, &(seconds, has_fired)) in (0_u64..).zip(faults) {
-            let until = HealTrigger { trigger: TimedFault::NEW_LEADER.to_owned(), node: None, delay_ms: 0 };
+            let until = HealTrigger::new(TimedFault::NEW_LEADER);
             timed.push(TimedFault::new(id, 1, ordalia_nemesis::Fault::kill(NodeId::new(1))).until(until));
             for (phase, offset) in
                 [(FaultPhase::Start, 0), (FaultPhase::Heal, seconds), (FaultPhase::Healed, seconds)]

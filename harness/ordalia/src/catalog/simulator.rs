@@ -60,7 +60,12 @@ impl Simulator for NodeSimulator {
         SimulatorCapabilities {
             faults: Injector::kinds(&[Injector::Simulator]),
             support: FaultCapabilities::for_simulator(),
-            triggers: &TimedFault::SIMULATED_TRIGGERS,
+            triggers: &[
+                TimedFault::MESSAGE,
+                TimedFault::RESTART,
+                TimedFault::ACKNOWLEDGED,
+                TimedFault::DISK_WRITE,
+            ],
             has_clock_drift: true,
             is_in_process: true,
         }

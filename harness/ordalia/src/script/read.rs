@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_nemesis::{HealTrigger, ScriptStep, StepStart};
+use ordalia_nemesis::{HealTrigger, RoundPart, ScriptStep, StepStart};
 use ordalia_node::NodeId;
 use ordalia_store::plan::span;
 use serde::Deserialize;
@@ -121,13 +121,22 @@ impl Keys<'_> {
         if on.is_none() && on_node.is_some() {
             return Err(refuse("on-node requires a trigger in `on`"));
         }
-        let until = match (self.take("until")?, self.take("until-node")?, self.take_ms("until-delay")?) {
-            (Some(trigger), node, delay_ms) => {
-                Some(HealTrigger { trigger, node, delay_ms: delay_ms.unwrap_or(0) })
-            }
-            (None, None, None) => None,
-            _ => return Err(refuse("until-node and until-delay require a trigger in `until`")),
+        let details = (self.take("until-node")?, self.take_ms("until-delay")?, self.take("until-count")?);
+        let until = match (self.take("until")?, details) {
+            (Some(trigger), (node, delay_ms, count)) => Some(HealTrigger {
+                trigger,
+                node,
+                delay_ms: delay_ms.unwrap_or(0),
+                count: count.unwrap_or(1),
+            }),
+            (None, (None, None, None)) => None,
+            _ => return Err(refuse("until-node, until-delay and until-count require a trigger in `until`")),
         };
+        let round = self.take("round")?;
+        let leader: Option<NodeId> = self.take("leader")?;
+        if leader.is_some() && round != Some(RoundPart::Next) {
+            return Err(refuse("a step can have a `leader` only with round = \"next\""));
+        }
 
         let after_ms = self.take_ms("after")?.unwrap_or(0);
         for (setting, key) in RENAMED_SETTINGS {
@@ -145,6 +154,8 @@ impl Keys<'_> {
             fault,
             nodes: nodes.unwrap_or_default(),
             begin,
+            round,
+            leader,
             after_ms,
             for_ms: self.take_ms("for")?,
             on,

@@ -50,7 +50,11 @@ fn keys(step: &ScriptStep) -> Vec<(&str, Value)> {
         StepStart::AfterRecovery => keys.push(("wait", "recovery".into())),
         StepStart::WithPrevious => keys.push(("overlap", true.into())),
     }
-    keys.push(("after", time(step.after_ms)));
+    keys.extend([
+        ("after", time(step.after_ms)),
+        ("round", json!(step.round)),
+        ("leader", json!(step.leader)),
+    ]);
     if let Some((trigger, delay_ms)) = &step.on {
         keys.extend([("on", json!(trigger)), ("on-delay", time(*delay_ms))]);
         keys.extend(step.on_node.map(|node| ("on-node", json!(node))));
@@ -66,6 +70,7 @@ fn keys(step: &ScriptStep) -> Vec<(&str, Value)> {
     keys.push(("for", time(step.for_ms.unwrap_or(0))));
     if let Some(until) = &step.until {
         keys.extend([("until", json!(until.trigger)), ("until-node", json!(until.node))]);
+        keys.push(("until-count", json!((until.count > 1).then_some(until.count))));
         keys.push(("until-delay", time(until.delay_ms)));
     }
     keys.retain(|(_, value)| !value.is_null());

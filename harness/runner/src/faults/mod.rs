@@ -28,27 +28,30 @@ use std::time::Duration;
 pub(crate) use calibration::Calibration;
 use crash_points::CrashPoints;
 use futures_util::StreamExt;
+use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use host::HostFaults;
 use membership::Membership;
 use ordalia_history::nanos;
 use ordalia_host::HostFault;
 use ordalia_nemesis::{
-    ClusterView, Fault, FaultHandle, FaultStartTime, Injection, Input, Link, Nemesis, NemesisAction, Outcome,
-    PollingConfig, Role, Schedule, Step, TimedFault, Upgrade, WakeReason,
+    ClusterView, Fault, FaultHandle, FaultStartTime, Injection, Input, Link, Listener, Nemesis,
+    NemesisAction, Outcome, PollingConfig, Role, Schedule, Step, TimedFault, Upgrade, WakeReason,
 };
 use ordalia_node::NodeId;
 use ordalia_node::byzantine::ByzantineDirective;
 use ordalia_supervisor::{Skew, SyscallFault};
 use processes::Processes;
 pub(crate) use supervised::keeps_names;
-use tokio::sync::watch;
+use tokio::sync::broadcast::error::RecvError;
+use tokio::sync::{broadcast, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 pub(crate) use watchdog::watchdog;
 
 use crate::network::NO_CLIENT_PROXIES;
 use crate::placement::allow_many_files;
 use crate::recording::journal::Journal;
+use crate::world::events::TriggerEvent;
 use crate::world::{POLL_INTERVAL, World};
 use crate::{RunError, lock};
 
@@ -132,6 +135,10 @@ pub(crate) struct FaultInjector<'a> {
     pub steady_time: Duration,
     /// How long recovery waits for a node that accepted writes before the first fault but no longer does.
     pub rejoin_time: Duration,
+    /// How long a series of rounds waits for every node to take writes again.
+    pub audit_limit: Duration,
+    /// Whether that wait has timed out. No further fault begins then, because it could repair the node before the final probe.
+    has_failed_audit: Cell<bool>,
     /// Present during a calibration.
     pub calibration: Option<Calibration>,
     /// What the clients have got. `None` if they send nothing.
@@ -172,6 +179,8 @@ impl<'a> FaultInjector<'a> {
             start: start.into(),
             steady_time: Duration::ZERO,
             rejoin_time: Duration::ZERO,
+            audit_limit: Duration::MAX,
+            has_failed_audit: Cell::new(false),
             calibration: None,
             service,
             processes: Processes::new(world),
@@ -242,7 +251,8 @@ impl<'a> FaultInjector<'a> {
                     }
                 }
             }
-            if *stop.borrow() || self.calibration.as_ref().is_some_and(Calibration::has_timed_out) {
+            let has_timed_out = self.calibration.as_ref().is_some_and(Calibration::has_timed_out);
+            if *stop.borrow() || has_timed_out || self.has_failed_audit.get() {
                 break;
             }
             running.push(self.run_fault(fault, stop.clone()));
@@ -267,15 +277,15 @@ impl<'a> FaultInjector<'a> {
     async fn run_fault(&self, fault: FaultHandle, mut stop: watch::Receiver<bool>) -> io::Result<()> {
         let Some(id) = self.nemesis.borrow().id(fault) else { return Ok(()) };
         let mut input = Input::Start;
+        let mut events = None;
         loop {
             let wait = self.advance(fault, input).await?.wait;
-            let listener =
-                self.nemesis.borrow().listener(fault).map(|(timed, name)| (timed.clone(), name.to_owned()));
+            let listener = self.nemesis.borrow().listener(fault);
             // If a fault's trigger fired while no node had the target role, keep listening until the fault
             // ends.
             let until_end = Duration::from_millis(self.nemesis.borrow().end_ms(fault))
                 .saturating_sub(self.start.elapsed());
-            let Some((wait, alarm)) = listener.as_ref().map(|_| (until_end, WakeReason::GiveUp)).or(wait)
+            let Some((wait, alarm)) = wait.or(listener.as_ref().map(|_| (until_end, WakeReason::GiveUp)))
             else {
                 return Ok(());
             };
@@ -286,7 +296,7 @@ impl<'a> FaultInjector<'a> {
                     // The sender outlives the driver, so this returns only when the value is true.
                     _ = stop.wait_for(|stop| *stop) => break Input::Stop,
                     () = &mut timer => break Input::Alarm(alarm),
-                    Some(fired) = self.fired(listener.as_ref()) => break fired,
+                    Some(fired) = self.fired(listener.as_ref(), &mut events) => break fired,
                     Some(reached) = self.crash_points.next_stopped(id) => reached,
                 };
                 Box::pin(self.crash_points.crash(id, &reached)).await;
@@ -294,23 +304,58 @@ impl<'a> FaultInjector<'a> {
         }
     }
 
-    /// Waits until the target sees the trigger of a fault. `None` if there is nothing to wait for.
-    async fn fired(&self, listener: Option<&(TimedFault, String)>) -> Option<Input> {
-        let (timed, trigger) = listener?;
-        let node = match trigger.as_str() {
-            TimedFault::MESSAGE => {
-                let Link { from, to } = self.wait_for_traffic().await;
-                return Some(Input::Fired { node: from, receiver: Some(to), view: ClusterView::default() });
+    /// Waits until a trigger of a fault fires. `None` if there is nothing to wait for. `events` keeps the fault's subscription
+    /// between calls, so that it misses none that it must count.
+    async fn fired(
+        &self,
+        listener: Option<&Listener>,
+        events: &mut Option<broadcast::Receiver<TriggerEvent>>,
+    ) -> Option<Input> {
+        let listener = listener?;
+        let (counted, polled): (Vec<&str>, Vec<&str>) = listener
+            .triggers
+            .iter()
+            .map(String::as_str)
+            .partition(|name| TimedFault::COUNTED_TRIGGERS.contains(name));
+        let next_event = async {
+            let events = events.get_or_insert_with(|| self.world.trigger_events.subscribe());
+            loop {
+                match events.recv().await {
+                    Ok(event) if event.cause_ns >= listener.since_ns && counted.contains(&event.trigger) => {
+                        return Some(event);
+                    }
+                    Ok(_) | Err(RecvError::Lagged(_)) => {}
+                    Err(RecvError::Closed) => return None,
+                }
             }
-            TimedFault::SERVED => self.wait_until_served(self.service?).await,
-            own => self.world.target.probes()?.wait_for_trigger(own).await,
         };
+        let (trigger, node, receiver) = tokio::select! {
+            biased;
+            Some(event) = next_event, if !counted.is_empty() => (event.trigger, event.node, None),
+            Some((node, receiver)) = self.poll_trigger(polled.first().copied()) => (polled[0], node, receiver),
+            else => return None,
+        };
+
         // Asking for the leader takes time, in which the moment would pass.
-        let view = match timed.fault.role() {
-            Some(Role::Leader) => self.observe(timed.group.as_deref()).await,
+        let view = match listener.timed.fault.role() {
+            Some(Role::Leader) if receiver.is_none() && listener.timed.round.is_none() => {
+                self.observe(listener.timed.group.as_deref()).await
+            }
             _ => ClusterView::default(),
         };
-        Some(Input::Fired { node, receiver: None, view })
+        Some(Input::Fired { trigger: trigger.to_owned(), node, receiver, view })
+    }
+
+    /// Polls until a trigger fires. Returns its node, and for a message also the receiver. `None` if it never can fire.
+    async fn poll_trigger(&self, trigger: Option<&str>) -> Option<(NodeId, Option<NodeId>)> {
+        Some(match trigger? {
+            TimedFault::MESSAGE => {
+                let Link { from, to } = self.wait_for_traffic().await;
+                (from, Some(to))
+            }
+            TimedFault::SERVED => (self.wait_until_served(self.service?).await, None),
+            own => (self.world.target.probes()?.wait_for_trigger(own).await, None),
+        })
     }
 
     /// Waits until some links carry data, and returns one of them.
@@ -389,6 +434,19 @@ impl<'a> FaultInjector<'a> {
         true
     }
 
+    /// Checks the recovery before a series of rounds: each node that took writes must take them again. Then lets the clients read
+    /// back the earlier writes.
+    async fn audit(&self, fault: FaultHandle, since_ns: u64) -> Input {
+        let lacks_writer = self.service.is_some_and(|service| service.borrow().lacks_writer_since(since_ns));
+        if !lacks_writer && self.prepare_stage(fault, since_ns).await {
+            self.world.audits.send_replace(());
+            return Input::Recovered(true);
+        }
+        let waited = self.start.elapsed().saturating_sub(Duration::from_nanos(since_ns));
+        self.has_failed_audit.set(waited >= self.audit_limit);
+        if self.has_failed_audit.get() { Input::Stop } else { Input::Recovered(false) }
+    }
+
     async fn observe(&self, group: Option<&str>) -> ClusterView {
         if self.world.info.site.is_here() {
             let view = self.world.group_view(group, ROLE_TIMEOUT).await;
@@ -402,10 +460,11 @@ impl<'a> FaultInjector<'a> {
     /// Passes an input to the nemesis, and does what it says until the fault must wait or is over.
     pub(crate) async fn advance(&self, fault: FaultHandle, mut input: Input) -> io::Result<Rest> {
         let mut problem = None;
+        let is_in_round = self.nemesis.borrow().is_series(fault);
         loop {
-            let Step { record, next } =
+            let Step { records, next } =
                 self.nemesis.borrow_mut().step(fault, nanos(self.start.elapsed()), input);
-            if let Some(record) = record {
+            for record in records {
                 problem = problem.or_else(|| record.error.clone());
                 if let Some(calibration) = &self.calibration {
                     calibration.note(&record);
@@ -418,12 +477,17 @@ impl<'a> FaultInjector<'a> {
                     Input::View(self.observe(group.as_deref()).await)
                 }
                 NemesisAction::CheckRecovery { since_ns } if self.gives_up_recovery(since_ns) => Input::Stop,
+                NemesisAction::CheckRecovery { since_ns } if is_in_round => {
+                    Box::pin(self.audit(fault, since_ns)).await
+                }
                 NemesisAction::CheckRecovery { since_ns } => {
                     Input::Recovered(Box::pin(self.prepare_stage(fault, since_ns)).await)
                 }
-                NemesisAction::Begin(number, injection) => Input::Done(self.begin(number, &injection).await),
+                NemesisAction::Begin(number, injection) => {
+                    Input::Done(self.begin(number, &injection, is_in_round).await)
+                }
                 NemesisAction::End(number, injection) => {
-                    let outcome = self.end(number, &injection).await;
+                    let outcome = self.end(number, &injection, is_in_round).await;
                     self.world.holds.end_excuse(number, injection.nodes().unwrap_or_default());
                     Input::Done(outcome)
                 }
@@ -450,7 +514,7 @@ impl<'a> FaultInjector<'a> {
             .unzip()
     }
 
-    async fn begin(&self, fault: u64, injection: &Injection) -> Outcome {
+    async fn begin(&self, fault: u64, injection: &Injection, is_in_round: bool) -> Outcome {
         lock(&self.world.followers).freeze();
         if let Some(service) = self.service {
             service.borrow_mut().note_fault();
@@ -482,6 +546,11 @@ impl<'a> FaultInjector<'a> {
             }
             Injection::PowerLoss { nodes, loses, directories } => {
                 let directories = supervised::loses_names(*directories, &self.world.info.data);
+                // A round has chosen its moment, and its links are held, so no write is on its way.
+                if is_in_round {
+                    return supervised::cut_power_now(&self.processes, fault, nodes, (*loses, directories))
+                        .await;
+                }
                 supervised::cut_power(&self.processes, fault, nodes, (*loses, directories)).await
             }
             Injection::Disk { nodes, fault: what } => {
@@ -512,13 +581,17 @@ impl<'a> FaultInjector<'a> {
         Ok(Outcome::gather(vec![Outcome::on(&hit, "killed"), self.processes.restart_now(fault, &hit).await]))
     }
 
-    async fn end(&self, fault: u64, injection: &Injection) -> Outcome {
+    async fn end(&self, fault: u64, injection: &Injection, is_in_round: bool) -> Outcome {
         match injection {
             Injection::Links { .. } => self.world.network.end(fault).await,
             Injection::CutClients(_) | Injection::ResetClients { .. } => match &self.world.client_proxies {
                 Some(proxies) => proxies.end(fault),
                 None => self.world.network.end(fault).await,
             },
+            // The event of a round may come before the node is ready. The recovery after the series waits for it.
+            Injection::Kill(nodes) | Injection::PowerLoss { nodes, .. } if is_in_round => {
+                Outcome::gather(join_all(nodes.iter().map(|node| self.processes.start(fault, *node))).await)
+            }
             Injection::Kill(nodes) | Injection::PowerLoss { nodes, .. } => {
                 self.processes.restart_in_turn(fault, nodes).await
             }

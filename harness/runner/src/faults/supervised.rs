@@ -142,7 +142,7 @@ pub(super) async fn end(world: &World<'_>, fault: u64, nodes: &[NodeId]) -> Vec<
     join_all(nodes.iter().map(|node| end(*node))).await
 }
 
-/// Kills the nodes, and then lets their disks lose data. [`Processes::restart`] ends the fault.
+/// Stalls the syncs of the nodes for their last moments, and then cuts their power. [`Processes::restart`] ends the fault.
 pub(super) async fn cut_power(
     processes: &Processes<'_>,
     fault: u64,
@@ -161,13 +161,25 @@ pub(super) async fn cut_power(
         wait_for_hit(world, fault, nodes, FIRST_SYNC).await;
         sleep(LAST_MOMENTS).await;
     }
+    let cut = cut_power_now(processes, fault, nodes, (loses, directories)).await;
+    let failures = end(world, fault, nodes).await.into_iter().filter(|ended| ended.effective == Some(false));
+    Outcome::gather([begun, cut].into_iter().chain(failures).collect())
+}
+
+/// Kills the nodes, and then lets their disks lose data.
+pub(super) async fn cut_power_now(
+    processes: &Processes<'_>,
+    fault: u64,
+    nodes: &[NodeId],
+    (loses, directories): (UnsyncedDataLoss, bool),
+) -> Outcome {
+    let world = processes.world;
     let killed = kill_silently(processes, fault, nodes).await;
     let losses = join_all(nodes.iter().map(|node| lose(world, fault, *node, (loses, directories)))).await;
     let losses =
         Outcome::gather(losses.into_iter().map(|loss| loss.unwrap_or_else(|failure| failure)).collect());
-    let failures = end(world, fault, nodes).await.into_iter().filter(|ended| ended.effective == Some(false));
     let has_written = losses.effective.is_some();
-    let outcome = Outcome::gather([begun, killed, losses].into_iter().chain(failures).collect());
+    let outcome = Outcome::gather(vec![killed, losses]);
     if has_written {
         return outcome;
     }

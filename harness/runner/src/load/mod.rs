@@ -17,6 +17,7 @@ use ordalia_generator::{
 };
 use ordalia_history::verdict::only_reads;
 use ordalia_history::{Event, EventType};
+use ordalia_nemesis::TimedFault;
 use ordalia_node::{NodeId, Value};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
@@ -87,6 +88,7 @@ impl Load<'_> {
         let end = Instant::now() + limit;
         let mut ending = *stop.borrow();
         let mut pauses = self.world.load_pauses.subscribe();
+        let mut audits = self.world.audits.subscribe();
         loop {
             if ending || Instant::now() >= end {
                 ending = true;
@@ -106,6 +108,7 @@ impl Load<'_> {
                 Ok(_) = stop.wait_for(|stop| *stop), if !ending => ending = true,
                 done = self.clients.done() => self.complete_all(done)?,
                 _ = pauses.changed(), if is_paused => {}
+                Ok(()) = audits.changed() => self.begin_audit(),
                 () = sleep_until(wake_at), if !ending => {}
             }
         }
@@ -215,6 +218,7 @@ impl Load<'_> {
             Fate::Answered
         };
         if matches!(fate, Fate::Acknowledged) {
+            self.world.trigger_events.fire(TimedFault::ACKNOWLEDGED, job.node, job.invoked_ns);
             let largest = job.request.values().map(longest_string).max().unwrap_or(0);
             self.largest_value_bytes = self.largest_value_bytes.max(largest);
         }
@@ -239,6 +243,14 @@ impl Load<'_> {
         let leader = self.leader();
         if let Some(aim) = self.interpreter.targeted_reads() {
             aim.note_write(thread, &read, leader);
+        }
+    }
+
+    /// If targeted reads are enabled, reads back the writes that the leader has not been asked for yet.
+    fn begin_audit(&mut self) {
+        let leader = self.leader();
+        if let Some(aim) = self.interpreter.targeted_reads() {
+            aim.audit(leader);
         }
     }
 

@@ -28,12 +28,22 @@ use ordalia_nemesis::{FaultKind, Link, LinkChange, Outcome};
 use ordalia_node::NodeId;
 use ordalia_store::record::{ForwardedData, LinkTotals};
 pub use proxy::faults::ProxyNetwork;
+use tokio::sync::mpsc;
 
 use crate::placement::LaunchSpec;
 use crate::target::BoxedFuture;
 
 /// Why a fault on client connections cannot be added to a running test.
 pub(crate) const NO_CLIENT_PROXIES: &str = "the clients connect directly; include client-cut in --faults";
+
+/// Bytes that a node has exchanged with one of its peers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Traffic {
+    /// The network has taken bytes from this node. They may not have been delivered yet.
+    Sent(NodeId),
+    /// The network has delivered bytes to this node.
+    Received(NodeId),
+}
 
 /// The network for one test. Faults are identified by number, and the effects of overlapping faults on a link
 /// are combined.
@@ -97,6 +107,11 @@ pub trait Network: Send + Sync {
     /// Returns a number for each link that grows whenever the link carries data. Empty if the network cannot tell.
     fn activity(&self) -> BoxedFuture<'_, BTreeMap<Link, u64>> {
         Box::pin(async { BTreeMap::new() })
+    }
+
+    /// Reports all further traffic as it happens, or returns `None` if the network cannot. Only the first call has an effect.
+    fn watch_traffic(&self) -> Option<mpsc::UnboundedReceiver<Traffic>> {
+        None
     }
 
     /// Returns each link's traffic totals, or an empty list if the network does not count messages.

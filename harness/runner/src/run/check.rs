@@ -80,7 +80,11 @@ fn check_fault(target: &TargetInfo, fault: &TimedFault, is_direct: bool) -> Resu
 
     let triggers = target.triggers();
     let mut observable: Vec<&str> = triggers.iter().map(String::as_str).collect();
-    observable.extend([TimedFault::NEW_LEADER, TimedFault::SERVED]);
+    observable.extend([TimedFault::NEW_LEADER, TimedFault::SERVED, TimedFault::ACKNOWLEDGED]);
+    // A round whose disk writes cannot be seen ends at an acknowledged write instead.
+    if target.site.is_here() || fault.round.is_some() {
+        observable.push(TimedFault::DISK_WRITE);
+    }
     // Real networks only count the traffic on each link, which is too coarse for a fault in a node.
     if kind.is_of_links() {
         observable.push(TimedFault::MESSAGE);

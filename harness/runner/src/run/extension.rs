@@ -151,7 +151,7 @@ impl Test<'_> {
                 "extending the test to gather more evidence: {} for {length}",
                 timed.label(None)
             ));
-            driver.run_added(TimedFault { wait: None, ..timed.clone() }, stop.clone()).await?;
+            driver.run_added(TimedFault { wait: None, round: None, ..timed.clone() }, stop.clone()).await?;
             self.observer.schedule(&driver.nemesis.borrow().schedule());
             wait(ROUND_LOAD, stop).await;
         }

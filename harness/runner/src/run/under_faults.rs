@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ordalia_history::FaultEffect;
-use ordalia_nemesis::{Schedule, WaitCondition};
+use ordalia_nemesis::{Schedule, TimedFault, WaitCondition};
 use ordalia_node::NodeGroup;
 use ordalia_store::plan::{Command, span};
 use ordalia_store::record::write_json;
@@ -91,6 +91,7 @@ impl Test<'_> {
         } else {
             driver.steady_time = (recovery_time / 8).min(Duration::from_secs(2));
         }
+        driver.audit_limit = plan.liveness();
         driver.rejoin_time = self.rejoin_time(world);
         self.observer.schedule(&self.schedule);
 
@@ -102,8 +103,15 @@ impl Test<'_> {
             outcome.map_err(recording(&history))
         };
 
-        let faulting =
-            async { self.run_faults(&driver, &recorder, &ending).await.map_err(recording(&faults)) };
+        let faulting = async {
+            tokio::select! {
+                biased;
+                Err(error) = Box::pin(world.watch_disk_writes(&recorder)), if needs_disk_writes(&planned) => {
+                    Err(RunError::system("cannot watch the data directories for the disk-write trigger")(error))
+                }
+                ended = self.run_faults(&driver, &recorder, &ending) => ended.map_err(recording(&faults)),
+            }
+        };
         let obeying = async {
             let obeyed = self.obey_orders(world, &driver, &recorder, &ending, faults_stopped);
             obeyed.await.map_err(recording(&faults))
@@ -288,13 +296,19 @@ impl Test<'_> {
     }
 }
 
-/// Lets each generated restart wait at least `liveness` for the cluster to recover from the earlier faults. A restart would
+/// Whether a fault waits for a disk write. A round that waits for a new leader looks for one after each of them.
+fn needs_disk_writes(schedule: &Schedule) -> bool {
+    let mut triggers = schedule.faults.iter().flat_map(TimedFault::triggers);
+    schedule.has_rounds() || triggers.any(|trigger| trigger == TimedFault::DISK_WRITE)
+}
+
+/// Lets each generated restart or series of rounds wait at least `liveness` for the cluster to recover from the earlier faults. A restart would
 /// repair a hung cluster before the verdict can hold that against it.
 fn with_patient_restarts(schedule: &Schedule, liveness: Duration) -> Schedule {
     let mut patient = schedule.clone();
     for timed in patient.faults.iter_mut().skip(1) {
         if schedule.seed.is_some()
-            && timed.fault.effects().contains(&FaultEffect::EndsProcess)
+            && (timed.fault.effects().contains(&FaultEffect::EndsProcess) || timed.round.is_some())
             && let Some(WaitCondition::Recovery { limit_ms }) = &mut timed.wait
         {
             *limit_ms = span::in_ms(liveness).max(*limit_ms);

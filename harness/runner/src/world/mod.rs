@@ -5,6 +5,7 @@ mod compaction;
 mod damages;
 mod deaths;
 mod disks;
+pub(crate) mod events;
 mod followers;
 pub(crate) mod heal;
 pub(crate) mod holds;
@@ -46,6 +47,7 @@ use crate::world::compaction::Compaction;
 use crate::world::damages::Damages;
 use crate::world::deaths::Deaths;
 use crate::world::disks::DiskCounts;
+use crate::world::events::TriggerEvents;
 use crate::world::followers::Followers;
 use crate::world::holds::Holds;
 use crate::world::output::OutputDirectory;
@@ -87,6 +89,9 @@ pub(crate) struct World<'t> {
     pub(crate) holds: Holds,
     /// The number of faults that currently keep the clients from invoking operations.
     pub(crate) load_pauses: watch::Sender<usize>,
+    /// Asks the clients to read back the acknowledged writes, because the cluster has recovered from a series of rounds.
+    pub(crate) audits: watch::Sender<()>,
+    pub(crate) trigger_events: TriggerEvents,
     pub(crate) followers: Mutex<Followers>,
     deaths: Deaths,
     compaction: Compaction,
@@ -190,6 +195,8 @@ impl<'t> World<'t> {
             damages: Damages::default(),
             holds: Holds::default(),
             load_pauses: watch::Sender::new(0),
+            audits: watch::Sender::new(()),
+            trigger_events: TriggerEvents::default(),
             followers: Mutex::default(),
             deaths: Deaths::default(),
             compaction: Compaction::default(),

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use ordalia_generator::{ClientRouting, Interpreter, InterpreterAction, Invocation, Op, Reply, Thread};
 use ordalia_history::nanos;
+use ordalia_history::verdict::only_reads;
 use ordalia_history::{Event, EventType, OpError};
 use ordalia_node::{Body, ErrorReply, NodeId, RequestHandle, process};
 
@@ -19,6 +20,8 @@ struct Call {
     node: NodeId,
     op: Op,
     request: Body,
+    /// When the request was invoked, in nanoseconds since the start of the load.
+    invoked_ns: u64,
     /// Whether the connection is closed, but the client does not know it yet.
     broken: bool,
 }
@@ -160,7 +163,8 @@ impl World<'_> {
             text: format!("{} {}", op.f, op.value),
         });
         let latency_ns = self.clients.rng.latency(self.settings.environment.client);
-        self.clients.calls[thread] = Some(Call { number, node: id, op, request, broken: false });
+        self.clients.calls[thread] =
+            Some(Call { number, node: id, op, request, invoked_ns: now, broken: false });
         let node = &self.nodes[id.index()];
         if node.is_up() {
             let request =
@@ -268,11 +272,15 @@ impl World<'_> {
             },
             replied,
         });
-        if completion.kind == EventType::Ok {
+        let is_ok = completion.kind == EventType::Ok;
+        if is_ok {
             self.note_acknowledged(thread, &call.op);
         }
         if let Some(event) = self.clients.interpreter.complete(now, thread, completion) {
             self.record(Event { node: Some(self.nodes[call.node.index()].name.clone()), ..event });
+        }
+        if is_ok && self.injectors.may_strike_in_step() && !only_reads(call.op.f, &call.op.value) {
+            self.fire_acknowledged_trigger(call.node, call.invoked_ns);
         }
         self.poll_clients();
     }

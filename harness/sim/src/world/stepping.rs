@@ -120,6 +120,12 @@ impl World<'_> {
         self.digest.add([5, self.now_ns, u64::from(id.number())]);
         self.tracer.note(self.now_ns, || TraceEventKind::Synced { node: id });
         self.check_invariants(id);
+        if self.injectors.may_strike_in_step() {
+            self.fire_disk_write_trigger(id);
+            if !self.nodes[id.index()].runs_incarnation(incarnation) {
+                return;
+            }
+        }
         self.run_batch(id);
     }
 

@@ -328,6 +328,7 @@ fn runs_with_every_kind_of_fault_are_deterministic() {
         "kill,pause,triggers",
         "all,triggers",
         "all,mixed",
+        "rounds",
     ];
     for kind in kinds {
         let profile = Profile { interval_ms: 400, ..Profile::parse(kind).unwrap() };

@@ -64,8 +64,8 @@ impl Cluster<'_> {
     /// Passes an input to the nemesis, and does what it says until the fault must wait or is over.
     fn advance_fault(&mut self, fault: FaultHandle, mut input: Input) {
         loop {
-            let Step { record, next } = self.faults.nemesis.step(fault, self.log.load_ns(), input);
-            if let Some(record) = record {
+            let Step { records, next } = self.faults.nemesis.step(fault, self.log.load_ns(), input);
+            for record in records {
                 let text = || format!("{}: {:?}", record.label, record.phase);
                 self.log.trace(|| TraceEventKind::Fault { fault: record.fault, text: text() });
                 self.log.record(record.event());

@@ -39,6 +39,16 @@ const CROWD_LOAD: LoadProfile = LoadProfile {
 const STORAGE_LOAD: LoadProfile =
     LoadProfile { clients_per_node: &[4], keys: &[4], rates: &[500], ..HOT_LOAD };
 
+/// A round needs only a few requests, but a free client for each of them.
+const ROUNDS_LOAD: LoadProfile = LoadProfile {
+    clients_per_node: &[20],
+    keys: &[4],
+    client_timeouts_ms: &[500],
+    rates: &[100],
+    burst_periods: &[],
+    ..CROWD_LOAD
+};
+
 /// An isolated leader collects many entries that it cannot commit.
 const SUCCESSION_LOAD: LoadProfile = LoadProfile { clients_per_node: &[40], ..CROWD_LOAD };
 
@@ -64,6 +74,7 @@ pub(super) fn load_for(
         None => &[&DEFAULT_LOAD, &HOT_LOAD, &CROWD_LOAD],
         Some(profile) if profile.is_none() || names == Some(STALLS) => &[&CONTENTION_LOAD],
         Some(profile) => match profile.presets.first() {
+            Some(Preset::Rounds) => &[&ROUNDS_LOAD],
             Some(Preset::Churn) => &[&CROWD_LOAD],
             Some(Preset::Succession) => &[&SUCCESSION_LOAD],
             Some(Preset::CatchUp) => &[&CATCH_UP_LOAD],

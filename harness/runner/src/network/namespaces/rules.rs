@@ -131,8 +131,8 @@ impl Rule {
     /// The rule for the state of a link.
     pub(crate) fn new(state: LinkState) -> Self {
         match state.cut {
-            Some(CutMode::Drop) => Self::Drop,
             Some(CutMode::Reject) => Self::Reject,
+            Some(_) => Self::Drop,
             None if state.is_clear() => Self::Pass,
             None if (LinkState { loss: 0.0, ..state }).is_clear() => Self::Lose(state.loss),
             None => Self::Queue(state.loss),

@@ -10,10 +10,11 @@ use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, Outcome, compose};
 use ordalia_node::NodeId;
 use ordalia_store::record::{ForwardedData, LinkTotals};
 use serde_json::{Value, json};
+use tokio::sync::mpsc;
 
 use crate::lock;
 use crate::network::proxy::{LinkCounters, Mode, Proxies, ProxyError, Rule};
-use crate::network::{Network, affected};
+use crate::network::{Network, Traffic, affected};
 use crate::target::{BoxedFuture, Transport, Wiring};
 
 /// The timeout of a test connection over an idle link.
@@ -105,9 +106,23 @@ impl ProxyNetwork {
             measurements.push(Measurement { link, before, after: self.sent(link) });
         }
         for measurement in &measurements {
+            self.end_connections(measurement.link, change)?;
             self.apply(measurement.link, &changes)?;
         }
         Ok(evaluate(change, self.wiring.transport, &measurements))
+    }
+
+    /// Ends the connections of a link, if the change that ends does not deliver what it has held.
+    fn end_connections(&self, link: Link, change: LinkChange) -> Result<(), ProxyError> {
+        match change {
+            // Only TCP connections of the system itself can be abandoned. Other messages are just late.
+            _ if !self.has_proxy(link) || self.wiring.transport == Transport::Datagrams => Ok(()),
+            LinkChange::Cut(CutMode::Discard) => self.proxies.reset_connections(link.from, link.to),
+            LinkChange::Cut(CutMode::Abandon) if self.has_answers() => {
+                self.proxies.abandon_connections(link.from, link.to)
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Sets the rules of the proxies that carry the traffic of a link, from the changes of all current faults.
@@ -130,13 +145,19 @@ impl ProxyNetwork {
     /// The rule of a link under the changes of all current faults.
     fn current_rule(&self, link: Link, changes: &Changes) -> Rule {
         let current = changes.values().filter(|(_, links)| links.contains_key(&link));
-        let mut state = compose(&current.map(|(change, _)| *change).collect::<Vec<_>>());
+        let current = Vec::from_iter(current.map(|(change, _)| *change));
+        let mut state = compose(&current);
+        // The proxy ends the connections of the other modes itself, when their cut ends.
+        let has_mode = |mode| current.contains(&LinkChange::Cut(mode));
+        if state.cut.is_some() && !has_mode(CutMode::Reject) {
+            state.cut = Some(CutMode::Drop);
+        }
         if self.wiring.transport == Transport::Datagrams && state.cut.is_some() {
             // A cut loses datagrams, whereas a cut proxy would keep them until the heal.
             state.cut = None;
             state.loss = 1.0;
         }
-        rule(&state)
+        Rule { accepts_connections: state.cut.is_some() && !has_mode(CutMode::Drop), ..rule(&state) }
     }
 }
 
@@ -210,6 +231,10 @@ impl Network for ProxyNetwork {
         Box::pin(std::future::ready(links.map(|link| (link, self.counters(link).delivered_bytes)).collect()))
     }
 
+    fn watch_traffic(&self) -> Option<mpsc::UnboundedReceiver<Traffic>> {
+        Some(self.proxies.watch_traffic())
+    }
+
     fn take_forwarded(&self) -> Vec<ForwardedData> {
         self.proxies.take_traffic()
     }
@@ -236,9 +261,10 @@ fn rule(state: &LinkState) -> Rule {
     Rule {
         mode: match state.cut {
             None => Mode::Pass,
-            Some(CutMode::Drop) => Mode::Drop,
             Some(CutMode::Reject) => Mode::Reject,
+            Some(_) => Mode::Drop,
         },
+        accepts_connections: false,
         delay: Duration::from_millis(state.delay_ms),
         jitter: Duration::from_millis(state.jitter_ms),
         loss: state.loss,

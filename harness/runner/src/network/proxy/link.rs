@@ -13,9 +13,11 @@ use rand_chacha::ChaCha8Rng;
 use socket2::SockRef;
 use tokio::io::Interest;
 use tokio::net::TcpStream;
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 
 use crate::lock;
+use crate::network::Traffic;
+use crate::network::proxy::abandoned;
 use crate::network::proxy::bucket::Bucket;
 use crate::network::proxy::counters::Counters;
 use crate::network::proxy::frames::count_messages;
@@ -47,8 +49,8 @@ pub(crate) struct Link {
     pub answers: Direction,
     /// Announces each power loss of one of the two nodes to the open connections.
     pub power_losses: watch::Sender<NodeId>,
-    /// Tells the open connections to reset themselves.
-    pub resets: watch::Sender<()>,
+    /// Tells the open connections to reset themselves, and how.
+    pub resets: watch::Sender<Ending>,
 }
 
 impl Link {
@@ -67,7 +69,7 @@ impl Link {
             requests,
             answers,
             power_losses: watch::Sender::new(from),
-            resets: watch::Sender::new(()),
+            resets: watch::Sender::new(Ending::Rejected),
         }
     }
 
@@ -90,8 +92,18 @@ pub(crate) struct Direction {
     pub is_stream: AtomicBool,
     /// Unset unless the traffic is recorded.
     pub log: OnceLock<TrafficLog>,
+    /// Unset unless the traffic is watched.
+    pub tap: OnceLock<Tap>,
     rng: Mutex<ChaCha8Rng>,
     bucket: Mutex<Option<Bucket>>,
+}
+
+/// Where the traffic of one direction is reported. If nobody watches any more, the reports are dropped.
+#[derive(Debug)]
+pub(crate) struct Tap {
+    pub from: NodeId,
+    pub to: NodeId,
+    pub events: mpsc::UnboundedSender<Traffic>,
 }
 
 impl Direction {
@@ -102,18 +114,31 @@ impl Direction {
             counters: Counters::default(),
             is_stream: AtomicBool::new(false),
             log: OnceLock::new(),
+            tap: OnceLock::new(),
             rng: Mutex::new(rng),
             bucket: Mutex::new(None),
+        }
+    }
+
+    /// Counts bytes that were read from the sender.
+    pub fn note_offer(&self, bytes: &[u8]) {
+        self.counters.offered.add(count_messages(bytes), bytes.len());
+        if let Some(tap) = self.tap.get() {
+            let _ = tap.events.send(Traffic::Sent(tap.from));
         }
     }
 
     /// Counts bytes that were written to the receiver, after they have `waited` in the proxy.
     pub fn note_delivery(&self, bytes: &[u8], waited: Duration) {
         self.counters.delivered.add(count_messages(bytes), bytes.len());
-        if let Some(log) = self.log.get()
-            && !bytes.is_empty()
-        {
+        if bytes.is_empty() {
+            return;
+        }
+        if let Some(log) = self.log.get() {
             log.add(bytes, waited, self.is_stream.load(Relaxed));
+        }
+        if let Some(tap) = self.tap.get() {
+            let _ = tap.events.send(Traffic::Received(tap.to));
         }
     }
 
@@ -224,21 +249,42 @@ async fn handle(link: Arc<Link>, from: TcpStream, mut rules: Rules) {
     let from = Endpoint::new(from);
     let to = Endpoint::new(to);
     let mut resets = link.resets.subscribe();
+    let mut undelivered = Vec::new();
     let ending = tokio::select! {
         // A reset, and the end of dropping segments after a heal, must come before any data is forwarded.
         biased;
-        _ = resets.changed() => Ending::Rejected,
+        ending = next_reset(&mut resets) => ending,
         Err(ending) = from.follow_cuts(rules.clone()), if link.carries_streams() => ending,
         Err(ending) = to.follow_cuts(rules.clone()), if link.carries_streams() => ending,
-        ending = relay(&link, rules.clone(), &from, &to) => ending,
+        ending = relay(&link, rules.clone(), &from, &to, &mut undelivered) => ending,
     };
+    // What a node had sent before its power loss was still in its memory, and a rebooted receiver has no such connection.
+    if ending == Ending::Abandoned && !from.is_half_open() && !to.is_half_open() {
+        return abandoned::deliver_late(&link, rules, from.stream, to.stream, undelivered).await;
+    }
     end(&link, ending, &[&from.stream, &to.stream]);
 }
 
-/// Forwards both directions until both are closed or one fails.
-async fn forward(link: &Link, rules: Rules, from: &Endpoint, to: &Endpoint) -> Ending {
-    let mut requests = pin!(pump::forward(&link.requests, rules.requests, &from.stream, &to.stream));
-    let mut answers = pin!(pump::forward(&link.answers, rules.answers, &to.stream, &from.stream));
+async fn next_reset(resets: &mut watch::Receiver<Ending>) -> Ending {
+    match resets.changed().await {
+        Ok(()) => *resets.borrow(),
+        Err(_) => Ending::Shutdown,
+    }
+}
+
+/// Forwards both directions until both are closed or one fails. `undelivered` gets the requests that were still queued.
+async fn forward(
+    link: &Link,
+    rules: Rules,
+    from: &Endpoint,
+    to: &Endpoint,
+    undelivered: &mut Vec<u8>,
+) -> Ending {
+    let mut lost_answers = Vec::new();
+    let mut requests =
+        pin!(pump::forward(&link.requests, rules.requests, &from.stream, &to.stream, undelivered));
+    let mut answers =
+        pin!(pump::forward(&link.answers, rules.answers, &to.stream, &from.stream, &mut lost_answers));
     let (ending, source, sink, other_direction) = tokio::select! {
         ending = &mut requests => (ending, from, to, answers),
         ending = &mut answers => (ending, to, from, requests),
@@ -258,9 +304,15 @@ async fn forward(link: &Link, rules: Rules, from: &Endpoint, to: &Endpoint) -> E
 }
 
 /// Forwards a connection until it ends. If a node loses power, its peer is not told.
-async fn relay(link: &Link, mut rules: Rules, from: &Endpoint, to: &Endpoint) -> Ending {
+async fn relay(
+    link: &Link,
+    mut rules: Rules,
+    from: &Endpoint,
+    to: &Endpoint,
+    undelivered: &mut Vec<u8>,
+) -> Ending {
     let mut power_losses = link.power_losses.subscribe();
-    let mut forwarding = pin!(forward(link, rules.clone(), from, to));
+    let mut forwarding = pin!(forward(link, rules.clone(), from, to, undelivered));
     tokio::select! {
         biased;
         _ = power_losses.changed() => {}
@@ -286,7 +338,10 @@ async fn relay(link: &Link, mut rules: Rules, from: &Endpoint, to: &Endpoint) ->
 /// Connects to the receiver as soon as the rule allows it. If the rule changes meanwhile, the attempt continues,
 /// because the receiver may have accepted the connection already.
 async fn reach(link: &Link, rules: &mut watch::Receiver<Rule>) -> Result<TcpStream, Ending> {
-    rules.wait_for(|rule| rule.mode != Mode::Drop).await.map_err(|_| Ending::Shutdown)?;
+    rules
+        .wait_for(|rule| rule.mode != Mode::Drop || rule.accepts_connections)
+        .await
+        .map_err(|_| Ending::Shutdown)?;
     tokio::select! {
         // `biased`, so that a link that rejects does not even try to connect.
         biased;
@@ -307,9 +362,9 @@ async fn connect(link: &Link) -> Result<TcpStream, Ending> {
 }
 
 /// Prepares the streams for a reset if necessary. Dropping them closes the connection.
-fn end(link: &Link, ending: Ending, streams: &[&TcpStream]) {
+pub(super) fn end(link: &Link, ending: Ending, streams: &[&TcpStream]) {
     match ending {
-        Ending::Rejected => {
+        Ending::Rejected | Ending::Abandoned => {
             link.requests.counters.rejected.fetch_add(1, Relaxed);
         }
         Ending::Unreachable => {

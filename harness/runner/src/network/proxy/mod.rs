@@ -21,6 +21,7 @@
 //! | `pump` | one direction of a connection: reading, queueing and writing |
 //! | `listener`, `upstream` | whether `connect` succeeds, times out or is refused |
 //! | `keepalive`, `half_open` | what an idle connection observes during a cut and after a power loss |
+//! | `abandoned` | requests that arrive after their sender has given up the connection |
 //! | `socket` | the socket options that these modules need |
 //! | `frames` | splits the stream into messages and applies the rule to them |
 //! | `traffic` | the log of delivered traffic |
@@ -29,6 +30,7 @@
 //! The `differential` tests compare the proxy with the namespace network, and the target file reference lists
 //! the remaining differences. Delays are accurate to about a millisecond.
 
+mod abandoned;
 mod bucket;
 mod counters;
 mod error;

@@ -10,12 +10,14 @@ use ordalia_node::NodeId;
 use ordalia_store::record::ForwardedData;
 use tokio::net::TcpStream;
 use tokio::runtime::Handle;
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::network::proxy::link::{self, Link, Rules};
+use crate::network::Traffic;
+use crate::network::proxy::link::{self, Link, Rules, Tap};
 use crate::network::proxy::listener::Listener;
+use crate::network::proxy::pump::Ending;
 use crate::network::proxy::traffic::TrafficLog;
 use crate::network::proxy::upstream::Upstream;
 use crate::network::proxy::{LinkCounters, Mode, ProxyError, Rule};
@@ -56,7 +58,14 @@ impl Entry {
         }
 
         // A handshake needs both directions.
-        let mode = if requests.mode == Mode::Pass { answers.mode } else { requests.mode };
+        let for_handshake = |rule: Rule| match rule.mode {
+            Mode::Drop if rule.accepts_connections => Mode::Pass,
+            mode => mode,
+        };
+        let mode = match for_handshake(requests) {
+            Mode::Pass => for_handshake(answers),
+            mode => mode,
+        };
         self.listener.set_mode(mode).map_err(|source| ProxyError::Listen { from, to, source })
     }
 }
@@ -178,7 +187,8 @@ impl Proxies {
     /// # Errors
     /// Fails if there is no such link or the rule is invalid. The old rule remains in effect.
     pub fn set_rule(&self, from: NodeId, to: NodeId, rule: Rule) -> Result<(), ProxyError> {
-        self.set_rules(from, to, rule, Rule { mode: rule.mode, ..Rule::pass() })
+        let Rule { mode, accepts_connections, .. } = rule;
+        self.set_rules(from, to, rule, Rule { mode, accepts_connections, ..Rule::pass() })
     }
 
     /// Like [`set_rule`](Proxies::set_rule), but with a separate rule for the responses that `to` sends on the
@@ -190,14 +200,14 @@ impl Proxies {
     /// the link's port cannot be reopened.
     pub fn set_rules(&self, from: NodeId, to: NodeId, rule: Rule, answers: Rule) -> Result<(), ProxyError> {
         let entry = self.entry(from, to)?;
-        let Rule { delay, jitter, bandwidth, jam, .. } = answers;
+        let Rule { accepts_connections, delay, jitter, bandwidth, jam, .. } = answers;
         let mode = match (rule.mode, answers.mode) {
             (Mode::Reject, _) => Mode::Reject,
             // A firewall reports a rejected response only to its sender, so `from` observes silence.
             (_, Mode::Reject) => Mode::Drop,
             (_, mode) => mode,
         };
-        let answers = Rule { mode, delay, jitter, bandwidth, jam, ..Rule::pass() };
+        let answers = Rule { mode, accepts_connections, delay, jitter, bandwidth, jam, ..Rule::pass() };
         for checked in [rule, answers] {
             checked.check().map_err(|source| ProxyError::Rule { from, to, source })?;
         }
@@ -219,8 +229,29 @@ impl Proxies {
     /// # Errors
     /// Fails if there is no such link.
     pub fn reset_connections(&self, from: NodeId, to: NodeId) -> Result<(), ProxyError> {
-        self.entry(from, to)?.link.resets.send_replace(());
+        self.entry(from, to)?.link.resets.send_replace(Ending::Rejected);
         Ok(())
+    }
+
+    /// Resets the open connections of a link on the side of `from`, but keeps the data that it has sent on them. That data reaches
+    /// `to` late: when the link has worked again and is cut once more, or a second after it has begun to work. To `to`, this looks
+    /// like packets that the network has delayed beyond their sender's timeout.
+    ///
+    /// # Errors
+    /// Fails if there is no such link.
+    pub fn abandon_connections(&self, from: NodeId, to: NodeId) -> Result<(), ProxyError> {
+        self.entry(from, to)?.link.resets.send_replace(Ending::Abandoned);
+        Ok(())
+    }
+
+    /// Reports all further traffic. Only the first call has an effect.
+    pub fn watch_traffic(&self) -> mpsc::UnboundedReceiver<Traffic> {
+        let (events, receiver) = mpsc::unbounded_channel();
+        for (&(from, to), entry) in &self.links {
+            entry.link.requests.tap.get_or_init(|| Tap { from, to, events: events.clone() });
+            entry.link.answers.tap.get_or_init(|| Tap { from: to, to: from, events: events.clone() });
+        }
+        receiver
     }
 
     /// Sets all links to [`Rule::pass`].

@@ -32,6 +32,8 @@ pub(crate) enum Ending {
     Broken,
     /// The rule resets connections.
     Rejected,
+    /// The sender is reset, and the receiver gets the held requests later.
+    Abandoned,
     /// The receiver could not be reached.
     Unreachable,
     /// The network was dropped.
@@ -88,17 +90,20 @@ async fn run(
     }
 }
 
-/// Forwards bytes in one direction until that direction ends.
+/// Forwards bytes in one direction until that direction ends. `undelivered` gets the bytes that were read and not delivered, also
+/// if the future is dropped.
 pub(crate) async fn forward(
     direction: &Direction,
     rules: watch::Receiver<Rule>,
     from: &TcpStream,
     to: &TcpStream,
+    undelivered: &mut Vec<u8>,
 ) -> Ending {
     let mut pump = Pump {
         direction,
         from,
         to,
+        undelivered,
         buffer: vec![0; BUFFER_BYTES],
         queue: Queue::default(),
         frames: Frames::default(),
@@ -113,6 +118,7 @@ struct Pump<'a> {
     direction: &'a Direction,
     from: &'a TcpStream,
     to: &'a TcpStream,
+    undelivered: &'a mut Vec<u8>,
     buffer: Vec<u8>,
     queue: Queue,
     frames: Frames,
@@ -169,7 +175,7 @@ impl Pump<'_> {
             Ok(0) => self.end_source(Ending::Closed, rule, now),
             Ok(count) => {
                 wait.readable = true;
-                self.direction.counters.offered.add(count_messages(&self.buffer[..count]), count);
+                self.direction.note_offer(&self.buffer[..count]);
                 self.accept(count, rule, now)?;
             }
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => wait.readable = true,
@@ -291,6 +297,7 @@ impl Drop for Pump<'_> {
             let messages = count_messages(bytes);
             counters.held.subtract(messages, bytes.len());
             counters.discarded.add(messages, bytes.len());
+            self.undelivered.extend_from_slice(bytes);
         }
     }
 }

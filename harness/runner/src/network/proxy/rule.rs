@@ -25,6 +25,8 @@ pub enum Mode {
 pub struct Rule {
     /// Whether the link works at all.
     pub mode: Mode,
+    /// Whether [`Mode::Drop`] lets new connections be opened, and holds only their data.
+    pub accepts_connections: bool,
     /// The delay added to every message.
     pub delay: Duration,
     /// An additional random delay per message, uniformly distributed between zero and this value. As in TCP,

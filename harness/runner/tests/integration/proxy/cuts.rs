@@ -335,3 +335,48 @@ async fn a_keepalive_probe_detects_a_half_open_connection() {
     SockRef::from(&sender).set_tcp_keepalive(&TcpKeepalive::new().with_time(Duration::from_secs(1))).unwrap();
     assert_reset(&mut sender).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_stalled_link_opens_connections_but_holds_their_data() {
+    let mut net = test_network().await;
+    net.network.carry_streams();
+    net.set(Rule { accepts_connections: true, ..Rule::drop() });
+    let mut connection = timeout(DEADLINE, net.connect()).await.expect("the handshake was dropped");
+    connection.send("held\n").await;
+    net.wait_a_while().await;
+    assert_eq!(net.counters().delivered_bytes, 0);
+
+    net.network.heal();
+    assert_eq!(connection.receive().await, "held\n");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_requests_of_an_abandoned_connection_arrive_although_its_sender_was_reset() {
+    let net = test_network().await;
+    let mut old = net.connect().await;
+    net.set(Rule { delay: FOREVER, ..Rule::pass() });
+    old.send("queued\n").await;
+    net.until("it waits in the proxy", |c| c.held_messages == 1).await;
+    net.set(Rule::drop());
+
+    net.network.abandon_connections(FROM, TO).unwrap();
+    assert_reset(&mut old.sender).await;
+    net.network.heal();
+    assert_eq!(old.receive().await, "queued\n");
+    assert_eq!(old.receive().await, "");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_requests_of_an_abandoned_connection_wait_while_the_link_is_cut() {
+    let mut net = test_network().await;
+    let mut old = net.connect().await;
+    net.set(Rule { delay: FOREVER, ..Rule::pass() });
+    old.send("queued\n").await;
+    net.until("it waits in the proxy", |c| c.held_messages == 1).await;
+    net.set(Rule::drop());
+
+    net.network.abandon_connections(FROM, TO).unwrap();
+    assert_reset(&mut old.sender).await;
+    net.wait_a_while().await;
+    assert_eq!(old.receiver.get_ref().try_read(&mut [0]).unwrap_err().kind(), std::io::ErrorKind::WouldBlock);
+}

@@ -59,12 +59,25 @@ impl World<'_> {
         self.fire(TimedFault::RESTART, node, None);
     }
 
+    /// A write has become durable, which fires [`TimedFault::DISK_WRITE`] before the messages that have waited for it are sent.
+    pub(super) fn fire_disk_write_trigger(&mut self, node: NodeId) {
+        self.fire(TimedFault::DISK_WRITE, node, None);
+    }
+
+    /// A node has acknowledged a write that was invoked at `invoked_ns`, which fires [`TimedFault::ACKNOWLEDGED`].
+    pub(super) fn fire_acknowledged_trigger(&mut self, node: NodeId, invoked_ns: u64) {
+        self.fire_since(TimedFault::ACKNOWLEDGED, node, None, invoked_ns);
+    }
+
     fn fire(&mut self, trigger: &str, node: NodeId, receiver: Option<NodeId>) {
-        for fault in self.injectors.nemesis.listeners(trigger) {
-            self.advance_fault(
-                fault,
-                Input::Fired { node, receiver, view: self.group_view(self.injectors.nemesis.group(fault)) },
-            );
+        self.fire_since(trigger, node, receiver, self.load_ns());
+    }
+
+    /// Reports a trigger to the faults that were already waiting for it at `cause_ns`.
+    fn fire_since(&mut self, trigger: &str, node: NodeId, receiver: Option<NodeId>, cause_ns: u64) {
+        for fault in self.injectors.nemesis.listeners(trigger, cause_ns) {
+            let view = self.group_view(self.injectors.nemesis.group(fault));
+            self.advance_fault(fault, Input::Fired { trigger: trigger.to_owned(), node, receiver, view });
         }
     }
 
@@ -72,8 +85,8 @@ impl World<'_> {
     pub(super) fn advance_fault(&mut self, fault: FaultHandle, mut input: Input) {
         loop {
             let now_ns = self.load_ns();
-            let Step { record, next } = self.injectors.nemesis.step(fault, now_ns, input);
-            if let Some(record) = record {
+            let Step { records, next } = self.injectors.nemesis.step(fault, now_ns, input);
+            for record in records {
                 self.note_fault(record);
             }
             input = match next {

@@ -1,0 +1,281 @@
+//! Generates series of [rounds](crate::round).
+//!
+//! Each round connects a bare majority that has as little as possible in common with the previous one, so everything that the
+//! previous majority has decided depends on one node, the *pivot*. Nothing here depends on a protocol or its messages.
+
+use std::ops::Range;
+
+use ordalia_node::NodeId;
+
+use super::dense::LEAD_MS;
+use super::timeline::{Bouts, Gap};
+use crate::moves::Cluster;
+use crate::rng::Rng;
+use crate::{
+    AllowedFaults, ClusterUnderTest, CutMode, Delay, Fault, FaultKind, HealTrigger, Kill, Partition,
+    PartitionShape, Pause, PowerLoss, RoundPart, SystemTiming, Targets, TimedFault, UnsyncedDataLoss,
+    all_links, both_ways,
+};
+
+/// The smallest and the largest number of rounds in a series.
+const ROUNDS: (u64, u64) = (5, 10);
+/// The longest wait for the event of a round, in percent of the election timeout.
+const LIMIT: u64 = 500;
+/// How much longer a round may take on a network that drops packets, in milliseconds. TCP retransmits with a growing backoff.
+const BACKOFF_MS: u64 = 1_000;
+/// The expected length of a round that needs an election, and of one that does not, in percent of the election timeout.
+const ELECTING_LENGTH: u64 = 200;
+const LED_LENGTH: u64 = 40;
+/// The range for the latency of all links, in milliseconds. The output that ends a round must still be in flight at the cut.
+const LATENCY_MS: (u64, u64) = (3, 20);
+
+/// The probabilities of the features of a round, in percent. Each series has its own, because one feature can undo what another
+/// prepares (Groce et al., *Swarm Testing*, 2012).
+struct Odds {
+    /// The majority does not have the leader.
+    depose: u64,
+    /// The pivot restarts.
+    crash: u64,
+    /// A leader outside the majority is paused.
+    pause: u64,
+    /// The pivot's messages are slow.
+    slow: u64,
+    /// The held messages are not simply delivered.
+    reset: u64,
+    /// After such a reset, they arrive late instead of never.
+    late: u64,
+    /// The output that ends the round still arrives.
+    last_output: u64,
+}
+
+impl Odds {
+    fn sample(rng: &mut Rng) -> Self {
+        Self {
+            depose: rng.pick(&[50, 30, 95]),
+            crash: rng.pick(&[50, 0, 90]),
+            pause: rng.pick(&[15, 0, 0, 80]),
+            slow: rng.pick(&[20, 0, 60]),
+            reset: rng.pick(&[50, 0, 90]),
+            late: rng.pick(&[50, 0, 100]),
+            last_output: rng.pick(&[30, 0, 60]),
+        }
+    }
+}
+
+/// What the next round of a series depends on.
+struct Situation {
+    /// The nodes that the previous round has connected.
+    quorum: Vec<NodeId>,
+    /// The probable leader. The nemesis swaps it with the actual one.
+    leader: NodeId,
+    at_ms: u64,
+}
+
+/// The series of a schedule. Each is one bout.
+pub(super) struct RoundBouts<'a> {
+    cluster: Cluster,
+    has_leader: bool,
+    pace: Option<&'a SystemTiming>,
+    duration_ms: u64,
+    rng: Rng,
+}
+
+impl<'a> RoundBouts<'a> {
+    /// The rounds have only the kinds of fault that `scope` claims. A series waits for the recovery only with a `pace` and
+    /// `may_wait`.
+    pub fn new(
+        subject: &ClusterUnderTest,
+        scope: AllowedFaults,
+        pace: Option<&'a SystemTiming>,
+        may_wait: bool,
+        duration_ms: u64,
+        rng: Rng,
+    ) -> Self {
+        let recovery_ms = pace.map_or(0, |pace| pace.recovery_ms);
+        let cluster = Cluster { recovery_ms, ..Cluster::new(subject, scope) };
+        Self { cluster, has_leader: subject.has_leader(), pace: pace.filter(|_| may_wait), duration_ms, rng }
+    }
+
+    fn latency_ms(&self) -> u64 {
+        self.cluster.percent(2).clamp(LATENCY_MS.0, LATENCY_MS.1)
+    }
+
+    /// Samples the next round, with its partition first, and advances the situation past it.
+    fn round(&mut self, situation: &mut Situation, odds: &Odds) -> Vec<TimedFault> {
+        let deposes = self.rng.percent(odds.depose);
+        let quorum = self.quorum(situation, deposes);
+        let mut others = self.rng.shuffled(&self.cluster.voters);
+        others.retain(|node| !quorum.contains(node));
+        others.sort_by_key(|node| *node != situation.leader);
+        let needs_election = others[0] == situation.leader;
+
+        let companions = self.companions(quorum[0], others[0], situation.leader, odds);
+        let mut limit_ms = self.cluster.percent(LIMIT);
+        if companions.iter().any(|fault| fault.kind().crashes()) {
+            limit_ms += self.cluster.recovery_ms;
+        }
+        let scope = &self.cluster.scope;
+        if scope.support.is_external && scope.possible.contains(&FaultKind::Loss) {
+            limit_ms += BACKOFF_MS;
+        }
+        let mut until = self.event(needs_election, odds);
+        // A paused leader is stale once its successor has committed. It resumes when the read of that write is waiting for it.
+        if companions.iter().any(|fault| fault.kind() == FaultKind::Pause) {
+            until =
+                HealTrigger { delay_ms: 2 * self.latency_ms(), ..HealTrigger::new(TimedFault::ACKNOWLEDGED) };
+        }
+        let has_elected = needs_election && (until.trigger != TimedFault::DISK_WRITE || until.count > 1);
+
+        let partition = Partition {
+            shape: PartitionShape::Majority,
+            links: both_ways(&quorum, &others),
+            mode: self.cut_mode(odds),
+            hub: None,
+        };
+        let mut faults = vec![TimedFault {
+            round: Some(RoundPart::Next),
+            leader: self.has_leader.then_some(situation.leader),
+            ..TimedFault::new(situation.at_ms, limit_ms, partition).until(until)
+        }];
+        for fault in companions {
+            let for_ms = if fault.kind().crashes() { 1 } else { limit_ms };
+            faults.push(TimedFault {
+                round: Some(RoundPart::Same),
+                ..TimedFault::new(situation.at_ms, for_ms, fault)
+            });
+        }
+
+        situation.at_ms += self.cluster.percent(if needs_election { ELECTING_LENGTH } else { LED_LENGTH });
+        if has_elected {
+            situation.leader = self.rng.pick(&quorum);
+        }
+        situation.quorum = quorum;
+        faults
+    }
+
+    /// Samples a bare majority. Its first node, the pivot, is all that it shares with the previous one, if that is possible.
+    fn quorum(&mut self, situation: &Situation, deposes: bool) -> Vec<NodeId> {
+        let mut order = self.rng.shuffled(&self.cluster.voters);
+        order.sort_by_key(|node| (*node == situation.leader) == deposes);
+        let position = order.iter().position(|node| situation.quorum.contains(node));
+        let pivot = order.remove(position.expect("a quorum consists of voters"));
+
+        order.sort_by_key(|node| situation.quorum.contains(node));
+        order.truncate(self.cluster.voters.len() / 2);
+        order.insert(0, pivot);
+        order
+    }
+
+    /// Samples the faults that accompany a partition. `excluded` is a node outside the majority.
+    fn companions(&mut self, pivot: NodeId, excluded: NodeId, leader: NodeId, odds: &Odds) -> Vec<Fault> {
+        let mut faults = Vec::new();
+        // The time between two crashes is not known, so it could be shorter than a repair that the target relies on.
+        let may_crash = self.cluster.scope.crash_limit.is_none();
+        // A leader restarts less often, because that costs an election.
+        if may_crash && self.rng.percent(odds.crash) && (pivot != leader || self.rng.percent(30)) {
+            faults.push(self.crash(pivot));
+        }
+        if self.rng.percent(odds.pause) && excluded == leader {
+            faults.push(Pause::new(Targets::Nodes(vec![excluded])).into());
+        }
+        if self.rng.percent(odds.slow) {
+            let mut links = all_links(&self.cluster.voters);
+            links.retain(|link| link.from == pivot);
+            let delay_ms = self.cluster.percent(self.rng.between(10, 40));
+            faults.push(Delay { links, delay_ms, jitter_ms: 0 }.into());
+        }
+        faults.retain(|fault| self.cluster.allows(&TimedFault::new(0, 1, fault.clone())));
+        faults
+    }
+
+    /// A power loss if the target claims to survive one, and otherwise a kill.
+    fn crash(&mut self, node: NodeId) -> Fault {
+        let targets = Targets::Nodes(vec![node]);
+        if !self.cluster.scope.claimed.contains(&FaultKind::PowerLoss) {
+            return Kill { targets }.into();
+        }
+        let loses = if self.rng.one_in(4) { UnsyncedDataLoss::Torn } else { UnsyncedDataLoss::Everything };
+        PowerLoss { targets, loses, directories: None }.into()
+    }
+
+    /// Samples the event that ends a round.
+    fn event(&mut self, needs_election: bool, odds: &Odds) -> HealTrigger {
+        let count = self.rng.pick(&[1, 1, 2, 3]);
+        let latency_ms = self.latency_ms();
+        // Half a latency after an output has arrived, the response to it is in flight.
+        let delay_ms = if self.rng.percent(odds.last_output) { latency_ms * 3 / 2 } else { 0 };
+        let disk_write = HealTrigger { delay_ms, ..HealTrigger::new(TimedFault::DISK_WRITE) };
+        let acknowledged = HealTrigger::new(TimedFault::ACKNOWLEDGED);
+        let new_leader = HealTrigger { delay_ms, ..HealTrigger::new(TimedFault::NEW_LEADER) };
+
+        let choices = match (needs_election, self.has_leader) {
+            (false, _) => 3,
+            (true, false) => 4,
+            (true, true) => 6,
+        };
+        match self.rng.index(choices) {
+            0 => HealTrigger { count, ..disk_write },
+            1 => acknowledged,
+            2 => HealTrigger { count, ..acknowledged },
+            3 => disk_write,
+            4 => new_leader,
+            // The new leader gets a few round trips, for a part of its log.
+            _ => HealTrigger { delay_ms: latency_ms * (4 * count - 1) / 2, ..new_leader },
+        }
+    }
+
+    /// Samples what becomes of the messages that a partition has held.
+    fn cut_mode(&mut self, odds: &Odds) -> CutMode {
+        if !self.rng.percent(odds.reset) {
+            return CutMode::Stall;
+        }
+        if self.rng.percent(odds.late) { CutMode::Abandon } else { CutMode::Discard }
+    }
+}
+
+impl Bouts for RoundBouts<'_> {
+    fn room(&mut self) -> Range<u64> {
+        LEAD_MS..self.duration_ms.saturating_sub(self.pace.map_or(0, |pace| pace.first_write_ms))
+    }
+
+    fn next_bout(&mut self, room: Range<u64>) -> Vec<TimedFault> {
+        // A majority of two nodes leaves nobody out.
+        let voters = self.cluster.voters.clone();
+        if voters.len() < 3 {
+            return Vec::new();
+        }
+
+        let odds = Odds::sample(&mut self.rng);
+        let mut situation = Situation { leader: voters[0], quorum: voters, at_ms: room.start };
+        let mut faults = Vec::new();
+        for _ in 0..self.rng.between(ROUNDS.0, ROUNDS.1) {
+            let round = self.round(&mut situation, &odds);
+            if round[0].end_ms() > room.end || !self.cluster.allows(&round[0]) {
+                break;
+            }
+            faults.extend(round);
+        }
+
+        let Some(end_ms) = faults.iter().map(TimedFault::end_ms).max() else { return faults };
+        let delay =
+            Delay { links: all_links(&self.cluster.voters), delay_ms: self.latency_ms(), jitter_ms: 0 };
+        let latency = TimedFault {
+            round: Some(RoundPart::All),
+            ..TimedFault::new(room.start, end_ms - room.start, delay)
+        };
+        if self.cluster.allows(&latency) {
+            faults.insert(0, latency);
+        }
+        faults
+    }
+
+    fn gap_after(&mut self, _: u64) -> Gap {
+        match self.pace {
+            // The last round has reserved time for its limit, which is about what the recovery takes.
+            Some(pace) => {
+                Gap { calm_ms: self.cluster.percent(50), wait: Some(pace.recovery_wait()), waiting_ms: 0 }
+            }
+            None => Gap { calm_ms: self.cluster.percent(300), wait: None, waiting_ms: 0 },
+        }
+    }
+}

@@ -1,0 +1,128 @@
+//! What happened in the rounds of a run, in words.
+
+use std::ops::Range;
+
+use ordalia_history::FaultPhase;
+use ordalia_node::NodeId;
+use serde::Deserialize;
+
+use super::{Round, Series};
+use crate::clause::named;
+use crate::label::{links_label, sides};
+use crate::{CutMode, FaultRecord, HealTrigger, Injection, Link, LinkChange, Schedule, TimedFault};
+
+/// A round that has begun.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PlayedRound {
+    /// Its faults.
+    pub round: Round,
+    /// When its partition began, in nanoseconds since the start of the load.
+    pub start_ns: u64,
+    /// When its partition ended. `None` if the run was cut off before that.
+    pub end_ns: Option<u64>,
+    /// What happened: `n2 lost power; n2 and n3 were connected until n3 became the leader`.
+    pub description: String,
+}
+
+impl PlayedRound {
+    /// Returns the rounds that have most likely caused a finding that lasts for `finding_ns`: those before its end, of the first
+    /// series that it overlaps, or else of the last one before it.
+    pub fn leading_to(all_series: &[Vec<Self>], finding_ns: Range<u64>) -> &[Self] {
+        let mut latest: &[Self] = &[];
+        for series in all_series {
+            let earlier = &series[..series.partition_point(|round| round.start_ns <= finding_ns.end)];
+            let Some(last) = earlier.last() else { break };
+            latest = earlier;
+            if last.end_ns.is_none_or(|end_ns| end_ns >= finding_ns.start) {
+                break;
+            }
+        }
+        latest
+    }
+}
+
+impl Schedule {
+    /// Returns the rounds of a series that have begun, according to the records of a run of this schedule.
+    pub fn played_rounds(&self, series: &Series, records: &[FaultRecord]) -> Vec<PlayedRound> {
+        series.rounds.iter().filter_map(|round| self.played_round(round, records)).collect()
+    }
+
+    fn played_round(&self, round: &Round, records: &[FaultRecord]) -> Option<PlayedRound> {
+        let record = |position: usize, phase| {
+            records.iter().find(|record| record.fault == position as u64 && record.phase == phase)
+        };
+        let injection =
+            |position| Injection::deserialize(&record(position, FaultPhase::Start)?.resolved).ok();
+        let Injection::Links { links, change } = injection(round.partition)? else { return None };
+        let heal = record(round.partition, FaultPhase::Heal);
+
+        let mut clauses = Vec::from_iter(
+            round.companions.iter().filter_map(|position| injection(*position)).map(companion),
+        );
+        let until = self.faults[round.partition].until.as_ref();
+        clauses.push(format!("{} {}", connected(&links), ending(until, heal)));
+        match change {
+            LinkChange::Cut(CutMode::Discard) => clauses.push("the other messages were lost".to_owned()),
+            LinkChange::Cut(CutMode::Abandon) => clauses.push("the other messages came late".to_owned()),
+            _ => {}
+        }
+        Some(PlayedRound {
+            round: round.clone(),
+            start_ns: record(round.partition, FaultPhase::Start)?.time,
+            end_ns: heal.map(|heal| heal.time),
+            description: clauses.join("; "),
+        })
+    }
+}
+
+fn companion(injection: Injection) -> String {
+    match injection {
+        Injection::Kill(nodes) => format!("{} restarted", named(&nodes)),
+        Injection::PowerLoss { nodes, .. } => format!("{} lost power", named(&nodes)),
+        Injection::Links { links, change: LinkChange::Delay { delay_ms, .. } } if has_one_sender(&links) => {
+            format!("messages from {} took {delay_ms} ms longer", links[0].from)
+        }
+        other => other.clause(&Default::default()),
+    }
+}
+
+fn has_one_sender(links: &[Link]) -> bool {
+    links.first().is_some_and(|first| links.iter().all(|link| link.from == first.from))
+}
+
+/// Names the larger side of a cut, which is the one that can make progress.
+fn connected(cut: &[Link]) -> String {
+    match sides(cut) {
+        Some(([near, far], true)) if near.len().max(far.len()) > 1 => {
+            format!("{} were connected", named(if near.len() >= far.len() { &near } else { &far }))
+        }
+        _ => format!("links were cut ({})", links_label(cut)),
+    }
+}
+
+/// Says how a round ended, from the record of its heal.
+fn ending(until: Option<&HealTrigger>, heal: Option<&FaultRecord>) -> String {
+    let Some(heal) = heal else { return "until the run ended".to_owned() };
+    let Some(until) = until else { return "for the whole round".to_owned() };
+    let Ok(node) = NodeId::deserialize(&heal.evidence[HealTrigger::FIRED_AT]) else {
+        return match until.trigger.as_str() {
+            TimedFault::NEW_LEADER => "without a change of leader".to_owned(),
+            TimedFault::ACKNOWLEDGED if until.count == 1 => "without an acknowledged write".to_owned(),
+            trigger if until.count == 1 => format!("without a {trigger} event"),
+            trigger => format!("with fewer than {} {trigger} events", until.count),
+        };
+    };
+
+    let event = match (until.trigger.as_str(), until.count) {
+        (TimedFault::NEW_LEADER, _) => format!("{node} became the leader"),
+        (TimedFault::ACKNOWLEDGED, 1) => "one write was acknowledged".to_owned(),
+        (TimedFault::ACKNOWLEDGED, count) => format!("{count} writes were acknowledged"),
+        (TimedFault::DISK_WRITE, 1) => format!("{node} wrote to its disk"),
+        (TimedFault::DISK_WRITE, count) => format!("{node} made the last of {count} disk writes"),
+        (trigger, _) => format!("{node} fired {trigger}"),
+    };
+    match until.delay_ms {
+        0 => format!("until {event}"),
+        delay_ms => format!("until {delay_ms} ms after {event}"),
+    }
+}

@@ -1,0 +1,313 @@
+//! Rounds, from their schedule through the nemesis to their description.
+
+use ordalia_node::{CrashLimit, CrashModel, NodeId, Status, SystemAssumptions};
+
+use super::*;
+use crate::{
+    AllowedFaults, ClusterUnderTest, ClusterView, CutMode, FaultHandle, FaultKind, FaultRecord, HealTrigger,
+    Injection, Input, Link, LinkChange, Nemesis, NemesisAction, Outcome, Partition, PartitionShape, Pause,
+    PollingConfig, PowerLoss, Profile, SystemTiming, Targets, UnsyncedDataLoss, WaitCondition, WakeReason,
+    both_ways, generate_for,
+};
+
+const MS: u64 = 1_000_000;
+const LIMIT_MS: u64 = 1_000;
+
+/// A round that connects all of three nodes but `excluded`.
+fn round(excluded: u16, until: HealTrigger) -> TimedFault {
+    let (minority, quorum): (Vec<NodeId>, Vec<NodeId>) =
+        NodeId::all(3).into_iter().partition(|node| node.number() == excluded);
+    let links = both_ways(&minority, &quorum);
+    let partition = Partition { shape: PartitionShape::Majority, links, mode: CutMode::Stall, hub: None };
+    TimedFault { round: Some(RoundPart::Next), ..TimedFault::new(0, LIMIT_MS, partition).until(until) }
+}
+
+fn companion(fault: impl Into<Fault>) -> TimedFault {
+    TimedFault { round: Some(RoundPart::Same), ..TimedFault::new(0, 1, fault) }
+}
+
+fn only(node: u16) -> Targets {
+    Targets::Nodes(vec![NodeId::new(node)])
+}
+
+fn writes(count: u64) -> HealTrigger {
+    HealTrigger { count, ..HealTrigger::new(TimedFault::ACKNOWLEDGED) }
+}
+
+fn led_by(leader: u16, timed: TimedFault) -> TimedFault {
+    TimedFault { leader: Some(NodeId::new(leader)), ..timed }
+}
+
+/// Drives one series on three nodes, and logs its injections.
+struct Driver {
+    nemesis: Nemesis,
+    series: FaultHandle,
+    view: ClusterView,
+    alarm: Option<(u64, WakeReason)>,
+    records: Vec<FaultRecord>,
+    log: Vec<String>,
+}
+
+impl Driver {
+    /// Starts a series at time 0, while n1 leads.
+    fn start(faults: Vec<TimedFault>) -> Self {
+        let schedule = Schedule::new(3, None, faults);
+        assert_eq!(schedule.check(), Ok(()));
+        let nemesis = Nemesis::new(&schedule, PollingConfig { interval_ns: 20 * MS, triggers: Vec::new() });
+        let series = nemesis.planned().next().unwrap();
+        let mut driver = Self {
+            nemesis,
+            series,
+            view: ClusterView::default(),
+            alarm: None,
+            records: Vec::new(),
+            log: Vec::new(),
+        };
+        driver.elect(1, 1);
+        driver.step(0, Input::Start);
+        driver.run_until(0);
+        driver
+    }
+
+    fn step(&mut self, now_ms: u64, input: Input) {
+        let step = self.nemesis.step(self.series, now_ms * MS, input);
+        self.records.extend(step.records);
+        let (verb, injection) = match step.next {
+            NemesisAction::Wait(until_ns, reason) => return self.alarm = Some((until_ns / MS, reason)),
+            NemesisAction::Observe => return self.step(now_ms, Input::View(self.view.clone())),
+            NemesisAction::Begin(_, injection) => ("+", injection),
+            NemesisAction::End(_, injection) => ("-", injection),
+            NemesisAction::CheckRecovery { .. } | NemesisAction::Idle => return,
+        };
+        let what = match &injection {
+            Injection::Links { links, change: LinkChange::Cut(_) } if links.len() == 6 => "hold".to_owned(),
+            Injection::Links { .. } => format!("cut {}", injection.removed(&NodeId::all(3))[0]),
+            other => other.nodes().unwrap()[0].to_string(),
+        };
+        self.log.push(format!("{verb}{what}"));
+        self.step(now_ms, Input::Done(Outcome::default()));
+    }
+
+    fn run_until(&mut self, until_ms: u64) {
+        while let Some((at_ms, reason)) = self.alarm.take_if(|(at_ms, _)| *at_ms <= until_ms) {
+            self.step(at_ms, Input::Alarm(reason));
+        }
+    }
+
+    fn fire(&mut self, now_ms: u64, trigger: &str, node: u16) {
+        self.run_until(now_ms);
+        if !self.nemesis.listeners(trigger, now_ms * MS).is_empty() {
+            let (trigger, node) = (trigger.to_owned(), NodeId::new(node));
+            self.step(now_ms, Input::Fired { trigger, node, receiver: None, view: ClusterView::default() });
+        }
+    }
+
+    fn elect(&mut self, node: u16, term: u64) {
+        self.view.update(
+            NodeId::new(node),
+            Some(Status { role: "leader".into(), term: Some(term), ..Status::default() }),
+        );
+    }
+
+    /// Returns the injections since the last call.
+    fn injections(&mut self) -> String {
+        std::mem::take(&mut self.log).join(", ")
+    }
+}
+
+#[test]
+fn all_links_are_held_between_two_rounds() {
+    let mut driver = Driver::start(vec![round(3, writes(1)), round(1, writes(1))]);
+    assert_eq!(driver.injections(), "+hold, +cut n3, -hold");
+    driver.fire(5, TimedFault::ACKNOWLEDGED, 1);
+    assert_eq!(driver.injections(), "+hold, -cut n3, +cut n1, -hold");
+}
+
+#[test]
+fn a_round_counts_its_event() {
+    let mut driver = Driver::start(vec![round(3, writes(2))]);
+    driver.injections();
+    driver.fire(5, TimedFault::ACKNOWLEDGED, 1);
+    driver.fire(6, TimedFault::DISK_WRITE, 1);
+    assert_eq!(driver.injections(), "");
+    driver.fire(7, TimedFault::ACKNOWLEDGED, 1);
+    assert_eq!(driver.injections(), "+hold, -cut n3, -hold");
+}
+
+#[test]
+fn a_write_that_was_invoked_in_an_earlier_round_does_not_count() {
+    let mut driver = Driver::start(vec![round(3, writes(1)), round(1, writes(1))]);
+    driver.fire(5, TimedFault::ACKNOWLEDGED, 1);
+    assert_eq!(driver.nemesis.listeners(TimedFault::ACKNOWLEDGED, 4 * MS), []);
+}
+
+#[test]
+fn a_round_without_its_event_ends_at_its_limit() {
+    let mut driver = Driver::start(vec![round(3, writes(1))]);
+    driver.injections();
+    driver.run_until(LIMIT_MS - 1);
+    assert_eq!(driver.injections(), "");
+    driver.run_until(LIMIT_MS);
+    assert_eq!(driver.injections(), "+hold, -cut n3, -hold");
+}
+
+#[test]
+fn a_quorum_that_serves_is_not_kept_waiting_for_an_election() {
+    let mut driver = Driver::start(vec![round(3, HealTrigger::new(TimedFault::NEW_LEADER))]);
+    driver.injections();
+    for now_ms in 1..=3 {
+        driver.fire(now_ms, TimedFault::ACKNOWLEDGED, 1);
+    }
+    assert_eq!(driver.injections(), "+hold, -cut n3, -hold");
+}
+
+#[test]
+fn a_disk_write_reveals_a_new_leader_before_the_next_poll() {
+    let mut driver = Driver::start(vec![round(1, HealTrigger::new(TimedFault::NEW_LEADER))]);
+    driver.injections();
+    driver.elect(2, 2);
+    driver.fire(5, TimedFault::DISK_WRITE, 2);
+    assert_eq!(driver.injections(), "+hold, -cut n1, -hold");
+}
+
+#[test]
+fn a_crashed_node_restarts_during_its_round_and_a_paused_one_resumes_after_it() {
+    let crash = PowerLoss { targets: only(2), loses: UnsyncedDataLoss::Everything, directories: None };
+    let mut driver =
+        Driver::start(vec![round(1, writes(1)), companion(crash), companion(Pause::new(only(1)))]);
+    driver.run_until(1);
+    assert_eq!(driver.injections(), "+hold, +n2, +n1, +cut n1, -hold, -n2");
+    driver.fire(5, TimedFault::ACKNOWLEDGED, 2);
+    assert_eq!(driver.injections(), "+hold, -cut n1, -n1, -hold");
+}
+
+#[test]
+fn a_stopped_series_heals_its_round_and_begins_no_other() {
+    let mut driver =
+        Driver::start(vec![round(1, writes(1)), companion(Pause::new(only(1))), round(2, writes(1))]);
+    driver.injections();
+    driver.step(5, Input::Stop);
+    driver.run_until(10 * LIMIT_MS);
+    assert_eq!(driver.injections(), "-cut n1, -n1");
+}
+
+#[test]
+fn an_alarm_of_an_earlier_round_does_not_end_a_delay() {
+    let delayed = HealTrigger { delay_ms: 50, ..writes(1) };
+    let mut driver = Driver::start(vec![round(3, delayed)]);
+    driver.injections();
+    driver.fire(5, TimedFault::ACKNOWLEDGED, 1);
+    driver.step(6, Input::Alarm(WakeReason::GiveUp));
+    assert_eq!(driver.injections(), "");
+}
+
+#[test]
+fn later_rounds_follow_the_node_that_a_quorum_has_elected() {
+    let mut driver = Driver::start(vec![led_by(1, round(1, writes(1))), led_by(2, round(2, writes(1)))]);
+    driver.injections();
+    driver.elect(3, 2);
+    driver.fire(5, TimedFault::ACKNOWLEDGED, 3);
+    assert_eq!(driver.injections(), "+hold, -cut n1, +cut n3, -hold");
+}
+
+#[test]
+fn a_leader_outside_the_previous_quorum_does_not_change_the_next_one() {
+    let mut driver = Driver::start(vec![led_by(1, round(1, writes(1))), led_by(2, round(2, writes(1)))]);
+    driver.injections();
+    driver.run_until(LIMIT_MS);
+    assert_eq!(driver.injections(), "+hold, -cut n1, +cut n2, -hold");
+}
+
+#[test]
+fn played_rounds_are_described_with_their_events() {
+    let crash = PowerLoss { targets: only(2), loses: UnsyncedDataLoss::Everything, directories: None };
+    let election = HealTrigger::new(TimedFault::NEW_LEADER);
+    let mut driver = Driver::start(vec![round(3, writes(1)), round(1, election), companion(crash)]);
+    driver.fire(5, TimedFault::ACKNOWLEDGED, 1);
+    driver.elect(3, 2);
+    driver.run_until(100);
+
+    let schedule = driver.nemesis.schedule();
+    let played = schedule.played_rounds(&schedule.series()[0], &driver.records);
+    assert_eq!(
+        Vec::from_iter(played.iter().map(|round| round.description.as_str())),
+        [
+            "n1 and n2 were connected until one write was acknowledged",
+            "n2 lost power; n2 and n3 were connected until n3 became the leader"
+        ]
+    );
+}
+
+#[test]
+fn a_wait_or_a_gap_begins_a_new_series() {
+    let later = |at_ms, wait| TimedFault { at_ms, wait, ..round(1, writes(1)) };
+    let faults = vec![
+        later(0, None),
+        later(LIMIT_MS, None),
+        later(2 * LIMIT_MS, Some(WaitCondition::EarlierFaults)),
+        later(3 * LIMIT_MS + 1, None),
+    ];
+    let lengths =
+        Vec::from_iter(Schedule::new(3, None, faults).series().iter().map(|series| series.rounds.len()));
+    assert_eq!(lengths, [2, 1, 1]);
+}
+
+#[test]
+fn a_round_must_begin_with_a_partition() {
+    let pause = TimedFault { round: Some(RoundPart::Next), ..companion(Pause::new(only(1))) };
+    let error = Schedule::new(3, None, vec![pause]).check().unwrap_err();
+    assert_eq!(error.to_string(), "fault 0: a round must begin with a partition");
+}
+
+fn generated(nodes: u16) -> Schedule {
+    let profile = Profile { pace: Some(SystemTiming::default()), ..Profile::parse("rounds").unwrap() };
+    generate_for(1, &ClusterUnderTest::electing(nodes), 60_000, &profile)
+}
+
+#[test]
+fn consecutive_quorums_are_bare_majorities_that_share_one_node() {
+    let schedule = generated(5);
+    assert!(schedule.series().len() > 5);
+    for series in schedule.series() {
+        let quorums = Vec::from_iter(series.rounds.iter().map(|round| {
+            let cut = schedule.faults[round.partition].fault.links();
+            let is_in_quorum =
+                |node: &NodeId| cut.iter().filter(|link: &&Link| link.from == *node).count() == 2;
+            Vec::from_iter(NodeId::all(5).into_iter().filter(is_in_quorum))
+        }));
+        for pair in quorums.windows(2) {
+            assert_eq!(pair[1].len(), 3);
+            assert_eq!(pair[1].iter().filter(|node| pair[0].contains(node)).count(), 1, "{pair:?}");
+        }
+    }
+}
+
+#[test]
+fn a_script_reproduces_generated_rounds() {
+    let outline = |schedule: &Schedule| {
+        let describe = |position: usize| {
+            let timed = &schedule.faults[position];
+            (timed.fault.resolve(&Default::default(), &NodeId::all(3)), timed.until.clone(), timed.leader)
+        };
+        Vec::from_iter(schedule.series().iter().map(|series| Vec::from_iter(series.faults().map(describe))))
+    };
+    let subject = ClusterUnderTest::electing(3);
+    let schedule = generated(3);
+    let steps = schedule.to_steps(&subject.groups);
+    let again = Schedule::from_steps(&steps, &subject, &[], &SystemTiming::default(), 1).unwrap();
+    assert_eq!(outline(&again), outline(&schedule));
+}
+
+#[test]
+fn a_target_that_needs_time_between_crashes_gets_none_in_rounds() {
+    let crashes = CrashModel::Limited(CrashLimit { nodes: 1, repair_ms: 500 });
+    let scope = AllowedFaults::new(
+        FaultKind::ALL,
+        SystemAssumptions { crashes, ..SystemAssumptions::ASYNCHRONOUS },
+        true,
+    );
+    let profile = Profile::parse_for("rounds", &scope).unwrap();
+    let schedule = generate_for(1, &ClusterUnderTest::electing(3), 60_000, &profile);
+    assert!(schedule.has_rounds());
+    assert!(!schedule.faults.iter().any(|timed| timed.fault.kind().crashes()));
+}

@@ -1,0 +1,55 @@
+//! Delivers the requests of a connection after their sender has given it up.
+//!
+//! A sender that times out repeats its request on a new connection. The old segments may still be in the network, and arrive after
+//! the new ones. TCP orders only the bytes of each connection, so the receiver must cope with that.
+
+use std::time::Duration;
+
+use tokio::io::{AsyncWriteExt, copy, sink};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use super::link::{Link, Rules, end};
+use super::pump::Ending;
+use super::socket::set_dropping;
+
+/// The longest time for which the requests wait on a link that works.
+const MAX_LATENESS: Duration = Duration::from_secs(1);
+/// How long the receiver may take to read the requests and to close the connection.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
+/// The most that is taken from the sender, in bytes. The rest is lost, as if it had never left the sender's buffer.
+const MAX_BYTES: usize = 1024 * 1024;
+
+/// Resets `from`, and later sends the receiver the `queued` bytes and those that were still unread.
+pub(super) async fn deliver_late(
+    link: &Link,
+    mut rules: Rules,
+    from: TcpStream,
+    mut to: TcpStream,
+    mut queued: Vec<u8>,
+) {
+    while queued.len() < MAX_BYTES && from.try_read_buf(&mut queued).is_ok_and(|count| count > 0) {}
+    end(link, Ending::Abandoned, &[&from]);
+    drop(from);
+    if queued.is_empty() {
+        return end(link, Ending::Broken, &[&to]);
+    }
+
+    // The requests do the most harm just before the next cut, when the sender has no time left to correct them.
+    if rules.wait_until_blocked(false).await.is_err() {
+        return;
+    }
+    if let Ok(Err(_)) = timeout(MAX_LATENESS, rules.wait_until_blocked(true)).await {
+        return;
+    }
+
+    // The responses are read, because closing a socket with unread data would reset it, and could discard the requests.
+    set_dropping(&to, false);
+    let delivery = async {
+        to.write_all(&queued).await?;
+        to.shutdown().await?;
+        copy(&mut to, &mut sink()).await
+    };
+    // The receiver may have closed the connection or restarted. Then the requests are lost.
+    let _ = timeout(CLOSE_TIMEOUT, delivery).await;
+}

@@ -1,0 +1,234 @@
+//! The events that fire the triggers `acknowledged` and `disk-write`.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::fs;
+use std::future::pending;
+use std::io;
+use std::mem::MaybeUninit;
+use std::path::Path;
+
+use ordalia_nemesis::TimedFault;
+use ordalia_node::NodeId;
+use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
+use tokio::net::unix::pipe;
+use tokio::sync::{broadcast, mpsc};
+
+use super::World;
+use crate::Recorder;
+use crate::network::Traffic;
+
+/// The number of events that a fault can fall behind. It then misses the oldest ones.
+const CAPACITY: usize = 1_024;
+
+/// If the network does not report traffic, a node's writes within this time count as one, in nanoseconds.
+const SAME_WRITE_NS: u64 = 3_000_000;
+
+/// A node has fired a trigger.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct TriggerEvent {
+    pub trigger: &'static str,
+    pub node: NodeId,
+    /// When the request or the message was sent that has caused it, in nanoseconds since the start of the load.
+    pub cause_ns: u64,
+}
+
+/// Passes events to the faults that wait for them.
+#[derive(Debug)]
+pub(crate) struct TriggerEvents(broadcast::Sender<TriggerEvent>);
+
+impl Default for TriggerEvents {
+    fn default() -> Self {
+        Self(broadcast::Sender::new(CAPACITY))
+    }
+}
+
+impl TriggerEvents {
+    pub(crate) fn fire(&self, trigger: &'static str, node: NodeId, cause_ns: u64) {
+        // This fails only if no fault is listening.
+        let _ = self.0.send(TriggerEvent { trigger, node, cause_ns });
+    }
+
+    pub(crate) fn subscribe(&self) -> broadcast::Receiver<TriggerEvent> {
+        self.0.subscribe()
+    }
+}
+
+impl World<'_> {
+    /// Fires [`TimedFault::DISK_WRITE`] until the future is dropped. Fails if the data directories cannot be watched.
+    pub(crate) async fn watch_disk_writes(&self, recorder: &Recorder) -> io::Result<Infallible> {
+        if !self.info.site.is_here() {
+            return pending().await;
+        }
+        let mut disks = DiskWatch::new()?;
+        for (&node, launch) in &self.launches {
+            disks.add(node, &launch.data_directory);
+        }
+        match self.network.watch_traffic() {
+            Some(traffic) => self.fire_at_outputs(disks, traffic, recorder).await,
+            None => self.fire_at_writes(disks, recorder).await,
+        }
+    }
+
+    /// Fires when a node that has received something and then written to its disk sends its next bytes. A write without such a
+    /// cause, such as a candidate's vote for itself, promises nothing to another node.
+    async fn fire_at_outputs(
+        &self,
+        mut disks: DiskWatch,
+        mut traffic: mpsc::UnboundedReceiver<Traffic>,
+        recorder: &Recorder,
+    ) -> io::Result<Infallible> {
+        let mut reactions = Reactions::default();
+        loop {
+            // A delivery is reported before the write that it causes, so it must be taken first.
+            let next = tokio::select! {
+                biased;
+                Some(next) = traffic.recv() => Some(next),
+                ready = disks.wait() => ready.map(|()| None)?,
+            };
+            if let Some(Traffic::Received(node)) = next {
+                reactions.note_receipt(node, recorder.now_ns());
+                continue;
+            }
+            for node in disks.take_writers() {
+                reactions.note_write(node);
+            }
+            if let Some(Traffic::Sent(node)) = next
+                && let Some(cause_ns) = reactions.take(node)
+            {
+                self.trigger_events.fire(TimedFault::DISK_WRITE, node, cause_ns);
+            }
+        }
+    }
+
+    /// Fires at the writes themselves, because the output that follows them cannot be seen.
+    async fn fire_at_writes(&self, mut disks: DiskWatch, recorder: &Recorder) -> io::Result<Infallible> {
+        let mut latest_ns = BTreeMap::new();
+        loop {
+            disks.wait().await?;
+            let now_ns = recorder.now_ns();
+            for node in disks.take_writers() {
+                if latest_ns.insert(node, now_ns).is_none_or(|earlier_ns| now_ns - earlier_ns > SAME_WRITE_NS)
+                {
+                    self.trigger_events.fire(TimedFault::DISK_WRITE, node, now_ns);
+                }
+            }
+        }
+    }
+}
+
+/// For each node, the time of its latest receipt, and whether it has written since it last reacted.
+#[derive(Debug, Default)]
+struct Reactions {
+    received_ns: BTreeMap<NodeId, u64>,
+    /// The time of the receipt that has preceded the node's latest write.
+    cause_ns: BTreeMap<NodeId, u64>,
+}
+
+impl Reactions {
+    fn note_receipt(&mut self, node: NodeId, now_ns: u64) {
+        self.received_ns.insert(node, now_ns);
+    }
+
+    fn note_write(&mut self, node: NodeId) {
+        if let Some(received_ns) = self.received_ns.remove(&node) {
+            self.cause_ns.insert(node, received_ns);
+        }
+    }
+
+    /// Returns the time of the cause if an output of this node is its first after a receipt and a write.
+    fn take(&mut self, node: NodeId) -> Option<u64> {
+        self.cause_ns.remove(&node)
+    }
+}
+
+/// Watches directory trees for writes. It does not see writes through a memory mapping.
+struct DiskWatch {
+    /// Not a pipe, but tokio polls it in the same way.
+    inotify: pipe::Receiver,
+    /// The node and the path of each watched directory, by its watch descriptor.
+    directories: BTreeMap<i32, (NodeId, Box<Path>)>,
+}
+
+impl DiskWatch {
+    fn new() -> io::Result<Self> {
+        let inotify = inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK)?;
+        Ok(Self { inotify: pipe::Receiver::from_owned_fd_unchecked(inotify)?, directories: BTreeMap::new() })
+    }
+
+    /// Watches a directory and those below it, except for any that vanish meanwhile.
+    fn add(&mut self, node: NodeId, directory: &Path) {
+        let flags = WatchFlags::MODIFY | WatchFlags::CREATE | WatchFlags::MOVED_TO | WatchFlags::ONLYDIR;
+        let Ok(descriptor) = inotify::add_watch(&self.inotify, directory, flags) else { return };
+        self.directories.insert(descriptor, (node, directory.into()));
+        for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+            if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+                self.add(node, &entry.path());
+            }
+        }
+    }
+
+    /// Waits until there may be new writes. This is cancel safe.
+    async fn wait(&self) -> io::Result<()> {
+        self.inotify.readable().await?;
+        // This error clears the readiness. The caller then takes all events, so none is missed.
+        let _ = self.inotify.try_io(|| Err::<(), _>(io::ErrorKind::WouldBlock.into()));
+        Ok(())
+    }
+
+    /// Returns the nodes that have written since the last call, without blocking.
+    fn take_writers(&mut self) -> Vec<NodeId> {
+        let mut writers = Vec::new();
+        let mut new_directories = Vec::new();
+        let mut buffer = [MaybeUninit::uninit(); 4_096];
+        let mut reader = inotify::Reader::new(&self.inotify, &mut buffer);
+        while let Ok(event) = reader.next() {
+            let Some((node, directory)) = self.directories.get(&event.wd()) else { continue };
+            if event.events().contains(ReadFlags::ISDIR) {
+                new_directories.push((*node, directory.clone()));
+            } else if !writers.contains(node) {
+                writers.push(*node);
+            }
+        }
+        for (node, parent) in new_directories {
+            self.add(node, &parent);
+        }
+        writers
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NODE: NodeId = NodeId::new(2);
+
+    #[test]
+    fn only_the_first_output_after_a_receipt_and_a_write_is_a_reaction() {
+        let mut reactions = Reactions::default();
+        reactions.note_receipt(NODE, 7);
+        assert_eq!(reactions.take(NODE), None);
+        reactions.note_write(NODE);
+        assert_eq!(reactions.take(NODE), Some(7));
+        assert_eq!(reactions.take(NODE), None);
+    }
+
+    #[test]
+    fn a_write_without_a_receipt_is_no_reaction() {
+        let mut reactions = Reactions::default();
+        reactions.note_write(NODE);
+        assert_eq!(reactions.take(NODE), None);
+    }
+
+    #[tokio::test]
+    async fn a_write_in_a_new_subdirectory_is_seen() {
+        let data = tempfile::tempdir().unwrap();
+        let mut disks = DiskWatch::new().unwrap();
+        disks.add(NODE, data.path());
+        fs::create_dir(data.path().join("wal")).unwrap();
+        assert_eq!(disks.take_writers(), []);
+
+        fs::write(data.path().join("wal/1"), "entry").unwrap();
+        assert_eq!(disks.take_writers(), [NODE]);
+    }
+}
