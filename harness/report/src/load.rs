@@ -6,6 +6,7 @@ use std::os::unix::fs::FileExt;
 
 use ordalia_history::verdict::{History, LinearizabilityVisualization, OperationSource, TestVerdict};
 use ordalia_history::{FaultWindow, Operation};
+use ordalia_nemesis::{PlayedRound, Schedule};
 use ordalia_node::NodeId;
 use ordalia_store::record::{
     ConfinedPath, FaultRecord, LinkTotals, RecordError, RunDirectory, RunInfo, ShrinkExperiment,
@@ -35,6 +36,8 @@ pub(crate) struct Loaded {
     pub excerpt: Option<Excerpt>,
     /// The faults with their times, in order of their start.
     pub windows: Vec<FaultWindow>,
+    /// The rounds that have begun, by series.
+    pub rounds: Vec<Vec<PlayedRound>>,
     /// The records of the faults, in time order.
     pub faults: Vec<FaultRecord>,
     /// The status samples that show a change of a node, and the last ones, in time order.
@@ -99,6 +102,13 @@ impl Loaded {
         loaded.minimal = Some(run.minimal()).filter(ConfinedPath::is_file);
         loaded.links = loaded.single(&run.links(), "a list of link totals").unwrap_or_default();
         loaded.faults = loaded.read_lines(&run.faults(), read_fault_records);
+        if run.schedule().exists()
+            && let Some(schedule) = loaded.single::<Schedule>(&run.schedule(), "a fault schedule")
+        {
+            let played =
+                schedule.series().into_iter().map(|series| schedule.played_rounds(&series, &loaded.faults));
+            loaded.rounds = played.filter(|rounds| !rounds.is_empty()).collect();
+        }
         loaded.status = loaded.read_lines(&run.status(), status::changes);
         let history = loaded.open_history(&run.history());
         loaded.with_history(history)

@@ -3,7 +3,7 @@
 
 use ordalia_history::{FaultEffect, FaultWindow, Operation};
 use ordalia_judge::SuspectFaults;
-use ordalia_nemesis::{ClusterContext, CrashPointHit, Injection};
+use ordalia_nemesis::{ClusterContext, CrashPointHit, Injection, PlayedRound};
 use ordalia_store::record::ShrinkExperiment;
 use serde::Deserialize;
 
@@ -90,7 +90,27 @@ impl<'a> Explanation<'a> {
         format::one_line(&sentences.join(" "))
     }
 
+    /// The rounds that have led to the finding, each with its time. Empty if the run has none, or they all came later.
+    pub fn rounds(&self) -> Vec<String> {
+        let describe =
+            |round: &PlayedRound| format!("{}: {}", self.loaded.moment(round.start_ns), round.description);
+        self.suspected_rounds().iter().map(describe).collect()
+    }
+
+    fn suspected_rounds(&self) -> &'a [PlayedRound] {
+        let start_ns = if self.is_timed { self.start_ns } else { self.end_ns };
+        PlayedRound::leading_to(&self.loaded.rounds, start_ns..self.end_ns)
+    }
+
     fn likely_cause(&self) -> String {
+        // Each round builds on the previous ones, so no single fault of them is a better suspect than another.
+        if let [first, ..] = self.suspected_rounds() {
+            let rounds = format::many(self.suspected_rounds().len(), "round");
+            return format!(
+                "Suspected: {rounds} of partitions, from {} on.",
+                self.loaded.moment(first.start_ns)
+            );
+        }
         let mut faults = self.faults();
         let Some(&first) = faults.first() else { return self.no_cause() };
         // A short simulated test has usually been shrunk, so all of its faults matter.
