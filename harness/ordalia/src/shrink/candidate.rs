@@ -1,7 +1,7 @@
 //! Smaller tests that may have the finding of a failing run.
 
 use ordalia_history::verdict::Interval;
-use ordalia_nemesis::{CrashPointHit, Fault, Schedule, TimedFault};
+use ordalia_nemesis::{CrashPointHit, Fault, RoundPart, Schedule, TimedFault};
 use ordalia_node::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -10,7 +10,7 @@ const LEAD_MS: u64 = 1_500;
 /// The longest time without a fault between two faults, in which a cluster elects a leader.
 const GAP_MS: u64 = 3_000;
 /// The load after the last fault, in which clients see its damage.
-const TAIL_MS: u64 = 2_000;
+pub(super) const TAIL_MS: u64 = 2_000;
 /// How long a crash waits for its operation. A new cluster needs some time until its first compaction.
 const POINT_WAIT_MS: u64 = 6_000;
 /// The number of crashes that are tried alone.
@@ -49,6 +49,9 @@ pub(super) struct Failing {
     /// For each crash of an unmodified program, its position in the test and the point that it reached.
     #[serde(default)]
     pub points: Vec<(usize, CrashPointHit)>,
+    /// If the test has rounds: the positions of the partitions of those that have most likely led to the finding.
+    #[serde(default)]
+    pub suspected_rounds: Vec<usize>,
     /// When the finding begins and when it is evident, if it has a time.
     pub finding: Option<Interval>,
 }
@@ -56,7 +59,14 @@ pub(super) struct Failing {
 impl Candidate {
     pub(super) fn schedule(&self, nodes: u16) -> Schedule {
         let faults = self.faults.iter().map(|fault| fault.timed.clone()).collect();
-        Schedule { leader: self.leader, ..Schedule::new(nodes, None, faults) }
+        // The length of rounds is not known in advance.
+        let tail_ms = self.has_rounds().then_some(self.recovery_ms.saturating_add(TAIL_MS / 4));
+        Schedule { leader: self.leader, tail_ms, ..Schedule::new(nodes, None, faults) }
+    }
+
+    /// Whether the test has rounds. They end at events, so their times are neither shortened nor stretched.
+    pub(super) fn has_rounds(&self) -> bool {
+        self.faults.iter().any(|fault| fault.timed.round == Some(RoundPart::Next))
     }
 
     /// What is made smaller first, and what next.
@@ -99,7 +109,9 @@ impl Candidate {
             (Simpler::Tail(TAIL_MS / 4), ending(self, TAIL_MS / 4)),
         ];
         // A little less time is not worth the runs.
-        candidates.retain(|(_, test)| test.time_limit_ms.saturating_add(1_000) <= self.time_limit_ms);
+        candidates.retain(|(_, test)| {
+            !self.has_rounds() && test.time_limit_ms.saturating_add(1_000) <= self.time_limit_ms
+        });
         let fewer = [1, 2]
             .map(|per_node| per_node * usize::from(nodes))
             .into_iter()
@@ -110,7 +122,7 @@ impl Candidate {
         for (at, Traced { timed, .. }) in self.faults.iter().enumerate() {
             let half = Some(TimedFault { for_ms: timed.for_ms / 2, ..timed.clone() });
             let half = half
-                .filter(|half| half.for_ms >= 500 && half.trigger.is_none())
+                .filter(|half| half.for_ms >= 500 && half.trigger.is_none() && half.round.is_none())
                 .map(|half| (Simpler::Shorter(at), half));
             for (way, timed) in
                 timed.simpler().into_iter().take(1).map(|plainer| (Simpler::Plainer(at), plainer)).chain(half)
@@ -193,6 +205,9 @@ impl Failing {
 
     /// Short tests with the faults that are nearest to the finding. Each run takes seconds, so a good guess saves minutes.
     pub(super) fn guesses(&self) -> Vec<Candidate> {
+        if self.test.has_rounds() {
+            return self.round_guesses();
+        }
         let mut suspects = self.earlier();
         // A lost write is near the start of its finding, and a stale read near the end.
         let moments = self.finding.map(|finding| [finding.start_ns, finding.end_ns].map(|ns| ns / 1_000_000));
@@ -249,14 +264,18 @@ impl Failing {
 
     /// The tests that lack a half of the faults, a quarter, and so on, as in delta debugging (Zeller and Hildebrandt 2002).
     pub(super) fn subsets(&self, timing: Timing) -> Vec<Candidate> {
-        let positions = self.earlier();
-        let sizes = std::iter::successors(Some(positions.len().div_ceil(2).max(1)), |size| {
-            (*size > 1).then(|| size.div_ceil(2))
-        });
-        let without = |chunk: &[usize]| positions.iter().copied().filter(|at| !chunk.contains(at)).collect();
-        self.smaller(
-            sizes.flat_map(|size| positions.chunks(size)).map(without).chain([positions.clone()]),
-            timing,
-        )
+        if self.test.has_rounds() {
+            return self.round_subsets();
+        }
+        self.smaller(complements(&self.earlier()), timing)
     }
+}
+
+/// The lists that lack a half of these items, a quarter, and so on, followed by the whole list.
+pub(super) fn complements(items: &[usize]) -> Vec<Vec<usize>> {
+    let sizes = std::iter::successors(Some(items.len().div_ceil(2).max(1)), |size| {
+        (*size > 1).then(|| size.div_ceil(2))
+    });
+    let without = |chunk: &[usize]| items.iter().copied().filter(|item| !chunk.contains(item)).collect();
+    sizes.flat_map(|size| items.chunks(size)).map(without).chain([items.to_vec()]).collect()
 }

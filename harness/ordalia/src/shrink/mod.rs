@@ -6,6 +6,7 @@
 //! stopped.
 
 mod candidate;
+mod rounds;
 mod strategy;
 #[cfg(test)]
 mod tests;

@@ -83,7 +83,9 @@ pub(super) struct Strategy {
 
 impl Strategy {
     pub(super) fn new(original: Failing, nodes: u16) -> Self {
-        let leader = original.begun.first().and_then(|(_, leader)| *leader);
+        // Each round has a leader of its own.
+        let leader =
+            original.begun.first().and_then(|(_, leader)| *leader).filter(|_| !original.test.has_rounds());
         let test = Candidate { leader, ..original.test.clone() };
         let longest_ms = test.time_limit_ms.max(LONGEST_MS);
         Self {
@@ -126,6 +128,9 @@ impl Strategy {
     /// Makes the test longer if it then fails reliably. A fault that only just outlasts a timeout of the system has its effect
     /// in few runs, and these would show neither the cause nor, later, a repair.
     fn stretch(&mut self, trials: &mut dyn Trials) -> Result<(), Stop> {
+        if self.test.has_rounds() {
+            return Ok(());
+        }
         let tests = [2, 4].map(|factor| self.test.stretched(factor));
         for test in tests {
             if test.time_limit_ms > self.longest_ms || self.rarer.contains(&test) {

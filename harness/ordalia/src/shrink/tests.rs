@@ -1,7 +1,9 @@
 //! The strategy, on systems whose findings follow from a rule.
 
 use ordalia_history::verdict::Interval;
-use ordalia_nemesis::{Crash, CrashPoint, CrashPointHit, Kill, Targets, TimedFault};
+use ordalia_nemesis::{
+    Crash, CrashPoint, CrashPointHit, Kill, Profile, SystemTiming, Targets, TimedFault, generate,
+};
 use ordalia_node::NodeId;
 use ordalia_store::record::ReproductionCounts;
 
@@ -47,7 +49,7 @@ fn failing(test: Candidate, finding: Option<Interval>) -> Failing {
         .enumerate()
         .map(|(at, fault)| (at, Some(NodeId::new(1 + fault.origin as u16 % 3))))
         .collect();
-    Failing { run: None, test, begun, points: Vec::new(), finding }
+    Failing { run: None, test, begun, points: Vec::new(), suspected_rounds: Vec::new(), finding }
 }
 
 /// Twenty kills, one every two seconds.
@@ -205,4 +207,26 @@ fn a_crash_is_tried_alone_at_the_operation_that_it_has_hit() {
 
     let faults = Vec::from_iter(run.guesses().remove(0).faults.into_iter().map(|fault| fault.timed.fault));
     assert_eq!(faults, [crash(CrashPoint::Truncate, 1).into()]);
+}
+
+#[test]
+fn rounds_shrink_to_those_that_the_finding_needs_and_stay_one_series() {
+    let profile = Profile { pace: Some(SystemTiming::default()), ..Profile::parse("rounds").unwrap() };
+    let schedule = generate(1, 3, 30_000, &profile);
+    let faults =
+        schedule.faults.iter().map(|timed| Traced { origin: timed.id, timed: timed.clone() }).collect();
+    // The finding needs the first and the last round of the first series.
+    let needs_two_rounds: Rule = |test, _| {
+        let profile = Profile { pace: Some(SystemTiming::default()), ..Profile::parse("rounds").unwrap() };
+        let rounds = generate(1, 3, 30_000, &profile).series().remove(0).rounds;
+        [&rounds[0], &rounds[rounds.len() - 1]]
+            .iter()
+            .all(|round| origins(test).contains(&(round.partition as u64)))
+    };
+
+    let mut strategy = Strategy::new(failing(Candidate { faults, ..original(None).test }, None), 3);
+    strategy.minimize(&mut Ruled { fails: needs_two_rounds, left: 10_000, min_time_ms: 0 }).unwrap();
+    let series = strategy.test.schedule(3).series();
+    assert_eq!(series.len(), 1);
+    assert_eq!(Vec::from_iter(series[0].rounds.iter().map(|round| round.companions.len())), [0, 0]);
 }

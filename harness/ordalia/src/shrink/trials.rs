@@ -11,7 +11,7 @@ use ordalia_checker::{TestVerdict, Verdict};
 use ordalia_history::FaultPhase;
 use ordalia_history::verdict::{Finding, Interval};
 use ordalia_judge::{Coverage, Requirement};
-use ordalia_nemesis::{ClusterView, CrashPointHit, Schedule};
+use ordalia_nemesis::{ClusterView, CrashPointHit, PlayedRound, Schedule};
 use ordalia_runner::NoopObserver;
 use ordalia_store::plan::{Concurrency, TestPlan};
 use ordalia_store::record::{
@@ -303,9 +303,15 @@ fn run_one(
 }
 
 /// Returns a run's schedule with waits replaced by the actual stage start times, so that each fault can be
-/// removed independently and its time compared with a finding's.
+/// removed independently and its time compared with a finding's. Rounds have no times, so they keep their waits.
 pub(super) fn as_it_happened(run: &RunDirectory, planned: &Schedule) -> Result<Schedule, Error> {
     let mut schedule = Schedule { tail_ms: None, ..planned.clone() };
+    if schedule.has_rounds() {
+        for timed in &mut schedule.faults {
+            timed.origin = None;
+        }
+        return Ok(schedule);
+    }
     let records = read_fault_records(&run.faults())?;
     let mut shift_ms = 0_i64;
     let mut previous_ms = 0;
@@ -336,7 +342,7 @@ pub(super) fn failing(
     let faults = test
         .faults
         .iter()
-        .zip(schedule.faults)
+        .zip(schedule.faults.iter().cloned())
         .map(|(fault, timed)| Traced { origin: fault.origin, timed })
         .collect();
     let info = crate::run::info_of(run)?;
@@ -365,8 +371,13 @@ pub(super) fn failing(
     for record in &records {
         points.extend(CrashPointHit::all(&record.evidence).map(|reached| (record.fault as usize, reached)));
     }
+    let played =
+        Vec::from_iter(schedule.series().iter().map(|series| schedule.played_rounds(series, &records)));
+    let finding_ns = finding.map_or(u64::MAX..u64::MAX, |finding| finding.start_ns..finding.end_ns);
+    let suspected = PlayedRound::leading_to(&played, finding_ns);
     Ok(Failing {
         run: None,
+        suspected_rounds: suspected.iter().map(|played| played.round.partition).collect(),
         test: Candidate { faults, leader: schedule.leader, ..test.clone() },
         begun,
         points,
