@@ -149,7 +149,8 @@ impl ProxyNetwork {
         let mut state = compose(&current);
         // The proxy ends the connections of the other modes itself, when their cut ends.
         let has_mode = |mode| current.contains(&LinkChange::Cut(mode));
-        if state.cut.is_some() && !has_mode(CutMode::Reject) {
+        let is_stalled = state.cut.is_some() && !has_mode(CutMode::Reject);
+        if is_stalled {
             state.cut = Some(CutMode::Drop);
         }
         if self.wiring.transport == Transport::Datagrams && state.cut.is_some() {
@@ -157,7 +158,7 @@ impl ProxyNetwork {
             state.cut = None;
             state.loss = 1.0;
         }
-        Rule { accepts_connections: state.cut.is_some() && !has_mode(CutMode::Drop), ..rule(&state) }
+        Rule { accepts_connections: is_stalled && !has_mode(CutMode::Drop), ..rule(&state) }
     }
 }
 
