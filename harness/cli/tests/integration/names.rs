@@ -22,6 +22,8 @@ const ALLOWED: &[(&str, &str, &str)] = &[
     ("broadcast", "external/src/samples.rs", "the same"),
     ("broadcast", "external/src/file/check.rs", "the same"),
     ("broadcast", "deterministic/src/network/options.rs", "an option of sockets"),
+    ("broadcast", "runner/src/world/events.rs", "a channel of tokio"),
+    ("broadcast", "runner/src/faults/mod.rs", "the same"),
     ("echo", "runner/src/placement/hosts/bootstrap.rs", "a command of the shell"),
     ("gateway", "runner/src/placement/containers/", "a subnet has one"),
     ("ring", "external/src/access/tls.rs", "a library of cryptography"),

@@ -90,7 +90,7 @@ fn a_cluster_that_is_read_only_after_a_restart_has_not_recovered() {
 #[test]
 fn a_cluster_that_commits_only_simple_transactions_after_a_restart_has_not_recovered() {
     let flags = "-w txn-list-append --schedule kill.json";
-    let text = "Multi-key read-write txn operations no longer succeed";
+    let text = "multi-key read-write txn operations no longer succeed";
     run(&directory(ALL), "aborts-long-after-restart", flags, 1, text);
 }
 
