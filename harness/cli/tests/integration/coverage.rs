@@ -70,6 +70,7 @@ fn remove_evidence(requirement: &Requirement, run: &mut SimRun, budget: &mut Bud
         Requirement::AnyFault
         | Requirement::DueFailovers
         | Requirement::TriggeredFault(_)
+        | Requirement::RoundEvent(_)
         | Requirement::Step { .. }
         | Requirement::SomeStates
         | Requirement::AllStates

@@ -81,6 +81,14 @@ fn rounds_end_at_their_events_with_real_processes() {
 }
 
 #[test]
+fn rounds_that_never_reach_their_event_do_not_pass() {
+    let directory =
+        directory(&ROUNDS.replace("until-count = 2\nfor = \"20s\"", "until-count = 9999\nfor = \"1s\""));
+    let command = "sim raft-kv -n 3 --schedule faults.toml -t 6s --seed 1";
+    expect_in(directory.path(), command, 2, "a round that reaches its acknowledged event");
+}
+
+#[test]
 fn a_companion_without_a_round_is_refused_with_its_line() {
     let directory = directory("[[step]]\nround = \"same\"\nfault = \"kill\"\n");
     expect_in(

@@ -53,6 +53,7 @@ pub(super) fn derive(
 ) -> Vec<CoverageEntry> {
     let mut entries = Vec::new();
     add_faults(info, schedule, &mut entries);
+    add_round_events(info, schedule, &mut entries);
     add_failovers(info, schedule, &mut entries);
     entries.extend(operations);
     entries.push(CoverageEntry::new(Requirement::Claim(claim_name(criteria)), RequirementScope::Run));
@@ -120,6 +121,24 @@ fn add_faults(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEnt
             let fault = with_stall_variant(fault, &schedule.faults);
             entries.push(CoverageEntry::new(Requirement::Fault(fault), RequirementScope::Optional));
         }
+    }
+}
+
+/// Any single round may miss its event, but rounds that all miss it have tested only a few partitions.
+fn add_round_events(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEntry>) {
+    let rounds = schedule.faults.iter().filter(|timed| timed.round.is_some());
+    for trigger in BTreeSet::from_iter(rounds.flat_map(TimedFault::triggers)) {
+        let need = if schedule.seed.is_none() {
+            RequirementScope::Run
+        } else if trigger != TimedFault::ACKNOWLEDGED {
+            // Generated rounds do not know whether the system writes to a disk, or ever changes its leader.
+            RequirementScope::Optional
+        } else if info.simulated || info.plan.randomize {
+            RequirementScope::Batch
+        } else {
+            RequirementScope::Run
+        };
+        entries.push(CoverageEntry::new(Requirement::RoundEvent(trigger.to_owned()), need));
     }
 }
 

@@ -157,12 +157,29 @@ impl<'a> FaultEvidence<'a> {
 
     /// Whether a fault was healed because the injector saw another node lead or serve.
     pub fn ended_at_failover(&self, timed: &TimedFault) -> bool {
+        self.was_ended_by(timed, TimedFault::NEW_LEADER) || self.was_ended_by(timed, TimedFault::SERVED)
+    }
+
+    fn was_ended_by(&self, timed: &TimedFault, trigger: &str) -> bool {
         let mut records = self.records.get(&timed.id).into_iter().flatten();
-        timed
-            .until
-            .as_ref()
-            .is_some_and(|until| [TimedFault::NEW_LEADER, TimedFault::SERVED].contains(&&*until.trigger))
+        timed.until.as_ref().is_some_and(|until| until.trigger == trigger)
             && records.any(|record| record.evidence[HealTrigger::FIRED] == true)
+    }
+
+    /// The number of rounds that a trigger has ended.
+    pub fn rounds_ended_by(&self, trigger: &str) -> u64 {
+        let rounds = self.run.schedule.faults.iter().filter(|timed| timed.round.is_some());
+        rounds.filter(|timed| self.was_ended_by(timed, trigger)).count() as u64
+    }
+
+    /// Says why a trigger has ended no round, and what to change.
+    pub fn advise_on_rounds(&self, trigger: &str) -> String {
+        let change = if self.run.schedule.seed.is_some() {
+            "if a bare majority needs longer to take over, increase --failover-time"
+        } else {
+            "increase their `for`, or choose another `until`"
+        };
+        format!("all rounds that waited for {trigger} ended without it; {change}")
     }
 
     /// Whether a fault timed out waiting for the cluster to recover from the previous one.

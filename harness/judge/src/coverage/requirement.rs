@@ -18,6 +18,8 @@ pub enum Requirement {
     /// The named trigger started a fault that took effect while acknowledged data was at risk. `None` accepts
     /// any of the target's triggers.
     TriggeredFault(Option<String>),
+    /// The named trigger ended a round.
+    RoundEvent(String),
     /// A fault in a handwritten schedule took effect, and every event it waited for occurred.
     Step {
         /// The fault's number in the schedule.
@@ -88,6 +90,7 @@ impl Requirement {
             Self::Fault(_)
             | Self::AnyFault
             | Self::TriggeredFault(_)
+            | Self::RoundEvent(_)
             | Self::Step { .. }
             | Self::Failover { .. }
             | Self::AnyOperation
@@ -135,6 +138,7 @@ impl fmt::Display for Requirement {
             Self::AnyFault => f.write_str("any fault with acknowledged data at risk"),
             Self::TriggeredFault(Some(name)) => write!(f, "a fault at the {name} trigger"),
             Self::TriggeredFault(None) => f.write_str("a fault at one of the target's triggers"),
+            Self::RoundEvent(trigger) => write!(f, "a round that reaches its {trigger} event"),
             Self::Step { name, .. } => f.write_str(name),
             Self::Failover { group, cause } => {
                 f.write_str("a failover")?;

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use ordalia_judge::Requirement;
+use ordalia_nemesis::TimedFault;
 use serde::{Deserialize, Serialize};
 
 use crate::run::TestSpace;
@@ -49,8 +50,9 @@ impl Goal {
             Self::Scenario(name) => {
                 let has_main =
                     choice.faults.first().is_none_or(|main| main.contains(':') || tested.has_effective(main));
-                let has_trigger = !tested.lacks(&Requirement::TriggeredFault(None));
-                choice.scenario == *name && !choice.is_replaced && has_main && has_trigger
+                let has_triggers = !tested.lacks(&Requirement::TriggeredFault(None))
+                    && !tested.lacks(&Requirement::RoundEvent(TimedFault::ACKNOWLEDGED.to_owned()));
+                choice.scenario == *name && !choice.is_replaced && has_main && has_triggers
             }
         }
     }
