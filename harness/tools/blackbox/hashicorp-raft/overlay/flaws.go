@@ -4,17 +4,17 @@ import "fmt"
 
 // The names of the planted bugs, which README.md and HELD-OUT.md describe.
 const (
-	noFlaw              = "none"
-	voteForgotten       = "vote-forgotten"
-	voteByIndex         = "vote-by-index"
-	voteIgnoresSnapshot = "vote-ignores-snapshot"
-	heartbeatCommits    = "heartbeat-commits"
-	duplicateTruncates  = "duplicate-truncates"
-	leaseRead           = "lease-read"
-	earlyRead           = "early-read"
-	inflightRetried     = "inflight-retried"
-	unsyncedSnapshot    = "unsynced-snapshot"
-	shortSnapshot       = "short-snapshot"
+	noFlaw             = "none"
+	voteForgotten      = "vote-forgotten"
+	voteByIndex        = "vote-by-index"
+	appendByIndex      = "append-by-index"
+	heartbeatCommits   = "heartbeat-commits"
+	duplicateTruncates = "duplicate-truncates"
+	leaseRead          = "lease-read"
+	earlyRead          = "early-read"
+	inflightRetried    = "inflight-retried"
+	unsyncedSnapshot   = "unsynced-snapshot"
+	shortSnapshot      = "short-snapshot"
 
 	VolatileTruncation = "held-out-1"
 	lateVotes          = "held-out-2"
@@ -28,7 +28,7 @@ var flaw = noFlaw
 // SelectFlaw enables a bug. It must precede any other use of the package.
 func SelectFlaw(name string) error {
 	switch name {
-	case noFlaw, voteForgotten, voteByIndex, voteIgnoresSnapshot, heartbeatCommits,
+	case noFlaw, voteForgotten, voteByIndex, appendByIndex, heartbeatCommits,
 		duplicateTruncates, leaseRead, earlyRead, inflightRetried, unsyncedSnapshot, shortSnapshot,
 		VolatileTruncation, lateVotes, FatalTornTail, membersForgotten:
 		flaw = name
@@ -40,13 +40,6 @@ func SelectFlaw(name string) error {
 // HasFlaw reports whether a bug is selected. It serves the bugs in the server.
 func HasFlaw(name string) bool {
 	return flaw == name
-}
-
-// logIsEmpty reports whether the log store has no entries.
-func (r *Raft) logIsEmpty() bool {
-	last, err := r.logs.LastIndex()
-	must(err)
-	return last == 0
 }
 
 // inflightError is the result of a deposed leader's uncommitted entries.

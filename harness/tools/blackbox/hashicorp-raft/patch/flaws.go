@@ -11,10 +11,9 @@ var flaws = []edit{
 	{"raft.go", "if lastTerm > req.LastLogTerm {", `if flaw == voteByIndex {
 		lastTerm = req.LastLogTerm
 	}
-	if flaw == voteIgnoresSnapshot && r.logIsEmpty() {
-		lastTerm = 0
-	}
 	@@`},
+
+	{"raft.go", "if a.PrevLogTerm != prevLogTerm", "@@ && flaw != appendByIndex"},
 
 	{"replication.go", "waiting := s.waitingVerifications()", `@@
 	if flaw == heartbeatCommits {
