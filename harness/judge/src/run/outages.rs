@@ -1,12 +1,14 @@
 //! A cluster must recover from each fault, and not only from the last one. Otherwise a later restart could hide that it hung.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use ordalia_history::verdict::text::{many, one_line, shorten};
 use ordalia_history::verdict::wording::{at, describe, span};
-use ordalia_history::verdict::{Interval, Judgement, OperationSource, message, only_reads};
-use ordalia_history::{FaultEffect, FaultWindow, Operation};
+use ordalia_history::verdict::{Interval, Judgement, Message, OperationSource, message, only_reads};
+use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome};
 use ordalia_nemesis::RecoveryWaitOutcome;
+use ordalia_node::NodeGroup;
 use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTION, Programs};
 use serde::Deserialize;
 
@@ -22,31 +24,52 @@ pub(super) fn judge_outages(run: &Replayed<'_>, judgement: &mut Judgement) {
     if run.info.simulated || run.schedule.seed.is_none() || run.info.workload == Programs::WORKLOAD {
         return;
     }
-    let limit_ns = run.info.liveness_ms().saturating_mul(1_000_000);
-    let waits =
-        run.faults.iter().filter_map(|record| RecoveryWaitOutcome::deserialize(&record.evidence).ok());
-    for wait in waits.filter(|wait| !wait.has_recovered) {
-        let Some(quiet_ns) = quiet_before(&run.history.faults(), wait.waited_until_ns) else { continue };
-        let length_ns = quiet_ns.end.saturating_sub(quiet_ns.start);
-        // If the controller was stalled for a considerable part of that time, the nodes probably were too.
-        let stalled_ns = run.info.stalled_ns(Interval { start_ns: quiet_ns.start, end_ns: quiet_ns.end });
-        if length_ns >= limit_ns
-            && stalled_ns < length_ns / 4
-            && let Some((last, count)) = unserved_writes(run.history, &quiet_ns)
-        {
-            let error = last.error.as_ref().map(|error| shorten(&one_line(&error.to_string()), ERROR_LENGTH));
-            let error = error.unwrap_or_default();
-            let attempts = many(count, "attempt");
-            let why = message!(
-                "no write was served in the {} after the fault that was healed at {}, although no other fault \
-                 was active: {attempts} failed, and the last was the {} ({error})",
-                span(length_ns),
-                at(quiet_ns.start),
-                describe(&last)
-            );
-            return judgement.broken("outage", why);
+    for record in run.faults {
+        let Ok(wait) = RecoveryWaitOutcome::deserialize(&record.evidence) else { continue };
+        if wait.has_recovered {
+            continue;
+        }
+        let Some(quiet_ns) = long_quiet_before(run, wait.waited_until_ns) else { continue };
+        if let Some(writes) = unserved_writes(run.history, &quiet_ns, None) {
+            return judgement.broken("outage", writes.explain("no write was served", &quiet_ns));
+        }
+
+        // Only a series of rounds waits for every node.
+        let timed = run.schedule.faults.get(record.fault as usize);
+        if timed.is_some_and(|timed| timed.round.is_some()) {
+            for node in usual_writers(run) {
+                if let Some(writes) = unserved_writes(run.history, &quiet_ns, Some(&node)) {
+                    let why = writes.explain(&format!("{node} served no write"), &quiet_ns);
+                    return judgement.broken("node-outage", why);
+                }
+            }
         }
     }
+}
+
+/// Returns the time without faults that ends at `end_ns`, if the cluster has had the whole liveness limit in it.
+fn long_quiet_before(run: &Replayed<'_>, end_ns: u64) -> Option<Range<u64>> {
+    let quiet_ns = quiet_before(&run.history.faults(), end_ns)?;
+    let length_ns = quiet_ns.end.saturating_sub(quiet_ns.start);
+    let limit_ns = run.info.liveness_ms().saturating_mul(1_000_000);
+    // If the controller was stalled for a considerable part of that time, the nodes probably were too.
+    let stalled_ns = run.info.stalled_ns(Interval { start_ns: quiet_ns.start, end_ns: quiet_ns.end });
+    (length_ns >= limit_ns && stalled_ns < length_ns / 4).then_some(quiet_ns)
+}
+
+/// Returns the nodes that serve clients, if each of them acknowledged a write before the first fault. Otherwise only some
+/// roles take writes, and a fault may pass such a role to another node for good.
+fn usual_writers(run: &Replayed<'_>) -> Vec<String> {
+    let first_fault_ns = run.history.faults().iter().map(|fault| fault.start_ns).min();
+    let mut writers = BTreeSet::new();
+    run.history.each_of_clients(&mut |operation| {
+        let is_write = !only_reads(&operation.f, &operation.input);
+        if is_write && operation.outcome == Outcome::Ok && operation.completed_ns < first_fault_ns {
+            writers.extend(operation.node.as_deref().map(str::to_owned));
+        }
+    });
+    let serving = NodeGroup::for_clients(&run.info.all_groups());
+    if writers.len() < serving.len() { Vec::new() } else { Vec::from_iter(writers) }
 }
 
 /// Returns the period from the last heal until `end_ns`. `None` if there was no heal, if a fault is still active, or after a
@@ -62,14 +85,41 @@ fn quiet_before(faults: &[FaultWindow], end_ns: u64) -> Option<Range<u64>> {
     Some(healed_ns?..end_ns)
 }
 
-/// Returns the last write within a period and the number of writes, if there were enough and the nodes failed all of them.
-fn unserved_writes(history: &dyn OperationSource, period_ns: &Range<u64>) -> Option<(Operation, usize)> {
+/// Writes that have all failed.
+struct UnservedWrites {
+    count: usize,
+    last: Operation,
+}
+
+impl UnservedWrites {
+    /// Completes the sentence that begins with `what`.
+    fn explain(&self, what: &str, quiet_ns: &Range<u64>) -> Message {
+        let error = self.last.error.as_ref().map(ToString::to_string).unwrap_or_default();
+        let error = shorten(&one_line(&error), ERROR_LENGTH);
+        let attempts = many(self.count, "attempt");
+        message!(
+            "{what} in the {} after the fault that was healed at {}, although no other fault was active: \
+             {attempts} failed, and the last was the {} ({error})",
+            span(quiet_ns.end - quiet_ns.start),
+            at(quiet_ns.start),
+            describe(&self.last)
+        )
+    }
+}
+
+/// Returns the writes within a period, at one node or at all, if there were enough and the nodes failed all of them.
+fn unserved_writes(
+    history: &dyn OperationSource,
+    period_ns: &Range<u64>,
+    node: Option<&str>,
+) -> Option<UnservedWrites> {
     let mut last = None;
     let mut count = 0;
     let mut is_excused = false;
     history.each_of_clients(&mut |operation| {
         let has_ended_within = operation.completed_ns.is_some_and(|time_ns| period_ns.contains(&time_ns));
-        if has_ended_within && !only_reads(&operation.f, &operation.input) {
+        let is_at_node = node.is_none() || operation.node.as_deref() == node;
+        if has_ended_within && is_at_node && !only_reads(&operation.f, &operation.input) {
             let client_errors = [CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTION];
             is_excused |=
                 operation.received_response() || client_errors.iter().any(|kind| operation.has_error(kind));
@@ -77,7 +127,7 @@ fn unserved_writes(history: &dyn OperationSource, period_ns: &Range<u64>) -> Opt
             count += 1;
         }
     });
-    (!is_excused && count >= MIN_ATTEMPTS).then_some((last?, count))
+    (!is_excused && count >= MIN_ATTEMPTS).then_some(UnservedWrites { count, last: last? })
 }
 
 #[cfg(test)]
@@ -97,7 +147,7 @@ mod tests {
                 events.push(serde_json::from_value(event).unwrap());
             }
         }
-        unserved_writes(&History::new(events).unwrap(), &(0..100)).is_some()
+        unserved_writes(&History::new(events).unwrap(), &(0..100), None).is_some()
     }
 
     #[test]

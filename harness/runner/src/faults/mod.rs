@@ -14,6 +14,7 @@ mod host;
 mod membership;
 mod patience;
 mod processes;
+mod rounds;
 mod supervised;
 mod upgrades;
 mod watchdog;
@@ -28,7 +29,6 @@ use std::time::Duration;
 pub(crate) use calibration::Calibration;
 use crash_points::CrashPoints;
 use futures_util::StreamExt;
-use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use host::HostFaults;
 use membership::Membership;
@@ -135,9 +135,7 @@ pub(crate) struct FaultInjector<'a> {
     pub steady_time: Duration,
     /// How long recovery waits for a node that accepted writes before the first fault but no longer does.
     pub rejoin_time: Duration,
-    /// How long a series of rounds waits for every node to take writes again.
-    pub audit_limit: Duration,
-    /// Whether that wait has timed out. No further fault begins then, because it could repair the node before the final probe.
+    /// Whether the latest audit has failed. It has then decided the verdict, and each further one could take as long.
     has_failed_audit: Cell<bool>,
     /// Present during a calibration.
     pub calibration: Option<Calibration>,
@@ -179,7 +177,6 @@ impl<'a> FaultInjector<'a> {
             start: start.into(),
             steady_time: Duration::ZERO,
             rejoin_time: Duration::ZERO,
-            audit_limit: Duration::MAX,
             has_failed_audit: Cell::new(false),
             calibration: None,
             service,
@@ -208,7 +205,7 @@ impl<'a> FaultInjector<'a> {
     pub(crate) async fn wait_for_recovery(&self, limit: Duration, stop: &watch::Receiver<bool>) -> bool {
         let begun = self.start.elapsed();
         while !*stop.borrow() && self.start.elapsed() - begun < limit {
-            if Box::pin(self.has_recovered(nanos(begun))).await {
+            if Box::pin(self.has_recovered(nanos(begun), self.rejoin_time)).await {
                 return true;
             }
             sleep(POLL_INTERVAL).await;
@@ -393,20 +390,21 @@ impl<'a> FaultInjector<'a> {
     }
 
     /// Whether client responses since `since_ns` show recovery, or there are no clients.
-    fn serves_again(&self, since_ns: u64) -> bool {
+    fn serves_again(&self, since_ns: u64, rejoin_time: Duration) -> bool {
         let Some(service) = self.service else { return true };
         let service = service.borrow();
         // If the next fault came before a node has rejoined, it could take the quorum away.
         let waited = self.start.elapsed().saturating_sub(Duration::from_nanos(since_ns));
-        if waited < self.rejoin_time && service.lacks_writer_since(since_ns) {
+        if waited < rejoin_time && service.lacks_writer_since(since_ns) {
             return false;
         }
         service.has_write_since(since_ns)
     }
 
-    /// True if the cluster works, and has acknowledged a write that was invoked from `since_ns` on.
-    async fn has_recovered(&self, since_ns: u64) -> bool {
-        if !self.serves_again(since_ns) {
+    /// True if the cluster works, and has acknowledged a write that was invoked from `since_ns` on. Until `rejoin_time`
+    /// has passed, each node that usually takes writes must have acknowledged one.
+    async fn has_recovered(&self, since_ns: u64, rejoin_time: Duration) -> bool {
+        if !self.serves_again(since_ns, rejoin_time) {
             return false;
         }
         if !works(self.world).await {
@@ -423,8 +421,8 @@ impl<'a> FaultInjector<'a> {
     }
 
     /// Returns whether the cluster has recovered. If so, aims the stage that begins with this fault at the current leader.
-    async fn prepare_stage(&self, fault: FaultHandle, since_ns: u64) -> bool {
-        if !self.has_recovered(since_ns).await {
+    async fn prepare_stage(&self, fault: FaultHandle, since_ns: u64, rejoin_time: Duration) -> bool {
+        if !self.has_recovered(since_ns, rejoin_time).await {
             return false;
         }
         let assumes_leader = self.nemesis.borrow().assumed_leader(fault).is_some();
@@ -432,19 +430,6 @@ impl<'a> FaultInjector<'a> {
             self.nemesis.borrow_mut().follow_leader(fault, leader);
         }
         true
-    }
-
-    /// Checks the recovery before a series of rounds: each node that took writes must take them again. Then lets the clients read
-    /// back the earlier writes.
-    async fn audit(&self, fault: FaultHandle, since_ns: u64) -> Input {
-        let lacks_writer = self.service.is_some_and(|service| service.borrow().lacks_writer_since(since_ns));
-        if !lacks_writer && self.prepare_stage(fault, since_ns).await {
-            self.world.audits.send_replace(());
-            return Input::Recovered(true);
-        }
-        let waited = self.start.elapsed().saturating_sub(Duration::from_nanos(since_ns));
-        self.has_failed_audit.set(waited >= self.audit_limit);
-        if self.has_failed_audit.get() { Input::Stop } else { Input::Recovered(false) }
     }
 
     async fn observe(&self, group: Option<&str>) -> ClusterView {
@@ -460,7 +445,7 @@ impl<'a> FaultInjector<'a> {
     /// Passes an input to the nemesis, and does what it says until the fault must wait or is over.
     pub(crate) async fn advance(&self, fault: FaultHandle, mut input: Input) -> io::Result<Rest> {
         let mut problem = None;
-        let is_in_round = self.nemesis.borrow().is_series(fault);
+        let is_series = self.nemesis.borrow().is_series(fault);
         loop {
             let Step { records, next } =
                 self.nemesis.borrow_mut().step(fault, nanos(self.start.elapsed()), input);
@@ -477,17 +462,26 @@ impl<'a> FaultInjector<'a> {
                     Input::View(self.observe(group.as_deref()).await)
                 }
                 NemesisAction::CheckRecovery { since_ns } if self.gives_up_recovery(since_ns) => Input::Stop,
-                NemesisAction::CheckRecovery { since_ns } if is_in_round => {
-                    Box::pin(self.audit(fault, since_ns)).await
+                NemesisAction::CheckRecovery { since_ns } if is_series => {
+                    Input::Recovered(Box::pin(self.audit(fault, since_ns)).await)
                 }
                 NemesisAction::CheckRecovery { since_ns } => {
-                    Input::Recovered(Box::pin(self.prepare_stage(fault, since_ns)).await)
+                    Input::Recovered(Box::pin(self.prepare_stage(fault, since_ns, self.rejoin_time)).await)
                 }
                 NemesisAction::Begin(number, injection) => {
-                    Input::Done(self.begin(number, &injection, is_in_round).await)
+                    self.note_fault();
+                    Input::Done(if is_series {
+                        Box::pin(self.begin_in_round(number, &injection)).await
+                    } else {
+                        self.begin(number, &injection).await
+                    })
                 }
                 NemesisAction::End(number, injection) => {
-                    let outcome = self.end(number, &injection, is_in_round).await;
+                    let outcome = if is_series {
+                        Box::pin(self.end_in_round(number, &injection)).await
+                    } else {
+                        self.end(number, &injection).await
+                    };
                     self.world.holds.end_excuse(number, injection.nodes().unwrap_or_default());
                     Input::Done(outcome)
                 }
@@ -514,11 +508,15 @@ impl<'a> FaultInjector<'a> {
             .unzip()
     }
 
-    async fn begin(&self, fault: u64, injection: &Injection, is_in_round: bool) -> Outcome {
+    /// Notes that a fault begins. Only the requests before the first one show how a healthy cluster serves.
+    fn note_fault(&self) {
         lock(&self.world.followers).freeze();
         if let Some(service) = self.service {
             service.borrow_mut().note_fault();
         }
+    }
+
+    async fn begin(&self, fault: u64, injection: &Injection) -> Outcome {
         match injection {
             Injection::Leave { nodes, one_by_one } => self.membership.begin(fault, nodes, *one_by_one),
             Injection::Restart { .. } => Outcome::default(),
@@ -546,11 +544,6 @@ impl<'a> FaultInjector<'a> {
             }
             Injection::PowerLoss { nodes, loses, directories } => {
                 let directories = supervised::loses_names(*directories, &self.world.info.data);
-                // A round has chosen its moment, and its links are held, so no write is on its way.
-                if is_in_round {
-                    return supervised::cut_power_now(&self.processes, fault, nodes, (*loses, directories))
-                        .await;
-                }
                 supervised::cut_power(&self.processes, fault, nodes, (*loses, directories)).await
             }
             Injection::Disk { nodes, fault: what } => {
@@ -581,17 +574,13 @@ impl<'a> FaultInjector<'a> {
         Ok(Outcome::gather(vec![Outcome::on(&hit, "killed"), self.processes.restart_now(fault, &hit).await]))
     }
 
-    async fn end(&self, fault: u64, injection: &Injection, is_in_round: bool) -> Outcome {
+    async fn end(&self, fault: u64, injection: &Injection) -> Outcome {
         match injection {
             Injection::Links { .. } => self.world.network.end(fault).await,
             Injection::CutClients(_) | Injection::ResetClients { .. } => match &self.world.client_proxies {
                 Some(proxies) => proxies.end(fault),
                 None => self.world.network.end(fault).await,
             },
-            // The event of a round may come before the node is ready. The recovery after the series waits for it.
-            Injection::Kill(nodes) | Injection::PowerLoss { nodes, .. } if is_in_round => {
-                Outcome::gather(join_all(nodes.iter().map(|node| self.processes.start(fault, *node))).await)
-            }
             Injection::Kill(nodes) | Injection::PowerLoss { nodes, .. } => {
                 self.processes.restart_in_turn(fault, nodes).await
             }

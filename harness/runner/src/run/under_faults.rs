@@ -91,7 +91,6 @@ impl Test<'_> {
         } else {
             driver.steady_time = (recovery_time / 8).min(Duration::from_secs(2));
         }
-        driver.audit_limit = plan.liveness();
         driver.rejoin_time = self.rejoin_time(world);
         self.observer.schedule(&self.schedule);
 

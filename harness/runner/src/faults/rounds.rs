@@ -1,0 +1,42 @@
+//! What a series of rounds does differently: it audits the cluster first, and its crashes wait for nothing.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use ordalia_nemesis::{FaultHandle, Injection, Outcome, UnsyncedDataLoss};
+
+use super::{FaultInjector, supervised};
+
+impl FaultInjector<'_> {
+    /// Returns whether the cluster has recovered, and each node that took writes takes them again. If so, lets the clients read
+    /// back the earlier writes.
+    pub(super) async fn audit(&self, series: FaultHandle, since_ns: u64) -> bool {
+        let has_recovered = self.prepare_stage(series, since_ns, Duration::MAX).await;
+        if has_recovered {
+            self.world.audits.send_replace(());
+        }
+        self.has_failed_audit.set(!has_recovered);
+        has_recovered
+    }
+
+    pub(super) async fn begin_in_round(&self, fault: u64, injection: &Injection) -> Outcome {
+        match *injection {
+            // The round has chosen its moment, and its links are held, so no write is on its way.
+            Injection::PowerLoss { ref nodes, loses, directories } if loses != UnsyncedDataLoss::Torn => {
+                let directories = supervised::loses_names(directories, &self.world.info.data);
+                supervised::cut_power_now(&self.processes, fault, nodes, (loses, directories)).await
+            }
+            _ => self.begin(fault, injection).await,
+        }
+    }
+
+    pub(super) async fn end_in_round(&self, fault: u64, injection: &Injection) -> Outcome {
+        match injection {
+            // The event of the round may come before the node is ready. The next audit waits for it.
+            Injection::Kill(nodes) | Injection::PowerLoss { nodes, .. } => {
+                Outcome::gather(join_all(nodes.iter().map(|node| self.processes.start(fault, *node))).await)
+            }
+            _ => self.end(fault, injection).await,
+        }
+    }
+}
