@@ -15,6 +15,9 @@ use crate::{
     StaleReadProbes, Thread,
 };
 
+/// A burst does not skip a longer pause of the generator than this, in nanoseconds. Such a pause is no pacing.
+const MAX_SKIPPED_NS: u64 = 1_000_000_000;
+
 /// The driver's next action.
 #[derive(Clone, Debug, PartialEq)]
 pub enum InterpreterAction {
@@ -90,6 +93,14 @@ struct ThreadState {
     guest_of: Option<NodeId>,
 }
 
+/// Operations that are invoked ahead of their time.
+#[derive(Clone, Debug, Default)]
+struct Burst {
+    /// The threads that may invoke them.
+    threads: Vec<Thread>,
+    remaining: u64,
+}
+
 /// Runs the current phase's generator on a test's client threads.
 pub struct Interpreter<'g> {
     threads: Vec<ThreadState>,
@@ -109,6 +120,9 @@ pub struct Interpreter<'g> {
     was_answered: bool,
     /// The start of the phase on the driver's clock. The times of the generator count from here.
     phase_start: u64,
+    burst: Burst,
+    /// The time that bursts have skipped on the generator's clock, in nanoseconds.
+    skipped_ns: u64,
 }
 
 impl<'g> Interpreter<'g> {
@@ -125,6 +139,8 @@ impl<'g> Interpreter<'g> {
             kinds: BTreeMap::new(),
             was_answered: false,
             phase_start: 0,
+            burst: Burst::default(),
+            skipped_ns: 0,
         }
     }
 
@@ -159,10 +175,18 @@ impl<'g> Interpreter<'g> {
     fn begin_with(&mut self, source: Source<'g>, now_ns: u64) {
         self.source = Some(source);
         self.phase_start = now_ns;
+        self.burst = Burst::default();
+        self.skipped_ns = 0;
         self.is_over = false;
         self.was_answered = false;
         self.aim = None;
         self.kinds.clear();
+    }
+
+    /// Invokes the next `count` operations of the generator at once, or as many as the free ones of `threads` can take. The
+    /// generator's clock skips the time between them, so they come in addition to its usual rate.
+    pub fn add_burst(&mut self, threads: Vec<Thread>, count: u64) {
+        self.burst = Burst { threads, remaining: count };
     }
 
     /// Adds targeted reads to the current phase.
@@ -190,7 +214,7 @@ impl<'g> Interpreter<'g> {
     /// if no phase has run.
     pub fn suspend(&mut self, now_ns: u64) -> Option<SuspendedLoad<'g>> {
         let Source::Workload(generator) = self.source.take()? else { return None };
-        let time_ns = now_ns.saturating_sub(self.phase_start);
+        let time_ns = self.generator_time(now_ns);
         Some(SuspendedLoad { generator, time_ns, kinds: std::mem::take(&mut self.kinds) })
     }
 
@@ -214,11 +238,14 @@ impl<'g> Interpreter<'g> {
     /// Returns what the driver must do at `now_ns` on its clock. Call this again until it returns something other than
     /// [`InterpreterAction::Invoke`].
     pub fn poll(&mut self, now_ns: u64) -> InterpreterAction {
-        let time = now_ns.saturating_sub(self.phase_start);
-        let threads = self.threads.len();
         if self.is_over {
             return self.drain();
         }
+        if let Some(action) = self.continue_burst(now_ns) {
+            return action;
+        }
+        let time = self.generator_time(now_ns);
+        let threads = self.threads.len();
         let Some(source) = &mut self.source else { return self.drain() };
 
         // Nothing can be invoked until a thread is free.
@@ -237,14 +264,49 @@ impl<'g> Interpreter<'g> {
         match source.generator().next(&Context { time, free: &self.free, threads }) {
             NextOp::Op { op, thread, intended } => self.invoke(op, thread, intended, time),
             NextOp::Pending { until } => {
-                // The generator counts from the start of the phase, so convert its time to the clock of the driver.
-                InterpreterAction::Wait { until: until.map(|ns| ns.saturating_add(self.phase_start)) }
+                InterpreterAction::Wait { until: until.map(|ns| self.driver_time(ns)) }
             }
             NextOp::Done => {
                 self.finish();
                 self.drain()
             }
         }
+    }
+
+    /// Invokes the next operation of the burst. Returns `None` if the burst is over, or cannot continue at once.
+    fn continue_burst(&mut self, now_ns: u64) -> Option<InterpreterAction> {
+        // The burst continues only if this call invokes an operation.
+        let remaining = std::mem::take(&mut self.burst.remaining).checked_sub(1)?;
+        let mut free = self.free.clone();
+        free.retain(|thread| self.burst.threads.contains(thread));
+        if free.is_empty() {
+            return None;
+        }
+
+        let mut context =
+            Context { time: self.generator_time(now_ns), free: &free, threads: self.threads.len() };
+        let generator = self.source.as_mut()?.generator();
+        let mut next = generator.next(&context);
+        if let NextOp::Pending { until: Some(due) } = next
+            && let Some(gap_ns @ ..=MAX_SKIPPED_NS) = due.checked_sub(context.time)
+        {
+            self.skipped_ns += gap_ns;
+            context.time = due;
+            next = generator.next(&context);
+        }
+        let NextOp::Op { op, thread, intended } = next else { return None };
+        self.burst.remaining = remaining;
+        Some(self.invoke(op, thread, intended, context.time))
+    }
+
+    /// Converts a time on the driver's clock to the generator's, which counts from the start of the phase.
+    fn generator_time(&self, driver_ns: u64) -> u64 {
+        driver_ns.saturating_sub(self.phase_start).saturating_add(self.skipped_ns)
+    }
+
+    /// The inverse of [`Self::generator_time`].
+    fn driver_time(&self, generator_ns: u64) -> u64 {
+        generator_ns.saturating_sub(self.skipped_ns).saturating_add(self.phase_start)
     }
 
     /// Completes a thread's in-flight operation. Returns the event to record, or `None` if the thread was
@@ -293,9 +355,9 @@ impl<'g> Interpreter<'g> {
     /// Gives an operation to a free thread. `intended` is the time at which it was due, counted from the start of the phase.
     fn open(&mut self, op: Op, thread: Thread, intended: u64) -> Invocation {
         self.free.retain(|free| *free != thread);
+        let intended = Some(self.driver_time(intended));
         let state = &mut self.threads[thread];
-        let mut event = event(state.process, EventType::Invoke, &op, op.value.clone());
-        event.intended = Some(intended + self.phase_start);
+        let event = Event { intended, ..event(state.process, EventType::Invoke, &op, op.value.clone()) };
         state.open = Some(op.clone());
         Invocation { thread, process: state.process, op, event, node: None }
     }
@@ -315,7 +377,7 @@ impl<'g> Interpreter<'g> {
         }
 
         let Invocation { process, op, event, .. } = self.open(op, thread, intended.min(time));
-        self.update(time + self.phase_start, &event);
+        self.update(self.driver_time(time), &event);
 
         // Remember each kind of operation with the lowest thread that invoked it, for the probe.
         let kind_name = probe_kind(op.f, &op.value);
@@ -326,7 +388,7 @@ impl<'g> Interpreter<'g> {
 
     /// Passes an event to the generator of the phase.
     fn update(&mut self, now_ns: u64, event: &Event) {
-        let time = now_ns.saturating_sub(self.phase_start);
+        let time = self.generator_time(now_ns);
         let threads = self.threads.len();
         if let Some(source) = &mut self.source {
             source.generator().update(&Context { time, free: &self.free, threads }, event);
@@ -402,6 +464,32 @@ mod tests {
         interpreter.begin(Box::new(Writes(0)), 0);
         let InterpreterAction::Invoke(next) = interpreter.poll(0) else { panic!("expected an invocation") };
         assert_eq!((next.op.f, next.node), ("write", None));
+    }
+
+    /// Starts writes that are a millisecond apart on four threads, of which the first one takes the write at time 0.
+    fn paced() -> Interpreter<'static> {
+        let mut interpreter = Interpreter::new(4);
+        interpreter.begin(Box::new(crate::generators::delay(1_000_000, Writes(0))), 0);
+        invoked(interpreter.poll(0));
+        interpreter
+    }
+
+    #[test]
+    fn a_burst_comes_in_addition_to_the_usual_rate() {
+        let mut interpreter = paced();
+        interpreter.add_burst(vec![2, 3], 1);
+        assert_eq!(invoked(interpreter.poll(5)).0, 2);
+        assert_eq!(interpreter.poll(5), InterpreterAction::Wait { until: Some(1_000_005) });
+    }
+
+    #[test]
+    fn a_burst_ends_when_its_threads_are_busy() {
+        let mut interpreter = paced();
+        interpreter.add_burst(vec![0, 3], 5);
+        assert_eq!(invoked(interpreter.poll(0)).0, 3);
+        assert!(matches!(interpreter.poll(0), InterpreterAction::Wait { .. }));
+        interpreter.complete(1, 3, Completion::ok(Value::Null));
+        assert!(matches!(interpreter.poll(1), InterpreterAction::Wait { .. }));
     }
 
     #[test]

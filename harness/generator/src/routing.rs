@@ -32,6 +32,13 @@ struct Route {
     last: Option<NodeId>,
 }
 
+impl Route {
+    fn offset_at(&self, now_ns: u64) -> usize {
+        let has_returned = u128::from(now_ns.saturating_sub(self.left_ns)) >= AVOID.as_nanos();
+        if has_returned { 0 } else { self.offset }
+    }
+}
+
 impl ClientRouting {
     /// Distributes the threads evenly over the nodes.
     pub fn new(nodes: Vec<NodeId>, threads: usize) -> Self {
@@ -49,11 +56,26 @@ impl ClientRouting {
 
     /// Returns the node for a thread's next request.
     pub fn node(&mut self, thread: Thread, now_ns: u64) -> NodeId {
+        let node = self.next_node(thread, now_ns);
         let route = &mut self.threads[thread];
-        if u128::from(now_ns.saturating_sub(route.left_ns)) >= AVOID.as_nanos() {
-            route.offset = 0;
+        route.offset = route.offset_at(now_ns);
+        *route.last.insert(node)
+    }
+
+    fn next_node(&self, thread: Thread, now_ns: u64) -> NodeId {
+        let position = self.common.unwrap_or(thread) + self.threads[thread].offset_at(now_ns);
+        self.nodes[position % self.nodes.len()]
+    }
+
+    /// Returns the threads whose next request would go to `node`. Without a node that accepts clients, returns all threads.
+    pub fn threads_at(&self, node: Option<NodeId>, now_ns: u64) -> Vec<Thread> {
+        let mut threads = Vec::from_iter(0..self.threads.len());
+        if let Some(node) = node
+            && self.nodes.contains(&node)
+        {
+            threads.retain(|thread| self.next_node(*thread, now_ns) == node);
         }
-        *route.last.insert(self.nodes[(self.common.unwrap_or(thread) + route.offset) % self.nodes.len()])
+        threads
     }
 
     /// Returns the node for a thread's next request. If `keeps_node` is true, reuses the node from its

@@ -256,6 +256,10 @@ impl TimedFault {
             );
             return Err(ValidationError::Settings { id, why });
         }
+        if self.requests > 0 && self.round != Some(crate::RoundPart::Next) {
+            let why = "only the partition of a round can have `requests`".to_owned();
+            return Err(ValidationError::Settings { id, why });
+        }
         if let Some(part) = self.round {
             part.check(self).map_err(|why| ValidationError::Settings { id, why: why.to_owned() })?;
         }

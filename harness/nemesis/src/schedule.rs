@@ -31,6 +31,10 @@ pub struct TimedFault {
     /// partition of a [round](RoundPart::Next).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<NodeId>,
+    /// The number of operations that the clients send to the [leader](Self::leader) when this round begins, in addition to their
+    /// usual load. 0 unless the fault is the partition of a round.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub requests: u64,
     /// The trigger for which it waits: [`TimedFault::NEW_LEADER`], or one that the target declares. Absent if it does
     /// not wait.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -129,6 +133,7 @@ impl TimedFault {
             wait: None,
             round: None,
             leader: None,
+            requests: 0,
             trigger: None,
             trigger_node: None,
             trigger_delay_ms: 0,

@@ -28,12 +28,18 @@ const ELECTING_LENGTH: u64 = 200;
 const LED_LENGTH: u64 = 40;
 /// The range for the latency of all links, in milliseconds. The output that ends a round must still be in flight at the cut.
 const LATENCY_MS: (u64, u64) = (3, 20);
+/// The number of operations that a leader gets if it is in the majority.
+const LED_REQUESTS: u64 = 3;
+/// The numbers of operations that a leader may get if it is not. The larger one exceeds the batches of many systems.
+const BACKLOGS: [u64; 3] = [3, 18, 18];
 
 /// The probabilities of the features of a round, in percent. Each series has its own, because one feature can undo what another
 /// prepares (Groce et al., *Swarm Testing*, 2012).
 struct Odds {
     /// The majority does not have the leader.
     depose: u64,
+    /// Such a leader gets a burst of requests, which lengthen its log.
+    backlog: u64,
     /// The pivot restarts.
     crash: u64,
     /// A leader outside the majority is paused.
@@ -52,6 +58,7 @@ impl Odds {
     fn sample(rng: &mut Rng) -> Self {
         Self {
             depose: rng.pick(&[50, 30, 95]),
+            backlog: rng.pick(&[40, 10, 90]),
             crash: rng.pick(&[50, 0, 90]),
             pause: rng.pick(&[15, 0, 0, 80]),
             slow: rng.pick(&[20, 0, 60]),
@@ -135,6 +142,7 @@ impl<'a> RoundBouts<'a> {
         let mut faults = vec![TimedFault {
             round: Some(RoundPart::Next),
             leader: self.has_leader.then_some(situation.leader),
+            requests: self.requests(needs_election, odds),
             ..TimedFault::new(situation.at_ms, limit_ms, partition).until(until)
         }];
         for fault in companions {
@@ -222,6 +230,14 @@ impl<'a> RoundBouts<'a> {
             // The new leader gets a few round trips, for a part of its log.
             _ => HealTrigger { delay_ms: latency_ms * (4 * count - 1) / 2, ..new_leader },
         }
+    }
+
+    /// Samples the number of operations that the leader gets when a round begins.
+    fn requests(&mut self, needs_election: bool, odds: &Odds) -> u64 {
+        if !needs_election {
+            return LED_REQUESTS;
+        }
+        if self.rng.percent(odds.backlog) { self.rng.pick(&BACKLOGS) } else { 0 }
     }
 
     /// Samples what becomes of the messages that a partition has held.

@@ -124,7 +124,7 @@ pub enum Input {
     },
     /// The response to [`NemesisAction::CheckRecovery`].
     Recovered(bool),
-    /// The response to [`NemesisAction::Begin`] or [`NemesisAction::End`].
+    /// The response to [`NemesisAction::Begin`], [`NemesisAction::End`] or [`NemesisAction::Request`].
     Done(Outcome),
     /// The fault must end now. If it has not begun, it never will, and it leaves no record.
     Stop,
@@ -147,6 +147,13 @@ pub enum NemesisAction {
     /// Heal an injection for the fault with this id, either entirely or for one node, and respond with
     /// [`Input::Done`].
     End(u64, Injection),
+    /// Let the clients invoke a burst of operations, and respond with [`Input::Done`] without waiting for them.
+    Request {
+        /// The node that receives them, or `None` for any nodes.
+        node: Option<NodeId>,
+        /// The number of operations.
+        count: u64,
+    },
     /// There is nothing to do.
     Idle,
 }

@@ -32,6 +32,8 @@ enum Task {
         previous: Option<usize>,
     },
     Begin(usize),
+    /// Sends the requests of the round of this partition.
+    Request(usize),
     /// Ends the hold, if there is one.
     Release,
     /// Waits until a fault has had its duration.
@@ -161,6 +163,10 @@ impl SeriesProgress {
                 self.view = Some(view);
                 None
             }
+            (Task::Request(position), Input::Start) => {
+                let TimedFault { leader, requests, .. } = context.faults[position].timed;
+                (requests > 0).then_some(NemesisAction::Request { node: leader, count: requests })
+            }
             (Task::Begin(position), input) => self.begin(position, input, context),
             (Task::WaitForEvent(position), input) => self.wait_for_event(position, input, context),
             (Task::End(position), Input::Start) => {
@@ -269,7 +275,7 @@ fn tasks(series: &Series, first: usize, faults: &[TimedFault]) -> Vec<Task> {
         let partition = round.partition;
         tasks.push(Task::FollowLeader { partition, previous });
         tasks.extend(round.companions.iter().copied().map(Task::Begin));
-        tasks.extend([Task::Begin(partition), Task::Release]);
+        tasks.extend([Task::Begin(partition), Task::Release, Task::Request(partition)]);
 
         // A node restarts with the links of the round, because it may need its peers to start.
         let is_crash =

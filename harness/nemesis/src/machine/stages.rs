@@ -150,7 +150,7 @@ mod tests {
                 NemesisAction::Begin(..) | NemesisAction::End(..) => {
                     (now_ns, Input::Done(Outcome::default()))
                 }
-                NemesisAction::Observe | NemesisAction::Idle => continue,
+                NemesisAction::Observe | NemesisAction::Request { .. } | NemesisAction::Idle => continue,
             };
             pending.push((at_ns, fault, input));
         }

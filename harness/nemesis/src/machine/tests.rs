@@ -43,7 +43,7 @@ impl Driver {
             NemesisAction::CheckRecovery { .. } => {
                 return self.tell(now_ms, Input::Recovered(self.view.settled()));
             }
-            NemesisAction::Idle => return,
+            NemesisAction::Request { .. } | NemesisAction::Idle => return,
             NemesisAction::Begin(_, injection) => ("begin", injection),
             NemesisAction::End(_, injection) => ("end", injection),
         };

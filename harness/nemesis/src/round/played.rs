@@ -59,8 +59,9 @@ impl Schedule {
         let mut clauses = Vec::from_iter(
             round.companions.iter().filter_map(|position| injection(*position)).map(companion),
         );
-        let until = self.faults[round.partition].until.as_ref();
-        clauses.push(format!("{} {}", connected(&links), ending(until, heal)));
+        let partition = &self.faults[round.partition];
+        clauses.extend(backlog(partition, &links));
+        clauses.push(format!("{} {}", connected(&links), ending(partition, heal)));
         match change {
             LinkChange::Cut(CutMode::Discard) => clauses.push("the other messages were lost".to_owned()),
             LinkChange::Cut(CutMode::Abandon) => clauses.push("the other messages came late".to_owned()),
@@ -86,24 +87,35 @@ fn companion(injection: Injection) -> String {
     }
 }
 
+/// Describes the requests of a round if they go to a leader that cannot commit them.
+fn backlog(partition: &TimedFault, cut: &[Link]) -> Option<String> {
+    let leader = partition.leader?;
+    let is_excluded = !majority(cut)?.contains(&leader);
+    (is_excluded && partition.requests > 1)
+        .then(|| format!("{leader} was sent up to {} requests", partition.requests))
+}
+
 fn has_one_sender(links: &[Link]) -> bool {
     links.first().is_some_and(|first| links.iter().all(|link| link.from == first.from))
 }
 
-/// Names the larger side of a cut, which is the one that can make progress.
+/// The larger side of a cut, which is the one that can make progress. `None` unless the cut splits the cluster in two.
+fn majority(cut: &[Link]) -> Option<Vec<NodeId>> {
+    let ([near, far], true) = sides(cut)? else { return None };
+    Some(if near.len() >= far.len() { near } else { far })
+}
+
 fn connected(cut: &[Link]) -> String {
-    match sides(cut) {
-        Some(([near, far], true)) if near.len().max(far.len()) > 1 => {
-            format!("{} were connected", named(if near.len() >= far.len() { &near } else { &far }))
-        }
+    match majority(cut) {
+        Some(nodes) if nodes.len() > 1 => format!("{} were connected", named(&nodes)),
         _ => format!("links were cut ({})", links_label(cut)),
     }
 }
 
 /// Says how a round ended, from the record of its heal.
-fn ending(until: Option<&HealTrigger>, heal: Option<&FaultRecord>) -> String {
+fn ending(partition: &TimedFault, heal: Option<&FaultRecord>) -> String {
     let Some(heal) = heal else { return "until the run ended".to_owned() };
-    let Some(until) = until else { return "for the whole round".to_owned() };
+    let Some(until) = &partition.until else { return format!("for {} ms", partition.for_ms) };
     let Ok(node) = NodeId::deserialize(&heal.evidence[HealTrigger::FIRED_AT]) else {
         return match until.trigger.as_str() {
             TimedFault::NEW_LEADER => "without a change of leader".to_owned(),

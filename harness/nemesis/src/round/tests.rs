@@ -77,6 +77,10 @@ impl Driver {
             NemesisAction::Observe => return self.step(now_ms, Input::View(self.view.clone())),
             NemesisAction::Begin(_, injection) => ("+", injection),
             NemesisAction::End(_, injection) => ("-", injection),
+            NemesisAction::Request { node, count } => {
+                self.log.push(format!("{count} to {}", node.unwrap()));
+                return self.step(now_ms, Input::Done(Outcome::default()));
+            }
             NemesisAction::CheckRecovery { .. } | NemesisAction::Idle => return,
         };
         let what = match &injection {
@@ -211,6 +215,12 @@ fn later_rounds_follow_the_node_that_a_quorum_has_elected() {
 }
 
 #[test]
+fn the_requests_of_a_round_go_to_the_actual_leader() {
+    let mut driver = Driver::start(vec![TimedFault { requests: 8, ..led_by(2, round(2, writes(1))) }]);
+    assert_eq!(driver.injections(), "+hold, +cut n1, -hold, 8 to n1");
+}
+
+#[test]
 fn a_leader_outside_the_previous_quorum_does_not_change_the_next_one() {
     let mut driver = Driver::start(vec![led_by(1, round(1, writes(1))), led_by(2, round(2, writes(1)))]);
     driver.injections();
@@ -287,7 +297,8 @@ fn a_script_reproduces_generated_rounds() {
     let outline = |schedule: &Schedule| {
         let describe = |position: usize| {
             let timed = &schedule.faults[position];
-            (timed.fault.resolve(&Default::default(), &NodeId::all(3)), timed.until.clone(), timed.leader)
+            let injection = timed.fault.resolve(&Default::default(), &NodeId::all(3));
+            (injection, timed.until.clone(), timed.leader, timed.requests)
         };
         Vec::from_iter(schedule.series().iter().map(|series| Vec::from_iter(series.faults().map(describe))))
     };

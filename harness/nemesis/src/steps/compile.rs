@@ -54,6 +54,7 @@ impl Schedule {
             let mut timed = TimedFault::new(from_ms.saturating_add(step.after_ms), for_ms, fault);
             timed.round = step.round;
             timed.leader = step.leader;
+            timed.requests = step.requests;
             timed.id = faults.len() as u64;
             timed.wait = wait;
             timed.until.clone_from(&step.until);

@@ -47,14 +47,14 @@ impl Schedule {
         steps
     }
 
-    /// Lists the faults so that those of a series are together, each with whether it continues a series. A fault that has lost its
+    /// Lists the faults so that each series is contiguous, each with whether it continues a series. A fault that has lost its
     /// series, as in a shrunk schedule, becomes an ordinary one.
     fn in_script_order(&self) -> Vec<(TimedFault, bool)> {
         let all_series = self.series();
         let mut faults = Vec::new();
         for (position, timed) in self.faults.iter().enumerate() {
             match all_series.iter().find(|series| series.faults().any(|member| member == position)) {
-                None => faults.push((TimedFault { round: None, ..timed.clone() }, false)),
+                None => faults.push((TimedFault { round: None, requests: 0, ..timed.clone() }, false)),
                 Some(series) if series.faults().next() == Some(position) => {
                     faults.extend(
                         series.faults().map(|member| (self.faults[member].clone(), member != position)),
@@ -77,7 +77,8 @@ fn describe(
     let mut step = ScriptStep {
         fault: timed.fault.evidence_name().to_owned(),
         round: timed.round,
-        leader: timed.leader.filter(|_| timed.round.is_some()),
+        leader: timed.round.and(timed.leader),
+        requests: timed.requests,
         for_ms: Some(timed.for_ms),
         on: timed.trigger.clone().map(|trigger| (trigger, timed.trigger_delay_ms)),
         on_node: timed.trigger_node,

@@ -29,6 +29,8 @@ pub struct ScriptStep {
     pub round: Option<RoundPart>,
     /// The leader that a round assumes. See [`TimedFault::leader`](crate::TimedFault::leader).
     pub leader: Option<NodeId>,
+    /// See [`TimedFault::requests`](crate::TimedFault::requests).
+    pub requests: u64,
     /// The time until the fault begins, in milliseconds.
     pub after_ms: u64,
     /// The duration, or with a trigger the longest duration, in milliseconds. With `None`, the fault outlasts a failover.

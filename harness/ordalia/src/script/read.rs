@@ -156,6 +156,7 @@ impl Keys<'_> {
             begin,
             round,
             leader,
+            requests: self.take("requests")?.unwrap_or(0),
             after_ms,
             for_ms: self.take_ms("for")?,
             on,

@@ -54,6 +54,7 @@ fn keys(step: &ScriptStep) -> Vec<(&str, Value)> {
         ("after", time(step.after_ms)),
         ("round", json!(step.round)),
         ("leader", json!(step.leader)),
+        ("requests", json!((step.requests > 0).then_some(step.requests))),
     ]);
     if let Some((trigger, delay_ms)) = &step.on {
         keys.extend([("on", json!(trigger)), ("on-delay", time(*delay_ms))]);

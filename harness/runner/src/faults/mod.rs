@@ -19,6 +19,7 @@ mod supervised;
 mod upgrades;
 mod watchdog;
 
+use crate::load::LoadSignal;
 use crate::load::service::Service;
 use crate::world::heal::works;
 use std::cell::{Cell, RefCell};
@@ -484,6 +485,10 @@ impl<'a> FaultInjector<'a> {
                     };
                     self.world.holds.end_excuse(number, injection.nodes().unwrap_or_default());
                     Input::Done(outcome)
+                }
+                NemesisAction::Request { node, count } => {
+                    self.world.load_signals.send_replace(LoadSignal::Burst { node, count });
+                    Input::Done(Outcome::default())
                 }
                 NemesisAction::Wait(until_ns, alarm) => {
                     let wait = Duration::from_nanos(until_ns).saturating_sub(self.start.elapsed());

@@ -6,6 +6,7 @@ use futures_util::future::join_all;
 use ordalia_nemesis::{FaultHandle, Injection, Outcome, UnsyncedDataLoss};
 
 use super::{FaultInjector, supervised};
+use crate::load::LoadSignal;
 
 impl FaultInjector<'_> {
     /// Returns whether the cluster has recovered, and each node that took writes takes them again. If so, lets the clients read
@@ -13,7 +14,7 @@ impl FaultInjector<'_> {
     pub(super) async fn audit(&self, series: FaultHandle, since_ns: u64) -> bool {
         let has_recovered = self.prepare_stage(series, since_ns, Duration::MAX).await;
         if has_recovered {
-            self.world.audits.send_replace(());
+            self.world.load_signals.send_replace(LoadSignal::Audit);
         }
         self.has_failed_audit.set(!has_recovered);
         has_recovered

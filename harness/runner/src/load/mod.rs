@@ -60,6 +60,15 @@ pub(crate) struct Load<'a> {
     pub(crate) largest_value_bytes: u64,
 }
 
+/// What a series of rounds asks of the clients.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum LoadSignal {
+    /// Read back the acknowledged writes, because the cluster has recovered.
+    Audit,
+    /// Invoke so many operations at once, at this node or at any.
+    Burst { node: Option<NodeId>, count: u64 },
+}
+
 /// What a phase does after all due operations are invoked.
 enum Next {
     /// Waits for a completion, but not beyond this time if there is one.
@@ -88,7 +97,7 @@ impl Load<'_> {
         let end = Instant::now() + limit;
         let mut ending = *stop.borrow();
         let mut pauses = self.world.load_pauses.subscribe();
-        let mut audits = self.world.audits.subscribe();
+        let mut signals = self.world.load_signals.subscribe();
         loop {
             if ending || Instant::now() >= end {
                 ending = true;
@@ -108,7 +117,7 @@ impl Load<'_> {
                 Ok(_) = stop.wait_for(|stop| *stop), if !ending => ending = true,
                 done = self.clients.done() => self.complete_all(done)?,
                 _ = pauses.changed(), if is_paused => {}
-                Ok(()) = audits.changed() => self.begin_audit(),
+                Ok(()) = signals.changed() => self.follow(*signals.borrow()),
                 () = sleep_until(wake_at), if !ending => {}
             }
         }
@@ -246,11 +255,18 @@ impl Load<'_> {
         }
     }
 
-    /// If targeted reads are enabled, reads back the writes that the leader has not been asked for yet.
-    fn begin_audit(&mut self) {
-        let leader = self.leader();
-        if let Some(aim) = self.interpreter.targeted_reads() {
-            aim.audit(leader);
+    fn follow(&mut self, signal: LoadSignal) {
+        match signal {
+            LoadSignal::Audit => {
+                let leader = self.leader();
+                if let Some(aim) = self.interpreter.targeted_reads() {
+                    aim.audit(leader);
+                }
+            }
+            LoadSignal::Burst { node, count } => {
+                let threads = self.routing.threads_at(node, self.recorder.now_ns());
+                self.interpreter.add_burst(threads, count);
+            }
         }
     }
 

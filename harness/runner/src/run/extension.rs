@@ -151,7 +151,8 @@ impl Test<'_> {
                 "extending the test to gather more evidence: {} for {length}",
                 timed.label(None)
             ));
-            driver.run_added(TimedFault { wait: None, round: None, ..timed.clone() }, stop.clone()).await?;
+            let alone = TimedFault { wait: None, round: None, requests: 0, ..timed.clone() };
+            driver.run_added(alone, stop.clone()).await?;
             self.observer.schedule(&driver.nemesis.borrow().schedule());
             wait(ROUND_LOAD, stop).await;
         }

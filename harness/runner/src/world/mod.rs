@@ -36,6 +36,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 
 use crate::blame::stopped::Stopped;
+use crate::load::LoadSignal;
 use crate::network::{ClientProxies, Network};
 use crate::placement::{
     LaunchHook, LaunchSpec, MachineRequest, Placement, PlacementError, Staging, StartEvidence,
@@ -89,8 +90,8 @@ pub(crate) struct World<'t> {
     pub(crate) holds: Holds,
     /// The number of faults that currently keep the clients from invoking operations.
     pub(crate) load_pauses: watch::Sender<usize>,
-    /// Asks the clients to read back the acknowledged writes, because the cluster has recovered from a series of rounds.
-    pub(crate) audits: watch::Sender<()>,
+    /// What the rounds have last asked of the clients.
+    pub(crate) load_signals: watch::Sender<LoadSignal>,
     pub(crate) trigger_events: TriggerEvents,
     pub(crate) followers: Mutex<Followers>,
     deaths: Deaths,
@@ -195,7 +196,7 @@ impl<'t> World<'t> {
             damages: Damages::default(),
             holds: Holds::default(),
             load_pauses: watch::Sender::new(0),
-            audits: watch::Sender::new(()),
+            load_signals: watch::Sender::new(LoadSignal::Audit),
             trigger_events: TriggerEvents::default(),
             followers: Mutex::default(),
             deaths: Deaths::default(),

@@ -83,6 +83,14 @@ impl World<'_> {
         self.poll_clients();
     }
 
+    /// Lets the clients of a node invoke `count` operations after the current event.
+    pub(super) fn add_burst(&mut self, node: Option<NodeId>, count: u64) {
+        let threads = self.clients.routing.threads_at(node, self.load_ns());
+        self.clients.interpreter.add_burst(threads, count);
+        self.clients.poll_ns = self.now_ns;
+        self.queue.put(self.now_ns, WorldEvent::PollClients);
+    }
+
     /// Records an acknowledged operation for targeted reads, using the leader that a status probe would
     /// report.
     fn note_acknowledged(&mut self, thread: Thread, op: &Op) {

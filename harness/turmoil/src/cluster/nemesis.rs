@@ -78,6 +78,11 @@ impl Cluster<'_> {
                 }
                 NemesisAction::Begin(number, injection) => Input::Done(self.inject(number, &injection)),
                 NemesisAction::End(number, injection) => Input::Done(self.undo(number, &injection)),
+                NemesisAction::Request { node, count } => {
+                    let threads = self.clients.routing.threads_at(node, self.log.load_ns());
+                    self.clients.interpreter.add_burst(threads, count);
+                    Input::Done(Outcome::default())
+                }
                 NemesisAction::Wait(until_ns, alarm) => {
                     return self.faults.alarms.entry(until_ns).or_default().push((fault, alarm));
                 }

@@ -39,12 +39,12 @@ const CROWD_LOAD: LoadProfile = LoadProfile {
 const STORAGE_LOAD: LoadProfile =
     LoadProfile { clients_per_node: &[4], keys: &[4], rates: &[500], ..HOT_LOAD };
 
-/// A round needs only a few requests, but a free client for each of them.
+/// A round adds the requests that it needs, and must find a free client for each of them.
 const ROUNDS_LOAD: LoadProfile = LoadProfile {
-    clients_per_node: &[20],
-    keys: &[4],
+    clients_per_node: &[24],
+    keys: &[2],
     client_timeouts_ms: &[500],
-    rates: &[100],
+    rates: &[60],
     burst_periods: &[],
     ..CROWD_LOAD
 };

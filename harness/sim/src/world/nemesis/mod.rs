@@ -97,6 +97,10 @@ impl World<'_> {
                 }
                 NemesisAction::Begin(number, injection) => Input::Done(self.inject(number, &injection)),
                 NemesisAction::End(number, injection) => Input::Done(self.undo(number, &injection)),
+                NemesisAction::Request { node, count } => {
+                    self.add_burst(node, count);
+                    Input::Done(Outcome::default())
+                }
                 NemesisAction::Wait(until_ns, alarm) => {
                     let at_ns = self.load_start_ns.saturating_add(until_ns);
                     return self.queue.put(at_ns, WorldEvent::Fault { fault, alarm });
