@@ -42,6 +42,8 @@ struct Odds {
     backlog: u64,
     /// The pivot restarts.
     crash: u64,
+    /// Its power loss tears a write.
+    tear: u64,
     /// A leader outside the majority is paused.
     pause: u64,
     /// The pivot's messages are slow.
@@ -60,6 +62,7 @@ impl Odds {
             depose: rng.pick(&[50, 30, 95]),
             backlog: rng.pick(&[40, 10, 90]),
             crash: rng.pick(&[50, 0, 90]),
+            tear: rng.pick(&[40, 0, 90]),
             pause: rng.pick(&[15, 0, 0, 80]),
             slow: rng.pick(&[20, 0, 60]),
             reset: rng.pick(&[50, 0, 90]),
@@ -181,7 +184,9 @@ impl<'a> RoundBouts<'a> {
         let may_crash = self.cluster.scope.crash_limit.is_none();
         // A leader restarts less often, because that costs an election.
         if may_crash && self.rng.percent(odds.crash) && (pivot != leader || self.rng.percent(30)) {
-            faults.push(self.crash(pivot));
+            // Only a leader in the majority makes the pivot write.
+            let tears = excluded != leader && self.rng.percent(odds.tear);
+            faults.push(self.crash(pivot, tears));
         }
         if self.rng.percent(odds.pause) && excluded == leader {
             faults.push(Pause::new(Targets::Nodes(vec![excluded])).into());
@@ -197,12 +202,12 @@ impl<'a> RoundBouts<'a> {
     }
 
     /// A power loss if the target claims to survive one, and otherwise a kill.
-    fn crash(&mut self, node: NodeId) -> Fault {
+    fn crash(&self, node: NodeId, tears: bool) -> Fault {
         let targets = Targets::Nodes(vec![node]);
         if !self.cluster.scope.claimed.contains(&FaultKind::PowerLoss) {
             return Kill { targets }.into();
         }
-        let loses = if self.rng.one_in(4) { UnsyncedDataLoss::Torn } else { UnsyncedDataLoss::Everything };
+        let loses = if tears { UnsyncedDataLoss::Torn } else { UnsyncedDataLoss::Everything };
         PowerLoss { targets, loses, directories: None }.into()
     }
 

@@ -10,7 +10,10 @@ use ordalia_node::NodeId;
 
 use super::progress::Progress;
 use super::{Input, NemesisAction, PollingConfig, Step, WakeReason};
-use crate::{ClusterView, CutMode, FaultRecord, Injection, Link, LinkChange, Series, TimedFault, all_links};
+use crate::{
+    ClusterView, CutMode, Fault, FaultRecord, Injection, Link, LinkChange, RoundPart, Series, TimedFault,
+    UnsyncedDataLoss, all_links,
+};
 
 /// The fault number under which all links are held between two rounds. It has no records.
 const HOLD: u64 = u64::MAX - 2;
@@ -53,7 +56,7 @@ pub(super) struct SeriesProgress {
     is_holding: bool,
     /// The view in which the leader of the round was looked up. It saves the partition a request of its own.
     view: Option<ClusterView>,
-    /// What the latest fault to begin has asked for next. Only the request of a partition is carried out.
+    /// What the partition of the round has asked for after it began.
     first_wait: NemesisAction,
     /// The end of the round's partition, which is postponed until all links are held.
     postponed_end: Option<NemesisAction>,
@@ -215,7 +218,9 @@ impl SeriesProgress {
         if matches!(next, NemesisAction::Begin(..)) {
             return Some(next);
         }
-        self.first_wait = next;
+        if context.faults[position].timed.round == Some(RoundPart::Next) {
+            self.first_wait = next;
+        }
         None
     }
 
@@ -265,6 +270,10 @@ impl SeriesProgress {
     }
 }
 
+fn tears_a_write(fault: &Fault) -> bool {
+    matches!(fault, Fault::PowerLoss(loss) if loss.loses == UnsyncedDataLoss::Torn)
+}
+
 /// Lists the tasks of a series that begins with the fault at position `first`.
 fn tasks(series: &Series, first: usize, faults: &[TimedFault]) -> Vec<Task> {
     let mut tasks = vec![Task::WaitForStart(first), Task::Hold];
@@ -274,8 +283,12 @@ fn tasks(series: &Series, first: usize, faults: &[TimedFault]) -> Vec<Task> {
     for round in &series.rounds {
         let partition = round.partition;
         tasks.push(Task::FollowLeader { partition, previous });
-        tasks.extend(round.companions.iter().copied().map(Task::Begin));
+        // A write can be torn only while it is in progress, which takes open links and a request.
+        let (tearing, early): (Vec<usize>, Vec<usize>) =
+            round.companions.iter().partition(|position| tears_a_write(&faults[**position].fault));
+        tasks.extend(early.into_iter().map(Task::Begin));
         tasks.extend([Task::Begin(partition), Task::Release, Task::Request(partition)]);
+        tasks.extend(tearing.into_iter().map(Task::Begin));
 
         // A node restarts with the links of the round, because it may need its peers to start.
         let is_crash =

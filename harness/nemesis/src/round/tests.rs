@@ -186,6 +186,15 @@ fn a_crashed_node_restarts_during_its_round_and_a_paused_one_resumes_after_it() 
 }
 
 #[test]
+fn a_power_loss_that_tears_a_write_follows_the_requests() {
+    let crash = PowerLoss { targets: only(2), loses: UnsyncedDataLoss::Torn, directories: None };
+    let partition = TimedFault { requests: 3, ..led_by(1, round(3, writes(1))) };
+    let mut driver = Driver::start(vec![partition, companion(crash)]);
+    driver.run_until(LIMIT_MS - 1);
+    assert_eq!(driver.injections(), "+hold, +cut n3, -hold, 3 to n1, +n2, -n2");
+}
+
+#[test]
 fn a_stopped_series_heals_its_round_and_begins_no_other() {
     let mut driver =
         Driver::start(vec![round(1, writes(1)), companion(Pause::new(only(1))), round(2, writes(1))]);
