@@ -15,7 +15,7 @@ use crate::rng::Rng;
 use crate::{AllowedFaults, ClusterUnderTest, FaultKind, SystemTiming, TimedFault};
 
 /// The load before the first bout, in milliseconds.
-pub(super) const LEAD_MS: u64 = 300;
+const LEAD_MS: u64 = 300;
 /// The longest time that sessions get to recover after a bout, in milliseconds.
 const MAX_SESSION_CALM_MS: u64 = 3_000;
 /// Consecutive moves overlap, so that no held message is delivered between them.

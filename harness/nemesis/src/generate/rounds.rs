@@ -7,9 +7,8 @@ use std::ops::Range;
 
 use ordalia_node::NodeId;
 
-use super::dense::LEAD_MS;
 use super::timeline::{Bouts, Gap};
-use crate::moves::Cluster;
+use crate::moves::{Cluster, without};
 use crate::rng::Rng;
 use crate::{
     AllowedFaults, ClusterUnderTest, CutMode, Delay, Fault, FaultKind, HealTrigger, Kill, Partition,
@@ -17,6 +16,8 @@ use crate::{
     all_links, both_ways,
 };
 
+/// The load before the first series, in milliseconds. It shows which nodes take writes.
+const LEAD_MS: u64 = 600;
 /// The smallest and the largest number of rounds in a series.
 const ROUNDS: (u64, u64) = (5, 10);
 /// The longest wait for the event of a round, in percent of the election timeout.
@@ -103,7 +104,8 @@ impl<'a> RoundBouts<'a> {
     ) -> Self {
         let recovery_ms = pace.map_or(0, |pace| pace.recovery_ms);
         let cluster = Cluster { recovery_ms, ..Cluster::new(subject, scope) };
-        Self { cluster, has_leader: subject.has_leader(), pace: pace.filter(|_| may_wait), duration_ms, rng }
+        let pace = if may_wait { pace } else { None };
+        Self { cluster, has_leader: subject.has_leader(), pace, duration_ms, rng }
     }
 
     fn latency_ms(&self) -> u64 {
@@ -114,20 +116,10 @@ impl<'a> RoundBouts<'a> {
     fn round(&mut self, situation: &mut Situation, odds: &Odds) -> Vec<TimedFault> {
         let deposes = self.rng.percent(odds.depose);
         let quorum = self.quorum(situation, deposes);
-        let mut others = self.rng.shuffled(&self.cluster.voters);
-        others.retain(|node| !quorum.contains(node));
-        others.sort_by_key(|node| *node != situation.leader);
-        let needs_election = others[0] == situation.leader;
+        let needs_election = !quorum.contains(&situation.leader);
+        let companions = self.companions(&quorum, situation.leader, odds);
+        let limit_ms = self.limit_ms(&companions);
 
-        let companions = self.companions(quorum[0], others[0], situation.leader, odds);
-        let mut limit_ms = self.cluster.percent(LIMIT);
-        if companions.iter().any(|fault| fault.kind().crashes()) {
-            limit_ms += self.cluster.recovery_ms;
-        }
-        let scope = &self.cluster.scope;
-        if scope.support.is_external && scope.possible.contains(&FaultKind::Loss) {
-            limit_ms += BACKOFF_MS;
-        }
         let mut until = self.event(needs_election, odds);
         // A paused leader is stale once its successor has committed. It resumes when the read of that write is waiting for it.
         if companions.iter().any(|fault| fault.kind() == FaultKind::Pause) {
@@ -136,18 +128,10 @@ impl<'a> RoundBouts<'a> {
         }
         let has_elected = needs_election && (until.trigger != TimedFault::DISK_WRITE || until.count > 1);
 
-        let partition = Partition {
-            shape: PartitionShape::Majority,
-            links: both_ways(&quorum, &others),
-            mode: self.cut_mode(odds),
-            hub: None,
-        };
-        let mut faults = vec![TimedFault {
-            round: Some(RoundPart::Next),
-            leader: self.has_leader.then_some(situation.leader),
-            requests: self.requests(needs_election, odds),
-            ..TimedFault::new(situation.at_ms, limit_ms, partition).until(until)
-        }];
+        let mode = self.cut_mode(odds);
+        let requests = self.requests(needs_election, odds);
+        let mut faults =
+            vec![TimedFault { requests, ..self.partition(situation, &quorum, mode, limit_ms).until(until) }];
         for fault in companions {
             let for_ms = if fault.kind().crashes() { 1 } else { limit_ms };
             faults.push(TimedFault {
@@ -164,6 +148,43 @@ impl<'a> RoundBouts<'a> {
         faults
     }
 
+    /// Samples two rounds that interrupt a repair. The excluded nodes return to the leader until their first steps, and then the
+    /// leader's messages in flight are lost. That is too brief for an election, which would start the repair over.
+    fn interrupted_repair(&mut self, situation: &mut Situation) -> Vec<TimedFault> {
+        let quorum = self.quorum(situation, false);
+        let until =
+            HealTrigger { count: self.rng.pick(&[1, 1, 2]), ..HealTrigger::new(TimedFault::DISK_WRITE) };
+        let repair = self.partition(situation, &quorum, CutMode::Discard, self.limit_ms(&[])).until(until);
+
+        situation.at_ms += self.cluster.percent(LED_LENGTH);
+        let followers = without(&self.cluster.voters, &[situation.leader]);
+        vec![repair, self.partition(situation, &followers, CutMode::Discard, 1)]
+    }
+
+    /// The partition of a round that connects these nodes.
+    fn partition(&self, situation: &Situation, quorum: &[NodeId], mode: CutMode, for_ms: u64) -> TimedFault {
+        let links = both_ways(quorum, &without(&self.cluster.voters, quorum));
+        let partition = Partition { shape: PartitionShape::Majority, links, mode, hub: None };
+        TimedFault {
+            round: Some(RoundPart::Next),
+            leader: self.has_leader.then_some(situation.leader),
+            ..TimedFault::new(situation.at_ms, for_ms, partition)
+        }
+    }
+
+    /// The longest duration of a round with these companions.
+    fn limit_ms(&self, companions: &[Fault]) -> u64 {
+        let mut limit_ms = self.cluster.percent(LIMIT);
+        if companions.iter().any(|fault| fault.kind().crashes()) {
+            limit_ms += self.cluster.recovery_ms;
+        }
+        let scope = &self.cluster.scope;
+        if scope.support.is_external && scope.possible.contains(&FaultKind::Loss) {
+            limit_ms += BACKOFF_MS;
+        }
+        limit_ms
+    }
+
     /// Samples a bare majority. Its first node, the pivot, is all that it shares with the previous one, if that is possible.
     fn quorum(&mut self, situation: &Situation, deposes: bool) -> Vec<NodeId> {
         let mut order = self.rng.shuffled(&self.cluster.voters);
@@ -177,19 +198,20 @@ impl<'a> RoundBouts<'a> {
         order
     }
 
-    /// Samples the faults that accompany a partition. `excluded` is a node outside the majority.
-    fn companions(&mut self, pivot: NodeId, excluded: NodeId, leader: NodeId, odds: &Odds) -> Vec<Fault> {
+    /// Samples the faults that accompany a partition.
+    fn companions(&mut self, quorum: &[NodeId], leader: NodeId, odds: &Odds) -> Vec<Fault> {
+        let pivot = quorum[0];
         let mut faults = Vec::new();
         // The time between two crashes is not known, so it could be shorter than a repair that the target relies on.
         let may_crash = self.cluster.scope.crash_limit.is_none();
         // A leader restarts less often, because that costs an election.
         if may_crash && self.rng.percent(odds.crash) && (pivot != leader || self.rng.percent(30)) {
             // Only a leader in the majority makes the pivot write.
-            let tears = excluded != leader && self.rng.percent(odds.tear);
+            let tears = quorum.contains(&leader) && self.rng.percent(odds.tear);
             faults.push(self.crash(pivot, tears));
         }
-        if self.rng.percent(odds.pause) && excluded == leader {
-            faults.push(Pause::new(Targets::Nodes(vec![excluded])).into());
+        if self.rng.percent(odds.pause) && !quorum.contains(&leader) {
+            faults.push(Pause::new(Targets::Nodes(vec![leader])).into());
         }
         if self.rng.percent(odds.slow) {
             let mut links = all_links(&self.cluster.voters);
@@ -275,6 +297,13 @@ impl Bouts for RoundBouts<'_> {
                 break;
             }
             faults.extend(round);
+        }
+
+        if !faults.is_empty() && self.rng.one_in(2) {
+            let rounds = self.interrupted_repair(&mut situation);
+            if rounds.iter().all(|round| round.end_ms() <= room.end && self.cluster.allows(round)) {
+                faults.extend(rounds);
+            }
         }
 
         let Some(end_ms) = faults.iter().map(TimedFault::end_ms).max() else { return faults };

@@ -89,6 +89,6 @@ impl Cluster {
 }
 
 /// The nodes that are not among the `excluded` ones.
-pub(super) fn without(nodes: &[NodeId], excluded: &[NodeId]) -> Vec<NodeId> {
+pub fn without(nodes: &[NodeId], excluded: &[NodeId]) -> Vec<NodeId> {
     nodes.iter().copied().filter(|node| !excluded.contains(node)).collect()
 }

@@ -18,7 +18,7 @@ mod split_change;
 mod storage;
 
 pub use builder::{MIN_LONGEST_MS, MoveBuilder, Span};
-pub use cluster::Cluster;
+pub use cluster::{Cluster, without};
 pub(crate) use single::SingleFaults;
 
 /// A move: a short pattern of faults with a single purpose. The *actor* is the node that the builder selects

@@ -288,7 +288,8 @@ fn consecutive_quorums_are_bare_majorities_that_share_one_node() {
     let schedule = generated(5);
     assert!(schedule.series().len() > 5);
     for series in schedule.series() {
-        let quorums = Vec::from_iter(series.rounds.iter().map(|round| {
+        let rounds = series.rounds.iter().filter(|round| schedule.faults[round.partition].until.is_some());
+        let quorums = Vec::from_iter(rounds.map(|round| {
             let cut = schedule.faults[round.partition].fault.links();
             let is_in_quorum =
                 |node: &NodeId| cut.iter().filter(|link: &&Link| link.from == *node).count() == 2;
