@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use ordalia_nemesis::{FaultHandle, Injection, Outcome, UnsyncedDataLoss};
+use ordalia_nemesis::{FaultHandle, Injection, LinkChange, Outcome, UnsyncedDataLoss};
 
 use super::{FaultInjector, supervised};
 use crate::load::LoadSignal;
@@ -26,6 +26,13 @@ impl FaultInjector<'_> {
             Injection::PowerLoss { ref nodes, loses, directories } if loses != UnsyncedDataLoss::Torn => {
                 let directories = supervised::loses_names(directories, &self.world.info.data);
                 supervised::cut_power_now(&self.processes, fault, nodes, (loses, directories)).await
+            }
+            // The leader of a round may step down before the next regular poll. The hold and the next partition each cause a
+            // poll, so the second one confirms that the leader has had its term.
+            Injection::Links { change: LinkChange::Cut(_), .. } => {
+                let outcome = self.begin(fault, injection).await;
+                self.world.early_poll.notify_one();
+                outcome
             }
             _ => self.begin(fault, injection).await,
         }

@@ -32,7 +32,7 @@ use ordalia_driver::FollowerCapabilities;
 use ordalia_nemesis::{ClusterView, Version};
 use ordalia_node::{NodeGroup, NodeId};
 use ordalia_store::record::{DiskTotals, Redactor, RunDirectory};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::time::sleep;
 
 use crate::blame::stopped::Stopped;
@@ -92,6 +92,8 @@ pub(crate) struct World<'t> {
     pub(crate) load_pauses: watch::Sender<usize>,
     /// What the rounds have last asked of the clients.
     pub(crate) load_signals: watch::Sender<LoadSignal>,
+    /// Makes the monitor poll the nodes ahead of its time.
+    pub(crate) early_poll: Notify,
     pub(crate) trigger_events: TriggerEvents,
     pub(crate) followers: Mutex<Followers>,
     deaths: Deaths,
@@ -197,6 +199,7 @@ impl<'t> World<'t> {
             holds: Holds::default(),
             load_pauses: watch::Sender::new(0),
             load_signals: watch::Sender::new(LoadSignal::Audit),
+            early_poll: Notify::new(),
             trigger_events: TriggerEvents::default(),
             followers: Mutex::default(),
             deaths: Deaths::default(),

@@ -61,7 +61,11 @@ impl<'a> Monitor<'a> {
         let mut ticks = interval(self.period);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
-            ticks.tick().await;
+            tokio::select! {
+                biased;
+                _ = ticks.tick() => {}
+                () = self.world.early_poll.notified() => ticks.reset(),
+            }
             let begun = Instant::now();
             self.poll().await?;
             // A probe that starts a program may be costly, and must leave the processors to the system. A poll with a silent
