@@ -44,6 +44,8 @@ const VALUE_SIZE: ValueSize = ValueSize { min: Some(8), max: 1_000 };
 const LARGE_VALUE_BYTES: f64 = 40e6;
 /// The highest default share of write-once keys, in percent of all operations.
 const MAX_WRITE_ONCE_PERCENT: f64 = 25.0;
+/// The same in a test with rounds. A round commits only a few writes, and the loss of one shows only if no later write replaces it.
+const MAX_ROUNDS_PERCENT: f64 = 50.0;
 /// The same in a randomized test whose values span [`FEW_PAGES`]. Each new key then makes the store allocate, split or remap.
 /// Larger values make it grow quickly enough anyway.
 const MAX_GROWING_PERCENT: f64 = 75.0;
@@ -350,12 +352,18 @@ pub(crate) fn min_liveness(plan: &TestPlan) -> Duration {
 }
 
 /// Adds write-once keys to the registers of a search, or of a system whose preload shows that it has room for many keys.
-pub(crate) fn add_write_once_keys(plan: &mut TestPlan) {
+pub(crate) fn add_write_once_keys(plan: &mut TestPlan, schedule: &Schedule) {
     let has_registers = matches!(plan.workload.as_deref(), Some("register" | "plain-register"));
     if has_registers && (plan.randomize || plan.preload.is_some_and(|preload| preload.0 > 0)) {
         let operations = plan.real_rate().0.unwrap_or(f64::MAX) * plan.time_limit().as_secs_f64();
         let is_growing = plan.randomize && plan.value_size.is_some_and(|size| FEW_PAGES.contains(&size.max));
-        let max_percent = if is_growing { MAX_GROWING_PERCENT } else { MAX_WRITE_ONCE_PERCENT };
+        let max_percent = if is_growing {
+            MAX_GROWING_PERCENT
+        } else if schedule.has_rounds() {
+            MAX_ROUNDS_PERCENT
+        } else {
+            MAX_WRITE_ONCE_PERCENT
+        };
         let percent = (100.0 * WRITE_ONCE_KEYS / operations).clamp(1.0, max_percent);
         plan.write_once.get_or_insert(percent as u64);
     }

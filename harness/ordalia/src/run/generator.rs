@@ -63,7 +63,7 @@ impl Generator<'_> {
         plan.value_size.take_if(|_| !workload.supports_value_size());
         let mut plan = plan.with_real_defaults();
         if declared.keys.is_none() && !self.cluster.has_programs {
-            fitting::add_write_once_keys(&mut plan);
+            fitting::add_write_once_keys(&mut plan, &schedule);
         }
         Ok((plan, schedule))
     }
