@@ -55,10 +55,30 @@ struct Odds {
     late: u64,
     /// The output that ends the round still arrives.
     last_output: u64,
+    /// A round that needs an election ends with it.
+    election: u64,
 }
 
 impl Odds {
+    /// Each leader is cut off within its first round trips, and collects entries that it cannot commit. That takes several
+    /// features in each of several rounds, which independent odds rarely combine (Figure 8 of the Raft paper).
+    const SHORT_TERMS: Self = Self {
+        depose: 100,
+        backlog: 100,
+        crash: 0,
+        tear: 0,
+        pause: 0,
+        slow: 0,
+        reset: 50,
+        late: 0,
+        last_output: 0,
+        election: 100,
+    };
+
     fn sample(rng: &mut Rng) -> Self {
+        if rng.one_in(6) {
+            return Self::SHORT_TERMS;
+        }
         Self {
             depose: rng.pick(&[50, 30, 95]),
             backlog: rng.pick(&[40, 10, 90]),
@@ -69,6 +89,7 @@ impl Odds {
             reset: rng.pick(&[50, 0, 90]),
             late: rng.pick(&[50, 0, 100]),
             last_output: rng.pick(&[30, 0, 60]),
+            election: 33,
         }
     }
 }
@@ -239,23 +260,21 @@ impl<'a> RoundBouts<'a> {
         let latency_ms = self.latency_ms();
         // Half a latency after an output has arrived, the response to it is in flight.
         let delay_ms = if self.rng.percent(odds.last_output) { latency_ms * 3 / 2 } else { 0 };
+        if needs_election && self.has_leader && self.rng.percent(odds.election) {
+            // The new leader may get a few round trips, for a part of its log.
+            let delay_ms =
+                if self.rng.one_in(2) { delay_ms } else { latency_ms * self.rng.between(3, 11) / 2 };
+            return HealTrigger { delay_ms, ..HealTrigger::new(TimedFault::NEW_LEADER) };
+        }
+
         let disk_write = HealTrigger { delay_ms, ..HealTrigger::new(TimedFault::DISK_WRITE) };
         let acknowledged = HealTrigger::new(TimedFault::ACKNOWLEDGED);
-        let new_leader = HealTrigger { delay_ms, ..HealTrigger::new(TimedFault::NEW_LEADER) };
-
-        let choices = match (needs_election, self.has_leader) {
-            (false, _) => 3,
-            (true, false) => 4,
-            (true, true) => 6,
-        };
-        match self.rng.index(choices) {
+        // The first disk write of an election is a vote, so it gets an extra share.
+        match self.rng.index(if needs_election { 4 } else { 3 }) {
             0 => HealTrigger { count, ..disk_write },
             1 => acknowledged,
             2 => HealTrigger { count, ..acknowledged },
-            3 => disk_write,
-            4 => new_leader,
-            // The new leader gets a few round trips, for a part of its log.
-            _ => HealTrigger { delay_ms: latency_ms * (4 * count - 1) / 2, ..new_leader },
+            _ => disk_write,
         }
     }
 
