@@ -83,15 +83,11 @@ impl Test<'_> {
         let faults_stopped = ending.stop_faults.subscribe();
         let planned = with_patient_restarts(&self.schedule, plan.liveness());
         let mut driver = FaultInjector::new(world, &journal, &planned, recorder.start(), service);
-        let recovery_time = plan.recovery_time.unwrap_or_default();
+        self.configure_waits(&mut driver);
         if self.settings.is_calibration {
-            driver.calibration = Some(Calibration::new(recovery_time));
             // The calibration starts over without a preload, unless the failure turns out to be a finding.
             ending.end_load.send_replace(self.info.preload_error.is_some());
-        } else {
-            driver.steady_time = (recovery_time / 8).min(Duration::from_secs(2));
         }
-        driver.rejoin_time = self.rejoin_time(world);
         self.observer.schedule(&self.schedule);
 
         // The load runs until its time limit or an early end. The faults end with it.
@@ -116,20 +112,9 @@ impl Test<'_> {
             obeyed.await.map_err(recording(&faults))
         };
 
-        // The polling is part of a deterministic execution, so it happens even if a crash does not end the load.
-        let crashing = async {
-            driver.wait_for_crash().await;
-            self.settings.is_calibration || plan.randomize || plan.fail_fast
-        };
-        // An interrupt only ends the load, which then ends the faults. So may a violation or a crash.
+        // An early end stops only the load, which then ends the faults.
         let interrupting = async {
-            let mut interrupt = self.interrupt.clone();
-            tokio::select! {
-                biased;
-                Ok(_) = interrupt.wait_for(|is_interrupted| *is_interrupted) => {}
-                true = crashing => {}
-                () = self.wait_for_violation() => {}
-            }
+            self.wait_for_early_end(&driver).await;
             ending.end_load.send_replace(true);
         };
 
@@ -143,6 +128,44 @@ impl Test<'_> {
         }
 
         journal.sync().map_err(recording(&faults))?;
+        self.record_load(&driver, &ending, limit)
+    }
+
+    /// Sets how the faults wait for the cluster to recover.
+    fn configure_waits(&self, driver: &mut FaultInjector<'_>) {
+        let recovery_time = self.settings.plan.recovery_time.unwrap_or_default();
+        if self.settings.is_calibration {
+            driver.calibration = Some(Calibration::new(recovery_time));
+        } else {
+            driver.steady_time = (recovery_time / 8).min(Duration::from_secs(2));
+        }
+        driver.rejoin_time = self.rejoin_time(driver.world);
+    }
+
+    /// Returns when an interrupt, a crash or a violation must end the load.
+    async fn wait_for_early_end(&self, driver: &FaultInjector<'_>) {
+        let plan = &self.settings.plan;
+        // The polling is part of a deterministic execution, so it happens even if a crash does not end the load.
+        let crashing = async {
+            driver.wait_for_crash().await;
+            self.settings.is_calibration || plan.randomize || plan.fail_fast
+        };
+        let mut interrupt = self.interrupt.clone();
+        tokio::select! {
+            biased;
+            Ok(_) = interrupt.wait_for(|is_interrupted| *is_interrupted) => {}
+            true = crashing => {}
+            () = self.wait_for_violation() => {}
+        }
+    }
+
+    /// Records how long the load has lasted within its `limit`, and which faults it has had.
+    fn record_load(
+        &mut self,
+        driver: &FaultInjector<'_>,
+        ending: &Ending,
+        limit: Duration,
+    ) -> Result<(), RunError> {
         let schedule = driver.nemesis.borrow().schedule();
         let has_own_length = self.schedule.tail_ms.is_some() || *ending.end_load.borrow();
         if has_own_length && ending.ordered_ms.get().is_none() {
