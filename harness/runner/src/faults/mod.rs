@@ -137,7 +137,7 @@ pub(crate) struct FaultInjector<'a> {
     /// How long recovery waits for a node that accepted writes before the first fault but no longer does.
     pub rejoin_time: Duration,
     /// Whether the latest audit has failed. It has then decided the verdict, and each further one could take as long.
-    has_failed_audit: Cell<bool>,
+    pub has_failed_audit: Cell<bool>,
     /// Present during a calibration.
     pub calibration: Option<Calibration>,
     /// What the clients have got. `None` if they send nothing.

@@ -70,6 +70,8 @@ struct Test<'a> {
     live_check: Option<watch::Receiver<LiveCheck>>,
     /// Becomes true when each scheduled fault has been undone.
     has_healed: watch::Sender<bool>,
+    /// Becomes true if the test must wrap up because the cluster has not recovered from a series of rounds.
+    has_failed_audit: watch::Sender<bool>,
 }
 
 /// Runs one test against real processes and records it. To obtain the verdict, call
@@ -119,6 +121,7 @@ pub async fn run_test(
         interrupt,
         live_check: None,
         has_healed: watch::Sender::default(),
+        has_failed_audit: watch::Sender::default(),
     };
     let outcome = test.run().await;
     if let Err(error) = &outcome {

@@ -191,6 +191,11 @@ impl Test<'_> {
         ending: &Ending,
     ) -> std::io::Result<()> {
         driver.run(ending.stop_faults.subscribe()).await?;
+        if driver.has_failed_audit.get() && self.settings.plan.fail_fast {
+            self.has_failed_audit.send_replace(true);
+            ending.end_load.send_replace(true);
+            return Ok(());
+        }
         driver.wait_for_last_recovery(&ending.stop_faults.subscribe()).await;
         let Some(tail_ms) = self.schedule.tail_ms else { return Ok(()) };
 

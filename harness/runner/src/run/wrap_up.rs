@@ -47,11 +47,18 @@ impl Test<'_> {
             sleep(AFTER_VIOLATION).await;
             Some(())
         };
+        let mut has_failed_audit = self.has_failed_audit.subscribe();
+        let after_failed_audit = async move {
+            has_failed_audit.wait_for(|has_failed| *has_failed).await.ok()?;
+            sleep(AFTER_VIOLATION).await;
+            Some(())
+        };
         async move {
             tokio::select! {
                 biased;
                 () = after_interrupt => {}
                 Some(()) = after_violation => {}
+                Some(()) = after_failed_audit => {}
             }
             // The sender outlives the phases.
             let _ = has_healed.wait_for(|has_healed| *has_healed || !must_heal).await;
