@@ -14,80 +14,56 @@
 //!
 //! The [`Nemesis`] decides when each fault starts and ends, and produces the fault records. It performs no
 //! I/O: the runner and the simulator supply the time and execute its decisions with their [`Injector`]s.
+//!
+//! | directory | content |
+//! |---|---|
+//! | `fault`, `kinds` | what all faults have in common, and each kind |
+//! | `system` | what a system supports and tolerates, and its timing |
+//! | `schedule`, `round`, `steps` | schedules with their triggers and waits, their rounds, and their form as a script |
+//! | `generate`, `moves` | how a seed and the names in `--faults` become a schedule, and the building blocks of presets |
+//! | `machine` | the nemesis, which executes a schedule |
+//! | `injection` | what the injectors of all engines share |
 
-mod absences;
-mod aim;
-mod check;
-mod clause;
-mod cluster_view;
-mod deck;
-mod definition;
 mod fault;
-mod file;
 mod generate;
-mod injector;
-mod interactive;
-mod kind;
+mod injection;
 mod kinds;
-mod label;
-mod led_by;
-mod limits;
-mod link_state;
-mod links;
 mod machine;
 mod moves;
-mod outcome;
-mod pace;
-mod parts;
-mod presets;
-mod profile;
-mod record;
-mod request;
-mod rng;
 mod round;
-mod sampler;
 mod schedule;
-mod scope;
-mod selection;
-mod shaper;
 mod steps;
-mod subject;
-mod support;
-mod table;
-mod until;
-mod variants;
-mod wait;
-mod without_node;
+mod system;
 
-pub use absences::RemovedMembers;
-pub use aim::GroupFault;
-pub use check::{CorruptionLimitError, SizeMismatch, ValidationError};
-pub use clause::ClusterContext;
-pub use cluster_view::{ClusterView, Leader};
-pub use file::ScheduleError;
+pub use fault::clause::ClusterContext;
+pub use fault::links::{all_links, both_ways, one_way};
+pub use fault::parts::{CutMode, Injection, Link, LinkChange, Role, Roles, Targets};
+pub use fault::selection::NodeSelection;
+pub use generate::aim::GroupFault;
+pub use generate::presets::Preset;
+pub use generate::profile::{Profile, ProfileError};
 pub use generate::{GuaranteedFaults, RequiredLoadTime, generate, generate_for, needed_ms};
-pub use injector::Injector;
+pub use injection::absences::RemovedMembers;
+pub use injection::injector::Injector;
+pub use injection::link_state::{LinkState, compose};
+pub use injection::outcome::Outcome;
+pub use injection::shaper::{PacketAction, ShaperPacket, ShaperStats, TrafficShaper};
 pub use kinds::*;
-pub use link_state::{LinkState, compose};
-pub use links::{all_links, both_ways, one_way};
+pub use machine::cluster_view::{ClusterView, Leader};
+pub use machine::record::FaultRecord;
 pub use machine::{
     FaultHandle, FaultStartTime, Input, Listener, Nemesis, NemesisAction, PollingConfig, Step, WakeReason,
 };
-pub use outcome::Outcome;
-pub use pace::SystemTiming;
-pub use parts::{CutMode, Injection, Link, LinkChange, Role, Roles, Targets};
-pub use presets::Preset;
-pub use profile::{Profile, ProfileError};
-pub use record::FaultRecord;
-pub use request::{FaultRequest, MAX_SUSPECTS, Outage, PossibleLeader, RequestedFault};
 pub use round::{PlayedRound, Round, RoundPart, Series};
+pub use schedule::check::{CorruptionLimitError, SizeMismatch, ValidationError};
+pub use schedule::file::ScheduleError;
+pub use schedule::request::{FaultRequest, MAX_SUSPECTS, Outage, PossibleLeader, RequestedFault};
+pub use schedule::until::HealTrigger;
+pub use schedule::wait::{RecoveryWaitOutcome, WaitCondition};
 pub use schedule::{Schedule, TimedFault};
-pub use scope::{AllowedFaults, UnsupportedFaultError};
-pub use selection::NodeSelection;
-pub use shaper::{PacketAction, ShaperPacket, ShaperStats, TrafficShaper};
 pub use steps::{ScriptStep, StepError, StepStart};
-pub use subject::ClusterUnderTest;
-pub use support::{FaultCapabilities, UpgradeSupport};
-pub use until::HealTrigger;
-pub use variants::SupportedFaultVariants;
-pub use wait::{RecoveryWaitOutcome, WaitCondition};
+pub use system::pace::SystemTiming;
+pub use system::scope::{AllowedFaults, UnsupportedFaultError};
+pub use system::subject::ClusterUnderTest;
+pub use system::support::{FaultCapabilities, UpgradeSupport};
+pub use system::variants::SupportedFaultVariants;

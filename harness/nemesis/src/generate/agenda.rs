@@ -6,10 +6,10 @@
 
 use ordalia_node::NodeGroup;
 
-use crate::definition::Weighted;
-use crate::pace::{Length, SystemTiming, TABLE_FAILOVER_MS};
-use crate::rng::Rng;
-use crate::table::{FaultTable, aimed_rows};
+use crate::fault::definition::Weighted;
+use crate::generate::rng::Rng;
+use crate::generate::table::{FaultTable, aimed_rows};
+use crate::system::pace::{Length, SystemTiming, TABLE_FAILOVER_MS};
 use crate::{
     ClusterUnderTest, Fault, FaultKind, FaultRequest, GroupFault, NodeSelection, PartitionShape,
     PossibleLeader, Preset, Profile, RequestedFault, Role, Schedule, Targets, TimedFault,

@@ -3,8 +3,8 @@
 //! Clock skew and administrative operations rarely do harm on their own. If they took turns with the other faults, a short test
 //! would have few of each, and hardly any overlap.
 
+use crate::generate::rng::Rng;
 use crate::moves::{SingleFaults, Span};
-use crate::rng::Rng;
 use crate::{ClusterUnderTest, FaultKind, Profile, TimedFault};
 
 /// The first stream of random numbers. Each kind has its own.

@@ -9,9 +9,9 @@ use std::ops::Range;
 use ordalia_node::NodeId;
 
 use super::timeline::{Bouts, Gap};
-use crate::deck::Deck;
+use crate::generate::deck::Deck;
+use crate::generate::rng::Rng;
 use crate::moves::{Cluster, Move, MoveBuilder, Span};
-use crate::rng::Rng;
 use crate::{AllowedFaults, ClusterUnderTest, FaultKind, SystemTiming, TimedFault};
 
 /// The load before the first bout, in milliseconds.

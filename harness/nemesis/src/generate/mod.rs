@@ -5,10 +5,18 @@
 //! test may also have a continuous [`background`].
 
 mod agenda;
+pub(crate) mod aim;
 mod background;
+pub(crate) mod deck;
 pub(crate) mod dense;
+pub(crate) mod interactive;
+pub(crate) mod presets;
+pub(crate) mod profile;
+pub(crate) mod rng;
 mod rounds;
+pub(crate) mod sampler;
 mod sparse;
+pub(crate) mod table;
 #[cfg(test)]
 mod tests;
 mod timeline;
@@ -18,7 +26,7 @@ use rounds::RoundBouts;
 use sparse::SparseBouts;
 use timeline::lay_out;
 
-use crate::rng::Rng;
+use crate::generate::rng::Rng;
 use crate::{ClusterUnderTest, Preset, Profile, Schedule};
 
 pub use agenda::GuaranteedFaults;

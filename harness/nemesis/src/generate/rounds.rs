@@ -8,8 +8,8 @@ use std::ops::Range;
 use ordalia_node::NodeId;
 
 use super::timeline::{Bouts, Gap};
+use crate::generate::rng::Rng;
 use crate::moves::{Cluster, without};
-use crate::rng::Rng;
 use crate::{
     AllowedFaults, ClusterUnderTest, CutMode, Delay, Fault, FaultKind, HealTrigger, Kill, Partition,
     PartitionShape, Pause, PowerLoss, RoundPart, SystemTiming, Targets, TimedFault, UnsyncedDataLoss,

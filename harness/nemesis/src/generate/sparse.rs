@@ -10,10 +10,10 @@ use ordalia_history::FaultEffect;
 use super::RequiredLoadTime;
 use super::agenda::{self, Item, Purpose};
 use super::timeline::{Bouts, Gap};
-use crate::definition::Weighted;
+use crate::fault::definition::Weighted;
+use crate::generate::rng::Rng;
 use crate::moves::{SingleFaults, Span};
-use crate::pace::{ELECTION_MS, Length, TABLE_LONGEST_MS};
-use crate::rng::Rng;
+use crate::system::pace::{ELECTION_MS, Length, TABLE_LONGEST_MS};
 use crate::{
     ClusterUnderTest, FaultKind, FaultRequest, PartitionShape, Profile, Schedule, SystemTiming, TimedFault,
 };

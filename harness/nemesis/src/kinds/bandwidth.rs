@@ -6,8 +6,8 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, ParameterError, Variant, swept, weighted};
-use crate::label::links_label;
+use crate::fault::definition::{Definition, KindInfo, ParameterError, Variant, swept, weighted};
+use crate::fault::label::links_label;
 use crate::schedule::is_zero;
 use crate::{Fault, Injection, Link, LinkChange, Roles};
 

@@ -9,8 +9,8 @@ use ordalia_node::byzantine::Strategy;
 use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, Variant, weighted};
-use crate::label::targets_label;
+use crate::fault::definition::{Definition, KindInfo, Variant, weighted};
+use crate::fault::label::targets_label;
 use crate::{Injection, Roles, Targets};
 
 /// Makes nodes Byzantine until the fault is healed.

@@ -10,8 +10,8 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, ParameterError, Variant, weighted};
-use crate::label::targets_label;
+use crate::fault::definition::{Definition, KindInfo, ParameterError, Variant, weighted};
+use crate::fault::label::targets_label;
 use crate::{Fault, Injection, Roles, Targets};
 
 /// Makes clocks jump, or run fast or slow. Healing restores their rate.
@@ -27,7 +27,7 @@ pub struct Clock {
     #[serde(default)]
     pub drift_ppm: i64,
     /// If nonzero, the jump is alternately reverted and reapplied at this interval, in milliseconds.
-    #[serde(default, skip_serializing_if = "crate::parts::is_zero")]
+    #[serde(default, skip_serializing_if = "crate::fault::parts::is_zero")]
     pub strobe_ms: u64,
 }
 

@@ -12,8 +12,8 @@ use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::definition::{Definition, KindInfo, weighted};
-use crate::label::targets_label;
+use crate::fault::definition::{Definition, KindInfo, weighted};
+use crate::fault::label::targets_label;
 use crate::{Fault, Injection, Roles, Targets, UnsyncedDataLoss};
 
 /// Kills processes between two effects of a step. Healing restarts them with their data intact.

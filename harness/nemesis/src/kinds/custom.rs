@@ -4,9 +4,9 @@ use ordalia_history::FaultEffect;
 use ordalia_node::NodeId;
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, Trait, weighted};
-use crate::label::targets_label;
-use crate::selection::NodeSelection;
+use crate::fault::definition::{Definition, KindInfo, Trait, weighted};
+use crate::fault::label::targets_label;
+use crate::fault::selection::NodeSelection;
 use crate::{Fault, Injection, Roles, Targets};
 
 /// Starts a target-defined fault. Healing stops it.
@@ -18,7 +18,7 @@ pub struct Custom {
     /// The nodes for which it is started.
     pub targets: Targets,
     /// How often a one-off event is repeated in quick succession, after it has taken effect once.
-    #[serde(default, skip_serializing_if = "crate::parts::is_zero")]
+    #[serde(default, skip_serializing_if = "crate::fault::parts::is_zero")]
     pub repeats: u64,
 }
 

@@ -4,9 +4,9 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::check::MAX_DELAY_MS;
-use crate::definition::{Definition, KindInfo, ParameterError, Variant, swept, weighted};
-use crate::label::links_label;
+use crate::fault::definition::{Definition, KindInfo, ParameterError, Variant, swept, weighted};
+use crate::fault::label::links_label;
+use crate::schedule::check::MAX_DELAY_MS;
 use crate::{Injection, Link, LinkChange, Roles};
 
 /// Delays messages on links.

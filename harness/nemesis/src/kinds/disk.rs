@@ -11,9 +11,9 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::check::MAX_DELAY_MS;
-use crate::definition::{Definition, KindInfo, ParameterError, Variant, weighted};
-use crate::label::targets_label;
+use crate::fault::definition::{Definition, KindInfo, ParameterError, Variant, weighted};
+use crate::fault::label::targets_label;
+use crate::schedule::check::MAX_DELAY_MS;
 use crate::{Injection, Roles, Targets};
 
 /// Injects a disk fault. Healing repairs the disks, but not any corrupted data.

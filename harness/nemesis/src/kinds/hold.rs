@@ -9,9 +9,9 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, ParameterError, weighted};
-use crate::label::links_label;
-use crate::links::halves;
+use crate::fault::definition::{Definition, KindInfo, ParameterError, weighted};
+use crate::fault::label::links_label;
+use crate::fault::links::halves;
 use crate::{Fault, Injection, Link, LinkChange, Roles};
 
 /// Holds back all messages of one type on the given links, and delivers them when healed.

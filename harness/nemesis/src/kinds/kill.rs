@@ -7,9 +7,9 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, weighted};
-use crate::label::targets_label;
-use crate::selection::{self, NodeSelection};
+use crate::fault::definition::{Definition, KindInfo, weighted};
+use crate::fault::label::targets_label;
+use crate::fault::selection::{self, NodeSelection};
 use crate::{Fault, Injection, Roles, Targets};
 
 /// Kills processes. Healing restarts them with their data intact.

@@ -4,8 +4,8 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, ParameterError, weighted};
-use crate::label::{links_label, percent};
+use crate::fault::definition::{Definition, KindInfo, ParameterError, weighted};
+use crate::fault::label::{links_label, percent};
 use crate::{Injection, Link, LinkChange, Roles};
 
 /// Drops messages on the given links.
@@ -40,6 +40,6 @@ impl Definition for Loss {
     }
 
     fn check(&self) -> Result<(), ParameterError> {
-        crate::check::probability(self.probability)
+        crate::schedule::check::probability(self.probability)
     }
 }

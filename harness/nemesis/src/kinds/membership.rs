@@ -8,9 +8,9 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, Trait, Variant, weighted};
-use crate::label::targets_label;
-use crate::selection::NodeSelection;
+use crate::fault::definition::{Definition, KindInfo, Trait, Variant, weighted};
+use crate::fault::label::targets_label;
+use crate::fault::selection::NodeSelection;
 use crate::{Fault, Injection, Roles, Targets};
 
 /// Removes nodes from the cluster, then adds them back one at a time, at even intervals over the fault's

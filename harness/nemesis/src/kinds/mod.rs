@@ -33,7 +33,7 @@ pub use power_loss::UnsyncedDataLoss;
 use serde::{Deserialize, Serialize};
 pub use upgrade::{ShutdownMoment, Version};
 
-use crate::definition::{Definition, KindInfo};
+use crate::fault::definition::{Definition, KindInfo};
 use crate::{Link, Targets};
 
 /// Defines [`FaultKind`] and [`Fault`] for all kinds, in display and sampling order. Each kind specifies the

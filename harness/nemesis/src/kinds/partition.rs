@@ -8,11 +8,11 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, Variant, swept, weighted};
-use crate::label::{center, isolated, sides_label};
-use crate::links::{all_links, both_ways, one_way};
-use crate::parts::union;
-use crate::rng::Rng;
+use crate::fault::definition::{Definition, KindInfo, Variant, swept, weighted};
+use crate::fault::label::{center, isolated, sides_label};
+use crate::fault::links::{all_links, both_ways, one_way};
+use crate::fault::parts::union;
+use crate::generate::rng::Rng;
 use crate::{CutMode, Fault, Injection, Link, LinkChange, Role, Roles, TimedFault};
 
 /// Cuts links until the fault is healed.

@@ -10,10 +10,10 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::check::MAX_DELAY_MS;
-use crate::definition::{Definition, KindInfo, ParameterError, Variant, swept, weighted};
-use crate::label::targets_label;
-use crate::selection::{self, NodeSelection};
+use crate::fault::definition::{Definition, KindInfo, ParameterError, Variant, swept, weighted};
+use crate::fault::label::targets_label;
+use crate::fault::selection::{self, NodeSelection};
+use crate::schedule::check::MAX_DELAY_MS;
 use crate::{Fault, Injection, Roles, Targets};
 
 /// Pauses processes, or repeatedly stalls their threads, until the fault is healed.

@@ -7,9 +7,9 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, Trait, Variant, weighted};
-use crate::label::targets_label;
-use crate::selection::NodeSelection;
+use crate::fault::definition::{Definition, KindInfo, Trait, Variant, weighted};
+use crate::fault::label::targets_label;
+use crate::fault::selection::NodeSelection;
 use crate::{Fault, Injection, Roles, Targets};
 
 /// Kills processes and discards their unsynced data. Healing restarts them.

@@ -7,9 +7,9 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, ParameterError, weighted};
-use crate::label::{links_label, percent};
-use crate::links::halves;
+use crate::fault::definition::{Definition, KindInfo, ParameterError, weighted};
+use crate::fault::label::{links_label, percent};
+use crate::fault::links::halves;
 use crate::{Fault, Injection, Link, LinkChange, Roles};
 
 /// Captures some messages on the given links, and redelivers them when healed.
@@ -44,7 +44,7 @@ impl Definition for Replay {
     }
 
     fn check(&self) -> Result<(), ParameterError> {
-        crate::check::probability(self.probability)
+        crate::schedule::check::probability(self.probability)
     }
 
     fn simpler(&self) -> Vec<Fault> {

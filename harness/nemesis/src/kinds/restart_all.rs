@@ -7,8 +7,8 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, Trait, weighted};
-use crate::label::targets_label;
+use crate::fault::definition::{Definition, KindInfo, Trait, weighted};
+use crate::fault::label::targets_label;
 use crate::{Injection, Roles, Targets};
 
 /// Kills all nodes simultaneously, then restarts them one at a time, at even intervals over the fault's

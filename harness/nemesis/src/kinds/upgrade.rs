@@ -6,9 +6,9 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, ParameterError, Trait, Variant, weighted};
-use crate::label::targets_label;
-use crate::sampler::FaultSampler;
+use crate::fault::definition::{Definition, KindInfo, ParameterError, Trait, Variant, weighted};
+use crate::fault::label::targets_label;
+use crate::generate::sampler::FaultSampler;
 use crate::{Injection, Roles, Targets};
 
 /// Restarts nodes one at a time, at even intervals over the fault's duration. The last restart happens when

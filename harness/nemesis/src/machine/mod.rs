@@ -9,7 +9,9 @@
 //!
 //! The first fault of a [series of rounds](crate::Series) stands for all of it. Its steps begin and end the other faults.
 
+pub(crate) mod cluster_view;
 mod progress;
+pub(crate) mod record;
 mod rounds;
 mod stages;
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use ordalia_node::{NodeGroup, NodeId};
 
-use crate::pace::ELECTION_MS;
+use crate::system::pace::ELECTION_MS;
 use crate::{AllowedFaults, ClusterUnderTest, TimedFault};
 
 /// The range of time scales, in milliseconds. Within it, no fraction of a timeout is zero, and no multiple overflows.

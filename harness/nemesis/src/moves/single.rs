@@ -1,11 +1,11 @@
 //! The simplest moves: one fault of a kind that the profile lists.
 
 use super::Span;
-use crate::aim::{hit, retarget};
-use crate::definition::Weighted;
-use crate::rng::Rng;
-use crate::sampler::FaultSampler;
-use crate::table::FaultTable;
+use crate::fault::definition::Weighted;
+use crate::generate::aim::{hit, retarget};
+use crate::generate::rng::Rng;
+use crate::generate::sampler::FaultSampler;
+use crate::generate::table::FaultTable;
 use crate::{ClusterUnderTest, Fault, FaultKind, Profile, Targets, TimedFault};
 
 /// Makes the single faults of one schedule. Permanent damage and Byzantine nodes are limited across all of them.

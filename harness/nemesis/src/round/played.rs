@@ -7,8 +7,8 @@ use ordalia_node::NodeId;
 use serde::Deserialize;
 
 use super::{Round, Series};
-use crate::clause::named;
-use crate::label::{links_label, sides};
+use crate::fault::clause::named;
+use crate::fault::label::{links_label, sides};
 use crate::{CutMode, FaultRecord, HealTrigger, Injection, Link, LinkChange, Schedule, TimedFault};
 
 /// A round that has begun.

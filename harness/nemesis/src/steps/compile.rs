@@ -3,9 +3,9 @@
 use ordalia_node::{NodeGroup, NodeId};
 
 use super::{ScriptStep, StepError, StepStart, plain_mode};
-use crate::aim::{hit, retarget};
-use crate::rng::Rng;
-use crate::sampler::FaultSampler;
+use crate::generate::aim::{hit, retarget};
+use crate::generate::rng::Rng;
+use crate::generate::sampler::FaultSampler;
 use crate::{
     ClusterUnderTest, CustomKind, Fault, FaultKind, NodeSelection, RoundPart, Schedule, SystemTiming,
     Targets, TimedFault, UnsyncedDataLoss, WaitCondition,

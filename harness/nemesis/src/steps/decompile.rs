@@ -6,7 +6,7 @@ use ordalia_node::{NodeGroup, NodeId};
 use serde_json::Value;
 
 use super::{ScriptStep, StepStart, plain_mode};
-use crate::links::both_ways;
+use crate::fault::links::both_ways;
 use crate::{
     Fault, Link, PartitionShape, Role, RoundPart, Schedule, Targets, TimedFault, UnsyncedDataLoss,
     WaitCondition,

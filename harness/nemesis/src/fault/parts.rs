@@ -184,7 +184,7 @@ pub enum Injection {
         /// The drift in parts per million.
         drift_ppm: i64,
         /// If nonzero, wall clocks jump back and forth at this interval, in milliseconds.
-        #[serde(default, skip_serializing_if = "crate::parts::is_zero")]
+        #[serde(default, skip_serializing_if = "crate::fault::parts::is_zero")]
         strobe_ms: u64,
     },
     /// Inject a disk fault on these nodes. Healing repairs the disks and restarts any nodes that the fault

@@ -5,7 +5,7 @@ use std::fmt;
 
 use thiserror::Error;
 
-use crate::table::FaultTable;
+use crate::generate::table::FaultTable;
 use crate::{
     AllowedFaults, ClusterUnderTest, CustomKind, FaultKind, GroupFault, Preset, SystemTiming, UpgradeSupport,
 };

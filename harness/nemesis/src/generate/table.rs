@@ -5,9 +5,9 @@
 
 use ordalia_node::NodeGroup;
 
-use crate::deck::Deck;
-use crate::definition::{Variant, Weighted};
-use crate::rng::Rng;
+use crate::fault::definition::{Variant, Weighted};
+use crate::generate::deck::Deck;
+use crate::generate::rng::Rng;
 use crate::{FaultKind, GroupFault, Profile};
 
 /// A profile's faults. The kind is sampled first, then the fault.

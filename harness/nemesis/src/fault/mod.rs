@@ -1,5 +1,13 @@
 //! The common methods of all faults. Each kind implements them in its file.
 
+pub(crate) mod clause;
+pub(crate) mod definition;
+pub(crate) mod kind;
+pub(crate) mod label;
+pub(crate) mod links;
+pub(crate) mod parts;
+pub(crate) mod selection;
+
 use ordalia_history::FaultEffect;
 use ordalia_node::NodeId;
 
@@ -84,7 +92,7 @@ impl Fault {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::links::both_ways;
+    use crate::fault::links::both_ways;
     use crate::{Clock, CutMode, Disk, DiskFault, Kill, Link, LinkChange, Partition, PartitionShape};
 
     fn cut_leader(links: Vec<Link>) -> Fault {

@@ -7,8 +7,8 @@ use std::fmt;
 
 use ordalia_node::{NodeGroup, NodeId};
 
-use crate::links::both_ways;
-use crate::sampler::FaultSampler;
+use crate::fault::links::both_ways;
+use crate::generate::sampler::FaultSampler;
 use crate::{Fault, FaultKind, NodeSelection, PartitionShape, Role, Targets, UnsupportedFaultError};
 
 /// The kinds that choose their nodes by rules of their own.

@@ -1,6 +1,6 @@
 //! Sampling without replacement, so that even a short schedule has the rare moves of its mix.
 
-use crate::rng::Rng;
+use crate::generate::rng::Rng;
 
 /// Items that are sampled in random order, without replacement until none is left.
 #[derive(Clone, Debug)]

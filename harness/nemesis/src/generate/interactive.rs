@@ -2,7 +2,7 @@
 
 use ordalia_node::NodeId;
 
-use crate::links::both_ways;
+use crate::fault::links::both_ways;
 use crate::{CutMode, Delay, Fault, Kill, Link, Partition, PartitionShape, Pause, Targets};
 
 /// The links between some nodes and the rest of a cluster of this size.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use ordalia_node::NodeId;
 use thiserror::Error;
 
-use crate::definition::ParameterError;
+use crate::fault::definition::ParameterError;
 use crate::{Fault, Link, Role, Schedule, Targets, TimedFault};
 
 /// Why a schedule is invalid.

@@ -3,8 +3,8 @@
 use ordalia_node::{CrashLimit, NodeGroup, SystemAssumptions};
 use thiserror::Error;
 
-use crate::check::check_damage;
-use crate::definition::Trait;
+use crate::fault::definition::Trait;
+use crate::schedule::check::check_damage;
 use crate::{
     Fault, FaultCapabilities, FaultKind, Pause, Role, Schedule, TimedFault, Upgrade, UpgradeSupport, Version,
 };

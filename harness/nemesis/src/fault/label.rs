@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use ordalia_node::NodeId;
 
-use crate::links::{all_links, both_ways, one_way};
+use crate::fault::links::{all_links, both_ways, one_way};
 use crate::{Injection, Link, Role, Targets};
 
 /// A probability as a percentage.

@@ -3,7 +3,7 @@
 use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, NodeId};
 
-use crate::sampler::FaultSampler;
+use crate::generate::sampler::FaultSampler;
 use crate::{Fault, Injection, Role, Roles};
 
 /// The common properties of all faults of one kind.
@@ -84,7 +84,7 @@ pub(crate) struct Weighted {
     pub min_ms: u64,
     /// The maximum duration, in milliseconds.
     pub max_ms: u64,
-    /// Whether the durations are those for [`ELECTION_MS`](crate::presets::ELECTION_MS), and follow the election
+    /// Whether the durations are those for [`ELECTION_MS`](crate::generate::presets::ELECTION_MS), and follow the election
     /// timeout of the target.
     pub by_election: bool,
     /// The trigger for which the fault waits, if any.

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use crate::definition::Variant;
+use crate::fault::definition::Variant;
 
 /// How a process fault selects its nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]

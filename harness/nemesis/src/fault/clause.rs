@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use ordalia_node::{NodeGroup, NodeId};
 
-use crate::label::{isolated, links_label, percent, sides};
+use crate::fault::label::{isolated, links_label, percent, sides};
 use crate::{Injection, Link, LinkChange, Version};
 
 /// The maximum number of roles listed in one clause. More would obscure what happened.
@@ -153,7 +153,7 @@ impl Injection {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::links::all_links;
+    use crate::fault::links::all_links;
     use crate::{CutMode, Fault, Roles};
 
     #[test]

@@ -1,5 +1,13 @@
 //! The schedule file format.
 
+pub(crate) mod check;
+pub(crate) mod file;
+pub(crate) mod led_by;
+pub(crate) mod request;
+pub(crate) mod until;
+pub(crate) mod wait;
+pub(crate) mod without_node;
+
 use ordalia_node::NodeId;
 use serde::{Deserialize, Serialize};
 

@@ -4,9 +4,9 @@ use std::collections::VecDeque;
 
 use ordalia_node::NodeId;
 
-use crate::links::{all_links, both_ways, one_way};
-use crate::rng::Rng;
-use crate::selection::NodeSelection;
+use crate::fault::links::{all_links, both_ways, one_way};
+use crate::fault::selection::NodeSelection;
+use crate::generate::rng::Rng;
 use crate::{ClusterUnderTest, CustomKind, Link, Role, Targets};
 
 /// In a group larger than this, faults target a few nodes or all.

@@ -6,7 +6,7 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{FailureMode, SystemAssumptions};
 
 use crate::FaultKind;
-use crate::definition::Trait;
+use crate::fault::definition::Trait;
 
 impl FaultKind {
     /// Returns the name used on the command line, in schedules and in histories.
