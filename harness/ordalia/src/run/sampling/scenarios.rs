@@ -36,6 +36,8 @@ const FILE_GROWTH: &str = "power-loss:growth";
 const MAX_DENSE_TIME: Duration = Duration::from_secs(4);
 /// The longest failover or recovery of a system on which dense presets are cheap, and need not wait for each recovery.
 const MAX_QUICK_TIME: Duration = Duration::from_secs(1);
+/// The number of tests with rounds that a quick system gets before a search can be valid.
+const FIRST_ROUNDS_TESTS: usize = 8;
 
 /// One kind of test. Faults are named as in `--faults`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -147,17 +149,17 @@ fn dense(allowed: &Allowed<'_>, slowest: Option<Duration>) -> Vec<Scenario> {
     let is_slow = slowest > Some(MAX_DENSE_TIME);
     let fails_over = allowed.plan.failover_time != Some(FailoverExpectation::Never)
         && is_replicated(&allowed.cluster.subject.groups, allowed.cluster.is_external);
-    let mut weight = if slowest > Some(MAX_QUICK_TIME) { 1 } else { 2 };
+    let is_quick = slowest <= Some(MAX_QUICK_TIME);
+    let mut weight = if is_quick { 2 } else { 1 };
     // A cluster without failover has about half of the presets, so each gets twice the tests.
     if !fails_over && allowed.nodes > 1 {
         weight *= 2;
     }
     let presets = [
+        (Preset::Rounds, Focus::Protocol, fails_over && !is_slow, 4 * weight),
         (Preset::Churn, Focus::Protocol, true, weight),
         (Preset::Blackouts, Focus::DenseStorage, !is_slow, weight),
         (Preset::CrashPoints, Focus::DenseStorage, true, weight),
-        (Preset::Succession, Focus::Protocol, fails_over && !is_slow, weight),
-        (Preset::CatchUp, Focus::Protocol, fails_over && !is_slow, weight),
         (Preset::SplitChange, Focus::Protocol, true, 1),
         (Preset::Triggers, Focus::Protocol, true, 1),
     ];
@@ -165,8 +167,12 @@ fn dense(allowed: &Allowed<'_>, slowest: Option<Duration>) -> Vec<Scenario> {
     let mut scenarios = Vec::new();
     for (preset, focus, is_suitable, weight) in presets {
         if is_suitable && allowed.has(preset.name()) {
-            // Elections and snapshot transfers have more crash points than one test can reach.
-            let first_tests = if preset == Preset::CrashPoints && fails_over && weight > 1 { 2 } else { 1 };
+            let first_tests = match preset {
+                Preset::Rounds if is_quick => FIRST_ROUNDS_TESTS,
+                // Elections and snapshot transfers have more crash points than one test can reach.
+                Preset::CrashPoints if is_quick && fails_over => 2,
+                _ => 1,
+            };
             scenarios.push(Scenario {
                 weight,
                 first_tests,

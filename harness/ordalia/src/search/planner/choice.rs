@@ -20,6 +20,8 @@ const MIN_PROBE_RATE: f64 = 10.0;
 const MIN_PROBE_BYTES: u64 = 8;
 /// The rate of a quiet test, in operations per second.
 const QUIET_RATE: f64 = 20.0;
+/// The size of a small preload. It is not 0, because a preload shows that the system takes the workload's larger values.
+const SMALL_PRELOAD_BYTES: u64 = 20_000;
 /// The load before and after a long outage, in addition to the recovery.
 const OUTAGE_MARGIN: Duration = Duration::from_secs(4);
 
@@ -38,6 +40,9 @@ pub struct TestChoice {
     /// Whether the load is so light that the system is idle most of the time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_quiet: bool,
+    /// Whether the preload is cut to a few values, so that restarts and snapshots take little time.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_small_preload: bool,
     /// True if the scenario did not fit the user's settings, so that the seed chose the faults instead.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_replaced: bool,
@@ -79,6 +84,9 @@ impl TestChoice {
             plan.preload.get_or_insert(PreloadSize(0));
         }
 
+        if self.has_small_preload {
+            plan.preload = plan.preload.map(|preload| PreloadSize(preload.0.min(SMALL_PRELOAD_BYTES)));
+        }
         if self.is_quiet {
             plan.rate.get_or_insert(Rate(Some(QUIET_RATE)));
             plan.concurrency.get_or_insert(Concurrency::PerNode(1));

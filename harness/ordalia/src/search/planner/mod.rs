@@ -15,6 +15,8 @@ mod tests;
 
 use std::time::Duration;
 
+use ordalia_nemesis::Preset;
+
 pub use choice::{Magnitude, TestChoice};
 pub(super) use goal::Goal;
 
@@ -28,7 +30,7 @@ const MAX_ADDED_FAULTS: usize = 4;
 /// A long test counts as one ordinary test for each so many seconds.
 const SECONDS_PER_TEST: u64 = 20;
 /// A common multiple of all weights, which keeps the shares whole numbers.
-const SHARE_UNIT: u64 = 4;
+const SHARE_UNIT: u64 = 8;
 /// The scenario name of a probe, which belongs to no scenario.
 const PROBE: &str = "probe";
 
@@ -85,6 +87,7 @@ impl Planner<'_> {
             faults,
             magnitude,
             is_quiet,
+            has_small_preload: scenario.name == Preset::Rounds.name() && self.limits.may_choose_volume,
             is_replaced: false,
         }
     }
@@ -97,9 +100,12 @@ impl Planner<'_> {
             _ => true,
         });
         let urgent = possible.clone().filter(|scenario| self.is_urgent(scenario));
+        let previous = self.attempts.last().map(|attempt| &attempt.choice.scenario);
         let scenario = urgent
             .min_by_key(|scenario| {
-                (scenario.can_wait, self.attempts_of(scenario).count() / scenario.first_tests)
+                // A scenario with several first tests takes turns with the others.
+                let passes = self.attempts_of(scenario).count() / scenario.first_tests;
+                (scenario.can_wait, passes, previous == Some(&scenario.name))
             })
             .or_else(|| possible.min_by_key(|scenario| self.share_after_next(scenario)));
         scenario.expect("every space has a scenario that is always possible")

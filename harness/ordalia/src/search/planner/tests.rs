@@ -119,6 +119,20 @@ fn every_goal_is_reached_before_a_scenario_is_repeated() {
 }
 
 #[test]
+fn a_scenario_with_several_first_tests_takes_turns_with_the_others() {
+    let mut space = space();
+    space.scenarios[0].first_tests = 3;
+    let mut choices = Vec::new();
+    for _ in 0..4 {
+        let attempts = Vec::from_iter(choices.iter().map(|choice| Attempt { choice, result: None }));
+        let choice = Planner { space: &space, attempts: &attempts, limits: limits() }.choose();
+        choices.push(choice);
+    }
+    let is_first = Vec::from_iter(choices.iter().map(|choice| choice.scenario == "churn"));
+    assert_eq!(is_first, [true, false, true, false]);
+}
+
+#[test]
 fn each_request_meets_each_scenario_and_the_administrative_operation() {
     let tests = search(24, limits, succeed);
     for workload in ["list-append", "store"] {
