@@ -94,8 +94,7 @@ impl<'a> DenseBouts<'a> {
         duration_ms: u64,
         mut rng: Rng,
     ) -> Self {
-        let recovery_ms = pace.map_or(0, |pace| pace.recovery_ms);
-        let cluster = Cluster { recovery_ms, ..Cluster::new(subject, scope) };
+        let cluster = Cluster::new(subject, scope).with_timing(pace);
         let pace = pace.filter(|_| may_wait);
         let mut bouts = mix.bouts.to_vec();
         bouts.retain(|bout| bout.moves.iter().all(|chosen| chosen.suits(&cluster)));

@@ -4,7 +4,7 @@ use crate::FaultKind::{
     self, Bandwidth, Crash, Delay, Duplicate, Hold, Kill, Loss, Membership, Partition, Pause, PowerLoss,
     Replay,
 };
-use crate::generate::dense::{Bout, Mix, bout};
+use crate::generate::dense::{Mix, bout};
 use crate::moves::Move;
 use crate::{AllowedFaults, SystemTiming};
 
@@ -22,14 +22,10 @@ ordalia_node::named! {
         Comeback = "comeback",
         /// Partitions, one-way cuts and short pauses, back to back and under link latency.
         Churn = "churn",
-        /// Each new leader is cut off within its first round trips.
-        Succession = "succession",
         /// Frequent power losses, some of them staggered.
         Blackouts = "blackouts",
         /// Crashes at rare file operations: in snapshots, elections and recoveries.
         CrashPoints = "crash-points",
-        /// A second fault is injected while a lagging or diverged node is catching up.
-        CatchUp = "catch-up",
         /// Faults hit the node that fires one of the target's triggers.
         Triggers = "triggers",
         /// Each round connects a bare majority until an event, and the next round replaces it at once.
@@ -61,21 +57,13 @@ impl Preset {
                 "injects partitions, one-way partitions and short pauses back to back, with added \
                  network latency; finds stale reads and lost or duplicated writes"
             }
-            Preset::Succession => {
-                "isolates each new leader within its first few round trips; finds entries that are \
-                 committed prematurely"
-            }
             Preset::Blackouts => {
                 "injects frequent power losses, some of them staggered; finds writes that are \
                  acknowledged before they are synced, and recovery bugs"
             }
             Preset::CrashPoints => {
-                "crashes nodes at infrequent file operations during snapshots, elections and recovery; \
-                 finds non-atomic updates"
-            }
-            Preset::CatchUp => {
-                "injects a second fault while a lagging or diverged node is catching up; finds bugs in \
-                 log repair and snapshot transfer"
+                "crashes nodes at infrequent file operations during snapshots, elections and recovery, and \
+                 interrupts snapshot transfers; finds non-atomic updates"
             }
             Preset::Triggers => {
                 "restarts a node, then kills the next node that fires one of the target's triggers \
@@ -102,10 +90,8 @@ impl Preset {
             Preset::Mixed => &MIXED,
             Preset::Comeback => &COMEBACK,
             Preset::Churn => &CHURN,
-            Preset::Succession => &SUCCESSION,
             Preset::Blackouts => &BLACKOUTS,
             Preset::CrashPoints => &CRASH_POINTS,
-            Preset::CatchUp => &CATCH_UP,
             Preset::Triggers => &TRIGGERS,
             Preset::Rounds => &ROUNDS,
         }
@@ -163,17 +149,6 @@ const BRIEF_CHURN: Mix = Mix {
     ..CHURN
 };
 
-const SUCCESSION: Mix = Mix {
-    bouts: &[
-        bout(&[Move::Succession], 1, (1_100, 1_300)).under(LATENCY),
-        bout(&[Move::Succession], 1, (1_100, 1_300)).under(LATENCY),
-        FIGURE_8_BOUT,
-        bout(&[Move::Split, Move::Elect, Move::CutLeader], 5, (150, 400)).under(LATENCY),
-    ],
-    kinds: &[Partition],
-    optional_kinds: &[Delay],
-};
-
 const BLACKOUTS: Mix = Mix {
     bouts: &[
         bout(&[Move::Blackout], 1, (50, 100)),
@@ -195,22 +170,10 @@ const CRASH_POINTS: Mix = Mix {
         bout(&[Move::SplitVote], 1, (450, 500)).at_leader(),
         bout(&[Move::SplitVote], 1, (450, 500)).at_leader(),
         bout(&[Move::SplitVote], 1, (450, 500)).at_leader(),
-    ],
-    kinds: &[Crash],
-    optional_kinds: &[Kill, Partition, Delay, PowerLoss],
-};
-
-const CATCH_UP: Mix = Mix {
-    bouts: &[
-        bout(&[Move::Overtake], 1, (800, 900)).with_known_leader(),
-        bout(&[Move::Overtake], 1, (800, 900)).with_known_leader(),
-        bout(&[Move::Relieve], 1, (900, 1_400)).with_known_leader(),
-        bout(&[Move::Relieve], 1, (900, 1_400)).with_known_leader(),
-        bout(&[Move::Relapse], 1, (1_000, 1_200)).at_leader(),
         bout(&[Move::InterruptTransfer], 1, (1_400, 1_800)).with_known_leader(),
     ],
-    kinds: &[Partition],
-    optional_kinds: &[Kill, Pause, Crash, PowerLoss, Delay, Bandwidth],
+    kinds: &[Crash],
+    optional_kinds: &[Kill, Partition, Delay, PowerLoss, Bandwidth],
 };
 
 const TRIGGERS: Mix =
@@ -235,8 +198,11 @@ const MIXED: Mix = Mix {
     optional_kinds: &[Kill, Crash, Pause, Delay, Loss, Duplicate, Hold, Replay, Membership],
 };
 
-const FIGURE_8_BOUT: Bout = bout(&[Move::Figure8], 1, (1_180, 1_200)).with_known_leader();
-const FIGURE_8: Mix = Mix { bouts: &[FIGURE_8_BOUT], kinds: &[Partition, Delay], optional_kinds: &[] };
+const FIGURE_8: Mix = Mix {
+    bouts: &[bout(&[Move::Figure8], 1, (1_180, 1_200)).with_known_leader()],
+    kinds: &[Partition, Delay],
+    optional_kinds: &[],
+};
 
 const COMEBACK: Mix = Mix {
     bouts: &[bout(&[Move::Comeback], 1, (950, 1_000)).with_known_leader()],

@@ -123,8 +123,7 @@ impl<'a> RoundBouts<'a> {
         duration_ms: u64,
         rng: Rng,
     ) -> Self {
-        let recovery_ms = pace.map_or(0, |pace| pace.recovery_ms);
-        let cluster = Cluster { recovery_ms, ..Cluster::new(subject, scope) };
+        let cluster = Cluster::new(subject, scope).with_timing(pace);
         let pace = if may_wait { pace } else { None };
         Self { cluster, has_leader: subject.has_leader(), pace, duration_ms, rng }
     }

@@ -3,7 +3,7 @@
 use ordalia_node::{NodeGroup, NodeId};
 
 use crate::system::pace::ELECTION_MS;
-use crate::{AllowedFaults, ClusterUnderTest, TimedFault};
+use crate::{AllowedFaults, ClusterUnderTest, SystemTiming, TimedFault};
 
 /// The range of time scales, in milliseconds. Within it, no fraction of a timeout is zero, and no multiple overflows.
 const MIN_ELECTION_MS: u128 = 30;
@@ -22,6 +22,8 @@ pub struct Cluster {
     pub election_ms: u64,
     /// The time that a restarted node needs to recover. 0 if it is not known.
     pub recovery_ms: u64,
+    /// True if the system is known to continue without its leader.
+    pub fails_over: bool,
     /// The faults that moves may use.
     pub scope: AllowedFaults,
     /// The triggers for which moves may wait, besides a new leader.
@@ -51,9 +53,16 @@ impl Cluster {
             voters,
             election_ms,
             recovery_ms: 0,
+            fails_over: false,
             scope,
             triggers,
         }
+    }
+
+    /// Adds the system's timing, if it is known.
+    pub fn with_timing(self, timing: Option<&SystemTiming>) -> Self {
+        let Some(timing) = timing else { return self };
+        Self { recovery_ms: timing.recovery_ms, fails_over: timing.failover_ms.is_some(), ..self }
     }
 
     /// Returns the given percentage of the election timeout, in milliseconds.

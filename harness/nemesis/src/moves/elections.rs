@@ -15,6 +15,7 @@ impl MoveBuilder<'_> {
         self.add(span.with(self.partition(PartitionShape::Leader, Vec::new())));
     }
 
+    /// Cuts off the leader and its next two successors, each within its first round trips and until it is replaced.
     pub(super) fn succession(&mut self, span: Span) {
         // Held messages would complete what the cut is meant to leave half done.
         let cut =

@@ -57,8 +57,6 @@ pub enum Move {
 
     /// The leader is cut off.
     CutLeader,
-    /// The leader and its next two successors are cut off, each within its first round trips and until it is replaced.
-    Succession,
     /// Two sides campaign at once, and the only node that reaches both crashes just after its vote.
     SplitVote,
 
@@ -126,10 +124,6 @@ pub enum Move {
     RestartedMember,
     /// The leader builds up an uncommitted log, and returns when its successor has committed a little and is cut off.
     Overtake,
-    /// A lagging follower returns just as the leader needs it for a majority, and then changes sides.
-    Relieve,
-    /// The actor is cut off, restarts while its log is repaired, and is then made the leader.
-    Relapse,
     /// A follower that is far behind catches up over a slow link, which then breaks.
     InterruptTransfer,
 }
@@ -137,7 +131,11 @@ pub enum Move {
 impl Move {
     /// Whether the move has a purpose in this cluster.
     pub(crate) fn suits(self, cluster: &Cluster) -> bool {
-        self != Self::Strand || !cluster.non_voters().is_empty()
+        match self {
+            Self::Strand => !cluster.non_voters().is_empty(),
+            Self::InterruptTransfer => cluster.fails_over && cluster.voters.len() > 2,
+            _ => true,
+        }
     }
 }
 
@@ -157,7 +155,6 @@ impl MoveBuilder<'_> {
             Move::CrashAtRarePoints => self.crash_at_rare_points(span),
             Move::CrashInRecovery => self.crash_in_recovery(span),
             Move::CutLeader => self.cut_leader(span),
-            Move::Succession => self.succession(span),
             Move::SplitVote => self.split_vote(span),
             Move::Split => self.split(span),
             Move::Reverse => self.reverse(span),
@@ -193,8 +190,6 @@ impl MoveBuilder<'_> {
             Move::CompetingChanges => self.competing_changes(span),
             Move::RestartedMember => self.restarted_member(span),
             Move::Overtake => self.overtake(span),
-            Move::Relieve => self.relieve(span),
-            Move::Relapse => self.relapse(span),
             Move::InterruptTransfer => self.interrupt_transfer(span),
         }
     }

@@ -49,13 +49,6 @@ const ROUNDS_LOAD: LoadProfile = LoadProfile {
     ..CROWD_LOAD
 };
 
-/// An isolated leader collects many entries that it cannot commit.
-const SUCCESSION_LOAD: LoadProfile = LoadProfile { clients_per_node: &[40], ..CROWD_LOAD };
-
-/// On a few hot keys, the pending writes of a returning leader would overwrite the lost ones.
-const CATCH_UP_LOAD: LoadProfile =
-    LoadProfile { clients_per_node: &[12], keys: &[16], rates: &[500], ..CROWD_LOAD };
-
 /// A write can be torn only if it spans two sectors.
 const BLACKOUT_LOAD: LoadProfile =
     LoadProfile { value_size: Some(ValueSize { min: Some(500), max: 1_000 }), ..STORAGE_LOAD };
@@ -76,8 +69,6 @@ pub(super) fn load_for(
         Some(profile) => match profile.presets.first() {
             Some(Preset::Rounds) => &[&ROUNDS_LOAD],
             Some(Preset::Churn) => &[&CROWD_LOAD],
-            Some(Preset::Succession) => &[&SUCCESSION_LOAD],
-            Some(Preset::CatchUp) => &[&CATCH_UP_LOAD],
             Some(Preset::Blackouts) => &[&BLACKOUT_LOAD],
             Some(Preset::CrashPoints | Preset::Triggers) => &[&STORAGE_LOAD],
             Some(_) => &[&HOT_LOAD],
