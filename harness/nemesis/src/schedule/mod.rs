@@ -10,6 +10,7 @@ pub(crate) mod without_node;
 
 use ordalia_node::NodeId;
 use serde::{Deserialize, Serialize};
+use until::is_zero;
 
 use crate::{Fault, FaultRequest, HealTrigger, Injection, Role, RoundPart};
 
@@ -97,10 +98,6 @@ pub struct Schedule {
     pub request: Option<FaultRequest>,
     /// The faults, sorted by `at_ms` and numbered from 0.
     pub faults: Vec<TimedFault>,
-}
-
-pub(crate) fn is_zero(number: &u64) -> bool {
-    *number == 0
 }
 
 impl TimedFault {

@@ -5,8 +5,6 @@ use std::fmt;
 use ordalia_node::NodeId;
 use serde::{Deserialize, Serialize};
 
-use crate::schedule::is_zero;
-
 /// The trigger that heals a fault: `{"trigger":"new-leader","node":"n2","delay_ms":5}`. If it never fires,
 /// the fault lasts for its full duration.
 ///
@@ -26,6 +24,10 @@ pub struct HealTrigger {
     /// How often the trigger must fire. Only `acknowledged` and `disk-write` can be counted.
     #[serde(default = "once", skip_serializing_if = "is_once")]
     pub count: u64,
+}
+
+pub(crate) fn is_zero(number: &u64) -> bool {
+    *number == 0
 }
 
 fn once() -> u64 {

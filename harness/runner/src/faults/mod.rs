@@ -19,9 +19,9 @@ mod supervised;
 mod upgrades;
 mod watchdog;
 
-use crate::load::LoadSignal;
 use crate::load::service::Service;
 use crate::world::heal::works;
+use crate::world::signals::LoadSignal;
 use std::cell::{Cell, RefCell};
 use std::io;
 use std::pin::pin;

@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use ordalia_nemesis::{FaultHandle, Injection, LinkChange, Outcome, UnsyncedDataLoss};
 
 use super::{FaultInjector, supervised};
-use crate::load::LoadSignal;
+use crate::world::signals::LoadSignal;
 
 impl FaultInjector<'_> {
     /// Returns whether the cluster has recovered, and each node that took writes takes them again. If so, lets the clients read

@@ -29,6 +29,7 @@ use crate::load::counts::Counts;
 use crate::load::service::{Fate, Service};
 use crate::world::World;
 use crate::world::monitor::SharedView;
+use crate::world::signals::LoadSignal;
 use crate::{Recorder, lock};
 
 /// The clients of a test. They are used for all phases.
@@ -58,15 +59,6 @@ pub(crate) struct Load<'a> {
     pub(crate) aimed: u64,
     /// The length of the longest string in any acknowledged write so far, in bytes.
     pub(crate) largest_value_bytes: u64,
-}
-
-/// What a series of rounds asks of the clients.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum LoadSignal {
-    /// Read back the acknowledged writes, because the cluster has recovered.
-    Audit,
-    /// Invoke so many operations at once, at this node or at any.
-    Burst { node: Option<NodeId>, count: u64 },
 }
 
 /// What a phase does after all due operations are invoked.

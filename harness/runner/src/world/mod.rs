@@ -13,6 +13,7 @@ pub(crate) mod live;
 pub(crate) mod monitor;
 mod output;
 mod reports;
+pub(crate) mod signals;
 pub(crate) mod stability;
 mod start_limit;
 mod states;
@@ -36,7 +37,6 @@ use tokio::sync::{Notify, watch};
 use tokio::time::sleep;
 
 use crate::blame::stopped::Stopped;
-use crate::load::LoadSignal;
 use crate::network::{ClientProxies, Network};
 use crate::placement::{
     LaunchHook, LaunchSpec, MachineRequest, Placement, PlacementError, Staging, StartEvidence,
@@ -52,6 +52,7 @@ use crate::world::events::TriggerEvents;
 use crate::world::followers::Followers;
 use crate::world::holds::Holds;
 use crate::world::output::OutputDirectory;
+use crate::world::signals::LoadSignal;
 use crate::world::wires::Wires;
 use crate::{NotReadyReason, RunError, TestSettings, lock};
 
