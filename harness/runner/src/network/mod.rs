@@ -109,9 +109,10 @@ pub trait Network: Send + Sync {
         Box::pin(async { BTreeMap::new() })
     }
 
-    /// Reports all further traffic as it happens, or returns `None` if the network cannot. Only the first call has an effect.
-    fn watch_traffic(&self) -> Option<mpsc::UnboundedReceiver<Traffic>> {
-        None
+    /// Reports all further traffic as it happens, or returns `None` if the network cannot. Only the first call has an effect,
+    /// and only until the network is [healed](Self::heal).
+    fn watch_traffic(&self) -> BoxedFuture<'_, io::Result<Option<mpsc::UnboundedReceiver<Traffic>>>> {
+        Box::pin(async { Ok(None) })
     }
 
     /// Returns each link's traffic totals, or an empty list if the network does not count messages.

@@ -9,8 +9,11 @@ use serde_json::{Value, json};
 use tokio::sync::Mutex;
 
 use crate::network::affected;
-use crate::network::namespaces::{PacketCounters, Path, PathEndpoint, ShaperStats};
+use crate::network::namespaces::{PacketCounters, PacketQueue, Path, PathEndpoint, ShaperStats};
 use crate::target::BoxedFuture;
+
+/// The modes in which a cut holds its packets. Of several cuts on one link, the first one here decides.
+const HOLDING_MODES: [CutMode; 3] = [CutMode::Discard, CutMode::Abandon, CutMode::Stall];
 
 /// Something that applies rules to the packets of paths, and counts them.
 pub(super) trait PacketRules: Sync {
@@ -22,6 +25,11 @@ pub(super) trait PacketRules: Sync {
 
     /// The packets of each of these links that a queue has affected so far.
     fn shaped<'a>(&'a self, links: &'a [Link]) -> BoxedFuture<'a, io::Result<Vec<ShaperStats>>>;
+
+    /// The queue that holds the packets of a cut in a mode for rounds. Without one, the rules drop or reject them.
+    fn holding_queue(&self) -> Option<&PacketQueue> {
+        None
+    }
 }
 
 /// What a fault does to packets.
@@ -52,7 +60,7 @@ impl PacketFaults {
         change.shaped_before = change.shaped(rules).await?;
         faults.insert(fault, change.clone());
         apply(rules, &change.paths, &faults).await?;
-        change.before = rules.packets(&change.paths).await?;
+        change.before = change.counters(rules).await?;
         let evidence = json!({"links": change.paths.len(), "rule": change.change});
         faults.insert(fault, change);
         Ok(Outcome { evidence, ..Outcome::default() })
@@ -87,9 +95,20 @@ impl PacketFaults {
     pub(super) async fn end(&self, rules: &dyn PacketRules, fault: u64) -> io::Result<Outcome> {
         let mut faults = self.0.lock().await;
         let Some(change) = faults.remove(&fault) else { return Ok(Outcome::default()) };
-        let after = rules.packets(&change.paths).await;
+        let after = change.counters(rules).await;
         apply(rules, &change.paths, &faults).await?;
-        Ok(change.evaluate(&after?, change.shaped(rules).await?))
+        let shaped = change.shaped(rules).await?;
+        if change.held_by(rules).is_some() {
+            let held = shaped - change.shaped_before;
+            let evidence = json!({"packets_held": held});
+            return Ok(Outcome { effective: (held > 0).then_some(true), evidence, error: None });
+        }
+        Ok(change.evaluate(&after?, shaped))
+    }
+
+    /// Gives some paths the rules of the current faults again.
+    pub(super) async fn refresh(&self, rules: &dyn PacketRules, paths: &[Path]) -> io::Result<()> {
+        apply(rules, paths, &*self.0.lock().await).await
     }
 }
 
@@ -101,16 +120,43 @@ pub(super) async fn passed_packets(rules: &dyn PacketRules, links: &[Link]) -> B
 
 /// Gives some paths the rules of all current faults.
 async fn apply(rules: &dyn PacketRules, paths: &[Path], faults: &BTreeMap<u64, Change>) -> io::Result<()> {
-    let state = |path: &Path| {
+    let mut states = Vec::new();
+    for path in paths {
         let current = faults.values().filter(|fault| fault.paths.contains(path));
-        compose(&Vec::from_iter(current.map(|fault| fault.change)))
-    };
-    rules.set(&Vec::from_iter(paths.iter().map(|path| (*path, state(path))))).await
+        let (held, others): (Vec<&Change>, Vec<&Change>) =
+            current.partition(|fault| fault.held_by(rules).is_some());
+        if let (Some(queue), Some(link)) = (rules.holding_queue(), link(path)) {
+            let has = |mode: &CutMode| held.iter().any(|fault| fault.change == LinkChange::Cut(*mode));
+            queue.hold(link, HOLDING_MODES.into_iter().find(has));
+        }
+        states.push((*path, compose(&Vec::from_iter(others.iter().map(|fault| fault.change)))));
+    }
+    rules.set(&states).await
 }
 
 impl Change {
+    /// The queue that holds the packets of this change. `None` if it holds none.
+    fn held_by<'a>(&self, rules: &'a dyn PacketRules) -> Option<&'a PacketQueue> {
+        match self.change {
+            LinkChange::Cut(mode) if HOLDING_MODES.contains(&mode) => rules.holding_queue(),
+            _ => None,
+        }
+    }
+
+    /// The counters of its paths. Held packets pass the rules, so their counters are no evidence, and take time to read.
+    async fn counters(&self, rules: &dyn PacketRules) -> io::Result<Vec<PacketCounters>> {
+        if self.held_by(rules).is_some() {
+            return Ok(Vec::new());
+        }
+        rules.packets(&self.paths).await
+    }
+
     /// The number of packets on its paths that the queue has affected in its way so far.
     async fn shaped(&self, rules: &dyn PacketRules) -> io::Result<u64> {
+        let links = Vec::from_iter(self.paths.iter().filter_map(link));
+        if let Some(queue) = self.held_by(rules) {
+            return links.iter().map(|link| queue.held(*link)).sum();
+        }
         let count = match self.change {
             LinkChange::Cut(_) | LinkChange::Loss(_) => return Ok(0),
             LinkChange::Duplicate(_) => |shaped: ShaperStats| shaped.duplicated,
@@ -118,7 +164,6 @@ impl Change {
             LinkChange::Replay(_) => |shaped: ShaperStats| shaped.replayed,
             _ => |shaped: ShaperStats| shaped.delayed,
         };
-        let links = Vec::from_iter(self.paths.iter().filter_map(link));
         Ok(rules.shaped(&links).await?.into_iter().map(count).sum())
     }
 

@@ -64,7 +64,7 @@ impl World<'_> {
         for (&node, launch) in &self.launches {
             disks.add(node, &launch.data_directory);
         }
-        match self.network.watch_traffic() {
+        match self.network.watch_traffic().await? {
             Some(traffic) => self.fire_at_outputs(disks, traffic, recorder).await,
             None => self.fire_at_writes(disks, recorder).await,
         }

@@ -72,6 +72,9 @@ impl Wires {
             if settings.schedule.faults.iter().any(|timed| Injector::PacketQueue.supports(timed.fault.kind()))
             {
                 network.open_queue(settings.seed()).map_err(|why| RunError::Settings(why.to_string()))?;
+            } else if settings.schedule.has_rounds() {
+                // Rounds also work without the queue. They then drop the packets that it would hold.
+                let _ = network.open_queue(settings.seed());
             }
             return Ok(Self { addresses, peers, network: Arc::new(network) });
         }

@@ -2,18 +2,23 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::sync::Mutex;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 
 use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, Outcome};
 use ordalia_node::NodeId;
+use tokio::sync::mpsc;
 
 use super::queue::{PacketQueue, refused};
 use super::rules::QUEUED;
 use super::tools::run;
 use super::{PacketCounters, Path, Router, Rule, ShaperStats, address};
-use crate::network::Network;
+use crate::lock;
 use crate::network::packets::{
     PacketFaults, PacketRules, link, outcome, passed_packets, path, paths_of_clients,
 };
+use crate::network::{Network, Traffic};
 use crate::placement::LaunchSpec;
 use crate::target::BoxedFuture;
 
@@ -25,6 +30,10 @@ pub struct NamespaceNetwork {
     queue: Option<PacketQueue>,
     links: Vec<Link>,
     faults: PacketFaults,
+    /// The router's rules, for the paths that have ever had another one than [`Rule::Pass`].
+    rules: Mutex<BTreeMap<Path, Rule>>,
+    /// Whether the packets of all links go through the queue, which reports them.
+    is_watched: AtomicBool,
 }
 
 impl NamespaceNetwork {
@@ -37,7 +46,14 @@ impl NamespaceNetwork {
     pub fn enter(nodes: &[NodeId]) -> io::Result<Self> {
         let pairs = nodes.iter().flat_map(|&from| nodes.iter().map(move |&to| Link { from, to }));
         let links = pairs.filter(|link| link.from != link.to).collect();
-        Ok(Self { router: Router::enter(nodes)?, queue: None, links, faults: PacketFaults::default() })
+        Ok(Self {
+            router: Router::enter(nodes)?,
+            queue: None,
+            links,
+            faults: PacketFaults::default(),
+            rules: Mutex::default(),
+            is_watched: AtomicBool::new(false),
+        })
     }
 
     /// Opens the packet queue, which enables faults such as delay and duplication. The seed determines which
@@ -60,6 +76,14 @@ impl NamespaceNetwork {
     pub(crate) fn passes(&self, link: Link) -> bool {
         self.router.passes(link.from, link.to)
     }
+
+    fn rule(&self, path: &Path, state: LinkState) -> Rule {
+        let (Some(queue), Some(link)) = (&self.queue, link(path)) else { return Rule::new(state) };
+        if state.cut.is_none() && (self.is_watched.load(Relaxed) || queue.is_holding(link)) {
+            return Rule::Queue(state.loss);
+        }
+        Rule::new(state)
+    }
 }
 
 impl PacketRules for NamespaceNetwork {
@@ -71,9 +95,17 @@ impl PacketRules for NamespaceNetwork {
                     queue.set(link, state);
                 }
             }
-            self.router
-                .set(&Vec::from_iter(states.iter().map(|(path, state)| (*path, Rule::new(*state)))))
-                .await
+
+            // A change takes many milliseconds, which a round cannot spare.
+            let mut changes =
+                Vec::from_iter(states.iter().map(|(path, state)| (*path, self.rule(path, *state))));
+            changes.retain(|(path, rule)| rule != lock(&self.rules).get(path).unwrap_or(&Rule::Pass));
+            if changes.is_empty() {
+                return Ok(());
+            }
+            self.router.set(&changes).await?;
+            lock(&self.rules).extend(changes);
+            Ok(())
         })
     }
 
@@ -85,6 +117,10 @@ impl PacketRules for NamespaceNetwork {
         let of =
             |link: &Link| self.queue.as_ref().map_or(Ok(ShaperStats::default()), |queue| queue.shaped(*link));
         Box::pin(std::future::ready(links.iter().map(of).collect()))
+    }
+
+    fn holding_queue(&self) -> Option<&PacketQueue> {
+        self.queue.as_ref()
     }
 }
 
@@ -130,7 +166,23 @@ impl Network for NamespaceNetwork {
         Box::pin(passed_packets(self, &self.links))
     }
 
+    fn watch_traffic(&self) -> BoxedFuture<'_, io::Result<Option<mpsc::UnboundedReceiver<Traffic>>>> {
+        Box::pin(async {
+            let Some(queue) = &self.queue else { return Ok(None) };
+            self.is_watched.store(true, Relaxed);
+            self.faults.refresh(self, &Vec::from_iter(self.links.iter().map(path))).await?;
+            Ok(Some(queue.watch_traffic()))
+        })
+    }
+
     fn heal(&self) -> BoxedFuture<'_, ()> {
+        // A test packet blocks the thread of the queue, so it must not pass there.
+        self.is_watched.store(false, Relaxed);
+        if let Some(queue) = &self.queue {
+            for link in &self.links {
+                queue.hold(*link, None);
+            }
+        }
         let clear = Vec::from_iter(self.links.iter().map(|link| (path(link), LinkState::default())));
         // If nft fails, the links that stay cut are found by the test packets.
         Box::pin(async move { drop(self.set(&clear).await) })

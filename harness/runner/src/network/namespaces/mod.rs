@@ -8,7 +8,7 @@
 //! ```
 //!
 //! Using a router rather than a bridge lets a single nft transaction update all links, and allows packets to
-//! be rejected as well as dropped. As a consequence, multicast does not reach other nodes. Delayed and
+//! be rejected as well as dropped. As a consequence, multicast does not reach other nodes. Delayed, held and
 //! duplicated packets pass through a queue in this process.
 //!
 //! The namespaces are anonymous and are not mounted. Each is destroyed along with its last process or open
@@ -20,6 +20,7 @@
 //! between the nodes. Clients can then use ordinary sockets.
 
 pub(super) mod faults;
+mod hold;
 mod nfqueue;
 mod privileges;
 mod queue;

@@ -1,4 +1,4 @@
-//! Delays, reorders and duplicates packets in the router, or in the filter of a node. `tc netem` would need a module that many kernels lack.
+//! Delays, holds, reorders and duplicates packets in the router, or in the filter of a node. `tc netem` would need a module that many kernels lack.
 //!
 //! Only packets of links with such a fault come here. All others stay in the kernel.
 
@@ -10,16 +10,18 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use nix::libc;
-use ordalia_nemesis::{Link, LinkState, PacketAction, ShaperPacket, ShaperStats, TrafficShaper};
+use ordalia_nemesis::{CutMode, Link, LinkState, PacketAction, ShaperPacket, ShaperStats, TrafficShaper};
 use ordalia_node::NodeId;
 use socket2::{Domain, Protocol, Socket, Type};
-use tokio::sync::Notify;
+use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinHandle;
 use tokio::time::sleep_until;
 
+use super::hold::Hold;
 use super::nfqueue::{Packet, Queue};
 use super::segment;
 use crate::lock;
+use crate::network::Traffic;
 
 /// The queue of the network namespace in which this thread is. Dropping it closes the queue, and packets pass again.
 #[derive(Debug)]
@@ -31,6 +33,10 @@ pub(crate) struct PacketQueue {
 #[derive(Debug)]
 struct Shared {
     shapers: Mutex<BTreeMap<Link, TrafficShaper<Packet>>>,
+    /// The packets of a link come here after its shaper.
+    holds: Mutex<BTreeMap<Link, Hold>>,
+    /// Where the packets with data are reported.
+    watcher: OnceLock<mpsc::UnboundedSender<Traffic>>,
     seed: u64,
     /// The moment from which the shapers count their time.
     opened: Instant,
@@ -49,6 +55,8 @@ impl PacketQueue {
         copies.set_nonblocking(true)?;
         let shared = Arc::new(Shared {
             shapers: Mutex::default(),
+            holds: Mutex::default(),
+            watcher: OnceLock::new(),
             seed,
             opened: Instant::now(),
             nodes,
@@ -69,10 +77,37 @@ impl PacketQueue {
         self.shared.changed.notify_one();
     }
 
+    /// Holds the packets of a link in a mode for rounds, or lets them pass again.
+    pub(crate) fn hold(&self, link: Link, mode: Option<CutMode>) {
+        lock(&self.shared.holds).entry(link).or_default().set(mode, self.shared.opened.elapsed());
+        self.shared.changed.notify_one();
+    }
+
+    pub(crate) fn is_holding(&self, link: Link) -> bool {
+        lock(&self.shared.holds).get(&link).is_some_and(Hold::is_holding)
+    }
+
+    /// The number of packets that a link has held so far. Fails if the queue does not work any more.
+    pub(crate) fn held(&self, link: Link) -> io::Result<u64> {
+        self.check()?;
+        Ok(lock(&self.shared.holds).get(&link).map_or(0, |hold| hold.count))
+    }
+
+    /// Reports the data in all further packets of the queue. Only the first call has an effect.
+    pub(crate) fn watch_traffic(&self) -> mpsc::UnboundedReceiver<Traffic> {
+        let (sender, receiver) = mpsc::unbounded_channel();
+        self.shared.watcher.get_or_init(|| sender);
+        receiver
+    }
+
     /// The packets of a link that were affected so far. Fails if the queue does not work any more.
     pub(crate) fn shaped(&self, link: Link) -> io::Result<ShaperStats> {
-        let shaped = self.shared.with_shaper(link, |shaper, _| shaper.shaped());
-        self.shared.failure.get().map_or(Ok(shaped), |why| Err(io::Error::other(why.clone())))
+        self.check()?;
+        Ok(self.shared.with_shaper(link, |shaper, _| shaper.shaped()))
+    }
+
+    fn check(&self) -> io::Result<()> {
+        self.shared.failure.get().map_or(Ok(()), |why| Err(io::Error::other(why.clone())))
     }
 }
 
@@ -91,7 +126,10 @@ impl Shared {
                 packet = queue.receive(&mut buffer) => {
                     let packet = packet?;
                     match self.link(&packet.bytes) {
-                        Some(link) => self.with_shaper(link, |shaper, now| shaper.offer(packet, now)),
+                        Some(link) => {
+                            self.report(&packet, Traffic::Sent(link.from));
+                            self.with_shaper(link, |shaper, now| shaper.offer(packet, now));
+                        }
                         None => queue.decide(packet.id, true)?,
                     }
                 }
@@ -117,18 +155,37 @@ impl Shared {
 
     /// Does all that is due, and returns the time of the next action.
     fn act(&self, queue: &Queue, copies: &Socket) -> io::Result<Option<Instant>> {
-        let mut shapers = lock(&self.shapers);
-        for shaper in shapers.values_mut() {
-            while let Some(release) = shaper.take_due(self.opened.elapsed()) {
-                match release {
-                    PacketAction::Pass(packet) => queue.decide(packet.id, true)?,
+        let now = self.opened.elapsed();
+        let mut holds = lock(&self.holds);
+        let mut times = Vec::new();
+        for (link, shaper) in lock(&self.shapers).iter_mut() {
+            let hold = holds.entry(*link).or_default();
+            while let Some(action) = shaper.take_due(now) {
+                hold.offer(action);
+            }
+            for action in hold.take_due(now) {
+                match action {
+                    PacketAction::Pass(packet) => {
+                        self.report(&packet, Traffic::Received(link.to));
+                        queue.decide(packet.id, true)?;
+                    }
                     PacketAction::Drop(packet) => queue.decide(packet.id, false)?,
                     PacketAction::Copy(packet) => send_copy(copies, &packet.bytes)?,
                 }
             }
+            times.extend(shaper.next_time().into_iter().chain(hold.next_time()));
         }
-        let next_time = shapers.values().filter_map(TrafficShaper::next_time).min();
-        Ok(next_time.map(|time| self.opened + time))
+        Ok(times.into_iter().min().map(|time| self.opened + time))
+    }
+
+    /// Tells the watcher about a packet, unless it is only TCP's own.
+    fn report(&self, packet: &Packet, traffic: Traffic) {
+        if let Some(watcher) = self.watcher.get()
+            && (packet.stream_bytes() > 0 || segment::flow(&packet.bytes).is_none())
+        {
+            // The watcher leaves at the end of the load.
+            let _ = watcher.send(traffic);
+        }
     }
 }
 
@@ -137,9 +194,8 @@ impl ShaperPacket for Packet {
         self.bytes.len()
     }
 
-    /// A fragment has the flag "more fragments" or an offset in its IPv4 header.
     fn is_fragment(&self) -> bool {
-        self.bytes.get(6..8).is_none_or(|field| field[0] & 0x3f != 0 || field[1] != 0)
+        segment::is_fragment(&self.bytes)
     }
 
     fn stream_bytes(&self) -> usize {

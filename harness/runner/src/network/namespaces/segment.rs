@@ -1,4 +1,4 @@
-//! Shortens TCP segments in IPv4 packets. The header layouts are specified in RFC 791 and RFC 9293.
+//! Shortens TCP segments in IPv4 packets, and resets their connections. The header layouts are specified in RFC 791 and RFC 9293.
 
 use internet_checksum::Checksum;
 
@@ -6,6 +6,52 @@ const PROTOCOL_TCP: u8 = 6;
 const MIN_HEADER_BYTES: usize = 20;
 /// The flags ACK and PSH. A segment with others, such as FIN, is left whole.
 const DATA_FLAGS: u8 = 0x18;
+const FLAG_RST: u8 = 0x04;
+
+/// One direction of a TCP connection: the addresses of the sender and the receiver, and their ports.
+pub(super) type Flow = ([u8; 8], [u8; 4]);
+
+/// Returns the fixed part of a packet's TCP header. `None` for other protocols and for fragments.
+fn tcp_header(packet: &[u8]) -> Option<&[u8; MIN_HEADER_BYTES]> {
+    let ip = packet.first_chunk::<MIN_HEADER_BYTES>()?;
+    if ip[9] != PROTOCOL_TCP || is_fragment(packet) {
+        return None;
+    }
+    packet.get(usize::from(ip[0] & 0x0f) * 4..)?.first_chunk()
+}
+
+/// A fragment has the flag "more fragments" or an offset in its IPv4 header.
+pub(super) fn is_fragment(packet: &[u8]) -> bool {
+    packet.get(6..8).is_none_or(|field| field[0] & 0x3f != 0 || field[1] != 0)
+}
+
+/// Returns the flow of a TCP segment, or `None` for any other packet.
+pub(super) fn flow(packet: &[u8]) -> Option<Flow> {
+    let ports = *tcp_header(packet)?.first_chunk()?;
+    Some((*packet[12..].first_chunk()?, ports))
+}
+
+/// Returns the packet that resets a segment's connection at its receiver, which must be waiting for that segment.
+pub(super) fn reset_of_receiver(packet: &[u8]) -> Option<Vec<u8>> {
+    let sequence = &tcp_header(packet)?[4..8];
+    reset(flow(packet)?, sequence)
+}
+
+/// Returns the packet that resets a segment's connection at its sender, which must not have received anything since.
+pub(super) fn reset_of_sender(packet: &[u8]) -> Option<Vec<u8>> {
+    let acknowledgement = &tcp_header(packet)?[8..12];
+    let (mut addresses, mut ports) = flow(packet)?;
+    addresses.rotate_left(4);
+    ports.rotate_left(2);
+    reset((addresses, ports), acknowledgement)
+}
+
+/// TCP ignores a reset unless it has exactly the next sequence number (RFC 5961, section 3).
+fn reset((addresses, ports): Flow, sequence: &[u8]) -> Option<Vec<u8>> {
+    let ip = [0x45, 0, 0, 0, 0, 0, 0, 0, 64, PROTOCOL_TCP, 0, 0];
+    let rest = [0, 0, 0, 0, 0x50, FLAG_RST, 0, 0, 0, 0, 0, 0];
+    with_checksum([&ip[..], &addresses, &ports, sequence, &rest].concat(), MIN_HEADER_BYTES)
+}
 
 /// The offsets of the TCP header and of the payload. `None` unless the packet is a plain data segment.
 pub(super) fn offsets(packet: &[u8]) -> Option<(usize, usize)> {
@@ -20,7 +66,11 @@ pub(super) fn offsets(packet: &[u8]) -> Option<(usize, usize)> {
 /// The packet with only the first `length` bytes of its payload. A raw socket fills in the IP length and checksum.
 pub(super) fn truncated(packet: &[u8], length: usize) -> Option<Vec<u8>> {
     let (tcp, payload) = offsets(packet)?;
-    let mut packet = packet.get(..payload + length)?.to_vec();
+    with_checksum(packet.get(..payload + length)?.to_vec(), tcp)
+}
+
+/// Updates the checksum of the TCP header at the offset `tcp`.
+fn with_checksum(mut packet: Vec<u8>, tcp: usize) -> Option<Vec<u8>> {
     let checksum_field = tcp + 16..tcp + 18;
     packet[checksum_field.clone()].fill(0);
 
@@ -51,6 +101,14 @@ mod tests {
         let short = truncated(&packet(DATA_FLAGS), 3).unwrap();
         assert_eq!(short[40..], [1, 2, 3]);
         assert_eq!(short[36..38], (!sum).to_be_bytes());
+    }
+
+    #[test]
+    fn a_sender_is_reset_from_the_other_end_with_the_number_that_it_expects() {
+        let mut segment = packet(DATA_FLAGS);
+        segment[28..32].copy_from_slice(&[9, 8, 7, 6]);
+        let reset = reset_of_sender(&segment).unwrap();
+        assert_eq!(reset[12..28], [10, 0, 0, 2, 10, 0, 0, 1, 0, 2, 0, 1, 9, 8, 7, 6]);
     }
 
     #[test]

@@ -232,8 +232,8 @@ impl Network for ProxyNetwork {
         Box::pin(std::future::ready(links.map(|link| (link, self.counters(link).delivered_bytes)).collect()))
     }
 
-    fn watch_traffic(&self) -> Option<mpsc::UnboundedReceiver<Traffic>> {
-        Some(self.proxies.watch_traffic())
+    fn watch_traffic(&self) -> BoxedFuture<'_, std::io::Result<Option<mpsc::UnboundedReceiver<Traffic>>>> {
+        Box::pin(async { Ok(Some(self.proxies.watch_traffic())) })
     }
 
     fn take_forwarded(&self) -> Vec<ForwardedData> {
