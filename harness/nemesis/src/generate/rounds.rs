@@ -32,7 +32,7 @@ const LATENCY_MS: (u64, u64) = (3, 20);
 /// The number of operations that a leader gets if it is in the majority.
 const LED_REQUESTS: u64 = 3;
 /// The numbers of operations that a leader may get if it is not. The larger one exceeds the batches of many systems.
-const BACKLOGS: [u64; 3] = [3, 18, 18];
+const BACKLOGS: [u64; 3] = [3, 24, 24];
 
 /// The probabilities of the features of a round, in percent. Each series has its own, because one feature can undo what another
 /// prepares (Groce et al., *Swarm Testing*, 2012).
@@ -81,7 +81,7 @@ impl Odds {
         }
         Self {
             depose: rng.pick(&[50, 30, 95]),
-            backlog: rng.pick(&[40, 10, 90]),
+            backlog: rng.pick(&[60, 10, 90]),
             crash: rng.pick(&[50, 0, 90]),
             tear: rng.pick(&[40, 0, 90]),
             pause: rng.pick(&[15, 0, 0, 80]),
@@ -146,7 +146,9 @@ impl<'a> RoundBouts<'a> {
             until =
                 HealTrigger { delay_ms: 2 * self.latency_ms(), ..HealTrigger::new(TimedFault::ACKNOWLEDGED) };
         }
-        let has_elected = needs_election && (until.trigger != TimedFault::DISK_WRITE || until.count > 1);
+        // The first disk write of an election is a vote, which elects nobody unless it still arrives.
+        let ends_at_vote = until == HealTrigger::new(TimedFault::DISK_WRITE);
+        let has_elected = needs_election && !ends_at_vote;
 
         let mode = self.cut_mode(odds);
         let requests = self.requests(needs_election, odds);

@@ -41,10 +41,10 @@ const STORAGE_LOAD: LoadProfile =
 
 /// A round adds the requests that it needs, and must find a free client for each of them.
 const ROUNDS_LOAD: LoadProfile = LoadProfile {
-    clients_per_node: &[24],
+    clients_per_node: &[30],
     keys: &[2],
     client_timeouts_ms: &[500],
-    rates: &[60],
+    rates: &[40],
     burst_periods: &[],
     ..CROWD_LOAD
 };
