@@ -155,11 +155,14 @@ fn dense(allowed: &Allowed<'_>, slowest: Option<Duration>) -> Vec<Scenario> {
     if !fails_over && allowed.nodes > 1 {
         weight *= 2;
     }
+    let has_rounds = fails_over && !is_slow && allowed.has(Preset::Rounds.name());
     let presets = [
-        (Preset::Rounds, Focus::Protocol, fails_over && !is_slow, 4 * weight),
-        (Preset::Churn, Focus::Protocol, true, weight),
+        (Preset::Rounds, Focus::Protocol, has_rounds, 4 * weight),
+        (Preset::Churn, Focus::Protocol, !has_rounds, weight),
         (Preset::Blackouts, Focus::DenseStorage, !is_slow, weight),
         (Preset::CrashPoints, Focus::DenseStorage, true, weight),
+        // Rounds find most of the same bugs, so the disks come first.
+        (Preset::Churn, Focus::Protocol, has_rounds, weight),
         (Preset::SplitChange, Focus::Protocol, true, 1),
         (Preset::Triggers, Focus::Protocol, true, 1),
     ];
