@@ -38,6 +38,8 @@ pub(crate) struct Loaded {
     pub windows: Vec<FaultWindow>,
     /// The rounds that have begun, by series.
     pub rounds: Vec<Vec<PlayedRound>>,
+    /// The numbers of the faults that belong to a series of rounds.
+    pub faults_in_rounds: Vec<u64>,
     /// The records of the faults, in time order.
     pub faults: Vec<FaultRecord>,
     /// The status samples that show a change of a node, and the last ones, in time order.
@@ -107,6 +109,8 @@ impl Loaded {
         {
             let played =
                 schedule.series().into_iter().map(|series| schedule.played_rounds(&series, &loaded.faults));
+            let in_rounds = schedule.faults.iter().filter(|timed| timed.round.is_some());
+            loaded.faults_in_rounds = in_rounds.map(|timed| timed.id).collect();
             loaded.rounds = played.filter(|rounds| !rounds.is_empty()).collect();
         }
         loaded.status = loaded.read_lines(&run.status(), status::changes);

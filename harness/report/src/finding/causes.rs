@@ -106,10 +106,13 @@ impl<'a> Explanation<'a> {
         // Each round builds on the previous ones, so no single fault of them is a better suspect than another.
         if let [first, ..] = self.suspected_rounds() {
             let rounds = format::many(self.suspected_rounds().len(), "round");
-            return format!(
-                "Suspected: {rounds} of partitions, from {} on.",
-                self.loaded.moment(first.start_ns)
-            );
+            let start = self.loaded.moment(first.start_ns);
+            let mut text = format!("Suspected: {rounds} of partitions, from {start} on.");
+            let ranked = self.suspects().rank(self.finding, &self.core);
+            if let Some(other) = ranked.iter().find(|fault| !self.loaded.faults_in_rounds.contains(&fault.fault)) {
+                text += &format!(" Another suspect: {}.", self.describe(other));
+            }
+            return format::one_line(&text);
         }
         let mut faults = self.faults();
         let Some(&first) = faults.first() else { return self.no_cause() };
