@@ -219,7 +219,7 @@ impl<'a> RealTrials<'a> {
         }
         Ok(match not_valid(verdict).first() {
             None => Outcome::Passed,
-            Some(_) if lacks_only_failovers(verdict) => Outcome::Passed,
+            Some(_) if lacks_only_events(verdict) => Outcome::Passed,
             Some(worst) if worst.verdict == Verdict::Invalid => Outcome::Undecided(format!(
                 "{} reported a different finding, in {}",
                 worst.checker,
@@ -235,12 +235,16 @@ impl<'a> RealTrials<'a> {
     }
 }
 
-/// Whether a run would be valid if it had had a failover. Shrinking only asks whether the finding recurs, so it needs none.
-fn lacks_only_failovers(verdict: &TestVerdict) -> bool {
+/// Whether a run would be valid if it had had a failover, and the events of its rounds. Shrinking only asks whether the finding
+/// recurs, so it needs neither.
+fn lacks_only_events(verdict: &TestVerdict) -> bool {
     let Some(coverage) = Coverage::from_verdict(verdict) else { return false };
     coverage.is_thin
         && coverage.unmet().all(|entry| {
-            matches!(entry.requirement, Requirement::Failover { .. } | Requirement::DueFailovers)
+            matches!(
+                entry.requirement,
+                Requirement::Failover { .. } | Requirement::DueFailovers | Requirement::RoundEvent(_)
+            )
         })
 }
 
