@@ -109,7 +109,9 @@ impl<'a> Explanation<'a> {
             let start = self.loaded.moment(first.start_ns);
             let mut text = format!("Suspected: {rounds} of partitions, from {start} on.");
             let ranked = self.suspects().rank(self.finding, &self.core);
-            if let Some(other) = ranked.iter().find(|fault| !self.loaded.faults_in_rounds.contains(&fault.fault)) {
+            if let Some(other) =
+                ranked.iter().find(|fault| !self.loaded.faults_in_rounds.contains(&fault.fault))
+            {
                 text += &format!(" Another suspect: {}.", self.describe(other));
             }
             return format::one_line(&text);

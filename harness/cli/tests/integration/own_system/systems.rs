@@ -120,6 +120,23 @@ fn etcd_replaces_a_member_during_a_partition() {
     assert_eq!(status, 0, "{said}");
 }
 
+#[needs("namespaces etcd etcdctl iptables-nft")]
+#[test]
+fn the_router_holds_the_packets_of_a_round() {
+    let home = Home::new();
+    let round = |node, mode| {
+        format!(
+            "[[step]]\nround = 'next'\nleader = 'n1'\nfault = 'partition'\nnodes = ['{node}']\nmode = '{mode}'\n\
+             until = 'disk-write'\nuntil-count = 6\nfor = '20s'\n"
+        )
+    };
+    let script = round("n2", "discard") + &round("n3", "abandon");
+    fs::write(home.directory.path().join("rounds.toml"), script).unwrap();
+    let (status, said) = home.run("run etcd --schedule rounds.toml -r 100 --seed 1");
+    assert_eq!(status, 0, "{said}");
+    assert_eq!(home.faults().matches("packets_held").count(), 2, "{}", home.faults());
+}
+
 /// The leader's own reads can be stale despite a sync; `targets/systems/README.md` has that finding.
 #[needs("namespaces java /usr/share/java/zookeeper.jar")]
 #[nightly]
