@@ -43,6 +43,6 @@ pub use evidence::{
 pub use run::{
     ASSERTIONS, CLIENTS, CONTROLLER_STALLED, ClientExceptions, FailingOperationTypes, FaultLimitations,
     JUDGEMENTS, LIVENESS, NO_PRELOAD, REQUIRED_AVAILABILITY, RESPONSES, RecordedRun, STATUS, STORE_FULL,
-    StatusCheckCaveats, SuspectFaults, find_shortfall, judge, judge_claim, judge_directory,
+    StatusCheckCaveats, SuspectFaults, find_outage, find_shortfall, judge, judge_claim, judge_directory,
     withdraw_unconverged,
 };

@@ -175,7 +175,7 @@ impl<'a> FaultEvidence<'a> {
     /// Says why a trigger has ended no round, and what to change.
     pub fn advise_on_rounds(&self, trigger: &str) -> String {
         let change = if self.run.schedule.seed.is_some() {
-            "if a bare majority needs longer to take over, increase --failover-time"
+            "increase --rate, or --failover-time if a bare majority needs longer to take over"
         } else {
             "increase their `for`, or choose another `until`"
         };

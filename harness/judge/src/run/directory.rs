@@ -6,16 +6,19 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 
-use ordalia_history::verdict::{Budget, Checker, EvidenceFile, Judgement, OperationSource, VerdictCriteria};
+use ordalia_history::verdict::{
+    Budget, Checker, EvidenceFile, Finding, Judgement, OperationSource, Verdict, VerdictCriteria,
+};
 use ordalia_nemesis::Schedule;
 use ordalia_store::record::JudgeError;
 
 use super::online::follow;
+use super::outages::judge_outages;
 use super::recorded::Replayed;
 use super::status::StatusJudge;
 use super::{STATUS, conclude, judge_claim};
 use crate::coverage::{self, LeaderChanges};
-use crate::{CoverageShortfall, RunVerdict, Stats};
+use crate::{CoverageShortfall, LIVENESS, RunVerdict, Stats};
 use ordalia_store::record::write_whole;
 use ordalia_store::record::{
     RecordError, RunDirectory, RunInfo, StoredHistory, each_json_line, merge_node_events, read_fault_records,
@@ -105,6 +108,24 @@ pub fn find_shortfall(
     }
     let coverage = coverage::measure(&run, &changes.found, criteria, &BTreeMap::new(), operations);
     Ok(coverage::shortfall(&run, &changes.found, &coverage))
+}
+
+/// Reads the records of a test that is still in its load phase, and returns the violation of liveness that a failed wait for
+/// the recovery has shown, if there is one.
+///
+/// # Errors
+/// Fails if a record cannot be read.
+pub fn find_outage(
+    directory: &RunDirectory,
+    info: &RunInfo,
+    schedule: &Schedule,
+) -> Result<Option<Finding>, JudgeError> {
+    let faults = read_fault_records(&directory.faults())?;
+    let history = StoredHistory::open(&directory.history())?;
+    let run = Replayed { info, schedule, faults: &faults, history: &history, is_torn: false };
+    let mut judgement = Judgement::new(Verdict::Valid);
+    judge_outages(&run, &mut judgement);
+    Ok(judgement.with_property(LIVENESS).findings.pop())
 }
 
 /// Checks a history without loading it, if it is not in memory yet and the checker can do that.

@@ -31,7 +31,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub use blame::{CONTROLLER_STALLED, withdraw_unconverged};
 pub use capacity::STORE_FULL;
 pub use clients::ClientExceptions;
-pub use directory::{find_shortfall, judge_directory};
+pub use directory::{find_outage, find_shortfall, judge_directory};
 pub use faults::FaultLimitations;
 use final_phase::FinalPhase;
 pub(crate) use final_phase::{advise_on_unread, required_reads};

@@ -24,22 +24,26 @@ pub(super) fn judge_outages(run: &Replayed<'_>, judgement: &mut Judgement) {
     if run.info.simulated || run.schedule.seed.is_none() || run.info.workload == Programs::WORKLOAD {
         return;
     }
+    let limit_ns = run.info.liveness_ms().saturating_mul(1_000_000);
     for record in run.faults {
         let Ok(wait) = RecoveryWaitOutcome::deserialize(&record.evidence) else { continue };
         if wait.has_recovered {
             continue;
         }
-        let Some(quiet_ns) = long_quiet_before(run, wait.waited_until_ns) else { continue };
-        if let Some(writes) = unserved_writes(run.history, &quiet_ns, None) {
-            return judgement.broken("outage", writes.explain("no write was served", &quiet_ns));
+        let Some(quiet_ns) = quiet_before(&run.history.faults(), wait.waited_until_ns) else { continue };
+        if was_stalled(run, &quiet_ns) {
+            continue;
+        }
+        if let Some(writes) = unserved_writes(run.history, &quiet_ns, limit_ns, None) {
+            return judgement.broken("outage", writes.explain("no write was served"));
         }
 
         // Only a series of rounds waits for every node.
         let timed = run.schedule.faults.get(record.fault as usize);
         if timed.is_some_and(|timed| timed.round.is_some()) {
             for node in usual_writers(run) {
-                if let Some(writes) = unserved_writes(run.history, &quiet_ns, Some(&node)) {
-                    let why = writes.explain(&format!("{node} served no write"), &quiet_ns);
+                if let Some(writes) = unserved_writes(run.history, &quiet_ns, limit_ns, Some(&node)) {
+                    let why = writes.explain(&format!("{node} served no write"));
                     return judgement.broken("node-outage", why);
                 }
             }
@@ -47,14 +51,10 @@ pub(super) fn judge_outages(run: &Replayed<'_>, judgement: &mut Judgement) {
     }
 }
 
-/// Returns the time without faults that ends at `end_ns`, if the cluster has had the whole liveness limit in it.
-fn long_quiet_before(run: &Replayed<'_>, end_ns: u64) -> Option<Range<u64>> {
-    let quiet_ns = quiet_before(&run.history.faults(), end_ns)?;
-    let length_ns = quiet_ns.end.saturating_sub(quiet_ns.start);
-    let limit_ns = run.info.liveness_ms().saturating_mul(1_000_000);
-    // If the controller was stalled for a considerable part of that time, the nodes probably were too.
-    let stalled_ns = run.info.stalled_ns(Interval { start_ns: quiet_ns.start, end_ns: quiet_ns.end });
-    (length_ns >= limit_ns && stalled_ns < length_ns / 4).then_some(quiet_ns)
+/// Whether the controller was stalled for a considerable part of a period. The nodes then probably were too.
+fn was_stalled(run: &Replayed<'_>, period_ns: &Range<u64>) -> bool {
+    let stalled_ns = run.info.stalled_ns(Interval { start_ns: period_ns.start, end_ns: period_ns.end });
+    stalled_ns >= period_ns.end.saturating_sub(period_ns.start) / 4
 }
 
 /// Returns the nodes that serve clients, if each of them acknowledged a write before the first fault. Otherwise only some
@@ -85,49 +85,61 @@ fn quiet_before(faults: &[FaultWindow], end_ns: u64) -> Option<Range<u64>> {
     Some(healed_ns?..end_ns)
 }
 
-/// Writes that have all failed.
+/// Consecutive writes that have all failed.
 struct UnservedWrites {
+    /// From the invocation of the latest served write, or else from the heal, to the end of the wait.
+    period_ns: Range<u64>,
     count: usize,
     last: Operation,
 }
 
 impl UnservedWrites {
     /// Completes the sentence that begins with `what`.
-    fn explain(&self, what: &str, quiet_ns: &Range<u64>) -> Message {
+    fn explain(&self, what: &str) -> Message {
         let error = self.last.error.as_ref().map(ToString::to_string).unwrap_or_default();
         let error = shorten(&one_line(&error), ERROR_LENGTH);
         let attempts = many(self.count, "attempt");
         message!(
-            "{what} in the {} after the fault that was healed at {}, although no other fault was active: \
-             {attempts} failed, and the last was the {} ({error})",
-            span(quiet_ns.end - quiet_ns.start),
-            at(quiet_ns.start),
+            "{what} in the {} after {}, although all faults were healed by then: {attempts} failed, and the \
+             last was the {} ({error})",
+            span(self.period_ns.end - self.period_ns.start),
+            at(self.period_ns.start),
             describe(&self.last)
         )
     }
 }
 
-/// Returns the writes within a period, at one node or at all, if there were enough and the nodes failed all of them.
+/// Returns the writes at the end of a period, at one node or at all, if enough of them have failed for `limit_ns`. A write
+/// that was in flight at the heal may still have been served before that.
 fn unserved_writes(
     history: &dyn OperationSource,
-    period_ns: &Range<u64>,
+    quiet_ns: &Range<u64>,
+    limit_ns: u64,
     node: Option<&str>,
 ) -> Option<UnservedWrites> {
+    let mut period_ns = quiet_ns.clone();
     let mut last = None;
     let mut count = 0;
-    let mut is_excused = false;
+    let mut has_broken_client = false;
     history.each_of_clients(&mut |operation| {
-        let has_ended_within = operation.completed_ns.is_some_and(|time_ns| period_ns.contains(&time_ns));
+        let has_ended_within = operation.completed_ns.is_some_and(|time_ns| quiet_ns.contains(&time_ns));
         let is_at_node = node.is_none() || operation.node.as_deref() == node;
-        if has_ended_within && is_at_node && !only_reads(&operation.f, &operation.input) {
-            let client_errors = [CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTION];
-            is_excused |=
-                operation.received_response() || client_errors.iter().any(|kind| operation.has_error(kind));
+        if !has_ended_within || !is_at_node || only_reads(&operation.f, &operation.input) {
+            return;
+        }
+        let client_errors = [CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTION];
+        has_broken_client |= client_errors.iter().any(|kind| operation.has_error(kind));
+        if operation.received_response() {
+            period_ns.start = period_ns.start.max(operation.invoked_ns);
+            count = 0;
+        } else {
             last = Some(operation.clone());
             count += 1;
         }
     });
-    (!is_excused && count >= MIN_ATTEMPTS).then_some(UnservedWrites { count, last: last? })
+    let is_outage =
+        !has_broken_client && count >= MIN_ATTEMPTS && period_ns.end - period_ns.start >= limit_ns;
+    is_outage.then_some(UnservedWrites { period_ns, count, last: last? })
 }
 
 #[cfg(test)]
@@ -147,7 +159,7 @@ mod tests {
                 events.push(serde_json::from_value(event).unwrap());
             }
         }
-        unserved_writes(&History::new(events).unwrap(), &(0..100), None).is_some()
+        unserved_writes(&History::new(events).unwrap(), &(0..100), 95, None).is_some()
     }
 
     #[test]
@@ -159,6 +171,16 @@ mod tests {
     #[test]
     fn one_served_write_disproves_an_outage() {
         assert!(!is_outage(&["timeout", "timeout", "timeout", "", "timeout", "timeout", "timeout"]));
+    }
+
+    #[test]
+    fn a_write_that_is_served_just_after_the_heal_does_not_disprove_an_outage() {
+        assert!(is_outage(&["", "timeout", "timeout", "timeout", "timeout", "timeout"]));
+    }
+
+    #[test]
+    fn failures_after_a_later_served_write_are_too_brief() {
+        assert!(!is_outage(&["", "", "", "", "timeout", "timeout", "timeout", "timeout", "timeout"]));
     }
 
     #[test]

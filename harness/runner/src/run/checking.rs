@@ -7,7 +7,7 @@ use ordalia_history::verdict::Finding;
 
 use super::Test;
 use crate::live_check::{self, Effort};
-use crate::{LiveCheck, RunError};
+use crate::{LiveCheck, Recorder, RunError};
 
 /// The operations in this time after a violation show whether a write was lost or a read was stale.
 const LOAD_AFTER_VIOLATION: Duration = Duration::from_secs(1);
@@ -30,6 +30,15 @@ impl Test<'_> {
         let started = live_check::start(checkers, history, plan.budget(), effort);
         self.live_check = started.map_err(RunError::system("cannot start the live check"))?;
         Ok(())
+    }
+
+    /// Asks the judge whether the records so far prove an outage. If they cannot be read, the final verdict reports that.
+    pub(super) async fn find_outage(&self, recorder: &Recorder) -> std::io::Result<Option<Finding>> {
+        recorder.flush()?;
+        let (directory, info, schedule) = (self.directory.clone(), self.info.clone(), self.schedule.clone());
+        let found =
+            tokio::task::spawn_blocking(move || ordalia_judge::find_outage(&directory, &info, &schedule));
+        Ok(found.await?.unwrap_or_default())
     }
 
     /// The latest state of the live check, if one was started.

@@ -70,8 +70,8 @@ struct Test<'a> {
     live_check: Option<watch::Receiver<LiveCheck>>,
     /// Becomes true when each scheduled fault has been undone.
     has_healed: watch::Sender<bool>,
-    /// Becomes true if the test must wrap up because the cluster has not recovered from a series of rounds.
-    has_failed_audit: watch::Sender<bool>,
+    /// The violation of liveness that an audit has shown. The test then wraps up, as after one that the live check has found.
+    outage: watch::Sender<Option<Finding>>,
 }
 
 /// Runs one test against real processes and records it. To obtain the verdict, call
@@ -121,7 +121,7 @@ pub async fn run_test(
         interrupt,
         live_check: None,
         has_healed: watch::Sender::default(),
-        has_failed_audit: watch::Sender::default(),
+        outage: watch::Sender::default(),
     };
     let outcome = test.run().await;
     if let Err(error) = &outcome {
@@ -254,7 +254,8 @@ impl Test<'_> {
 
         // An error of the phases is returned only at the end, so that the nodes are still stopped and the record is completed.
         let outcome = self.run_phases(world, clients, &recorder, &preloaded).await;
-        self.info.live_violation = self.live_check.take().and_then(|check| check.borrow().violation.clone());
+        let violation = self.live_check.take().and_then(|check| check.borrow().violation.clone());
+        self.info.live_violation = violation.or(self.outage.send_replace(None));
         if let Some(stalls) = stalls {
             stalls.finish(&mut self.info);
         }

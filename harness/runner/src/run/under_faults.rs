@@ -191,8 +191,11 @@ impl Test<'_> {
         ending: &Ending,
     ) -> std::io::Result<()> {
         driver.run(ending.stop_faults.subscribe()).await?;
-        if driver.has_failed_audit.get() && self.settings.plan.fail_fast {
-            self.has_failed_audit.send_replace(true);
+        if driver.has_failed_audit.get()
+            && self.settings.plan.fail_fast
+            && let Some(outage) = self.find_outage(recorder).await?
+        {
+            self.outage.send_replace(Some(outage));
             ending.end_load.send_replace(true);
             return Ok(());
         }

@@ -47,9 +47,9 @@ impl Test<'_> {
             sleep(AFTER_VIOLATION).await;
             Some(())
         };
-        let mut has_failed_audit = self.has_failed_audit.subscribe();
-        let after_failed_audit = async move {
-            has_failed_audit.wait_for(|has_failed| *has_failed).await.ok()?;
+        let mut outage = self.outage.subscribe();
+        let after_outage = async move {
+            outage.wait_for(Option::is_some).await.ok()?;
             sleep(AFTER_VIOLATION).await;
             Some(())
         };
@@ -58,7 +58,7 @@ impl Test<'_> {
                 biased;
                 () = after_interrupt => {}
                 Some(()) = after_violation => {}
-                Some(()) = after_failed_audit => {}
+                Some(()) = after_outage => {}
             }
             // The sender outlives the phases.
             let _ = has_healed.wait_for(|has_healed| *has_healed || !must_heal).await;
