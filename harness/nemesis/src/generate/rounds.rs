@@ -75,10 +75,18 @@ impl Odds {
         election: 100,
     };
 
+    /// Every held message arrives in a later round. No node restarts, which would make it forget what the message refers to.
+    const LATE_MESSAGES: Self = Self { depose: 50, backlog: 30, late: 100, election: 0, ..Self::SHORT_TERMS };
+
     fn sample(rng: &mut Rng) -> Self {
-        if rng.one_in(6) {
-            return Self::SHORT_TERMS;
+        match rng.index(6) {
+            0 => Self::SHORT_TERMS,
+            1 => Self::LATE_MESSAGES,
+            _ => Self::independent(rng),
         }
+    }
+
+    fn independent(rng: &mut Rng) -> Self {
         Self {
             depose: rng.pick(&[50, 30, 95]),
             backlog: rng.pick(&[60, 10, 90]),
