@@ -39,12 +39,13 @@ const CROWD_LOAD: LoadProfile = LoadProfile {
 const STORAGE_LOAD: LoadProfile =
     LoadProfile { clients_per_node: &[4], keys: &[4], rates: &[500], ..HOT_LOAD };
 
-/// A round adds the requests that it needs, and must find a free client for each of them.
+/// A round adds the requests that it needs, and must find a free client for each of them. Only at the high rate does an excluded
+/// node fall behind a snapshot.
 const ROUNDS_LOAD: LoadProfile = LoadProfile {
     clients_per_node: &[30],
     keys: &[2],
     client_timeouts_ms: &[500],
-    rates: &[40],
+    rates: &[40, 40, 300],
     burst_periods: &[],
     ..CROWD_LOAD
 };
