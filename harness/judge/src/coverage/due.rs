@@ -64,7 +64,10 @@ impl FailoverEvidence<'_> {
         disturbances: &Disturbances,
     ) -> Option<FailoverAttempt> {
         // The quorum of a round may still be restarting, or repairing what earlier rounds have left.
-        let cause = fault.timed.outage().filter(|_| fault.timed.round.is_none())?;
+        if fault.timed.round.is_some() {
+            return None;
+        }
+        let cause = fault.timed.outage()?;
         let node = match suspect {
             PossibleLeader::Leader(electing) => self.leadership.leader_at(fault.window.start_ns, electing)?,
             PossibleLeader::Node(node) => *node,

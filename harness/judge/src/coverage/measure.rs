@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ordalia_history::FaultEffect;
 use ordalia_history::verdict::{Judgement, Verdict, VerdictCriteria};
-use ordalia_nemesis::{CrashPointHit, FaultKind, PossibleLeader};
+use ordalia_nemesis::{CrashPointHit, FaultKind, Outage, PossibleLeader};
 use ordalia_store::record::{RunInfo, StateHash};
 
 use super::attempts::{advise_on_miss, unresolved_misses};
@@ -137,20 +137,7 @@ impl Evidence<'_> {
                 entry.has_failed =
                     !entry.is_met() && self.faults.lacked_recovery(id) && !info.was_overloaded();
             }
-            Requirement::Failover { group, cause } => {
-                let mut suspects = PossibleLeader::all(&info.all_groups(), group.as_deref());
-                let counts = suspects.iter().map(|suspect| self.failovers.count(suspect, cause));
-                entry.observed = counts.min().unwrap_or(0);
-                if may_name_leader(info, self.run.schedule)
-                    && suspects.iter().any(|suspect| self.failovers.was_due(self.run.schedule, suspect))
-                {
-                    entry.need = RequirementScope::Run;
-                }
-                if entry.need != RequirementScope::Optional {
-                    suspects.retain(|suspect| self.failovers.count(suspect, cause) == 0);
-                    entry.record(entry.observed, || self.failovers.advise(&suspects, cause));
-                }
-            }
+            Requirement::Failover { group, cause } => self.record_failover(entry, group.as_deref(), cause),
             Requirement::Claim(_) => self.record_claim(entry),
             Requirement::FinalRead(node) => {
                 for reads in required_reads(info).filter(|reads| reads.name == node) {
@@ -202,6 +189,22 @@ impl Evidence<'_> {
             | Requirement::Seeds
             | Requirement::Completion
             | Requirement::CoveragePoints => {}
+        }
+    }
+
+    fn record_failover(&self, entry: &mut CoverageEntry, group: Option<&str>, cause: Option<Outage>) {
+        let info = self.run.info;
+        let mut suspects = PossibleLeader::all(&info.all_groups(), group);
+        let counts = suspects.iter().map(|suspect| self.failovers.count(suspect, cause));
+        entry.observed = counts.min().unwrap_or(0);
+        if may_name_leader(info, self.run.schedule)
+            && suspects.iter().any(|suspect| self.failovers.was_due(self.run.schedule, suspect))
+        {
+            entry.need = RequirementScope::Run;
+        }
+        if entry.need != RequirementScope::Optional {
+            suspects.retain(|suspect| self.failovers.count(suspect, cause) == 0);
+            entry.record(entry.observed, || self.failovers.advise(&suspects, cause));
         }
     }
 

@@ -256,7 +256,8 @@ impl Nemesis {
         }
 
         self.renumber(handle);
-        let (nodes, polling) = (self.nodes, &self.polling);
+        let nodes = self.nodes;
+        let polling = &self.polling;
         let step = match self.series.get_mut(&handle) {
             Some(series) => {
                 let faults = &mut self.faults;
@@ -301,7 +302,8 @@ impl Nemesis {
     fn awaited_triggers(&self, handle: FaultHandle) -> impl Iterator<Item = &str> {
         let series = self.series.get(&handle);
         let is_in_round = series.is_some_and(|series| series.waiting_partition().is_some());
-        let fault = self.current(handle).filter(|_| series.is_none() || is_in_round);
+        let is_between_rounds = series.is_some() && !is_in_round;
+        let fault = if is_between_rounds { None } else { self.current(handle) };
         let own = fault.and_then(|fault| fault.listens_for(&self.polling));
         let of_rounds: &[&str] = if is_in_round { &TimedFault::COUNTED_TRIGGERS } else { &[] };
         own.into_iter().chain(of_rounds.iter().copied())

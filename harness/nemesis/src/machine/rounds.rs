@@ -256,7 +256,10 @@ impl SeriesProgress {
     /// Returns what a fired trigger means for the partition of the round, or `None` if it means nothing.
     fn translate(&mut self, fired: Input, partition: &Progress) -> Option<Input> {
         let Input::Fired { trigger, .. } = &fired else { return None };
-        let until = partition.timed.until.as_ref().filter(|_| partition.is_awaiting())?;
+        if !partition.is_awaiting() {
+            return None;
+        }
+        let until = partition.timed.until.as_ref()?;
         match (until.trigger.as_str(), trigger.as_str()) {
             (awaited, trigger) if awaited == trigger => Some(fired),
             // A new leader first writes to its log, so this is the moment to look for one.

@@ -77,7 +77,10 @@ impl Schedule {
 fn continue_series(step: &ScriptStep, earlier: &[TimedFault]) -> Result<Option<u64>, &'static str> {
     let Some(part) = step.round else { return Ok(None) };
     let has_own_time = step.begin != StepStart::AfterEarlier || step.after_ms > 0;
-    let previous = earlier.last().filter(|_| !has_own_time).and_then(|timed| Some((timed, timed.round?)));
+    let previous = match earlier.last() {
+        Some(timed @ TimedFault { round: Some(part), .. }) if !has_own_time => Some((timed, *part)),
+        _ => None,
+    };
     match (part, previous) {
         (RoundPart::Same, None | Some((_, RoundPart::All))) => Err(
             "round = \"same\" must directly follow a step of its round, without `after`, `wait` or `overlap`",

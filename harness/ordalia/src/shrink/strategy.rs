@@ -84,8 +84,10 @@ pub(super) struct Strategy {
 impl Strategy {
     pub(super) fn new(original: Failing, nodes: u16) -> Self {
         // Each round has a leader of its own.
-        let leader =
-            original.begun.first().and_then(|(_, leader)| *leader).filter(|_| !original.test.has_rounds());
+        let leader = match original.begun.first() {
+            Some((_, leader)) if !original.test.has_rounds() => *leader,
+            _ => None,
+        };
         let test = Candidate { leader, ..original.test.clone() };
         let longest_ms = test.time_limit_ms.max(LONGEST_MS);
         Self {

@@ -35,7 +35,9 @@ impl Test<'_> {
     /// Asks the judge whether the records so far prove an outage. If they cannot be read, the final verdict reports that.
     pub(super) async fn find_outage(&self, recorder: &Recorder) -> std::io::Result<Option<Finding>> {
         recorder.flush()?;
-        let (directory, info, schedule) = (self.directory.clone(), self.info.clone(), self.schedule.clone());
+        let directory = self.directory.clone();
+        let info = self.info.clone();
+        let schedule = self.schedule.clone();
         let found =
             tokio::task::spawn_blocking(move || ordalia_judge::find_outage(&directory, &info, &schedule));
         Ok(found.await?.unwrap_or_default())
