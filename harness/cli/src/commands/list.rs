@@ -253,7 +253,7 @@ fn faults() -> Vec<(String, String)> {
     let sets = sets.into_iter().chain(Preset::ALL.map(|preset| (preset.name(), preset.about())));
     listing
         .into_iter()
-        .chain(head("Sets and mixes"))
+        .chain(head("Sets and presets"))
         .chain(sets.map(|(name, about)| (format!("  {name}"), about.to_owned())))
         .collect()
 }

@@ -119,7 +119,7 @@ pub(super) fn limit_sampling(sides: &[SideFaults<'_>], common: &mut AllowedFault
     }
 }
 
-/// Returns the kinds, variants and mixes that a list stands for. An invalid list stands for none.
+/// Returns the kinds, variants and presets that a list stands for. An invalid list stands for none.
 fn expand(list: &str, scope: &AllowedFaults) -> BTreeSet<String> {
     match Profile::parse_for(list, scope) {
         Ok(profile) if !profile.is_none() => profile.to_string().split(',').map(str::to_owned).collect(),

@@ -156,12 +156,12 @@ fn impossible_faults(plan: &TestPlan, nodes: u16, profile: &Profile) -> Error {
         "; the leader variant requires a target that elects a leader, or a [leader] table in the \
          target file"
     } else if profile.presets.contains(&ordalia_nemesis::Preset::Triggers) {
-        "; the triggers mix requires a target that declares triggers, for example in its [triggers] \
+        "; the triggers preset requires a target that declares triggers, for example in its [triggers] \
          table"
     } else if profile.presets.contains(&ordalia_nemesis::Preset::Rounds) {
         "; rounds require at least three nodes, and about five times the failover time"
     } else if !profile.presets.is_empty() {
-        "; most mixes require a target that elects a leader, and about ten times its failover time"
+        "; most presets require a target that elects a leader, and about ten times its failover time"
     } else {
         ""
     };
