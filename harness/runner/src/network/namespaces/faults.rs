@@ -183,6 +183,8 @@ impl Network for NamespaceNetwork {
                 queue.hold(*link, None);
             }
         }
+        // A change that was cancelled may have taken effect, so all rules are written again.
+        lock(&self.rules).extend(self.links.iter().map(|link| (path(link), Rule::Drop)));
         let clear = Vec::from_iter(self.links.iter().map(|link| (path(link), LinkState::default())));
         // If nft fails, the links that stay cut are found by the test packets.
         Box::pin(async move { drop(self.set(&clear).await) })
