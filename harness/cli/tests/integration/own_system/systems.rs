@@ -127,7 +127,7 @@ fn the_router_holds_the_packets_of_a_round() {
     let round = |node, mode| {
         format!(
             "[[step]]\nround = 'next'\nleader = 'n1'\nfault = 'partition'\nnodes = ['{node}']\nmode = '{mode}'\n\
-             until = 'disk-write'\nuntil-count = 6\nfor = '20s'\n"
+             until = 'acknowledged'\nuntil-count = 3\nfor = '20s'\n"
         )
     };
     let script = round("n2", "discard") + &round("n3", "abandon");
