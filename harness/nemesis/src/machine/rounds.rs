@@ -18,8 +18,8 @@ use crate::{
 /// The fault number under which all links are held between two rounds. It has no records.
 const HOLD: u64 = u64::MAX - 2;
 
-/// A round stops waiting for an election or a disk write after so many acknowledged writes. Its quorum works, so the moment has
-/// passed, or this system does not show it.
+/// A round stops waiting for an election or for its first disk write after so many acknowledged writes. Its quorum works, so the
+/// moment has passed, or this system does not show it.
 const SETTLED_WRITES: u64 = 3;
 
 /// One step of a series. Faults are given by their positions in the schedule.
@@ -64,6 +64,8 @@ pub(super) struct SeriesProgress {
     alarm: (u64, WakeReason),
     /// The number of writes that were acknowledged in the current round.
     writes: u64,
+    /// Whether a node has written to its disk in the current round.
+    has_disk_write: bool,
 }
 
 /// What the tasks of one step have in common.
@@ -103,6 +105,7 @@ impl SeriesProgress {
             postponed_end: None,
             alarm: (0, WakeReason::Due),
             writes: 0,
+            has_disk_write: false,
         }
     }
 
@@ -235,6 +238,7 @@ impl SeriesProgress {
         let next = match input {
             Input::Start => {
                 self.writes = 0;
+                self.has_disk_write = false;
                 self.first_wait.clone()
             }
             Input::Fired { .. } => match self.translate(input, &context.faults[position]) {
@@ -260,14 +264,17 @@ impl SeriesProgress {
             return None;
         }
         let until = partition.timed.until.as_ref()?;
+        self.writes += u64::from(trigger == TimedFault::ACKNOWLEDGED);
+        self.has_disk_write |= trigger == TimedFault::DISK_WRITE;
+        let is_settled = self.writes >= SETTLED_WRITES;
         match (until.trigger.as_str(), trigger.as_str()) {
             (awaited, trigger) if awaited == trigger => Some(fired),
-            // A new leader first writes to its log, so this is the moment to look for one.
-            (TimedFault::NEW_LEADER, TimedFault::DISK_WRITE) => Some(Input::Alarm(WakeReason::Due)),
-            (TimedFault::NEW_LEADER | TimedFault::DISK_WRITE, TimedFault::ACKNOWLEDGED) => {
-                self.writes += 1;
-                (self.writes >= SETTLED_WRITES).then_some(Input::Stop)
+            (TimedFault::NEW_LEADER, TimedFault::ACKNOWLEDGED) if is_settled => Some(Input::Stop),
+            // A new leader first writes to its log and then serves, so these are the moments to look for one.
+            (TimedFault::NEW_LEADER, TimedFault::DISK_WRITE | TimedFault::ACKNOWLEDGED) => {
+                Some(Input::Alarm(WakeReason::Due))
             }
+            (TimedFault::DISK_WRITE, _) if is_settled && !self.has_disk_write => Some(Input::Stop),
             _ => None,
         }
     }

@@ -166,6 +166,37 @@ fn a_quorum_that_serves_is_not_kept_waiting_for_an_election() {
 }
 
 #[test]
+fn a_system_without_disk_writes_is_not_kept_waiting_for_one() {
+    let mut driver = Driver::start(vec![round(3, HealTrigger::new(TimedFault::DISK_WRITE))]);
+    driver.injections();
+    for now_ms in 1..=3 {
+        driver.fire(now_ms, TimedFault::ACKNOWLEDGED, 1);
+    }
+    assert_eq!(driver.injections(), "+hold, -cut n3, -hold");
+}
+
+#[test]
+fn acknowledged_writes_do_not_end_a_count_of_disk_writes() {
+    let until = HealTrigger { count: 5, ..HealTrigger::new(TimedFault::DISK_WRITE) };
+    let mut driver = Driver::start(vec![round(3, until)]);
+    driver.injections();
+    driver.fire(1, TimedFault::DISK_WRITE, 1);
+    for now_ms in 2..=9 {
+        driver.fire(now_ms, TimedFault::ACKNOWLEDGED, 1);
+    }
+    assert_eq!(driver.injections(), "");
+}
+
+#[test]
+fn an_acknowledged_write_reveals_a_new_leader_before_the_next_poll() {
+    let mut driver = Driver::start(vec![round(1, HealTrigger::new(TimedFault::NEW_LEADER))]);
+    driver.injections();
+    driver.elect(2, 2);
+    driver.fire(5, TimedFault::ACKNOWLEDGED, 2);
+    assert_eq!(driver.injections(), "+hold, -cut n1, -hold");
+}
+
+#[test]
 fn a_disk_write_reveals_a_new_leader_before_the_next_poll() {
     let mut driver = Driver::start(vec![round(1, HealTrigger::new(TimedFault::NEW_LEADER))]);
     driver.injections();
