@@ -43,6 +43,9 @@ impl Schedule {
             let name = Name::parse(&step.fault, &subject.groups, custom).map_err(refuse)?;
             let fault = make_fault(step, &name, &mut draw).map_err(refuse)?;
 
+            if step.leader.is_some() && !draw.has_leader {
+                return Err(refuse("`leader` requires a target that elects one".to_owned()));
+            }
             let continued_ms = continue_series(step, &faults).map_err(|why| refuse(why.to_owned()))?;
             let (from_ms, wait) = match (continued_ms, faults.last(), step.begin) {
                 (Some(at_ms), ..) => (at_ms, None),
@@ -69,8 +72,23 @@ impl Schedule {
             end_ms = end_ms.max(timed.end_ms());
             faults.push(timed);
         }
-        Ok(Schedule::new(nodes, None, faults))
+        let schedule = Schedule::new(nodes, None, faults);
+        require_rounds(&schedule, steps)?;
+        Ok(schedule)
     }
+}
+
+/// Refuses a step that is meant to last through rounds, but is followed by none.
+fn require_rounds(schedule: &Schedule, steps: &[ScriptStep]) -> Result<(), StepError> {
+    let series = schedule.series();
+    for (position, step) in steps.iter().enumerate() {
+        let has_rounds = series.iter().any(|series| series.background.contains(&position));
+        if step.round == Some(RoundPart::All) && !has_rounds {
+            let why = "expected a step with round = \"next\" after round = \"all\", without `after`, `wait` or `overlap`";
+            return Err(StepError { origin: step.origin.clone(), why: why.to_owned() });
+        }
+    }
+    Ok(())
 }
 
 /// Returns the planned time of a step that continues the series of the `earlier` faults, or `None` if it has its own time.

@@ -2,8 +2,8 @@ use ordalia_node::{NodeGroup, NodeId};
 
 use super::*;
 use crate::{
-    ClusterUnderTest, Fault, Profile, Role, Roles, Schedule, SystemTiming, TimedFault, WaitCondition,
-    generate_for,
+    ClusterUnderTest, Fault, Profile, Role, Roles, RoundPart, Schedule, SystemTiming, TimedFault,
+    WaitCondition, generate_for,
 };
 
 /// Three nodes that elect a leader, and a cache.
@@ -60,6 +60,21 @@ fn a_step_that_chooses_its_nodes_twice_is_refused() {
     kill.settings.insert("targets".to_owned(), serde_json::json!(["n2"]));
     assert!(compile(&[kill]).unwrap_err().why.contains("`targets`"));
     assert!(compile(&[at_n2("kill"), at_n2("power-loss:torn")]).is_ok());
+}
+
+#[test]
+fn a_fault_for_all_rounds_is_refused_without_a_round() {
+    let delay = ScriptStep { round: Some(RoundPart::All), ..step("delay") };
+    assert!(compile(&[delay, step("partition")]).unwrap_err().why.contains("round = \"next\""));
+}
+
+#[test]
+fn a_round_cannot_follow_the_leader_of_a_target_without_one() {
+    let round =
+        ScriptStep { round: Some(RoundPart::Next), leader: Some(NodeId::new(1)), ..step("partition") };
+    let compiled =
+        Schedule::from_steps(&[round], &ClusterUnderTest::new(3), &[], &SystemTiming::default(), 1);
+    assert_eq!(compiled.unwrap_err().why, "`leader` requires a target that elects one");
 }
 
 #[test]
