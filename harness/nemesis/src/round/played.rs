@@ -20,7 +20,7 @@ pub struct PlayedRound {
     pub start_ns: u64,
     /// When its partition ended. `None` if the run was cut off before that.
     pub end_ns: Option<u64>,
-    /// What happened: `n2 lost power; n2 and n3 were connected until n3 became the leader`.
+    /// What happened: `n2 lost power and restarted; n2 and n3 ran without n1 until n3 became the leader`.
     pub description: String,
 }
 
@@ -63,8 +63,8 @@ impl Schedule {
         clauses.extend(backlog(partition, &links));
         clauses.push(format!("{} {}", connected(&links), ending(partition, heal)));
         match change {
-            LinkChange::Cut(CutMode::Discard) => clauses.push("the other messages were lost".to_owned()),
-            LinkChange::Cut(CutMode::Abandon) => clauses.push("the other messages came late".to_owned()),
+            LinkChange::Cut(CutMode::Discard) => clauses.push("messages across the cut were lost".to_owned()),
+            LinkChange::Cut(CutMode::Abandon) => clauses.push("messages across the cut came late".to_owned()),
             _ => {}
         }
         Some(PlayedRound {
@@ -78,8 +78,8 @@ impl Schedule {
 
 fn companion(injection: Injection) -> String {
     match injection {
-        Injection::Kill(nodes) => format!("{} restarted", named(&nodes)),
-        Injection::PowerLoss { nodes, .. } => format!("{} lost power", named(&nodes)),
+        Injection::Kill(nodes) => format!("{} was killed and restarted", named(&nodes)),
+        Injection::PowerLoss { nodes, .. } => format!("{} lost power and restarted", named(&nodes)),
         Injection::Links { links, change: LinkChange::Delay { delay_ms, .. } } if has_one_sender(&links) => {
             format!("messages from {} took {delay_ms} ms longer", links[0].from)
         }
@@ -90,8 +90,8 @@ fn companion(injection: Injection) -> String {
 /// Describes the requests of a round if they go to a leader that cannot commit them.
 fn backlog(partition: &TimedFault, cut: &[Link]) -> Option<String> {
     let leader = partition.leader?;
-    let is_excluded = !majority(cut)?.contains(&leader);
-    (is_excluded && partition.requests > 1)
+    let [_, excluded] = sides_by_size(cut)?;
+    (excluded.contains(&leader) && partition.requests > 1)
         .then(|| format!("{leader} was sent up to {} requests", partition.requests))
 }
 
@@ -99,16 +99,16 @@ fn has_one_sender(links: &[Link]) -> bool {
     links.first().is_some_and(|first| links.iter().all(|link| link.from == first.from))
 }
 
-/// The larger side of a cut, which is the one that can make progress. `None` unless the cut splits the cluster in two.
-fn majority(cut: &[Link]) -> Option<Vec<NodeId>> {
+/// The larger side of a cut, which can make progress, and the other one. `None` unless the cut splits the cluster in two.
+fn sides_by_size(cut: &[Link]) -> Option<[Vec<NodeId>; 2]> {
     let ([near, far], true) = sides(cut)? else { return None };
-    Some(if near.len() >= far.len() { near } else { far })
+    Some(if near.len() >= far.len() { [near, far] } else { [far, near] })
 }
 
 fn connected(cut: &[Link]) -> String {
-    match majority(cut) {
-        Some(nodes) if nodes.len() > 1 => format!("{} were connected", named(&nodes)),
-        _ => format!("links were cut ({})", links_label(cut)),
+    match sides_by_size(cut) {
+        Some([quorum, excluded]) => format!("{} ran without {}", named(&quorum), named(&excluded)),
+        None => format!("links were cut ({})", links_label(cut)),
     }
 }
 
@@ -118,19 +118,19 @@ fn ending(partition: &TimedFault, heal: Option<&FaultRecord>) -> String {
     let Some(until) = &partition.until else { return format!("for {} ms", partition.for_ms) };
     let Ok(node) = NodeId::deserialize(&heal.evidence[HealTrigger::FIRED_AT]) else {
         return match until.trigger.as_str() {
-            TimedFault::NEW_LEADER => "without a change of leader".to_owned(),
-            TimedFault::ACKNOWLEDGED if until.count == 1 => "without an acknowledged write".to_owned(),
-            trigger if until.count == 1 => format!("without a {trigger} event"),
-            trigger => format!("with fewer than {} {trigger} events", until.count),
+            TimedFault::NEW_LEADER => "(no new leader was elected)".to_owned(),
+            TimedFault::ACKNOWLEDGED if until.count == 1 => "(no write was acknowledged)".to_owned(),
+            trigger if until.count == 1 => format!("({trigger} did not fire)"),
+            trigger => format!("({trigger} fired fewer than {} times)", until.count),
         };
     };
 
     let event = match (until.trigger.as_str(), until.count) {
         (TimedFault::NEW_LEADER, _) => format!("{node} became the leader"),
-        (TimedFault::ACKNOWLEDGED, 1) => "one write was acknowledged".to_owned(),
-        (TimedFault::ACKNOWLEDGED, count) => format!("{count} writes were acknowledged"),
+        (TimedFault::ACKNOWLEDGED, 1) => format!("{node} acknowledged a write"),
+        (TimedFault::ACKNOWLEDGED, count) => format!("{count} writes were acknowledged, the last by {node}"),
         (TimedFault::DISK_WRITE, 1) => format!("{node} wrote to its disk"),
-        (TimedFault::DISK_WRITE, count) => format!("{node} made the last of {count} disk writes"),
+        (TimedFault::DISK_WRITE, count) => format!("{count} disk writes had occurred, the last on {node}"),
         (trigger, _) => format!("{node} fired {trigger}"),
     };
     match until.delay_ms {

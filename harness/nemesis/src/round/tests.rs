@@ -282,8 +282,8 @@ fn played_rounds_are_described_with_their_events() {
     assert_eq!(
         Vec::from_iter(played.iter().map(|round| round.description.as_str())),
         [
-            "n1 and n2 were connected until one write was acknowledged",
-            "n2 lost power; n2 and n3 were connected until n3 became the leader"
+            "n1 and n2 ran without n3 until n1 acknowledged a write",
+            "n2 lost power and restarted; n2 and n3 ran without n1 until n3 became the leader"
         ]
     );
 }
