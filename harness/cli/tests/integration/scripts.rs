@@ -81,11 +81,11 @@ fn rounds_end_at_their_events_with_real_processes() {
 }
 
 #[test]
-fn rounds_that_never_reach_their_event_do_not_pass() {
-    let directory =
-        directory(&ROUNDS.replace("until-count = 2\nfor = \"20s\"", "until-count = 9999\nfor = \"1s\""));
+fn a_round_that_misses_its_event_does_not_pass_although_another_reaches_it() {
+    let script = ROUNDS.replace("until-count = 2\nfor = \"20s\"", "until-count = 9999\nfor = \"1s\"");
+    let directory = directory(&script.replace("disk-write", "acknowledged"));
     let command = "sim raft-kv -n 3 --schedule faults.toml -t 6s --seed 1";
-    expect_in(directory.path(), command, 2, "a round that reaches its acknowledged event");
+    expect_in(directory.path(), command, 2, "faults.toml:5");
 }
 
 #[test]

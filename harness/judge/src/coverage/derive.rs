@@ -124,9 +124,10 @@ fn add_faults(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEnt
     }
 }
 
-/// Any single round may miss its event, but rounds that all miss it have tested only a few partitions.
+/// Any single recorded round may miss its event, but rounds that all miss it have tested only a few partitions. Each step of a
+/// script has a requirement of its own.
 fn add_round_events(info: &RunInfo, schedule: &Schedule, entries: &mut Vec<CoverageEntry>) {
-    let rounds = schedule.faults.iter().filter(|timed| timed.round.is_some());
+    let rounds = schedule.faults.iter().filter(|timed| timed.round.is_some() && timed.origin.is_none());
     for trigger in BTreeSet::from_iter(rounds.flat_map(TimedFault::triggers)) {
         let need = if schedule.seed.is_none() {
             RequirementScope::Run

@@ -46,6 +46,19 @@ pub(crate) fn effects_shown(records: &[FaultRecord]) -> BTreeMap<u64, bool> {
     shown
 }
 
+/// Says why a step of a script has ended without the trigger that it waited for, and what to change.
+fn explain_missed_event(step: &Effective<'_>, trigger: &str) -> String {
+    if step.timed.round.is_some() && [TimedFault::NEW_LEADER, TimedFault::DISK_WRITE].contains(&trigger) {
+        let time = duration(step.active_ns.end.saturating_sub(step.active_ns.start));
+        return format!(
+            "it ended after {time} without {trigger}; a round stops waiting for that after its `for`, or as soon as \
+             three writes are acknowledged"
+        );
+    }
+    let time = duration(step.timed.for_ms.saturating_mul(1_000_000));
+    format!("it timed out after {time} waiting for {trigger}; increase its `for`")
+}
+
 impl<'a> FaultEvidence<'a> {
     /// Collects the evidence. `has_state` is true if the workload stores data.
     pub fn new(run: &'a Replayed<'a>, writes: &Writes, has_state: bool) -> Self {
@@ -134,21 +147,16 @@ impl<'a> FaultEvidence<'a> {
     /// Says why a fault of a handwritten schedule does not count. `None` if it does.
     pub fn check_step(&self, id: u64) -> Option<String> {
         let Some(timed) = self.run.schedule.faults.get(id as usize) else { return Some(String::new()) };
-        if !self.effective.iter().any(|fault| fault.timed.id == id) {
+        let Some(effective) = self.effective.iter().find(|fault| fault.timed.id == id) else {
             return Some(self.explain_miss(timed));
-        }
-        // A recorded fault may end at its time instead of its trigger, but a step of a script may not, unless it is a round.
+        };
+        // A recorded fault may end at its time instead of its trigger, but a step of a script may not.
         timed.origin.as_ref()?;
         for record in self.records.get(&id).into_iter().flatten() {
             if let Some(until) = &timed.until
-                && timed.round.is_none()
                 && record.evidence[HealTrigger::FIRED] == false
             {
-                let time = duration(timed.for_ms.saturating_mul(1_000_000));
-                return Some(format!(
-                    "it timed out after {time} waiting for {}; increase its `for`",
-                    until.trigger
-                ));
+                return Some(explain_missed_event(effective, &until.trigger));
             }
         }
         let why = "it timed out waiting for the cluster to recover and acknowledge a write; increase --recovery-time";
@@ -177,7 +185,7 @@ impl<'a> FaultEvidence<'a> {
         let change = if self.run.schedule.seed.is_some() {
             "increase --rate, or --failover-time if a bare majority needs longer to take over"
         } else {
-            "increase their `for`, or choose another `until`"
+            "increase their `for_ms`, or choose another `until`"
         };
         format!("all rounds that waited for {trigger} ended without it; {change}")
     }

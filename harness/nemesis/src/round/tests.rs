@@ -345,9 +345,23 @@ fn a_script_reproduces_generated_rounds() {
     };
     let subject = ClusterUnderTest::electing(3);
     let schedule = generated(3);
-    let steps = schedule.to_steps(&subject.groups);
+    let steps = schedule.to_steps(&subject.groups, &[]);
     let again = Schedule::from_steps(&steps, &subject, &[], &SystemTiming::default(), 1).unwrap();
     assert_eq!(outline(&again), outline(&schedule));
+}
+
+#[test]
+fn the_script_of_a_run_does_not_wait_for_an_event_that_a_round_has_missed() {
+    let election = HealTrigger::new(TimedFault::NEW_LEADER);
+    let mut driver = Driver::start(vec![round(3, election), round(2, writes(1))]);
+    for now_ms in [5, 6, 7, 20] {
+        driver.fire(now_ms, TimedFault::ACKNOWLEDGED, 1);
+    }
+    let steps = driver.nemesis.schedule().to_steps(&[], &driver.records);
+    assert_eq!(
+        Vec::from_iter(steps.into_iter().map(|step| (step.until, step.for_ms))),
+        [(None, Some(7)), (Some(writes(1)), Some(LIMIT_MS))]
+    );
 }
 
 #[test]

@@ -2,20 +2,24 @@
 
 use std::collections::BTreeSet;
 
+use ordalia_history::FaultPhase;
 use ordalia_node::{NodeGroup, NodeId};
 use serde_json::Value;
 
 use super::{ScriptStep, StepStart, plain_mode};
 use crate::fault::links::both_ways;
 use crate::{
-    Fault, Link, PartitionShape, Role, RoundPart, Schedule, Targets, TimedFault, UnsyncedDataLoss,
-    WaitCondition,
+    Fault, FaultRecord, HealTrigger, Link, PartitionShape, Role, RoundPart, Schedule, Targets, TimedFault,
+    UnsyncedDataLoss, WaitCondition,
 };
 
 impl Schedule {
     /// Returns steps that produce the same faults in a cluster with these groups, using roles instead of
     /// nodes and links where possible.
-    pub fn to_steps(&self, groups: &[NodeGroup]) -> Vec<ScriptStep> {
+    ///
+    /// A script requires the events of all its steps. So if the `records` of a run show that a round has missed its event, its
+    /// step lasts as long as that round did, and waits for nothing.
+    pub fn to_steps(&self, groups: &[NodeGroup], records: &[FaultRecord]) -> Vec<ScriptStep> {
         let mut steps = Vec::new();
         let mut previous_ms = 0;
         let mut end_ms = 0;
@@ -23,6 +27,10 @@ impl Schedule {
             // The node that the schedule takes for the leader is known to lead only until the first fault.
             let leader = if steps.is_empty() && timed.round.is_none() { self.leader } else { None };
             let mut step = describe(&timed, groups, leader, self.nodes);
+            if let Some(played_ms) = length_without_event(&timed, records) {
+                step.until = None;
+                step.for_ms = Some(played_ms);
+            }
             if continues_series {
                 // A crash keeps its duration. The other companions end with their round.
                 if timed.round == Some(RoundPart::Same)
@@ -65,6 +73,15 @@ impl Schedule {
         }
         faults
     }
+}
+
+/// How long a round has lasted, in milliseconds, if it has missed its event.
+fn length_without_event(timed: &TimedFault, records: &[FaultRecord]) -> Option<u64> {
+    let record = |phase| records.iter().find(|record| record.fault == timed.id && record.phase == phase);
+    let start = record(FaultPhase::Start)?;
+    let heal = record(FaultPhase::Heal)?;
+    let has_missed = timed.round.is_some() && heal.evidence[HealTrigger::FIRED] == false;
+    has_missed.then(|| heal.time.saturating_sub(start.time).div_ceil(1_000_000).max(1))
 }
 
 /// The step of a fault, without its start.

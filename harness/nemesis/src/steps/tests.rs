@@ -88,7 +88,7 @@ fn the_script_of_a_schedule_has_no_links_for_a_cut_of_the_leader() {
     let leader = NodeId::all(4)[1];
     let cut = TimedFault::new(1_000, 2_000, Fault::cut(&[leader], 4));
     let schedule = Schedule { leader: Some(leader), ..Schedule::new(4, None, vec![cut]) };
-    let steps = schedule.to_steps(&cluster().groups);
+    let steps = schedule.to_steps(&cluster().groups, &[]);
     assert_eq!((steps[0].fault.as_str(), steps[0].settings.len()), ("partition:leader", 0));
 }
 
@@ -109,7 +109,7 @@ fn the_script_of_a_schedule_makes_the_same_injections_at_the_same_times() {
     };
     for seed in 0..50 {
         let original = generate_for(seed, &subject, 30_000, &profile);
-        let again = compile(&original.to_steps(&subject.groups)).unwrap();
+        let again = compile(&original.to_steps(&subject.groups, &[])).unwrap();
         for (original, again) in original.faults.iter().zip(&again.faults) {
             assert_eq!(effect(original), effect(again), "seed {seed}");
         }

@@ -23,7 +23,7 @@ use std::path::Path;
 use ordalia_nemesis::{Schedule, ScriptStep};
 use ordalia_node::NodeId;
 use ordalia_store::plan::{Command, Seeds, TestPlan};
-use ordalia_store::record::{RecordError, RunDirectory, read_json};
+use ordalia_store::record::{RecordError, RunDirectory, read_fault_records, read_json};
 pub use read::ScriptError;
 
 use crate::run::{info_of, plan_of};
@@ -64,7 +64,7 @@ pub fn store(catalog: &Catalog, run: &RunDirectory) -> Result<Option<(Script, Co
     if schedule.faults.is_empty() {
         return Ok(None);
     }
-    let script = Script::from_schedule(&schedule, &info.groups);
+    let script = Script::from_schedule(&schedule, &info.groups, &read_fault_records(&run.faults())?);
     let file = run.file(FILE);
     file.write(script.to_string()).map_err(RecordError::at(&file))?;
 

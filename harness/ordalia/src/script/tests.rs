@@ -6,7 +6,7 @@ use super::*;
 fn a_written_script_is_read_back() {
     let profile = Profile::parse("all").unwrap();
     for seed in 0..20 {
-        let script = Script::from_schedule(&generate(seed, 5, 30_000, &profile), &[]);
+        let script = Script::from_schedule(&generate(seed, 5, 30_000, &profile), &[], &[]);
         let mut again = Script::parse(&script.to_string(), "faults.toml").unwrap();
         for step in &mut again.steps {
             step.origin = None;

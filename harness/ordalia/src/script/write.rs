@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use ordalia_nemesis::{Schedule, ScriptStep, StepStart};
+use ordalia_nemesis::{FaultRecord, Schedule, ScriptStep, StepStart};
 use ordalia_node::NodeGroup;
 use ordalia_store::plan::span;
 use serde_json::{Value, json};
@@ -11,9 +11,10 @@ use serde_json::{Value, json};
 use super::{RENAMED_SETTINGS, Script};
 
 impl Script {
-    /// Creates a script that produces a schedule's faults in a cluster with these groups.
-    pub fn from_schedule(schedule: &Schedule, groups: &[NodeGroup]) -> Self {
-        let steps = schedule.to_steps(groups);
+    /// Creates a script that produces a schedule's faults in a cluster with these groups. See [`Schedule::to_steps`] for the
+    /// `records`.
+    pub fn from_schedule(schedule: &Schedule, groups: &[NodeGroup], records: &[FaultRecord]) -> Self {
+        let steps = schedule.to_steps(groups, records);
         // The assumed leader matters only to steps that name nodes.
         let names_nodes =
             steps.iter().any(|step| !step.nodes.is_empty() || step.settings.contains_key("links"));
