@@ -100,7 +100,10 @@ pub fn explain(catalog: &Catalog, name: &str) -> Outcome {
             .chain(catalog.infos().map(|target| target.name.as_str()))
             .chain(listed.iter().map(|(_, name, _)| name.as_str()));
         let why = unknown("name", name, known);
-        let suggestion = why.split("; known:").next().unwrap_or_default();
+        // There are hundreds of names, so they are not listed.
+        let suggestion = why
+            .rsplit_once("known: ")
+            .map_or(why.as_str(), |(start, _)| start.trim_end_matches([';', ' ', '(']));
         return Err(Error::usage(format!(
             "{suggestion}; expected an anomaly, a level, a verdict, a checker, a model, a workload, a fault, a target or a setting"
         )));

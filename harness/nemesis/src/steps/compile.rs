@@ -8,7 +8,7 @@ use crate::generate::rng::Rng;
 use crate::generate::sampler::FaultSampler;
 use crate::{
     ClusterUnderTest, CustomKind, Fault, FaultKind, NodeSelection, RoundPart, Schedule, SystemTiming,
-    Targets, TimedFault, UnsyncedDataLoss, WaitCondition,
+    Targets, TimedFault, UnsyncedDataLoss, WaitCondition, all_links,
 };
 
 /// The parts of the name of a fault.
@@ -43,9 +43,7 @@ impl Schedule {
             let name = Name::parse(&step.fault, &subject.groups, custom).map_err(refuse)?;
             let fault = make_fault(step, &name, &mut draw).map_err(refuse)?;
 
-            if step.leader.is_some() && !draw.has_leader {
-                return Err(refuse("`leader` requires a target that elects one".to_owned()));
-            }
+            check_round_keys(step, &fault, draw.has_leader).map_err(|why| refuse(why.to_owned()))?;
             let continued_ms = continue_series(step, &faults).map_err(|why| refuse(why.to_owned()))?;
             let (from_ms, wait) = match (continued_ms, faults.last(), step.begin) {
                 (Some(at_ms), ..) => (at_ms, None),
@@ -76,6 +74,17 @@ impl Schedule {
         require_rounds(&schedule, steps)?;
         Ok(schedule)
     }
+}
+
+/// Refuses the keys of a step in a round that would have no effect.
+fn check_round_keys(step: &ScriptStep, fault: &Fault, has_leader: bool) -> Result<(), &'static str> {
+    if step.leader.is_some() && !has_leader {
+        return Err("`leader` requires a target that elects one");
+    }
+    if step.round == Some(RoundPart::Same) && step.for_ms.is_some() && !fault.kind().crashes() {
+        return Err("this fault ends with its round, so it cannot have `for`");
+    }
+    Ok(())
 }
 
 /// Refuses a step that is meant to last through rounds, but is followed by none.
@@ -243,10 +252,22 @@ fn choose_nodes(
     draw: &mut FaultSampler,
 ) -> Result<(), String> {
     if !step.nodes.is_empty() {
+        if name.kind.is_of_links() && draw.nodes.iter().all(|node| step.nodes.contains(node)) {
+            return Err(
+                "nodes: expected the nodes on one side of the affected links, found all nodes".to_owned()
+            );
+        }
         hit(fault, Targets::Nodes(step.nodes.clone()), &draw.nodes);
         return Ok(());
     }
     if name.group.is_none() && name.selection.is_none() {
+        if step.round == Some(RoundPart::All)
+            && name.kind != FaultKind::Partition
+            && name.variant.is_none()
+            && let Some(links) = fault.links_mut()
+        {
+            *links = all_links(&draw.nodes);
+        }
         return Ok(());
     }
     let selection = name.selection.unwrap_or(NodeSelection::All);

@@ -78,6 +78,26 @@ fn a_round_cannot_follow_the_leader_of_a_target_without_one() {
 }
 
 #[test]
+fn a_pause_in_a_round_cannot_have_its_own_duration() {
+    let round = ScriptStep { round: Some(RoundPart::Next), ..step("partition") };
+    let pause = ScriptStep { round: Some(RoundPart::Same), for_ms: Some(10), ..step("pause") };
+    assert!(compile(&[round, pause]).unwrap_err().why.contains("ends with its round"));
+}
+
+#[test]
+fn a_delay_for_all_rounds_is_on_all_links_by_default() {
+    let delay = ScriptStep { round: Some(RoundPart::All), ..step("delay") };
+    let round = ScriptStep { round: Some(RoundPart::Next), ..step("partition") };
+    assert_eq!(compile(&[delay, round]).unwrap().faults[0].fault.links().len(), 4 * 3);
+}
+
+#[test]
+fn a_partition_of_all_nodes_from_none_is_refused() {
+    let partition = ScriptStep { nodes: NodeId::all(4), ..step("partition") };
+    assert!(compile(&[partition]).unwrap_err().why.contains("found all nodes"));
+}
+
+#[test]
 fn a_node_that_does_not_exist_is_refused() {
     let kill = ScriptStep { nodes: vec![NodeId::all(9)[8]], ..step("kill") };
     assert!(compile(&[kill]).unwrap_err().why.contains("n9"));

@@ -102,6 +102,16 @@ impl Keys<'_> {
         let fault =
             self.take("fault")?.ok_or_else(|| refuse("expected a key such as fault = \"kill:leader\""))?;
 
+        // The settings of a fault have underscores, so the fault's own error would not mention these keys.
+        for key in self.table.keys() {
+            if ["until_node", "until_delay", "until_count", "on_node", "on_delay"].contains(&key.as_str()) {
+                return Err(refuse(&format!(
+                    "unknown key `{key}`; did you mean `{}`?",
+                    key.replace('_', "-")
+                )));
+            }
+        }
+
         let overlaps = self.take("overlap")?.unwrap_or(false);
         let begin = match self.take::<String>("wait")?.as_deref() {
             None if overlaps => StepStart::WithPrevious,

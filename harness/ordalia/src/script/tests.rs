@@ -29,6 +29,12 @@ fn a_wrong_duration_is_named_with_its_line() {
 }
 
 #[test]
+fn a_key_with_an_underscore_is_corrected() {
+    let error = Script::parse("[[step]]\nfault = \"kill\"\nuntil_count = 2\n", "faults.toml").unwrap_err();
+    assert!(error.to_string().ends_with("did you mean `until-count`?"), "{error}");
+}
+
+#[test]
 fn a_script_without_steps_is_refused() {
     assert!(Script::parse("", "faults.toml").unwrap_err().to_string().contains("[[step]]"));
 }
