@@ -115,6 +115,8 @@ struct Situation {
 pub(super) struct RoundBouts<'a> {
     cluster: Cluster,
     has_leader: bool,
+    /// The system's failover time. 0 if it is not known.
+    failover_ms: u64,
     pace: Option<&'a SystemTiming>,
     duration_ms: u64,
     rng: Rng,
@@ -132,8 +134,9 @@ impl<'a> RoundBouts<'a> {
         rng: Rng,
     ) -> Self {
         let cluster = Cluster::new(subject, scope).with_timing(pace);
+        let failover_ms = pace.and_then(|pace| pace.failover_ms).unwrap_or(0);
         let pace = if may_wait { pace } else { None };
-        Self { cluster, has_leader: subject.has_leader(), pace, duration_ms, rng }
+        Self { cluster, has_leader: subject.has_leader(), failover_ms, pace, duration_ms, rng }
     }
 
     fn latency_ms(&self) -> u64 {
@@ -204,7 +207,8 @@ impl<'a> RoundBouts<'a> {
 
     /// The longest duration of a round with these companions.
     fn limit_ms(&self, companions: &[Fault]) -> u64 {
-        let mut limit_ms = self.cluster.percent(LIMIT);
+        // A failover can take much longer than the declared election timeout, for example if a lease must expire first.
+        let mut limit_ms = self.cluster.percent(LIMIT).max(self.failover_ms.saturating_mul(2));
         if companions.iter().any(|fault| fault.kind().crashes()) {
             limit_ms += self.cluster.recovery_ms;
         }

@@ -334,6 +334,15 @@ fn consecutive_quorums_are_bare_majorities_that_share_one_node() {
 }
 
 #[test]
+fn a_round_outlasts_a_failover_that_takes_many_election_timeouts() {
+    let pace = SystemTiming { failover_ms: Some(6_000), ..SystemTiming::default() };
+    let profile = Profile { pace: Some(pace), ..Profile::parse("rounds").unwrap() };
+    let mut rounds = generate_for(1, &ClusterUnderTest::electing(3), 60_000, &profile).faults;
+    rounds.retain(|timed| timed.round.is_some() && timed.until.is_some());
+    assert!(rounds.iter().map(|round| round.for_ms).min() > Some(6_000));
+}
+
+#[test]
 fn a_script_reproduces_generated_rounds() {
     let outline = |schedule: &Schedule| {
         let describe = |position: usize| {

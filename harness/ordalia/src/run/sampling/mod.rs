@@ -92,7 +92,7 @@ impl TestSpace {
         let allowed = Allowed::new(target.as_ref(), &entry, &plan);
         let info = target.info();
 
-        let mut space = Self { scenarios: vec![Scenario::given()], ..Self::default() };
+        let mut space = Self { scenarios: vec![Scenario::given(plan.faults.as_deref())], ..Self::default() };
         if !has_given_faults(&plan) {
             space.scenarios = scenarios(&allowed);
             space.faults = allowed.names();

@@ -96,8 +96,12 @@ impl Scenario {
         }
     }
 
-    /// The only scenario of a test whose faults the user has chosen.
-    pub fn given() -> Self {
+    /// The only scenario of a test whose `faults` the user has chosen.
+    pub fn given(faults: Option<&str>) -> Self {
+        // Large values and volumes would leave time for few rounds.
+        if faults == Some(Preset::Rounds.name()) {
+            return Self::new(Preset::Rounds.name(), Focus::Protocol, &[]);
+        }
         Self::new("given", Focus::DenseStorage, &[])
     }
 
@@ -182,6 +186,11 @@ fn dense(allowed: &Allowed<'_>, slowest: Option<Duration>) -> Vec<Scenario> {
                 ..Scenario::new(preset.name(), focus, &[preset.name()]).required()
             });
         }
+    }
+    // Each election of a slow system takes seconds, so its rounds get only the time that the required tests leave.
+    if fails_over && is_slow && allowed.has(Preset::Rounds.name()) {
+        let name = Preset::Rounds.name();
+        scenarios.push(Scenario { weight: 2, ..Scenario::new(name, Focus::Protocol, &[name]) });
     }
     scenarios
 }
