@@ -15,8 +15,9 @@ use crate::placement::{LaunchSpec, MachineRequest, MachineResponse};
 use crate::target::{NodeEnvironment, TargetError};
 use crate::world::{POLL_INTERVAL, World};
 
-/// How long a node may take to shut down. Many systems can change their version only after a clean shutdown.
-const GRACE: Duration = Duration::from_secs(10);
+/// How long a node may take to shut down. Many systems can change their version only after a clean shutdown. This is
+/// the default of Kubernetes; MongoDB drains its connections for 15 s.
+const GRACE: Duration = Duration::from_secs(30);
 
 /// How long a node gets no requests before it counts as idle.
 const IDLE_TIME: Duration = Duration::from_millis(300);
