@@ -137,6 +137,17 @@ fn the_router_holds_the_packets_of_a_round() {
     assert_eq!(home.faults().matches("packets_held").count(), 2, "{}", home.faults());
 }
 
+/// Debian's ZooKeeper 3.8.0 has ZOOKEEPER-4643.
+#[needs("namespaces java /usr/share/java/zookeeper.jar iptables-nft")]
+#[nightly]
+#[test]
+fn three_rounds_make_zookeeper_lose_writes() {
+    let command =
+        "run zookeeper -w set -r 100 --schedule schedules/interrupt-sync.toml --liveness 10s --seed 1";
+    let (status, said) = Home::new().run(command);
+    assert!(status == 1 && said.contains("lost-writes"), "{said}");
+}
+
 /// The leader's own reads can be stale despite a sync; `targets/systems/README.md` has that finding.
 #[needs("namespaces java /usr/share/java/zookeeper.jar")]
 #[nightly]
