@@ -72,8 +72,9 @@ fn a_fault_for_all_rounds_is_refused_without_a_round() {
 fn a_round_cannot_follow_the_leader_of_a_target_without_one() {
     let round =
         ScriptStep { round: Some(RoundPart::Next), leader: Some(NodeId::new(1)), ..step("partition") };
-    let compiled =
-        Schedule::from_steps(&[round], &ClusterUnderTest::new(3), &[], &SystemTiming::default(), 1);
+    let mut leaderless = ClusterUnderTest::new(3);
+    leaderless.groups[0].elects = false;
+    let compiled = Schedule::from_steps(&[round], &leaderless, &[], &SystemTiming::default(), 1);
     assert_eq!(compiled.unwrap_err().why, "`leader` requires a target that elects one");
 }
 
