@@ -16,7 +16,7 @@ use crate::target::{NodeEnvironment, TargetError};
 use crate::world::{POLL_INTERVAL, World};
 
 /// How long a node may take to shut down. Many systems can change their version only after a clean shutdown. This is
-/// the default of Kubernetes; MongoDB drains its connections for 15 s.
+/// the default of Kubernetes; some servers drain their connections for 15 s.
 const GRACE: Duration = Duration::from_secs(30);
 
 /// How long a node gets no requests before it counts as idle.
