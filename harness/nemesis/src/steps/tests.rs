@@ -89,7 +89,12 @@ fn a_pause_in_a_round_cannot_have_its_own_duration() {
 fn a_delay_for_all_rounds_is_on_all_links_by_default() {
     let delay = ScriptStep { round: Some(RoundPart::All), ..step("delay") };
     let round = ScriptStep { round: Some(RoundPart::Next), ..step("partition") };
-    assert_eq!(compile(&[delay, round]).unwrap().faults[0].fault.links().len(), 4 * 3);
+    let steps = [delay, round];
+    // A sampled delay is sometimes on all links too, so one seed would prove nothing.
+    for seed in 0..20 {
+        let schedule = Schedule::from_steps(&steps, &cluster(), &[], &SystemTiming::default(), seed).unwrap();
+        assert_eq!(schedule.faults[0].fault.links().len(), 4 * 3, "seed {seed}");
+    }
 }
 
 #[test]
