@@ -6,7 +6,7 @@ use ordalia::Catalog;
 use ordalia::Error;
 use ordalia_checker::transactions::Level;
 use ordalia_nemesis::FaultKind;
-use ordalia_store::plan::{Setting, unknown};
+use ordalia_store::plan::{Setting, most_similar};
 
 use crate::commands::list;
 use crate::exit::Outcome;
@@ -99,13 +99,11 @@ pub fn explain(catalog: &Catalog, name: &str) -> Outcome {
             .chain(ordalia_store::plan::SETTINGS.iter().map(|setting| setting.spec.name))
             .chain(catalog.infos().map(|target| target.name.as_str()))
             .chain(listed.iter().map(|(_, name, _)| name.as_str()));
-        let why = unknown("name", name, known);
         // There are hundreds of names, so they are not listed.
-        let suggestion = why
-            .rsplit_once("known: ")
-            .map_or(why.as_str(), |(start, _)| start.trim_end_matches([';', ' ', '(']));
+        let suggestion = most_similar(name, &Vec::from_iter(known))
+            .map_or(String::new(), |near| format!(" did you mean {near:?}?"));
         return Err(Error::usage(format!(
-            "{suggestion}; expected an anomaly, a level, a verdict, a checker, a model, a workload, a fault, a target or a setting"
+            "unknown name {name:?};{suggestion} expected an anomaly, a level, a verdict, a checker, a model, a workload, a fault, a target or a setting"
         )));
     }
     writeln!(stdout(), "{}", texts.join("\n\n"))?;

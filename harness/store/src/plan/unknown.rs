@@ -34,8 +34,8 @@ pub fn unknown<'a>(what: &str, name: &str, known: impl IntoIterator<Item = &'a s
     }
 }
 
-/// The most similar known name, if it is similar enough.
-fn most_similar<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
+/// Returns the most similar known name, if it is similar enough to suggest.
+pub fn most_similar<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
     if name.is_empty() || name.len() > LONGEST_NAME {
         return None;
     }
