@@ -156,23 +156,15 @@ fn a_round_without_its_event_ends_at_its_limit() {
 }
 
 #[test]
-fn a_quorum_that_serves_is_not_kept_waiting_for_an_election() {
-    let mut driver = Driver::start(vec![round(3, HealTrigger::new(TimedFault::NEW_LEADER))]);
-    driver.injections();
-    for now_ms in 1..=3 {
-        driver.fire(now_ms, TimedFault::ACKNOWLEDGED, 1);
+fn a_quorum_that_serves_is_not_kept_waiting_for_an_event_that_may_never_come() {
+    for trigger in [TimedFault::NEW_LEADER, TimedFault::DISK_WRITE] {
+        let mut driver = Driver::start(vec![round(3, HealTrigger::new(trigger))]);
+        driver.injections();
+        for now_ms in 1..=3 {
+            driver.fire(now_ms, TimedFault::ACKNOWLEDGED, 1);
+        }
+        assert_eq!(driver.injections(), "+hold, -cut n3, -hold", "{trigger}");
     }
-    assert_eq!(driver.injections(), "+hold, -cut n3, -hold");
-}
-
-#[test]
-fn a_system_without_disk_writes_is_not_kept_waiting_for_one() {
-    let mut driver = Driver::start(vec![round(3, HealTrigger::new(TimedFault::DISK_WRITE))]);
-    driver.injections();
-    for now_ms in 1..=3 {
-        driver.fire(now_ms, TimedFault::ACKNOWLEDGED, 1);
-    }
-    assert_eq!(driver.injections(), "+hold, -cut n3, -hold");
 }
 
 #[test]
