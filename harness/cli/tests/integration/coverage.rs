@@ -7,6 +7,7 @@ use ordalia::checker::{Budget, Verdict};
 use ordalia::run::{SimTest, SimTests};
 use ordalia_history::{Event, Process};
 use ordalia_judge::{COVERAGE, CoveragePool, Requirement, RequirementScope, RunVerdict, judge_directory};
+use ordalia_nemesis::TimedFault;
 use ordalia_sim::{RecordingOptions, SimRun};
 use ordalia_store::plan::{Rate, TestPlan};
 use ordalia_store::record::RunDirectory;
@@ -17,10 +18,14 @@ use crate::support::{catalog, command_in, expect_in, json, latest, results};
 
 /// A short simulated test of the correct Raft store.
 fn raft_test(seed: u64) -> SimTest {
+    raft_test_with("kill,partition,pause", seed)
+}
+
+fn raft_test_with(faults: &str, seed: u64) -> SimTest {
     let plan = TestPlan {
         target: "raft-kv".to_owned(),
         workload: Some("register".to_owned()),
-        faults: Some("kill,partition,pause".to_owned()),
+        faults: Some(faults.to_owned()),
         nodes: Some(3),
         rate: Some(Rate(Some(40.0))),
         time_limit: Some(std::time::Duration::from_secs(6)),
@@ -126,6 +131,39 @@ proptest! {
             prop_assert!(batch.unmet.iter().any(|unmet| unmet.contains(&entry.requirement.to_string())), "{:?}", batch);
         }
     }
+}
+
+/// Judges a test with rounds, in which those that wait for a write end without one after this percentage of their limit.
+/// Returns the scope of the requirement that a write ends a round.
+fn scope_of_missed_writes(percent: u64) -> RequirementScope {
+    let test = raft_test_with("rounds", 1);
+    let mut run = test.run(RecordingOptions::default()).unwrap();
+    for timed in &test.settings.schedule.faults {
+        if timed.triggers().any(|trigger| trigger == TimedFault::ACKNOWLEDGED) {
+            let mut records = run.faults.iter_mut().filter(|record| record.fault == timed.id);
+            let Some(start_ns) = records.next().map(|record| record.time) else { continue };
+            for record in records {
+                record.time = start_ns + timed.for_ms * percent * 10_000;
+                record.evidence = serde_json::Value::Null;
+            }
+        }
+    }
+    let verdict = judge_stored(&test, &run, &Budget::default());
+    let requirement = Requirement::RoundEvent(TimedFault::ACKNOWLEDGED.to_owned());
+    let coverage = verdict.coverage();
+    let entry = coverage.requirements.iter().find(|entry| entry.requirement == requirement).unwrap();
+    assert!(!entry.is_met());
+    entry.need
+}
+
+#[test]
+fn rounds_that_wait_in_vain_for_a_write_prevent_a_pass() {
+    assert_eq!(scope_of_missed_writes(100), RequirementScope::Batch);
+}
+
+#[test]
+fn rounds_that_the_time_limit_cuts_off_do_not_prevent_a_pass() {
+    assert_eq!(scope_of_missed_writes(10), RequirementScope::Optional);
 }
 
 #[test]

@@ -11,6 +11,7 @@ use serde::Deserialize;
 
 use super::derive::is_transient_disk_error;
 use super::writes::Writes;
+use super::{CoverageEntry, RequirementScope};
 use crate::run::Replayed;
 
 /// A fault that took effect.
@@ -174,20 +175,32 @@ impl<'a> FaultEvidence<'a> {
             && records.any(|record| record.evidence[HealTrigger::FIRED] == true)
     }
 
-    /// The number of rounds that a trigger has ended.
-    pub fn rounds_ended_by(&self, trigger: &str) -> u64 {
-        let rounds = self.run.schedule.faults.iter().filter(|timed| timed.round.is_some());
-        rounds.filter(|timed| self.was_ended_by(timed, trigger)).count() as u64
-    }
+    /// Records the number of rounds that a trigger has ended.
+    pub fn record_round_event(&self, entry: &mut CoverageEntry, trigger: &str) {
+        let mut rounds = Vec::from_iter(&self.run.schedule.faults);
+        rounds.retain(|timed| timed.round.is_some() && timed.triggers().any(|own| own == trigger));
+        let count = rounds.iter().filter(|timed| self.was_ended_by(timed, trigger)).count();
+        let is_generated = self.run.schedule.seed.is_some();
 
-    /// Says why a trigger has ended no round, and what to change.
-    pub fn advise_on_rounds(&self, trigger: &str) -> String {
-        let change = if self.run.schedule.seed.is_some() {
+        // The user has asked for rounds, not for those that a fixed time limit has cut off.
+        if is_generated && count == 0 && !rounds.iter().any(|timed| self.has_reached_limit(timed)) {
+            entry.need = RequirementScope::Optional;
+            return entry.record(0, || format!("no round waited for {trigger} until its limit"));
+        }
+        let change = if is_generated {
             "increase --rate, or --failover-time if a bare majority needs longer to take over"
         } else {
             "increase their `for_ms`, or choose another `until`"
         };
-        format!("all rounds that waited for {trigger} ended without it; {change}")
+        entry.record(count as u64, || {
+            format!("all rounds that waited for {trigger} ended without it; {change}")
+        });
+    }
+
+    /// Whether a fault has lasted as long as it may. Timers are not exact, so nine tenths of that time are enough.
+    fn has_reached_limit(&self, timed: &TimedFault) -> bool {
+        let Some([first, .., last]) = self.records.get(&timed.id).map(Vec::as_slice) else { return false };
+        last.time.saturating_sub(first.time) >= timed.for_ms.saturating_mul(900_000)
     }
 
     /// Whether a fault timed out waiting for the cluster to recover from the previous one.

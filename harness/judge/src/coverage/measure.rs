@@ -127,10 +127,7 @@ impl Evidence<'_> {
                 let candidates = self.run.schedule.triggered_faults(name.as_deref());
                 entry.record(self.faults.count(&candidates), || self.faults.advise(&candidates));
             }
-            Requirement::RoundEvent(trigger) => {
-                entry
-                    .record(self.faults.rounds_ended_by(&trigger), || self.faults.advise_on_rounds(&trigger));
-            }
+            Requirement::RoundEvent(trigger) => self.faults.record_round_event(entry, &trigger),
             Requirement::Step { id, .. } => {
                 let problem = self.faults.check_step(id);
                 entry.record(u64::from(problem.is_none()), || problem.unwrap_or_default());
