@@ -66,6 +66,8 @@ pub(crate) struct Scenario {
 pub(crate) enum Focus {
     /// Replication and failover.
     Protocol,
+    /// As many elections as possible. Nothing grows, because large values and volumes would leave time for few rounds.
+    Elections,
     /// Recovery, with many faults. The first test has small values, which allow a high rate.
     DenseStorage,
     /// Recovery, with large values and volumes from the first test on.
@@ -98,11 +100,8 @@ impl Scenario {
 
     /// The only scenario of a test whose `faults` the user has chosen.
     pub fn given(faults: Option<&str>) -> Self {
-        // Large values and volumes would leave time for few rounds.
-        if faults == Some(Preset::Rounds.name()) {
-            return Self::new(Preset::Rounds.name(), Focus::Protocol, &[]);
-        }
-        Self::new("given", Focus::DenseStorage, &[])
+        let has_rounds = faults.is_some_and(|list| list.split(',').any(|name| name == Preset::Rounds.name()));
+        Self::new("given", if has_rounds { Focus::Elections } else { Focus::DenseStorage }, &[])
     }
 
     fn required(self) -> Self {
@@ -159,14 +158,15 @@ fn dense(allowed: &Allowed<'_>, slowest: Option<Duration>) -> Vec<Scenario> {
     if !fails_over && allowed.nodes > 1 {
         weight *= 2;
     }
-    let has_rounds = fails_over && !is_slow && allowed.has(Preset::Rounds.name());
+    let has_rounds = fails_over && allowed.has(Preset::Rounds.name());
+    let begins_with_rounds = has_rounds && !is_slow;
     let presets = [
-        (Preset::Rounds, Focus::Protocol, has_rounds, 4 * weight),
-        (Preset::Churn, Focus::Protocol, !has_rounds, weight),
+        (Preset::Rounds, Focus::Elections, has_rounds, if is_slow { 2 } else { 4 * weight }),
+        (Preset::Churn, Focus::Protocol, !begins_with_rounds, weight),
         (Preset::Blackouts, Focus::DenseStorage, !is_slow, weight),
         (Preset::CrashPoints, Focus::DenseStorage, true, weight),
         // Rounds find most of the same bugs, so the disks come first.
-        (Preset::Churn, Focus::Protocol, has_rounds, weight),
+        (Preset::Churn, Focus::Protocol, begins_with_rounds, weight),
         (Preset::SplitChange, Focus::Protocol, true, 1),
         (Preset::Triggers, Focus::Protocol, true, 1),
     ];
@@ -180,17 +180,15 @@ fn dense(allowed: &Allowed<'_>, slowest: Option<Duration>) -> Vec<Scenario> {
                 Preset::CrashPoints if is_quick && fails_over => 2,
                 _ => 1,
             };
+            // Each election of a slow system takes seconds, so its rounds get only the time that the required tests leave.
+            let is_required = preset != Preset::Rounds || !is_slow;
             scenarios.push(Scenario {
                 weight,
                 first_tests,
-                ..Scenario::new(preset.name(), focus, &[preset.name()]).required()
+                is_required,
+                ..Scenario::new(preset.name(), focus, &[preset.name()])
             });
         }
-    }
-    // Each election of a slow system takes seconds, so its rounds get only the time that the required tests leave.
-    if fails_over && is_slow && allowed.has(Preset::Rounds.name()) {
-        let name = Preset::Rounds.name();
-        scenarios.push(Scenario { weight: 2, ..Scenario::new(name, Focus::Protocol, &[name]) });
     }
     scenarios
 }
@@ -206,6 +204,8 @@ fn sparse(allowed: &Allowed<'_>, tolerated: &[String]) -> Vec<Scenario> {
         let scenario = Scenario::new("network", Focus::Protocol, &[main]).required();
         scenarios.push(scenario.adding(&[&links[..], &["pause"]].concat(), tolerated));
     }
+
+    scenarios.extend(events(allowed));
 
     let stalls = Vec::from_iter(allowed.has_optional(STALLS).then_some(STALLS));
     // Without other nodes, races between threads are the only concurrency that there is.
@@ -282,6 +282,15 @@ fn led_by(name: &str, tolerated: &[String]) -> Scenario {
         return Scenario::new(name, Focus::MultiPage, &[name]).adding(&["power-loss", "kill"], tolerated);
     }
     Scenario::new(name, Focus::Protocol, &[name]).adding(&["partition", "kill"], tolerated)
+}
+
+/// The scenario with the target's one-off events, such as shard moves, and no fault that takes a node away. During such a fault,
+/// a system rejects most administrative operations. `None` if the target has no events.
+fn events(allowed: &Allowed<'_>) -> Option<Scenario> {
+    let needs = allowed.custom_events();
+    // The second test gets the workload with the requests that the first one lacks.
+    let scenario = Scenario { needs, first_tests: 2, ..Scenario::new("events", Focus::Protocol, &[]) };
+    (!scenario.needs.is_empty()).then(|| scenario.required())
 }
 
 /// The scenario with faults on client connections. `None` unless the nodes are local, because a proxy changes their address.

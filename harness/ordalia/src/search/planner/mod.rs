@@ -15,8 +15,6 @@ mod tests;
 
 use std::time::Duration;
 
-use ordalia_nemesis::Preset;
-
 pub use choice::{Magnitude, TestChoice};
 pub(super) use goal::Goal;
 
@@ -87,7 +85,7 @@ impl Planner<'_> {
             faults,
             magnitude,
             is_quiet,
-            has_small_preload: scenario.name == Preset::Rounds.name() && self.limits.may_choose_volume,
+            has_small_preload: scenario.focus == Focus::Elections && self.limits.may_choose_volume,
             is_replaced: false,
         }
     }
@@ -228,7 +226,7 @@ impl Planner<'_> {
     fn has_background(&self, scenario: &Scenario) -> bool {
         let count = self.attempts_of(scenario).count();
         match scenario.focus {
-            Focus::Protocol => count == 0 || count % 2 == 1,
+            Focus::Protocol | Focus::Elections => count == 0 || count % 2 == 1,
             _ => count >= 3 && count % 2 == 1,
         }
     }

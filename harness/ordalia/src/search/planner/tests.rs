@@ -133,6 +133,18 @@ fn a_scenario_with_several_first_tests_takes_turns_with_the_others() {
 }
 
 #[test]
+fn tests_of_elections_keep_small_values_and_volumes() {
+    let space = TestSpace { scenarios: vec![Scenario::given(Some("rounds,clock"))], ..space() };
+    let mut choices = Vec::new();
+    for _ in 0..6 {
+        let attempts = Vec::from_iter(choices.iter().map(|choice| Attempt { choice, result: None }));
+        let choice = Planner { space: &space, attempts: &attempts, limits: limits() }.choose();
+        assert!(choice.magnitude.is_none() && choice.has_small_preload, "{choice:?}");
+        choices.push(choice);
+    }
+}
+
+#[test]
 fn each_request_meets_each_scenario_and_the_administrative_operation() {
     let tests = search(24, limits, succeed);
     for workload in ["list-append", "store"] {
