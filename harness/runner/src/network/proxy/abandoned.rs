@@ -20,7 +20,8 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The most that is taken from the sender, in bytes. The rest is lost, as if it had never left the sender's buffer.
 const MAX_BYTES: usize = 1024 * 1024;
 
-/// Resets `from`, and later sends the receiver the `queued` bytes and those that were still unread.
+/// Resets `from`, and later sends the receiver the `queued` bytes and those that were still unread. The receiver is
+/// then reset too, unless the sender had closed its side.
 pub(super) async fn deliver_late(
     link: &Link,
     mut rules: Rules,
@@ -28,11 +29,17 @@ pub(super) async fn deliver_late(
     mut to: TcpStream,
     mut queued: Vec<u8>,
 ) {
-    while queued.len() < MAX_BYTES && from.try_read_buf(&mut queued).is_ok_and(|count| count > 0) {}
+    let mut has_closed = false;
+    while !has_closed && queued.len() < MAX_BYTES {
+        let Ok(count) = from.try_read_buf(&mut queued) else { break };
+        has_closed = count == 0;
+    }
     end(link, Ending::Abandoned, &[&from]);
     drop(from);
+    // The sender may be in the middle of a request, which an orderly end would make look complete.
+    end(link, Ending::Broken, &[&to]);
     if queued.is_empty() {
-        return end(link, Ending::Broken, &[&to]);
+        return;
     }
 
     // The requests do the most harm just before the next cut, when the sender has no time left to correct them.
@@ -43,11 +50,13 @@ pub(super) async fn deliver_late(
         return;
     }
 
-    // The responses are read, because closing a socket with unread data would reset it, and could discard the requests.
+    // The responses are read until the receiver closes the connection, because an early reset could discard the requests.
     set_dropping(&to, false);
     let delivery = async {
         to.write_all(&queued).await?;
-        to.shutdown().await?;
+        if has_closed {
+            to.shutdown().await?;
+        }
         copy(&mut to, &mut sink()).await
     };
     // The receiver may have closed the connection or restarted. Then the requests are lost.

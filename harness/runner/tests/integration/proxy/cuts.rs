@@ -363,7 +363,8 @@ async fn the_requests_of_an_abandoned_connection_arrive_although_its_sender_was_
     assert_reset(&mut old.sender).await;
     net.network.heal();
     assert_eq!(old.receive().await, "queued\n");
-    assert_eq!(old.receive().await, "");
+    // The sender never closed its side, so the receiver must not see an orderly end.
+    assert_reset(old.receiver.get_mut()).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
