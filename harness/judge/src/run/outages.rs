@@ -8,7 +8,6 @@ use ordalia_history::verdict::wording::{at, describe, span};
 use ordalia_history::verdict::{Interval, Judgement, Message, OperationSource, message, only_reads};
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome};
 use ordalia_nemesis::RecoveryWaitOutcome;
-use ordalia_node::NodeGroup;
 use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTION, Programs};
 use serde::Deserialize;
 
@@ -57,19 +56,24 @@ fn was_stalled(run: &Replayed<'_>, period_ns: &Range<u64>) -> bool {
     stalled_ns >= period_ns.end.saturating_sub(period_ns.start) / 4
 }
 
-/// Returns the nodes that serve clients, if each of them acknowledged a write before the first fault. Otherwise only some
-/// roles take writes, and a fault may pass such a role to another node for good.
+/// Returns the nodes that acknowledged a write before the first fault, if there are several and no other node failed a request.
+/// Otherwise only some roles take writes, and a fault may pass such a role to another node for good.
 fn usual_writers(run: &Replayed<'_>) -> Vec<String> {
     let first_fault_ns = run.history.faults().iter().map(|fault| fault.start_ns).min();
     let mut writers = BTreeSet::new();
+    let mut failing = BTreeSet::new();
     run.history.each_of_clients(&mut |operation| {
-        let is_write = !only_reads(&operation.f, &operation.input);
-        if is_write && operation.outcome == Outcome::Ok && operation.completed_ns < first_fault_ns {
-            writers.extend(operation.node.as_deref().map(str::to_owned));
+        if operation.completed_ns.is_none() || operation.completed_ns >= first_fault_ns {
+            return;
+        }
+        let node = operation.node.as_deref().map(str::to_owned);
+        if !operation.received_response() {
+            failing.extend(node);
+        } else if operation.outcome == Outcome::Ok && !only_reads(&operation.f, &operation.input) {
+            writers.extend(node);
         }
     });
-    let serving = NodeGroup::for_clients(&run.info.all_groups());
-    if writers.len() < serving.len() { Vec::new() } else { Vec::from_iter(writers) }
+    if writers.len() > 1 && failing.is_subset(&writers) { Vec::from_iter(writers) } else { Vec::new() }
 }
 
 /// Returns the period from the last heal until `end_ns`. `None` if there was no heal, if a fault is still active, or after a

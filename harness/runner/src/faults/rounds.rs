@@ -12,7 +12,11 @@ impl FaultInjector<'_> {
     /// Returns whether the cluster has recovered, and each node that took writes takes them again. If so, lets the clients read
     /// back the earlier writes.
     pub(super) async fn audit(&self, series: FaultHandle, since_ns: u64) -> bool {
-        let has_recovered = self.prepare_stage(series, since_ns, Duration::MAX).await;
+        // A target that explicitly lets any node refuse requests does not promise that.
+        let may_refuse = !self.world.info.infers_follower_service
+            && self.world.groups.iter().any(|group| group.followers_refuse);
+        let rejoin_time = if may_refuse { self.rejoin_time } else { Duration::MAX };
+        let has_recovered = self.prepare_stage(series, since_ns, rejoin_time).await;
         if has_recovered {
             self.world.load_signals.send_replace(LoadSignal::Audit);
         }

@@ -32,6 +32,8 @@ pub(crate) struct Service {
     usual_types: BTreeSet<&'static str>,
     /// The nodes that failed requests even before the first fault, after they had begun to acknowledge writes.
     unreliable: BTreeSet<NodeId>,
+    /// The nodes that failed any request before the first fault.
+    failing: BTreeSet<NodeId>,
     /// The latest operation of each thread.
     previous: BTreeMap<Thread, Op>,
     /// The latest acknowledged write of each node.
@@ -53,10 +55,11 @@ impl Service {
     pub(crate) fn note_end(&mut self, node: NodeId, invoked_ns: u64, f: &'static str, fate: Fate) {
         if fate != Fate::Unanswered {
             self.note(node, invoked_ns, f, fate);
-        } else if self.writers.is_none()
-            && self.last_writes_ns.get(&node).is_some_and(|last_ns| *last_ns < invoked_ns)
-        {
-            self.unreliable.insert(node);
+        } else if self.writers.is_none() {
+            self.failing.insert(node);
+            if self.last_writes_ns.get(&node).is_some_and(|last_ns| *last_ns < invoked_ns) {
+                self.unreliable.insert(node);
+            }
         }
     }
 
@@ -77,9 +80,10 @@ impl Service {
         if self.writers.is_some() {
             return;
         }
-        // If only some nodes take writes, these have a role that a fault may pass to other nodes for good.
+        // If only some nodes take writes, these have a role that a fault may pass to other nodes for good. At a low
+        // rate, a node may also just have got no write yet.
         let mut writers = Vec::new();
-        if self.last_writes_ns.len() == self.requests.len() {
+        if self.failing.iter().all(|node| self.last_writes_ns.contains_key(node)) {
             writers.extend(self.last_writes_ns.keys());
         }
         self.writers = Some(writers);
@@ -89,7 +93,7 @@ impl Service {
         }
     }
 
-    /// True if all nodes took writes before the first fault, and one of them has acknowledged none from this time on.
+    /// True if no node refused writes before the first fault, and one that took them has acknowledged none from this time on.
     pub(crate) fn lacks_writer_since(&self, since_ns: u64) -> bool {
         // A single node may be a primary, whose clients have never had to try another node.
         let Some(writers @ [_, _, ..]) = self.writers.as_deref() else { return false };
@@ -217,7 +221,7 @@ mod tests {
     fn after_fault(fates: &[Fate]) -> Service {
         let mut service = Service::default();
         for (number, fate) in (1..).zip(fates) {
-            service.note(NodeId::new(number), 0, "pay", *fate);
+            service.note_end(NodeId::new(number), 0, "pay", *fate);
         }
         service.note_fault();
         service.note(NodeId::new(1), 10, "pay", Fate::Acknowledged);
@@ -236,7 +240,14 @@ mod tests {
     #[test]
     fn a_former_primary_is_not_missed() {
         assert!(
-            !after_fault(&[Fate::Acknowledged, Fate::Acknowledged, Fate::Answered]).lacks_writer_since(10)
+            !after_fault(&[Fate::Acknowledged, Fate::Acknowledged, Fate::Unanswered]).lacks_writer_since(10)
+        );
+    }
+
+    #[test]
+    fn a_writer_is_missed_although_another_node_has_only_had_reads() {
+        assert!(
+            after_fault(&[Fate::Acknowledged, Fate::Acknowledged, Fate::Answered]).lacks_writer_since(10)
         );
     }
 
