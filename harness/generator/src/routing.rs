@@ -87,6 +87,18 @@ impl ClientRouting {
         self.node(thread, now_ns)
     }
 
+    /// Moves a thread that has left its preferred node past the nodes that are known to hang. Otherwise the failovers of all
+    /// threads would end at such a node, and the others would get no requests.
+    pub fn avoid(&mut self, thread: Thread, now_ns: u64, hangs: impl Fn(NodeId) -> bool) {
+        for _ in 1..self.nodes.len() {
+            let has_left = self.threads[thread].offset_at(now_ns) % self.nodes.len() > 0;
+            if !has_left || !hangs(self.next_node(thread, now_ns)) {
+                return;
+            }
+            self.threads[thread].offset += 1;
+        }
+    }
+
     /// Records that the thread's request failed.
     pub fn failed(&mut self, thread: Thread, now_ns: u64) {
         let route = &mut self.threads[thread];
@@ -110,6 +122,17 @@ mod tests {
         assert_eq!([routing.node(0, 0), routing.node(1, 0)], [nodes[2]; 2]);
         routing.prefer(None);
         assert_eq!([routing.node(0, 0), routing.node(1, 0)], nodes[..2]);
+    }
+
+    #[test]
+    fn only_its_own_threads_wait_for_a_node_that_hangs() {
+        let mut routing = ClientRouting::new(NodeId::all(3), 3);
+        routing.failed(2, 0);
+        let nodes = [0, 2].map(|thread| {
+            routing.avoid(thread, 0, |node| node == NodeId::new(1));
+            routing.node(thread, 0).number()
+        });
+        assert_eq!(nodes, [1, 2]);
     }
 
     #[test]

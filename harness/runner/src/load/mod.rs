@@ -148,7 +148,9 @@ impl Load<'_> {
                 let op = &invocation.op;
                 let keeps_program = self.clients.has_programs() && self.workload.keeps_client_program(op);
                 let keeps_node = keeps_program || self.workload.keeps_node(op);
-                self.routing.node_for(thread, self.recorder.now_ns(), keeps_node)
+                let now_ns = self.recorder.now_ns();
+                self.routing.avoid(thread, now_ns, |node| self.world.holds.is_paused(node));
+                self.routing.node_for(thread, now_ns, keeps_node)
             }
         };
 
