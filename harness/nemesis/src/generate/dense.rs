@@ -250,15 +250,6 @@ mod tests {
     }
 
     #[test]
-    fn some_blackouts_find_messages_in_flight() {
-        let faults = minute("blackouts", 3, &[]);
-        let of_kind = |kind| faults.iter().filter(move |timed| timed.fault.kind() == kind);
-        assert!(of_kind(FaultKind::PowerLoss).any(|loss| {
-            of_kind(FaultKind::Delay).any(|delay| delay.at_ms < loss.at_ms && loss.at_ms < delay.end_ms())
-        }));
-    }
-
-    #[test]
     fn a_single_node_gets_the_mixes_that_need_no_links() {
         assert!(minute("blackouts", 1, &[]).len() > 20);
         assert!(minute("crash-points", 1, &[]).len() > 10);

@@ -58,8 +58,8 @@ impl Preset {
                  network latency; finds stale reads and lost or duplicated writes"
             }
             Preset::Blackouts => {
-                "injects frequent power losses, some of them staggered or under brief latency; finds \
-                 writes that are acknowledged before they are synced, and recovery bugs"
+                "injects frequent power losses, some of them staggered; finds writes that are \
+                 acknowledged before they are synced, and recovery bugs"
             }
             Preset::CrashPoints => {
                 "crashes nodes at infrequent file operations during snapshots, elections and recovery, and \
@@ -119,7 +119,6 @@ impl Preset {
 }
 
 const LATENCY: &[Move] = &[Move::Latency];
-const BRIEF_LATENCY: &[Move] = &[Move::BriefLatency];
 const RARE_POINTS: &[Move] = &[Move::CrashAtRarePoints];
 /// Moves that leave nodes with different views of the cluster.
 const ASYMMETRIC: &[Move] =
@@ -152,15 +151,14 @@ const BRIEF_CHURN: Mix = Mix {
 
 const BLACKOUTS: Mix = Mix {
     bouts: &[
-        // Without latency, a commit that spans several nodes completes while their syncs stall before the power loss.
-        bout(&[Move::Blackout], 1, (50, 100)).under(BRIEF_LATENCY),
-        bout(&[Move::Blackout], 2, (50, 100)).with_gap(300).under(BRIEF_LATENCY),
+        bout(&[Move::Blackout], 1, (50, 100)),
+        bout(&[Move::Blackout], 2, (50, 100)).with_gap(300),
         bout(&[Move::Stagger], 1, (400, 500)),
         bout(&[Move::Stagger], 1, (400, 500)).at_leader(),
         bout(&[Move::Stagger], 1, (400, 500)).at_leader(),
     ],
     kinds: &[PowerLoss],
-    optional_kinds: &[Delay],
+    optional_kinds: &[],
 };
 
 const CRASH_POINTS: Mix = Mix {

@@ -27,6 +27,8 @@ const BACKOFF_MS: u64 = 1_000;
 /// The expected length of a round that needs an election, and of one that does not, in percent of the election timeout.
 const ELECTING_LENGTH: u64 = 200;
 const LED_LENGTH: u64 = 40;
+/// The range for the latency of all links, in milliseconds. The output that ends a round must still be in flight at the cut.
+const LATENCY_MS: (u64, u64) = (3, 20);
 /// The number of operations that a leader gets if it is in the majority.
 const LED_REQUESTS: u64 = 3;
 /// The numbers of operations that a leader may get if it is not. The larger one exceeds the batches of many systems.
@@ -137,9 +139,8 @@ impl<'a> RoundBouts<'a> {
         Self { cluster, has_leader: subject.has_leader(), failover_ms, pace, duration_ms, rng }
     }
 
-    /// The latency of all links. The output that ends a round must still be in flight at the cut.
     fn latency_ms(&self) -> u64 {
-        self.cluster.brief_latency_ms()
+        self.cluster.percent(2).clamp(LATENCY_MS.0, LATENCY_MS.1)
     }
 
     /// Samples the next round, with its partition first, and advances the situation past it.

@@ -70,11 +70,6 @@ impl Cluster {
         self.election_ms * percent / 100
     }
 
-    /// A one-way latency, in milliseconds, that keeps messages in flight without slowing the system much.
-    pub(crate) fn brief_latency_ms(&self) -> u64 {
-        self.percent(2).clamp(3, 20)
-    }
-
     /// Returns true if moves may wait for this trigger.
     pub fn has_trigger(&self, name: &str) -> bool {
         self.triggers.iter().any(|trigger| trigger == name)

@@ -68,7 +68,7 @@ impl MoveBuilder<'_> {
         match NodeRoles::new(&self.voters_from_leader()) {
             Some(roles) => self.exact_figure_8(span, &roles),
             None => {
-                self.latency(span, self.latency_ms());
+                self.latency(span);
                 self.succession(span);
             }
         }

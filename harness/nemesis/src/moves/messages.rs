@@ -49,7 +49,8 @@ impl MoveBuilder<'_> {
         self.cluster.election_ms / 5
     }
 
-    pub(super) fn latency(&mut self, span: Span, delay_ms: u64) {
+    pub(super) fn latency(&mut self, span: Span) {
+        let delay_ms = self.latency_ms();
         self.add(span.with(Delay { links: all_links(&self.cluster.nodes), delay_ms, jitter_ms: 0 }));
     }
 

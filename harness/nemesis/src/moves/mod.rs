@@ -89,8 +89,6 @@ pub enum Move {
 
     /// All links have a constant latency, which widens the windows between the steps of a protocol.
     Latency,
-    /// The same with a few milliseconds, which leaves the rate of commits high.
-    BriefLatency,
     /// The actor's messages are delayed.
     Lag,
     /// All messages take a random time, so that two nodes can campaign at once.
@@ -160,8 +158,7 @@ impl MoveBuilder<'_> {
             Move::SplitVote => self.split_vote(span),
             Move::Split => self.split(span),
             Move::Reverse => self.reverse(span),
-            Move::Latency => self.latency(span, self.latency_ms()),
-            Move::BriefLatency => self.latency(span, self.cluster.brief_latency_ms()),
+            Move::Latency => self.latency(span),
             Move::Isolate => self.isolate(span),
             Move::OneWay => self.cut_one_way(span),
             Move::Stall => self.stall(span),
