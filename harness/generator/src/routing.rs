@@ -91,7 +91,7 @@ impl ClientRouting {
     /// threads would end at such a node, and the others would get no requests.
     pub fn avoid(&mut self, thread: Thread, now_ns: u64, hangs: impl Fn(NodeId) -> bool) {
         for _ in 1..self.nodes.len() {
-            let has_left = self.threads[thread].offset_at(now_ns) % self.nodes.len() > 0;
+            let has_left = !self.threads[thread].offset_at(now_ns).is_multiple_of(self.nodes.len());
             if !has_left || !hangs(self.next_node(thread, now_ns)) {
                 return;
             }
