@@ -178,8 +178,8 @@ fn dense(allowed: &Allowed<'_>, slowest: Option<Duration>) -> Vec<Scenario> {
                 Preset::Rounds if is_quick => FIRST_ROUNDS_TESTS,
                 // Elections and snapshot transfers have more crash points than one test can reach.
                 Preset::CrashPoints if is_quick && fails_over => 2,
-                // Without rounds, only these tests interrupt a commit that spans several nodes.
-                Preset::Blackouts if is_quick && !fails_over && allowed.nodes > 1 => 3,
+                // Without rounds, only these tests interrupt a request that spans several nodes.
+                Preset::Churn | Preset::Blackouts if is_quick && !fails_over && allowed.nodes > 1 => 3,
                 _ => 1,
             };
             // Each election of a slow system takes seconds, so its rounds get only the time that the required tests leave.
