@@ -136,10 +136,12 @@ proptest! {
 /// Judges a test with rounds, in which those that wait for a write end without one after this percentage of their limit.
 /// Returns the scope of the requirement that a write ends a round.
 fn scope_of_missed_writes(percent: u64) -> RequirementScope {
-    let test = raft_test_with("rounds", 1);
+    let waits = |timed: &TimedFault| timed.triggers().any(|trigger| trigger == TimedFault::ACKNOWLEDGED);
+    let mut tests = (0..20).map(|seed| raft_test_with("rounds", seed));
+    let test = tests.find(|test| test.settings.schedule.faults.iter().take(4).any(waits)).unwrap();
     let mut run = test.run(RecordingOptions::default()).unwrap();
     for timed in &test.settings.schedule.faults {
-        if timed.triggers().any(|trigger| trigger == TimedFault::ACKNOWLEDGED) {
+        if waits(timed) {
             let mut records = run.faults.iter_mut().filter(|record| record.fault == timed.id);
             let Some(start_ns) = records.next().map(|record| record.time) else { continue };
             for record in records {
