@@ -20,7 +20,7 @@ const ZOOKEEPER: &str = "  start_timeout: 60s
   client:
     protocol: zookeeper
     followers_refuse: false
-    local_reads: false # set to true to test reads without a sync, which may be stale
+    local_reads: false # set to true to test reads without a preceding write, which may be stale
 ";
 
 const REDIS: &str = "  node:

@@ -5,7 +5,6 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 
-use serde_json::Value;
 use tempfile::TempDir;
 
 use ordalia_tiers::{needs, nightly};
@@ -54,19 +53,6 @@ impl Home {
     fn find(&self, args: &str, reason: &str) {
         let (status, said) = self.run(&format!("{args} --seed 1"));
         assert!(status == 1 && said.contains(reason), "{said}");
-    }
-
-    /// The records of a file of the latest run.
-    fn records(&self, file: &str) -> Vec<Value> {
-        let text = fs::read_to_string(self.directory.path().join("results/latest").join(file)).unwrap();
-        text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
-    }
-
-    /// Whether the minimal failing history of the latest run has a read at the leader.
-    fn needs_a_read_at_the_leader(&self) -> bool {
-        let samples = self.records("status.jsonl");
-        let leader = &samples.iter().find(|sample| sample["status"]["role"] == "leader").unwrap()["node"];
-        self.records("minimal.jsonl").iter().any(|event| event["f"] == "read" && event["node"] == *leader)
     }
 
     fn faults(&self) -> String {
@@ -152,11 +138,11 @@ fn three_rounds_make_zookeeper_lose_writes() {
 #[needs("namespaces java /usr/share/java/zookeeper.jar")]
 #[nightly]
 #[test]
-fn reads_at_followers_of_zookeeper_need_a_sync() {
+fn reads_of_zookeeper_need_a_confirming_write() {
     let home = Home::new();
     home.find(&format!("run zookeeper --reads local {CUT_IN_TURN}"), "(linearizable)");
-    let (status, said) = home.run(&format!("run zookeeper --reads sync {CUT_IN_TURN} --seed 1"));
-    assert!(status == 0 || status == 1 && home.needs_a_read_at_the_leader(), "{said}");
+    let (status, said) = home.run(&format!("run zookeeper --reads confirmed {CUT_IN_TURN} --seed 1"));
+    assert_eq!(status, 0, "{said}");
 }
 
 #[needs("namespaces nats-server")]

@@ -89,11 +89,6 @@ pub enum Op<'a> {
         /// The expected version; `None` for any.
         version: Option<i32>,
     },
-    /// The server syncs with its leader before it handles the next request of this session.
-    Sync {
-        /// Any path.
-        path: &'a str,
-    },
 }
 
 /// The result of a request.
@@ -122,7 +117,6 @@ impl Op<'_> {
             Op::Set { path, data, version } => {
                 writer.int(5).bytes(path.as_bytes()).bytes(data).int(version.unwrap_or(-1))
             }
-            Op::Sync { path } => writer.int(9).bytes(path.as_bytes()),
         };
         writer.frame()
     }

@@ -19,18 +19,22 @@ const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often a write is tried if other clients create and remove the node at the same time.
 const WRITE_TRIES: usize = 3;
 
-/// Creates a client that stores each register in a znode. If `sync` is set, the server syncs with its leader
-/// before each read.
-pub fn client(server: SocketAddrV4, sync: bool) -> Box<dyn Client> {
-    Box::new(Registers { server, sync, connection: None })
+/// A node that never exists, because no key has a slash. Deleting it changes nothing, but the failure is committed by a quorum.
+/// ZooKeeper's `sync` involves no quorum, and on the leader it does not even wait for earlier commits to be applied.
+const BARRIER: &str = "/ordalia/barrier";
+
+/// Creates a client that stores each register in a znode. If `confirms_reads` is set, a write that fails precedes each read,
+/// which makes the read linearizable.
+pub fn client(server: SocketAddrV4, confirms_reads: bool) -> Box<dyn Client> {
+    Box::new(Registers { server, confirms_reads, connection: None })
 }
 
 /// A client of a server.
 #[derive(Debug)]
 pub(crate) struct Registers {
     pub(crate) server: SocketAddrV4,
-    /// Whether the server syncs with its leader before each read.
-    pub(crate) sync: bool,
+    /// Whether each read waits for a write to the [`BARRIER`].
+    pub(crate) confirms_reads: bool,
     pub(crate) connection: Option<Connection>,
 }
 
@@ -101,9 +105,12 @@ impl Registers {
         path: &str,
     ) -> Result<Result<(Value, i32), ErrorReply>, ConnectionError> {
         let get = Op::Get { path };
-        let outcome = if self.sync {
-            let [synced, got] = connection.call([Op::Sync { path }, get]).await?;
-            if let Outcome::Refused(code) = synced { Outcome::Refused(code) } else { got }
+        let outcome = if self.confirms_reads {
+            // A server executes the requests of a session in order.
+            match connection.call([Op::Delete { path: BARRIER }, get]).await? {
+                [Outcome::Refused(code), _] if code != Code::NO_NODE => Outcome::Refused(code),
+                [_, got] => got,
+            }
         } else {
             let [got] = connection.call([get]).await?;
             got
