@@ -87,8 +87,14 @@ impl Workload for Set {
     }
 
     fn backlog(&self, read: &Op, result: &Value) -> FinalReadBacklog {
-        let is_acknowledged = key_number(read).is_some_and(|number| self.acknowledged().contains(&number));
-        FinalReadBacklog::missing(u64::from(is_acknowledged && result.is_null()))
+        let acknowledged = self.acknowledged();
+        let Some(number) = key_number(read).filter(|number| acknowledged.contains(number)) else {
+            return FinalReadBacklog::default();
+        };
+        FinalReadBacklog {
+            has_latest_write: !result.is_null() && acknowledged.last() == Some(&number),
+            ..FinalReadBacklog::missing(u64::from(result.is_null()))
+        }
     }
 
     fn request(&self, op: &Op, process: u64) -> Body {

@@ -237,7 +237,8 @@ impl<'a, 'e, E: Engine<'a>> Driver<'a, 'e, E> {
         let reads = self.workload.final_reads(self.invoked_in_load);
         let is_read = |node| self.engine.can_run(node) && only_node.is_none_or(|only| only == node);
         let groups = self.serving_groups(self.engine.follower_service().reads);
-        ConvergenceReads::new(self.workload, reads, &groups, is_read, threads, patience_ns)
+        let reads = ConvergenceReads::new(self.workload, reads, &groups, is_read, threads, patience_ns)?;
+        Some(reads.with_overtaken_patience(self.engine.info().plan.overtaken_patience()))
     }
 
     /// Reads the acknowledged data from the serving nodes until they have converged, and records the results.

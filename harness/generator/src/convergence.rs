@@ -8,6 +8,9 @@
 //! Each node's outstanding reads are sent in *passes*, independently of the other nodes, so a hung node does
 //! not delay the rest. A healthy node needs a single pass.
 //!
+//! A system that is merely slow shows its writes in order. If the latest write is visible from the start and no
+//! data ever arrives late, the missing writes were *overtaken*, and a shorter patience may apply to them.
+//!
 //! A read that has caught up is confirmed a few more times. Otherwise, a node that returns its data only
 //! intermittently would pass as soon as each read had been lucky once.
 
@@ -17,10 +20,12 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::time::Duration;
 
 use node::{NodeState, Readiness};
+use ordalia_history::verdict::text::{duration, many};
 use ordalia_history::verdict::{FinalReadResults, NodeFinalReads, ReplicaDivergence};
-use ordalia_history::{Event, EventType, Process, Value};
+use ordalia_history::{Event, EventType, Process, Value, nanos};
 use ordalia_node::{NodeGroup, NodeId};
 
 use crate::probe::{MAX_NODES, is_from_node};
@@ -32,6 +37,10 @@ const MAX_READS: usize = 10_000;
 
 /// The shortest time for which a drain continues although nothing that it returns was missing.
 const MIN_DRAIN_NS: u64 = 20_000_000_000;
+
+/// The wait is explained once there was no progress for the first of these times, or once it has lasted for the second.
+const SILENT_STALL_NS: u64 = 2_000_000_000;
+const SILENT_WAIT_NS: u64 = 10_000_000_000;
 
 /// A result that returns to an earlier value is flapping, unless it has had more values than this, as a counter does.
 const MAX_FLAPPING_STATES: usize = 8;
@@ -82,6 +91,13 @@ pub struct ConvergenceReads<'w> {
     workload: &'w dyn Workload,
     agreement: ReplicaAgreement,
     patience_ns: u64,
+    /// The patience with writes that were overtaken.
+    overtaken_patience_ns: u64,
+    /// Whether a read has returned the latest write at its first attempt.
+    has_latest_write: bool,
+    /// Whether a repeated read has shown data that was missing before.
+    has_late_data: bool,
+    is_explained: bool,
     reads: Vec<Op>,
     /// The number of nodes that get each read.
     copies: usize,
@@ -131,6 +147,10 @@ impl<'w> ConvergenceReads<'w> {
             workload,
             agreement: ReplicaAgreement::Ignored,
             patience_ns,
+            overtaken_patience_ns: patience_ns,
+            has_latest_write: false,
+            has_late_data: false,
+            is_explained: false,
             unserved: reads.len(),
             reads,
             copies,
@@ -148,6 +168,12 @@ impl<'w> ConvergenceReads<'w> {
         Self { agreement, ..self }
     }
 
+    /// Shortens the wait for writes that a later write has overtaken. By default they get the full patience.
+    #[must_use]
+    pub fn with_overtaken_patience(self, patience: Duration) -> Self {
+        Self { overtaken_patience_ns: self.patience_ns.min(nanos(patience)), ..self }
+    }
+
     /// Sends each read only once to a node that is up to date. By default, a short list of reads is sent several times.
     #[must_use]
     pub fn without_extra_reads(mut self) -> Self {
@@ -163,8 +189,36 @@ impl<'w> ConvergenceReads<'w> {
         Some((node.id, node.has_guest))
     }
 
+    /// The longest wait without progress, given what the reads have shown so far.
+    fn current_patience_ns(&self) -> u64 {
+        let is_overtaken = self.has_latest_write && !self.has_late_data && self.unserved == 0;
+        if is_overtaken { self.overtaken_patience_ns } else { self.patience_ns }
+    }
+
     fn deadline_ns(&self) -> u64 {
-        self.progress_ns.saturating_add(self.patience_ns)
+        self.progress_ns.saturating_add(self.current_patience_ns())
+    }
+
+    /// Says what the reads are waiting for. Returns that only once, and only if the wait is long enough to need a reason.
+    pub(crate) fn take_explanation(&mut self, now_ns: u64) -> Option<String> {
+        let is_stalled = now_ns.saturating_sub(self.progress_ns) >= SILENT_STALL_NS;
+        if self.is_explained || !(is_stalled || now_ns >= SILENT_WAIT_NS) {
+            return None;
+        }
+        self.is_explained = true;
+
+        let patience = duration(self.current_patience_ns());
+        let is_behind = |slot: &Slot| slot.status == Status::Behind && slot.least_missing > Some(0);
+        let Some(first) = self.slots.iter().position(is_behind) else {
+            return Some(format!("reading until all data is present or there is no progress for {patience}"));
+        };
+        let count = many(self.slots.iter().filter(|slot| is_behind(slot)).count(), "read");
+        let example = describe(&self.reads[first / self.copies]);
+        let node = self.nodes[self.slots[first].node].id;
+        Some(format!(
+            "provisional finding: acknowledged data is missing from {count}, such as the {example} at {node}; \
+             it counts as lost if nothing arrives for {patience}"
+        ))
     }
 
     fn op(&self, slot: usize) -> &Op {
@@ -240,7 +294,8 @@ impl<'w> ConvergenceReads<'w> {
     }
 
     fn note_result(&mut self, slot: usize, result: &Value, now_ns: u64) {
-        let FinalReadBacklog { missing, next, state } = self.workload.backlog(self.op(slot), result);
+        let FinalReadBacklog { missing, next, state, has_latest_write } =
+            self.workload.backlog(self.op(slot), result);
         let is_compared = self.agreement != ReplicaAgreement::Ignored && next.is_none();
         let state = is_compared.then(|| hash(state.as_ref().unwrap_or(result)));
         let is_first = self.slots[slot].least_missing.is_none();
@@ -248,6 +303,8 @@ impl<'w> ConvergenceReads<'w> {
         if has_progress {
             self.progress_ns = now_ns;
         }
+        self.has_latest_write |= has_latest_write && is_first;
+        self.has_late_data |= has_progress && !is_first;
 
         let node = self.slots[slot].node;
         self.nodes[node].note_result(is_first);
@@ -308,7 +365,10 @@ impl<'w> ConvergenceReads<'w> {
         }
         let was_cut_off = !self.is_finished && nodes.iter().any(|node| node.behind + node.unread > 0);
         let is_judged = self.agreement == ReplicaAgreement::Required && self.is_finished;
-        FinalReadResults { divergence: if is_judged { self.divergence() } else { None }, nodes, was_cut_off }
+        let divergence = if is_judged { self.divergence() } else { None };
+        let patience_ns =
+            Some(self.current_patience_ns()).filter(|patience_ns| *patience_ns < self.patience_ns);
+        FinalReadResults { divergence, nodes, was_cut_off, patience_ns }
     }
 
     fn divergence(&self) -> Option<ReplicaDivergence> {

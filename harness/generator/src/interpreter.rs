@@ -161,6 +161,13 @@ impl<'g> Interpreter<'g> {
         Some(reads.into_results())
     }
 
+    /// Says what the final reads are waiting for, once they have taken long. Returns `None` in other phases, and after the first
+    /// explanation.
+    pub fn take_explanation(&mut self, now_ns: u64) -> Option<String> {
+        let Some(Source::FinalReads(reads)) = &mut self.source else { return None };
+        reads.take_explanation(now_ns.saturating_sub(self.phase_start))
+    }
+
     /// Returns the number of client threads.
     pub fn threads(&self) -> usize {
         self.threads.len()

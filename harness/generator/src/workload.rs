@@ -374,6 +374,8 @@ pub struct FinalReadBacklog {
     pub next: Option<Op>,
     /// The state that replicas must [agree](ReplicaAgreement) on, or `None` to compare the result itself.
     pub state: Option<Value>,
+    /// Whether the result contains the write that was acknowledged last. Earlier writes that are missing were then overtaken.
+    pub has_latest_write: bool,
 }
 
 impl FinalReadBacklog {

@@ -227,6 +227,7 @@ fn settings(results: &std::path::Path) -> TestSettings {
         lacks_failover: false,
         unsent_requests: Vec::new(),
         is_calibration: false,
+        min_liveness: None,
     }
 }
 

@@ -180,6 +180,7 @@ impl Workload for Kafka {
             missing: missing as u64,
             next: next.map(|next| poll_from(&log, next)),
             state: Some(position.into()),
+            ..FinalReadBacklog::default()
         }
     }
 

@@ -29,9 +29,11 @@ impl Acknowledged {
     pub(super) fn set_backlog(&self, result: &Value) -> FinalReadBacklog {
         let shown: BTreeSet<i64> =
             result.as_array().into_iter().flatten().filter_map(Value::as_i64).collect();
-        FinalReadBacklog::missing(
-            self.certain.iter().filter(|element| !shown.contains(element)).count() as u64
-        )
+        let missing = self.certain.iter().filter(|element| !shown.contains(element)).count();
+        FinalReadBacklog {
+            has_latest_write: self.certain.last().is_some_and(|latest| shown.contains(latest)),
+            ..FinalReadBacklog::missing(missing as u64)
+        }
     }
 
     /// Measures how far a read of a counter is from the nearest sum that the additions can give.

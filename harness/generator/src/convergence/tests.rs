@@ -11,6 +11,10 @@ const PATIENCE: u64 = 10 * SECOND;
 /// The time at which the engine stops the phase.
 const LIMIT: u64 = 100 * SECOND;
 
+const OVERTAKEN_PATIENCE: Duration = Duration::from_secs(3);
+/// The result of a read that returns the latest write.
+const LATEST: &str = "latest";
+
 /// A workload whose reads return the amount of data that they lack.
 struct Missing;
 
@@ -19,7 +23,10 @@ impl Workload for Missing {
         unreachable!("there is no load")
     }
     fn backlog(&self, _: &Op, result: &Value) -> FinalReadBacklog {
-        FinalReadBacklog::missing(result.as_u64().unwrap_or(0))
+        FinalReadBacklog {
+            has_latest_write: result == LATEST,
+            ..FinalReadBacklog::missing(result.as_u64().unwrap_or(0))
+        }
     }
     fn request(&self, _: &Op, _: u64) -> Body {
         unreachable!("no request is sent")
@@ -60,8 +67,9 @@ fn play(setup: &Setup, mut respond: impl FnMut(&Sent) -> Completion) -> (FinalRe
     }];
     let reads =
         ConvergenceReads::new(&Missing, reads.collect(), &groups, |_| true, setup.threads, PATIENCE).unwrap();
+    let reads = reads.with_agreement(setup.agreement).with_overtaken_patience(OVERTAKEN_PATIENCE);
     let mut interpreter = Interpreter::new(setup.threads);
-    interpreter.begin_final_reads(reads.with_agreement(setup.agreement), 0);
+    interpreter.begin_final_reads(reads, 0);
     let mut time_ns = 0;
     let mut log = Vec::new();
     while time_ns < LIMIT {
@@ -215,4 +223,47 @@ fn a_result_that_only_drifts_away_is_not_awaited() {
     let setup = Setup { keys: 1, agreement: ReplicaAgreement::Awaited, ..SETUP };
     let (results, _) = play(&setup, |sent| lacks(1 + sent.time_ns / SECOND));
     assert!(!results.was_cut_off);
+}
+
+/// The whole seconds that the reads take if key 0 is lost. `others` gives the results of the other reads.
+fn seconds_until_lost(others: fn(&Sent) -> Completion) -> u64 {
+    let (_, log) = play(&SETUP, |sent| if sent.key == 0 { lacks(1_u64) } else { others(sent) });
+    log.last().unwrap().time_ns / SECOND
+}
+
+fn latest() -> Completion {
+    Completion::ok(LATEST.into())
+}
+
+#[test]
+fn a_write_that_was_overtaken_gets_the_short_wait() {
+    assert_eq!(seconds_until_lost(|_| latest()), OVERTAKEN_PATIENCE.as_secs());
+}
+
+#[test]
+fn a_system_that_lacks_its_latest_write_gets_the_full_wait() {
+    assert_eq!(seconds_until_lost(|_| lacks(0_u64)), PATIENCE / SECOND);
+}
+
+#[test]
+fn a_system_that_has_delivered_data_late_gets_the_full_wait() {
+    let is_late = |sent: &Sent| if sent.key == 1 && sent.time_ns < SECOND { lacks(1_u64) } else { latest() };
+    assert!(seconds_until_lost(is_late) > PATIENCE / SECOND);
+}
+
+#[test]
+fn missing_data_is_announced_once_while_the_reads_wait_for_it() {
+    let read = Op { f: "read", key: Some(7.into()), value: Value::Null };
+    let groups = NodeGroup::all_electing(1);
+    let mut interpreter = Interpreter::new(1);
+    interpreter.begin_final_reads(
+        ConvergenceReads::new(&Missing, vec![read], &groups, |_| true, 1, PATIENCE).unwrap(),
+        0,
+    );
+    assert!(matches!(interpreter.poll(0), InterpreterAction::Invoke(_)));
+    interpreter.complete(0, 0, lacks(1_u64));
+
+    let texts = [SECOND, 3 * SECOND, 4 * SECOND].map(|now_ns| interpreter.take_explanation(now_ns));
+    let [None, Some(text), None] = texts else { panic!("{texts:?}") };
+    assert!(text.starts_with("provisional finding") && text.contains("the read of 7 at n1"), "{text}");
 }

@@ -16,6 +16,9 @@ pub struct FinalReadResults {
     /// Present only if the replicas were required to converge and still differed after the liveness limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub divergence: Option<ReplicaDivergence>,
+    /// The longest wait without progress, in nanoseconds. Absent if that was the liveness limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub patience_ns: Option<u64>,
 }
 
 /// The final reads on one node. A retried read is counted once.

@@ -1,5 +1,7 @@
 //! What the clients got in the final phase of a run.
 
+use std::time::Duration;
+
 use std::collections::HashMap;
 
 use ordalia_history::verdict::details::VerdictCaveat;
@@ -153,7 +155,8 @@ pub(super) fn judge_convergence(info: &RunInfo, judgement: &mut Judgement) {
     if let Some(finding) = still_arriving(info) {
         judgement.add(finding);
     } else if !info.simulated && is_behind {
-        let limit = span::text(info.plan.liveness());
+        let shortened = info.final_reads.as_ref().and_then(|reads| reads.patience_ns);
+        let limit = span::text(shortened.map_or(info.plan.liveness(), Duration::from_nanos));
         let note = format!(
             "the final reads stopped after {limit} without new data; if the system takes longer to \
              repair or redeliver data, raise --liveness"

@@ -399,6 +399,7 @@ impl RealTest {
         let own = &self.settings().plan;
         let limit = self.recovery_limit();
         let timeout = plan.client_timeout.unwrap_or(Duration::from_secs(2));
+        let shortest_liveness = plan.liveness.is_none().then(|| min_liveness(own));
         let plan = TestPlan {
             faults: Some("none".to_owned()),
             // The script ends the load long before this.
@@ -413,7 +414,8 @@ impl RealTest {
             ..plan.clone()
         };
         let test = self.with_plan(catalog, &plan)?.stored_in(&self.settings().results.join(DIRECTORY));
-        test.calibrating(self.schedule_for(goal)?).run(&Watcher::new(observer), interrupted)
+        test.calibrating(self.schedule_for(goal)?, shortest_liveness)
+            .run(&Watcher::new(observer), interrupted)
     }
 }
 

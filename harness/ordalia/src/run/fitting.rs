@@ -320,7 +320,9 @@ pub(crate) fn fit_load(plan: &mut TestPlan, given: &TestPlan, has_own_judges: bo
     let first_write = Duration::from_millis(pace.first_write_ms);
     let outage = failover.saturating_add(recovery).saturating_mul(3).max(first_write.saturating_mul(2));
     let liveness = min_liveness(plan).max(outage);
-    plan.liveness.get_or_insert(whole_seconds(liveness));
+    if plan.liveness.is_none() {
+        plan.set_default_liveness(whole_seconds(liveness));
+    }
 }
 
 /// The highest default rate of a randomized test with values of up to `size` bytes. Its history records each of them in full.

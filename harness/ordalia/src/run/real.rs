@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use ordalia_checker::{Budget, Verdict, VerdictCriteria};
 use ordalia_external::programs::judged_by;
@@ -94,6 +95,7 @@ impl RealTest {
             has_drawn_kinds,
             lacks_failover: lacks_failover(&entry, given, target.as_ref(), nodes),
             is_calibration: false,
+            min_liveness: None,
         };
         let entries = (entry.clone(), Arc::clone(&workload));
         let workload = workload.with_programs(&target.info().programs, &settings.workload());
@@ -153,9 +155,11 @@ impl RealTest {
         &self.given
     }
 
-    /// The same test as a calibration with this schedule, which is not in its command.
-    pub(crate) fn calibrating(mut self, schedule: Schedule) -> Self {
+    /// The same test as a calibration with this schedule, which is not in its command. `min_liveness` is as in
+    /// [`TestSettings`].
+    pub(crate) fn calibrating(mut self, schedule: Schedule, min_liveness: Option<Duration>) -> Self {
         self.settings.schedule = schedule;
+        self.settings.min_liveness = min_liveness;
         self.settings.is_calibration = true;
         self
     }

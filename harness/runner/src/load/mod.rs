@@ -30,12 +30,13 @@ use crate::load::service::{Fate, Service};
 use crate::world::World;
 use crate::world::monitor::SharedView;
 use crate::world::signals::LoadSignal;
-use crate::{Recorder, lock};
+use crate::{Observer, Recorder, lock};
 
 /// The clients of a test. They are used for all phases.
 pub(crate) struct Load<'a> {
     pub(crate) world: &'a World<'a>,
     pub(crate) view: &'a SharedView,
+    pub(crate) observer: &'a dyn Observer,
     pub(crate) workload: &'a dyn Workload,
     pub(crate) recorder: &'a Arc<Recorder>,
     pub(crate) counts: &'a RefCell<Counts>,
@@ -119,10 +120,14 @@ impl Load<'_> {
     /// recorded operation.
     fn invoke_all(&mut self) -> io::Result<Next> {
         loop {
-            match self.interpreter.poll(self.recorder.now_ns()) {
+            let now_ns = self.recorder.now_ns();
+            match self.interpreter.poll(now_ns) {
                 InterpreterAction::Invoke(invocation) => self.invoke(*invocation)?,
                 InterpreterAction::Wait { until } => {
                     self.recorder.flush()?;
+                    if let Some(explanation) = self.interpreter.take_explanation(now_ns) {
+                        self.observer.phase(&format!("final phase: {explanation}"));
+                    }
                     return Ok(Next::Wait { until: until.map(|ns| self.instant(ns)) });
                 }
                 InterpreterAction::Finished => {

@@ -8,7 +8,6 @@ use ordalia_history::Event;
 use ordalia_history::verdict::History;
 use ordalia_nemesis::{CutMode, Link, LinkChange};
 use ordalia_node::NodeId;
-use ordalia_store::plan::span;
 use ordalia_store::record::{HealInfo, RunInfo, StoredHistory};
 use tokio::sync::watch;
 use tokio::task::spawn_blocking;
@@ -22,9 +21,6 @@ use crate::{RunError, lock};
 /// A time limit that is never reached, and that can still be added to an instant.
 const NO_LIMIT: Duration = Duration::from_secs(u32::MAX as u64);
 
-/// Final reads that take longer than this say what they are waiting for.
-const SILENT_WAIT: Duration = Duration::from_secs(10);
-
 /// A test whose cluster has started, with its clients.
 pub(super) struct ProcessEngine<'e, 't, 'a> {
     test: &'e mut Test<'t>,
@@ -34,6 +30,16 @@ pub(super) struct ProcessEngine<'e, 't, 'a> {
 impl<'e, 't, 'a> ProcessEngine<'e, 't, 'a> {
     pub(super) fn new(test: &'e mut Test<'t>, load: Load<'a>) -> Self {
         Self { test, load }
+    }
+
+    /// Scales the liveness limit of a calibration to the system, which has now shown how quickly it recovers. Otherwise missing
+    /// data would get the time that was reserved for the slowest of systems.
+    fn shorten_liveness(&mut self) {
+        let Some(shortest) = self.test.settings.min_liveness else { return };
+        // The time so far includes each failover and recovery.
+        let elapsed = Duration::from_secs(self.now_ns().div_ceil(1_000_000_000));
+        let plan = &mut self.test.info.plan;
+        plan.set_default_liveness(plan.liveness().min(shortest.max(3 * elapsed)));
     }
 
     /// Records the violations that the target has seen by itself.
@@ -111,19 +117,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
         }
         // The wait for convergence can take minutes, so an interrupt that comes during it ends it.
         let mut interrupt = self.test.interrupt.clone();
-        let explain_wait = async {
-            tokio::time::sleep(SILENT_WAIT).await;
-            let patience = span::text(self.test.info.plan.liveness());
-            self.test.observer.phase(&format!(
-                "final phase: reading until all data is present or there is no progress for {patience}"
-            ));
-            std::future::pending().await
-        };
-        let outcome = tokio::select! {
-            biased;
-            never = explain_wait => never,
-            outcome = self.load.run(limit, &mut interrupt) => outcome,
-        };
+        let outcome = self.load.run(limit, &mut interrupt).await;
         outcome.map_err(recording(self.test.directory.history().path()))
     }
 
@@ -132,7 +126,11 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
     }
 
     async fn heal(&mut self, limit: Duration) -> Result<HealInfo, RunError> {
-        Box::pin(heal(self.load.world, limit)).await
+        let heal = Box::pin(heal(self.load.world, limit)).await?;
+        if heal.problems.is_empty() {
+            self.shorten_liveness();
+        }
+        Ok(heal)
     }
 
     async fn tick(&mut self) -> Result<(), RunError> {

@@ -453,6 +453,7 @@ impl Test<'_> {
         let load = Load {
             world,
             view: &view,
+            observer: self.observer,
             workload: self.workload,
             recorder,
             counts: &counts,

@@ -79,8 +79,11 @@ impl Test<'_> {
         let readers = self.preload_readers(world);
         let settings = ReadBack {
             timeout: self.preload_timeout(),
-            patience: self.settings.plan.liveness(),
-            absence: self.absence(world),
+            patience: self.info.plan.liveness(),
+            absence: match self.absence(world) {
+                Absence::Awaited if self.has_waited_for_data() => Absence::Forbidden,
+                absence => absence,
+            },
         };
         tokio::select! {
             biased;
@@ -88,6 +91,12 @@ impl Test<'_> {
             check = settings.run(numbers, readers) => self.info.preload_check = Some(check),
         }
         world.check_target()
+    }
+
+    /// Whether the final reads have already waited in vain for missing data. The preload is older, so it has had that time too.
+    fn has_waited_for_data(&self) -> bool {
+        let Some(reads) = &self.info.final_reads else { return false };
+        !reads.was_cut_off && reads.nodes.iter().any(|node| node.behind > 0)
     }
 
     /// Chooses the nodes to read from. A node with damaged data may refuse reads, but the values that it does return

@@ -32,6 +32,10 @@ pub struct TestSettings {
     /// recover from each fault, and the load phase ends as soon as a wait times out, a node exits or the
     /// preload fails.
     pub is_calibration: bool,
+    /// If present, the liveness limit is only an upper bound for a system of unknown speed. Once the system has recovered, the
+    /// limit is scaled to the time that it took, but not below this value.
+    #[serde(default)]
+    pub min_liveness: Option<Duration>,
 }
 
 impl TestSettings {

@@ -117,6 +117,7 @@ pub fn settings(results: &Path, schedule: Schedule) -> TestSettings {
         lacks_failover: false,
         unsent_requests: Vec::new(),
         is_calibration: false,
+        min_liveness: None,
     }
 }
 

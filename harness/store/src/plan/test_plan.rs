@@ -102,6 +102,25 @@ impl TestPlan {
         })
     }
 
+    /// Sets a liveness limit that the user has not chosen. A single node keeps the setting empty if the limit is the usual one,
+    /// so that [`TestPlan::overtaken_patience`] applies.
+    pub fn set_default_liveness(&mut self, limit: Duration) {
+        self.liveness = None;
+        if self.nodes != Some(1) || limit != self.liveness() {
+            self.liveness = Some(limit);
+        }
+    }
+
+    /// Returns how long a real test waits for a write that is missing although later ones are visible. A single node has no peer
+    /// from which that write could still arrive, so it gets less than the liveness limit, unless that limit was raised or set.
+    pub fn overtaken_patience(&self) -> Duration {
+        if self.mode == Mode::Real && self.nodes == Some(1) && self.liveness.is_none() {
+            self.liveness() / 3
+        } else {
+            self.liveness()
+        }
+    }
+
     /// Returns the number of clients for a real test, or its default.
     pub fn real_concurrency(&self) -> Concurrency {
         self.concurrency.unwrap_or(Concurrency::PerNode(3))

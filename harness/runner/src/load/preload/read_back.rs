@@ -55,7 +55,7 @@ pub(crate) enum Absence {
     Allowed,
     /// The key may be late, so it is read again.
     Awaited,
-    /// The claim forbids stale reads, so the first such result is a violation.
+    /// The claim forbids stale reads, or the key has had its time, so the first such result is a violation.
     Forbidden,
 }
 
