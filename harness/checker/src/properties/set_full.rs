@@ -243,7 +243,7 @@ impl SetFull {
         tally.reads += reads.len();
         for value in in_order {
             if let Some(element) = elements.get(value) {
-                let fate = self.conclude(of.key, value, element, &reads, tally);
+                let fate = self.conclude(of.key, value, &elements, &reads, tally);
                 let is_acknowledged = element.added.is_some_and(|added| added.outcome == Outcome::Ok);
                 tally.note_fate(of.key, value, (fate, is_acknowledged));
             }
@@ -255,10 +255,11 @@ impl SetFull {
         &self,
         key: Option<&Value>,
         value: &'a Value,
-        element: &Element<'_>,
+        elements: &HashMap<&Value, Element<'_>>,
         reads: &[&Operation],
         tally: &mut Tally<'a>,
     ) -> Fate {
+        let element = &elements[value];
         let Some(added) = element.added else { return Fate::Failed };
         let present = element.shown_by.last().copied();
         let absent = element.last_absent(reads.len());
@@ -287,10 +288,34 @@ impl SetFull {
             message!("the last read that returned it was {}", describe(reads[at]))
         });
         tally.broken("lost", value, || {
+            let read = first_sign_of_loss(added, present, elements, reads).unwrap_or(read);
             lacking(message!("did not return it, and {}", seen), key, value, added, read)
         });
         Fate::Lost { latency_ns: latency(present) }
     }
+}
+
+/// Returns the first read which shows that a lost element was gone, rather than late. No later fault can have caused the loss.
+/// `present` is the position of the last read that has the element.
+fn first_sign_of_loss<'r>(
+    added: &Operation,
+    present: Option<usize>,
+    elements: &HashMap<&Value, Element<'_>>,
+    reads: &[&'r Operation],
+) -> Option<&'r Operation> {
+    // Another node may just lag behind, so only the node that has had the element counts.
+    let witness = present.map_or(added, |at| reads[at]);
+    let node = witness.node.as_ref()?;
+    let is_later = |operation: &Operation| {
+        operation.node.as_ref() == Some(node)
+            && witness.complete_index.is_some_and(|end| end < operation.invoke_index)
+    };
+    // A node that never showed the element may show all of its own elements late, but not out of order.
+    let has_later_element = |read: &Operation| {
+        let mut values = read.output.as_array().into_iter().flatten();
+        values.any(|value| elements.get(value).and_then(|element| element.added).is_some_and(is_later))
+    };
+    reads.iter().copied().find(|read| is_later(read) && (present.is_some() || has_later_element(read)))
 }
 
 fn lacking(
