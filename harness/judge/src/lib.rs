@@ -42,7 +42,7 @@ pub use evidence::{
 };
 pub use run::{
     ASSERTIONS, CLIENTS, CONTROLLER_STALLED, ClientExceptions, FailingOperationTypes, FaultLimitations,
-    JUDGEMENTS, LIVENESS, NO_PRELOAD, REQUIRED_AVAILABILITY, RESPONSES, RecordedRun, STATUS, STORE_FULL,
-    StatusCheckCaveats, SuspectFaults, find_outage, find_shortfall, judge, judge_claim, judge_directory,
-    withdraw_unconverged,
+    JUDGEMENTS, LIVENESS, NO_PRELOAD, PowerLoss, REQUIRED_AVAILABILITY, RESPONSES, RecordedRun, STATUS,
+    STORE_FULL, StatusCheckCaveats, SuspectFaults, find_outage, find_shortfall, judge, judge_claim,
+    judge_directory, withdraw_unconverged,
 };

@@ -69,7 +69,7 @@ pub use mappings::Mapping;
 pub use memory::{Buffers, Memory};
 pub use seccomp::{AttachHandle, bpf};
 pub use transient::{SinceError, TransientError};
-pub use unsynced::{DataLossMode, PowerLossReport};
+pub use unsynced::{DataLossMode, EntryChange, PowerLossReport};
 pub use watched::InterceptOptions;
 
 /// Supervises all incarnations of one node. Once it is dropped, intercepted calls from any remaining

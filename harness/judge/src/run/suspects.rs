@@ -7,11 +7,12 @@ use std::collections::BTreeSet;
 
 use ordalia_history::verdict::{Finding, LinearizabilityFailure};
 use ordalia_history::{FaultEffect, FaultPhase, FaultWindow, Operation};
-use ordalia_nemesis::{CrashPointHit, FaultRecord, Injection};
+use ordalia_nemesis::{FaultRecord, Injection};
 use ordalia_node::NodeId;
 use serde::Deserialize;
 
-use crate::coverage::NO_FAILOVER;
+use super::discarded::PowerLoss;
+use crate::coverage::{NO_FAILOVER, effects_shown};
 
 /// A power loss is an unlikely cause if another one has discarded this many times as much of the data at risk.
 const NEGLIGIBLE_RATIO: u64 = 10;
@@ -27,32 +28,6 @@ pub struct SuspectFaults<'a> {
     pub nodes: u16,
 }
 
-/// The part of a fault's evidence that says what a power loss has discarded.
-#[derive(Deserialize)]
-struct PowerLoss {
-    node: NodeId,
-    lost: Discarded,
-}
-
-#[derive(Deserialize)]
-struct Discarded {
-    bytes: u64,
-    /// The number of creations, renames and removals that were undone.
-    names: u64,
-    /// The number of writes of which only the beginning was kept.
-    #[serde(default)]
-    torn: u64,
-}
-
-/// The number of writes that the power losses in these records have torn.
-pub(crate) fn torn_writes(records: &[FaultRecord]) -> u64 {
-    let entries = records.iter().filter_map(|record| record.evidence.as_array()).flatten();
-    entries
-        .filter_map(|entry| PowerLoss::deserialize(entry).ok())
-        .map(|loss| loss.lost.torn)
-        .fold(0, u64::saturating_add)
-}
-
 impl<'a> SuspectFaults<'a> {
     /// Returns the faults that could have caused a finding, most likely first. `cited` contains the finding's
     /// operations.
@@ -62,7 +37,7 @@ impl<'a> SuspectFaults<'a> {
             return self.windows.iter().filter(|window| finding.faults.contains(&window.fault)).collect();
         }
         let mut faults = Vec::from_iter(self.windows.iter().filter(|fault| finding.can_be_caused_by(fault)));
-        faults.retain(|fault| !self.has_missed(fault));
+        faults = self.with_effect(faults);
 
         let is_wrong = |operation: &&&Operation| Some(operation.invoke_index) == finding.facts.wrong;
         let write = cited
@@ -112,10 +87,14 @@ impl<'a> SuspectFaults<'a> {
         started.map_or(fault.start_ns, |record| record.time)
     }
 
-    /// Returns whether the fault is a crash whose nodes never reached a crash point.
-    pub fn has_missed(&self, fault: &FaultWindow) -> bool {
-        fault.has(FaultEffect::InterruptsStep)
-            && self.records_of(fault).any(|record| CrashPointHit::has_missed(&record.evidence))
+    /// Keeps the faults that count as tested. Without records, or for a fault that was never healed, the effect is not known.
+    pub fn with_effect(&self, mut faults: Vec<&'a FaultWindow>) -> Vec<&'a FaultWindow> {
+        let shown = effects_shown(self.records);
+        faults.retain(|fault| {
+            let is_unknown = || !self.records_of(fault).any(|record| record.phase == FaultPhase::Healed);
+            shown.get(&fault.fault).copied().unwrap_or_else(is_unknown)
+        });
+        faults
     }
 
     /// Whether the fault hit a node, or its links to at least half of the cluster.
@@ -137,8 +116,7 @@ impl<'a> SuspectFaults<'a> {
         let mut hit_nodes = BTreeSet::new();
         let mut discarded = Vec::new();
         for fault in faults.iter().filter(|fault| fault.overlaps(write.invoked_ns, u64::MAX)) {
-            let entries = self.records_of(fault).filter_map(|record| record.evidence.as_array()).flatten();
-            let losses = Vec::from_iter(entries.filter_map(|entry| PowerLoss::deserialize(entry).ok()));
+            let losses = PowerLoss::all(self.records_of(fault));
             let firsts = losses.iter().filter(|loss| hit_nodes.insert(loss.node));
             let bytes = firsts.map(|loss| loss.lost.bytes).max().unwrap_or(0);
             // An undone rename can take any amount of data with it.
@@ -236,6 +214,20 @@ mod tests {
     #[test]
     fn a_lost_write_is_attributed_to_the_next_fault() {
         assert_eq!(suspect(LinearizabilityFailure::LOST_WRITE, &[("n3", 500), ("n2", 900)]), 0);
+    }
+
+    #[test]
+    fn a_fault_without_an_effect_is_no_suspect() {
+        let both = json!({"fault": 0, "kind": "client-cut", "label": "", "nodes": ["n1"], "start_ns": 1, "end_ns": 2,
+            "time": 2, "phase": "healed"});
+        let windows = [FaultWindow::deserialize(&both).unwrap()];
+        let suspects = |effective| {
+            let records = [FaultRecord { effective, ..FaultRecord::deserialize(&both).unwrap() }];
+            SuspectFaults { windows: &windows, records: &records, nodes: 1 }
+                .rank(&Finding::violation("lock", "held", ""), &[])
+                .len()
+        };
+        assert_eq!([suspects(Some(true)), suspects(None)], [1, 0]);
     }
 
     #[test]

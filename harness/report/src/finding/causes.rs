@@ -2,7 +2,7 @@
 //! [`ShrinkExperiment`] the words state only a suspicion.
 
 use ordalia_history::{FaultEffect, FaultWindow, Operation};
-use ordalia_judge::SuspectFaults;
+use ordalia_judge::{PowerLoss, SuspectFaults};
 use ordalia_nemesis::{ClusterContext, CrashPointHit, Injection, PlayedRound};
 use ordalia_store::record::ShrinkExperiment;
 use serde::Deserialize;
@@ -12,15 +12,34 @@ use crate::format;
 
 const MAX_FAULTS: usize = 3;
 
+const DIRECTORY_HINT: &str = "Syncing a file does not sync its name. If the system relies on its file system for that, set \
+    `directories = false` under [power_loss] in the target file.";
+
 impl<'a> Explanation<'a> {
-    /// All faults that began before the finding was evident. A skipped fault has no duration.
+    /// The faults that began before the finding was evident, and had an effect. A skipped fault has no duration.
     fn earlier_faults(&self) -> Vec<&'a FaultWindow> {
-        self.loaded
-            .windows
-            .iter()
-            .filter(|fault| fault.start_ns <= self.end_ns && fault.end_ns != Some(fault.start_ns))
-            .filter(|fault| !self.suspects().has_missed(fault))
-            .collect()
+        let is_earlier =
+            |fault: &&FaultWindow| fault.start_ns <= self.end_ns && fault.end_ns != Some(fault.start_ns);
+        self.suspects().with_effect(self.loaded.windows.iter().filter(is_earlier).collect())
+    }
+
+    /// What the suspected power loss has discarded, with one line for each node. Empty if no power loss is suspected.
+    pub fn discarded(&self) -> Vec<String> {
+        let faults = self.faults();
+        let Some(fault) = faults.first() else { return Vec::new() };
+        let losses = PowerLoss::all(self.loaded.faults.iter().filter(|record| record.fault == fault.fault));
+        let mut lines = Vec::new();
+        for loss in &losses {
+            let clauses = loss.describe();
+            if !clauses.is_empty() {
+                lines.push(format!("{} lost {}.", loss.node, clauses.join("; ")));
+            }
+        }
+        lines.truncate(MAX_FAULTS);
+        if losses.iter().any(PowerLoss::has_lost_entries) {
+            lines.push(DIRECTORY_HINT.to_owned());
+        }
+        lines
     }
 
     /// Where each node of a crash was killed. Empty for other faults, and for built-in nodes.
@@ -169,7 +188,8 @@ impl<'a> Explanation<'a> {
                 self.loaded.moment(first.start_ns),
                 self.clause(first)
             ),
-            None => "None: no fault was injected.".to_owned(),
+            None if self.loaded.windows.is_empty() => "None: no fault was injected.".to_owned(),
+            None => "None identified: no fault was shown to have an effect.".to_owned(),
         }
     }
 

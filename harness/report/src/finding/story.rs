@@ -22,6 +22,9 @@ pub struct FindingSummary {
     pub happened: String,
     /// The faults at the time of the violation, in words.
     pub fault: String,
+    /// The files and directory entries that the suspected power loss has discarded, with one line for each node.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub discarded: Vec<String>,
     /// What happened in each of the rounds that have led to the violation, if the test had rounds.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rounds: Vec<String>,
@@ -45,6 +48,7 @@ impl FindingSummary {
             promised: finding.promise(reporter),
             happened: finding.happened(),
             fault: finding.cause(),
+            discarded: finding.discarded(),
             rounds: finding.rounds(),
             logs: finding.quotes(),
             weaker: finding.weaker(),
@@ -59,6 +63,7 @@ impl Render for FindingSummary {
                 dt { "Expected" } dd { (self.promised) }
                 dt { "Observed" } dd { strong { (self.happened) } " " code { (self.kind) } }
                 dt { "Fault" } dd { (self.fault) }
+                @if !self.discarded.is_empty() { dt { "Discarded" } dd { (self.discarded.join(" ")) } }
                 @if !self.rounds.is_empty() { dt { "Rounds" } dd { ol { @for round in &self.rounds { li { (round) } } } } }
                 @if !self.logs.is_empty() { dt { "Logs" } dd { pre { (self.logs.join("\n")) } } }
                 @if let Some(weaker) = &self.weaker { dt { "Weaker" } dd { (weaker) } }
@@ -72,7 +77,9 @@ impl fmt::Display for FindingSummary {
         let [promised, happened, fault] =
             [&self.promised, &self.happened, &self.fault].map(|text| format::one_line(text));
         writeln!(out, "expected    {promised}\nobserved    {happened}\nfault       {fault}")?;
-        for (heading, lines) in [("rounds", &self.rounds), ("logs", &self.logs)] {
+        for (heading, lines) in
+            [("discarded", &self.discarded), ("rounds", &self.rounds), ("logs", &self.logs)]
+        {
             for (position, line) in lines.iter().enumerate() {
                 writeln!(out, "{:12}{}", if position == 0 { heading } else { "" }, format::one_line(line))?;
             }

@@ -146,6 +146,13 @@ impl UnsyncedFile {
         self.writes.iter().map(|write| write.number)
     }
 
+    /// The offsets from the first to the last unsynced byte. `None` if there are no writes, or a mapping hides some of them.
+    pub(super) fn written_range(&self) -> Option<Range<u64>> {
+        let start = self.writes.iter().map(|write| write.offsets.start).min()?;
+        let end = self.writes.iter().map(|write| write.offsets.end).max()?;
+        (!self.is_mapped()).then_some(start..end)
+    }
+
     pub(super) fn is_mapped(&self) -> bool {
         self.image.is_some()
     }

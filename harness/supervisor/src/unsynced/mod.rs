@@ -39,7 +39,7 @@ use file::{Resizes, UnsyncedFile};
 use held::Held;
 use names::Names;
 use nix::libc;
-pub use power_loss::{DataLossMode, PowerLossReport};
+pub use power_loss::{DataLossMode, EntryChange, PowerLossReport};
 use unfollowed::Unfollowed;
 pub(crate) use unwritten::Descriptor;
 use writer::Writer;

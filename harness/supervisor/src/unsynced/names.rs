@@ -13,6 +13,7 @@ use std::time::SystemTime;
 
 use super::attributes;
 use super::held::Held;
+use super::power_loss::EntryChange;
 use crate::DataDirectory;
 use crate::data::{Entry, Inode, path_of};
 
@@ -33,6 +34,8 @@ struct Listing {
 pub(super) struct Undone {
     /// The number of creations, renames and removals that were undone.
     pub count: usize,
+    /// The paths of those changes. The contents of a directory that has come back are not listed.
+    pub changes: BTreeMap<PathBuf, EntryChange>,
     /// The paths at which another entry has taken the durable place of a directory. That is never undone.
     pub replaced_directories: Vec<PathBuf>,
 }
@@ -194,6 +197,7 @@ impl Names {
         fs::create_dir(&room)?;
         let mut returning = Vec::new();
         let mut vacated = Vec::new();
+        let mut changes = BTreeMap::new();
         // The contents of a directory go first, so that their paths are still right.
         for (number, entry) in entries.iter().enumerate().rev() {
             let path = data.path().join(&entry.path);
@@ -209,6 +213,7 @@ impl Names {
                 Fate::Vanishes => {}
             }
             vacated.push(place(entry));
+            changes.insert(entry.path.clone(), plan.change_of(entry));
         }
         for (waiting, home) in returning {
             fs::rename(waiting, self.path(home))?;
@@ -221,18 +226,31 @@ impl Names {
                 held.copy_to(&path)?;
             }
         }
-        let count = vacated.len() + self.undo_removals(&plan)?;
+        let count = vacated.len() + self.undo_removals(&plan, &mut changes)?;
         let replacements = entries.iter().filter(|entry| plan.replaces_directory(entry));
-        Ok(Undone { count, replaced_directories: replacements.map(|entry| entry.path.clone()).collect() })
+        Ok(Undone {
+            count,
+            changes,
+            replaced_directories: replacements.map(|entry| entry.path.clone()).collect(),
+        })
     }
 
-    /// Brings back the files and directories whose removal is not durable, and returns their number.
-    fn undo_removals(&self, plan: &Plan<'_>) -> io::Result<usize> {
+    /// Brings back the files and directories whose removal is not durable, and returns their number. Adds them to
+    /// `changes`.
+    fn undo_removals(
+        &self,
+        plan: &Plan<'_>,
+        changes: &mut BTreeMap<PathBuf, EntryChange>,
+    ) -> io::Result<usize> {
         let mut count = 0;
         for (place, held) in &plan.tree {
             let has_directory = place.0 == plan.top || plan.first.contains_key(&place.0);
             if has_directory && !plan.present.contains_key(place) {
-                count += self.undo_removal(*place, held, &self.path(*place))?;
+                let restored = self.undo_removal(*place, held, &self.path(*place))?;
+                if restored > 0 {
+                    changes.insert(plan.relative_path(*place), EntryChange::Removal);
+                }
+                count += restored;
             }
         }
         Ok(count)
@@ -334,6 +352,21 @@ impl<'a> Plan<'a> {
             kept,
             top,
         }
+    }
+
+    /// What is undone if an entry does not stay.
+    fn change_of(&self, entry: &Entry) -> EntryChange {
+        match self.fate(entry) {
+            Fate::Returns(_) => EntryChange::Rename,
+            _ if self.tree.contains_key(&place(entry)) => EntryChange::Replacement,
+            _ => EntryChange::Creation,
+        }
+    }
+
+    /// The path of a place within the data directory, as it was just before the power loss.
+    fn relative_path(&self, (directory, name): Place<'_>) -> PathBuf {
+        let parent = self.first.get(&directory).and_then(|place| self.present.get(place));
+        parent.map_or(PathBuf::from(name), |parent| parent.path.join(name))
     }
 
     fn is_in_place(&self, entry: &Entry) -> bool {

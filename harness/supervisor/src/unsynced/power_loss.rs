@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
 
 use rand::seq::IndexedRandom;
@@ -46,11 +47,17 @@ pub struct PowerLossReport {
     /// The number of bytes lost by the most affected files, keyed by path within the data directory.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub largest: BTreeMap<String, u64>,
+    /// For those of the files that were changed with system calls, the offsets that their unsynced writes spanned.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub ranges: BTreeMap<String, Range<u64>>,
     /// The number of writes of which only the beginning was kept.
     #[serde(default)]
     pub torn: usize,
     /// The number of creations, renames and removals that were undone.
     pub names: usize,
+    /// Some of those changes, keyed by path within the data directory.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub entries: BTreeMap<String, EntryChange>,
     /// The number of writes observed while the node was [ready](crate::Supervisor::note_ready), plus the
     /// number of files that it currently maps or has moved into the data directory. Zero means that the node
     /// stores its data elsewhere.
@@ -68,6 +75,20 @@ pub struct PowerLossReport {
     /// tolerates losing them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub kept: Vec<String>,
+}
+
+/// A change to a directory entry that a power loss has undone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum EntryChange {
+    /// The entry was new, and has vanished.
+    Creation,
+    /// The entry had replaced another file, which is back.
+    Replacement,
+    /// The entry was renamed to this path, and has its old name again.
+    Rename,
+    /// The entry was removed, and is back.
+    Removal,
 }
 
 impl PowerLossReport {
@@ -129,6 +150,8 @@ impl Unsynced {
         self.sync_all();
         let names = names?;
         lost.names = names.count;
+        let changes = names.changes.into_iter().take(MAX_NAMED);
+        lost.entries = changes.map(|(path, change)| (path.display().to_string(), change)).collect();
         for path in names.replaced_directories {
             lost.add_kept(format!("the replacement of the directory {}", path.display()));
         }
@@ -207,12 +230,15 @@ fn undo(
         if bytes > 0
             && let Some(path) = *path
         {
-            losses.push((bytes, path));
+            losses.push((bytes, path, file.written_range()));
         }
     }
-    losses.sort_by(|left, right| right.cmp(left));
-    lost.bytes = losses.iter().map(|(bytes, _)| bytes).sum();
+    losses.sort_by_key(|(bytes, path, _)| std::cmp::Reverse((*bytes, *path)));
+    lost.bytes = losses.iter().map(|(bytes, ..)| bytes).sum();
     lost.files = losses.len();
-    lost.largest = losses.into_iter().take(MAX_NAMED).map(|(bytes, path)| (path.clone(), bytes)).collect();
+    for (bytes, path, range) in losses.into_iter().take(MAX_NAMED) {
+        lost.largest.insert(path.clone(), bytes);
+        lost.ranges.extend(range.map(|range| (path.clone(), range)));
+    }
     Ok(())
 }

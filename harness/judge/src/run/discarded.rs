@@ -1,0 +1,112 @@
+//! What a power loss has discarded, according to the evidence in its records.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::path::Path;
+
+use ordalia_history::verdict::text::{count, many, shorten};
+use ordalia_nemesis::FaultRecord;
+use ordalia_node::NodeId;
+use serde::Deserialize;
+
+/// The number of files, and of directory entries, that a description names.
+const MAX_NAMED: usize = 2;
+/// The longest path in a description, in characters.
+const MAX_PATH: usize = 60;
+
+/// The loss of one node.
+#[derive(Clone, Debug, Deserialize)]
+pub struct PowerLoss {
+    /// The node that lost power.
+    pub node: NodeId,
+    pub(super) lost: Discarded,
+}
+
+/// The fields of the supervisor's report.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Discarded {
+    pub bytes: u64,
+    /// The number of creations, renames and removals that were undone.
+    pub names: u64,
+    /// The number of writes of which only the beginning was kept.
+    torn: u64,
+    /// The number of bytes that the most affected files have lost.
+    largest: BTreeMap<String, u64>,
+    /// The offsets of their unsynced writes.
+    ranges: BTreeMap<String, Range<u64>>,
+    /// The kind of change, such as `creation`, for some of the `names`.
+    entries: BTreeMap<String, String>,
+}
+
+impl PowerLoss {
+    /// Reads the losses of all nodes from the evidence in some records.
+    pub fn all<'r>(records: impl IntoIterator<Item = &'r FaultRecord>) -> Vec<Self> {
+        let entries = records.into_iter().filter_map(|record| record.evidence.as_array()).flatten();
+        entries.filter_map(|entry| Self::deserialize(entry).ok()).collect()
+    }
+
+    /// Whether changes to directories were undone. Some file systems would have kept them.
+    pub fn has_lost_entries(&self) -> bool {
+        self.lost.names > 0
+    }
+
+    /// Names the data and the directory entries that were lost, each with the sync that was missing. Empty if nothing was lost.
+    pub fn describe(&self) -> Vec<String> {
+        let Discarded { names, largest, ranges, entries, .. } = &self.lost;
+        let mut files = Vec::from_iter(largest);
+        files.sort_by_key(|(_, bytes)| std::cmp::Reverse(**bytes));
+
+        let mut clauses = Vec::new();
+        for (path, bytes) in files.into_iter().take(MAX_NAMED) {
+            let range = ranges
+                .get(path)
+                .map(|range| format!(" between offsets {} and {}", count(range.start), count(range.end)));
+            let (bytes, path) = (many(*bytes, "byte"), shorten(path, MAX_PATH));
+            clauses.push(format!("{bytes} of {path}{} (the file was not synced)", range.unwrap_or_default()));
+        }
+        for (path, change) in entries.iter().take(MAX_NAMED) {
+            let directory = Path::new(path).parent().filter(|parent| !parent.as_os_str().is_empty());
+            let directory = directory.map_or("the data directory".to_owned(), |parent| {
+                format!("the directory {}", shorten(&parent.to_string_lossy(), MAX_PATH))
+            });
+            clauses.push(format!("the {change} of {} ({directory} was not synced)", shorten(path, MAX_PATH)));
+        }
+        if let more @ 1.. = names.saturating_sub(entries.len().min(MAX_NAMED) as u64) {
+            clauses.push(format!("{} to directories", many(more, "more unsynced change")));
+        }
+        clauses
+    }
+}
+
+/// The number of writes that the power losses in these records have torn.
+pub(crate) fn torn_writes(records: &[FaultRecord]) -> u64 {
+    PowerLoss::all(records).iter().map(|loss| loss.lost.torn).fold(0, u64::saturating_add)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn describe(lost: &Value) -> Vec<String> {
+        PowerLoss::deserialize(json!({"node": "n1", "lost": lost})).unwrap().describe()
+    }
+
+    #[test]
+    fn lost_data_is_named_with_its_file_and_offsets() {
+        let lost =
+            json!({"bytes": 40, "largest": {"wal": 40}, "ranges": {"wal": {"start": 100, "end": 140}}});
+        assert_eq!(
+            describe(&lost),
+            ["40 bytes of wal between offsets 100 and 140 (the file was not synced)"]
+        );
+    }
+
+    #[test]
+    fn a_vanished_file_is_named_with_the_directory_that_was_not_synced() {
+        let lost = json!({"names": 1, "entries": {"kv/k1": "creation"}});
+        assert_eq!(describe(&lost), ["the creation of kv/k1 (the directory kv was not synced)"]);
+    }
+}
