@@ -147,7 +147,9 @@ impl Exec {
                 _ => format!("it printed {}", excerpt(&first)),
             },
             Ok(Err(_)) => "it exited".to_owned(),
-            Err(_) => format!("it printed nothing within {START_LIMIT:?}; does it flush its output?"),
+            Err(_) => format!(
+                "it printed nothing within {START_LIMIT:?}; either it is slow to start, or it does not flush its output"
+            ),
         };
         let log = exec.process.last_words().await;
         Err(impossible(format!(
