@@ -48,6 +48,14 @@ impl CheckerVerdict {
         Self { checker: checker.to_owned(), verdict, kinds: BTreeSet::new(), size: 0, why, diagnosis: None }
     }
 
+    /// Names a violation, as in `stale-read (linearizable)`.
+    pub fn title(&self) -> String {
+        match &self.diagnosis {
+            Some(diagnosis) => format!("{} ({})", diagnosis.kind, self.checker),
+            None => self.checker.clone(),
+        }
+    }
+
     /// Returns true if the checker could not decide only because the controller stalled.
     pub(crate) fn is_due_to_stall(&self) -> bool {
         self.kinds.len() == 1 && self.kinds.contains(CONTROLLER_STALLED)

@@ -41,6 +41,11 @@ impl KnownFinding {
         Self { checker, reason, sizes, kinds }
     }
 
+    /// Returns true if a violation has this checker, and only kinds that were accepted.
+    pub fn covers(&self, violation: &CheckerVerdict) -> bool {
+        violation.checker == self.checker && violation.kinds.iter().all(|kind| self.kinds.contains_key(kind))
+    }
+
     /// Returns the proportion of runs that had the violation.
     pub(super) fn frequency(&self) -> Proportion {
         let sizes = self.sizes.values().flatten();

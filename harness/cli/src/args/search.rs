@@ -18,6 +18,21 @@ pub struct SearchArgs {
     /// Seed for the first test; subsequent tests use higher seeds [default: random]
     #[arg(long, help_heading = "Search")]
     pub seed: Option<u64>,
+    /// Continue after a violation until the budget is used up, and group the distinct findings
+    #[arg(long, conflicts_with = "on", help_heading = "Search")]
+    pub keep_going: bool,
+    /// Ignore the violations that this baseline accepts. It may be the baseline of a gate
+    #[arg(long, value_name = "FILE", conflicts_with = "on", help_heading = "Search")]
+    pub baseline: Option<PathBuf>,
+    /// Add the violations that this search finds to the baseline, recording the given reason
+    #[arg(
+        long,
+        value_name = "REASON",
+        requires = "baseline",
+        conflicts_with = "shard",
+        help_heading = "Search"
+    )]
+    pub accept: Option<String>,
     #[command(flatten, next_help_heading = None::<&str>)]
     pub target: TargetArgs,
     #[command(flatten)]

@@ -5,7 +5,10 @@ use std::io::Write;
 use std::time::Duration;
 
 use ordalia::Catalog;
-use ordalia::search::{Search, SearchSettings, SearchSummary, SearchTestResult, SearchWatcher, TestChoice};
+use ordalia::search::{
+    AcceptedFindings, FindingGroup, Search, SearchSettings, SearchSummary, SearchTestResult, SearchWatcher,
+    TestChoice,
+};
 use ordalia_campaign::shard::Shards;
 use ordalia_history::verdict::text::{bytes, duration, many, one_line, shorten};
 use ordalia_judge::Exposure;
@@ -32,6 +35,15 @@ pub fn search(catalog: &Catalog, args: &SearchArgs) -> Outcome {
     let budget = limits.budget.unwrap_or(LimitArgs::DEFAULT_REAL_BUDGET);
     let mut search =
         Search::new(catalog, &plan, crate::storage::local(&outputs.results), limits.jobs(), budget)?;
+    search.policy.keeps_going = args.keep_going;
+    let mut accepting = None;
+    if let Some(baseline) = &args.baseline {
+        accepting =
+            args.accept.as_ref().map(|reason| AcceptedFindings::open(baseline, reason)).transpose()?;
+        if accepting.is_none() || baseline.exists() {
+            search.policy.accept_from(baseline)?;
+        }
+    }
 
     // A search has no last test, so any number of shards has work.
     let size = BatchSize { count: u64::MAX, unit: "test" };
@@ -56,12 +68,15 @@ pub fn search(catalog: &Catalog, args: &SearchArgs) -> Outcome {
         note!("{note}");
     }
     let watcher = SearchWatcher { interrupted: &interrupted, on_test: &show, note: &print_note };
-    match assignment {
-        Some(assignment) => {
-            batch::conclude_shard(&assignment, &search.run_shard(&assignment, watcher)?, "test")
-        }
-        None => conclude(catalog, &plan, &search.run(limits.fresh, watcher)?, &outputs),
+    if let Some(assignment) = assignment {
+        return batch::conclude_shard(&assignment, &search.run_shard(&assignment, watcher)?, "test");
     }
+    let searched = search.run(limits.fresh, watcher)?;
+    if let Some(accepting) = accepting {
+        accepting.store(&searched.findings)?;
+        note!("added {} to the baseline", many(searched.findings.len(), "finding"));
+    }
+    conclude(catalog, &plan, &searched, &outputs)
 }
 
 /// Merges the shards of a search, and prints what they have found.
@@ -77,6 +92,9 @@ fn conclude(catalog: &Catalog, plan: &TestPlan, searched: &SearchSummary, output
     let open = |tested: &SearchTestResult| RunDirectory::open(tested.run.as_ref()?).ok();
     for run in searched.unknown.iter().filter_map(open) {
         catalog.render(&run)?;
+    }
+    for run in searched.findings.iter().skip(1).filter_map(|group| group.run.as_ref()) {
+        catalog.render(&RunDirectory::open(run)?)?;
     }
     let mut summary = text(searched);
     let finding = searched.finding.as_ref().and_then(open);
@@ -107,6 +125,8 @@ fn show(tests: &[SearchTestResult]) {
     let why = last.why.as_ref().map(|why| format!(" · {}", shorten(why, 160))).unwrap_or_default();
     let outcome = if last.exceeds_limit {
         "too large for the system".to_owned()
+    } else if let (Some(accepted), true) = (last.accepted.first(), last.violations.is_empty()) {
+        format!("accepted · {}", accepted.title())
     } else if last.is_thin() {
         format!("thin{why}")
     } else {
@@ -167,6 +187,12 @@ fn coverage_matrix(exposure: &Exposure) -> String {
     table(rows, &numbers)
 }
 
+/// `finding     lost (lost-writes) in 3 tests: results/kv.set/20270101T000000Z-7`
+fn describe_group(heading: &str, FindingGroup { violation, seeds, run }: &FindingGroup) -> String {
+    let run = run.as_ref().map(|run| format!(": {}", run.display())).unwrap_or_default();
+    format!("{heading:12}{} in {}{run}", one_line(&violation.title()), many(seeds.len(), "test"))
+}
+
 fn text(searched: &SearchSummary) -> String {
     let tests = many(searched.tests, "test");
     let mut lines = Vec::new();
@@ -181,10 +207,20 @@ fn text(searched: &SearchSummary) -> String {
             "search      found a violation after {} and {tests}, with seed {seed} ({what})",
             after(found)
         ));
+        // The summary of the first run follows, and names all of its violations.
+        if searched.findings.iter().any(|group| group.seeds != [*seed]) {
+            lines[0] = format!(
+                "search      found {} in {tests}; the first after {}",
+                many(searched.findings.len(), "distinct violation"),
+                after(found)
+            );
+            lines.extend(searched.findings.iter().map(|group| describe_group("finding", group)));
+        }
     } else {
         let verdict = searched.verdict.to_string().to_uppercase();
         let unknown = searched.unknown.len();
-        lines.push(format!("search      {verdict}: no violation in {tests}; {unknown} unknown"));
+        let violation = if searched.accepted.is_empty() { "violation" } else { "new violation" };
+        lines.push(format!("search      {verdict}: no {violation} in {tests}; {unknown} unknown"));
         lines.push(format!("scenarios   {}", counted(&searched.scenarios)));
         lines.extend(describe_exposure(&searched.exposure));
         lines.extend(batch::describe_coverage(&searched.coverage).lines().map(str::to_owned));
@@ -200,6 +236,7 @@ fn text(searched: &SearchSummary) -> String {
             lines.push(format!("note        no fault waited for the {} trigger", one_line(name)));
         }
     }
+    lines.extend(searched.accepted.iter().map(|group| describe_group("accepted", group)));
     for name in &searched.never_fired {
         lines.push(format!("note        the {} trigger never fired", one_line(name)));
     }

@@ -4,6 +4,7 @@
 //! become flags of a `run --randomize` command, whose seed determines the rest.
 
 mod admission;
+mod findings;
 mod planner;
 mod settings;
 mod shards;
@@ -12,11 +13,13 @@ mod summary;
 mod tested;
 
 use crate::run::fitting::{PRESET_ELECTION_TIMEOUTS, RANDOMIZED_TIME_LIMIT};
+use ordalia_checker::Verdict;
 use ordalia_runner::Observer;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use ordalia_store::plan::TestPlan;
+pub use findings::{AcceptedFindings, FindingGroup, FindingPolicy};
+use ordalia_store::plan::{TestPlan, span};
 use ordalia_store::record::link_latest;
 pub use planner::{Magnitude, TestChoice};
 pub use settings::SearchSettings;
@@ -27,6 +30,7 @@ pub use summary::SearchSummary;
 pub use tested::SearchTestResult;
 use tokio::sync::watch;
 
+use crate::calibration::with_timing;
 use crate::resume::{NoteCallback, ResumeOptions};
 use crate::run::RealTest;
 use crate::{Catalog, Error, InvalidCalibration};
@@ -48,7 +52,9 @@ pub struct Search<'a> {
     started: Instant,
     /// Whether the user has left the length of the tests and of their faults open.
     has_open_times: bool,
-    /// The calibration, if it has found a violation. It is then the only test of the search.
+    /// What the search does about violations. By default it stops at the first.
+    pub policy: FindingPolicy,
+    /// The calibration, if it has found a violation. It is then the first test of the search.
     invalid_calibration: Option<Box<InvalidCalibration>>,
 }
 
@@ -102,6 +108,7 @@ impl<'a> Search<'a> {
             time,
             started: Instant::now(),
             has_open_times,
+            policy: FindingPolicy::default(),
             invalid_calibration: None,
         })
     }
@@ -120,7 +127,14 @@ impl<'a> Search<'a> {
         self.started = Instant::now();
         let first = self.first.with_plan(self.catalog, self.first.given())?;
         match first.calibrated(self.catalog, observer, interrupted) {
-            Err(Error::Calibration(invalid)) => Ok(Self { invalid_calibration: Some(invalid), ..self }),
+            Err(Error::Calibration(invalid)) => {
+                // Only a search that continues needs the timing, so only then must it suit the user's settings.
+                if self.continues_after(&self.calibration_result(&invalid, 0)) {
+                    let plan = with_timing(self.catalog, self.first.given(), &invalid.timing)?;
+                    self.first = self.first.with_plan(self.catalog, &plan)?;
+                }
+                Ok(Self { invalid_calibration: Some(invalid), ..self })
+            }
             calibrated => Ok(Self { first: calibrated?, ..self }),
         }
     }
@@ -147,17 +161,26 @@ impl<'a> Search<'a> {
             )?
             .run;
         }
+        let tested = SearchTestResult { run: Some(run), ..self.calibration_result(invalid, first_seed) };
+        if !self.continues_after(&tested) {
+            return Ok((vec![tested], Expected::default()));
+        }
+        TestSource::new(self, first_seed, resume, watcher)?.after(tested)?.run()
+    }
+
+    /// Describes a calibration that has found a violation as a test with this seed.
+    fn calibration_result(&self, invalid: &InvalidCalibration, seed: u64) -> SearchTestResult {
         let workload = invalid.verdict.coverage().workload.clone();
         let choice =
             TestChoice { scenario: TestChoice::CALIBRATION.to_owned(), workload, ..TestChoice::default() };
-        let tested = SearchTestResult {
-            verdict: invalid.verdict.valid,
-            why: invalid.reasons().into_iter().next(),
-            run: Some(run),
-            coverage: Some(invalid.verdict.coverage().clone()),
-            ..SearchTestResult::new(first_seed, choice, 0)
-        };
-        Ok((vec![tested], Expected::default()))
+        let mut tested = SearchTestResult::new(seed, choice, span::in_ms(self.started.elapsed()));
+        tested.add_verdict(&invalid.verdict, &self.policy);
+        tested
+    }
+
+    /// Whether further tests may start after this one.
+    fn continues_after(&self, tested: &SearchTestResult) -> bool {
+        self.policy.keeps_going || tested.verdict != Verdict::Invalid
     }
 
     /// Returns the maximum number of concurrent tests.
@@ -165,7 +188,7 @@ impl<'a> Search<'a> {
         self.jobs
     }
 
-    /// Starts tests until one is invalid, the search is interrupted, or time runs out. Unless `fresh` is
+    /// Starts tests until the [policy](Self::policy) stops at a violation, the search is interrupted, or time runs out. Unless `fresh` is
     /// true, this resumes an earlier search with the same plan that was interrupted, or that found nothing
     /// with a smaller budget.
     ///

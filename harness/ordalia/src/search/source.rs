@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use ordalia_campaign::Checkpoint;
 use ordalia_campaign::pool::{self, JobSource};
+use ordalia_campaign::{CheckerVerdict, Checkpoint, not_valid};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
 use ordalia_judge::RunVerdict;
@@ -78,7 +78,12 @@ impl<'a> TestSource<'a> {
         resume: ResumeOptions<'a>,
         watcher: SearchWatcher<'a>,
     ) -> Result<Self, Error> {
-        let system = search.catalog.fingerprint([&search.plan]);
+        let mut system = search.catalog.fingerprint([&search.plan]);
+        // The verdicts in the journal depend on it.
+        system.add_value(
+            "the list of accepted findings",
+            serde_json::to_vec(&search.policy).map_err(Error::harness)?,
+        );
         let batch = resume.batch(CHECKPOINT_KIND, &search.plan, system, watcher.note)?;
         let batch = batch.with_time_limit(Some(search.time))?;
         let (mut checkpoint, tests) = batch.open::<SearchTestResult>()?;
@@ -113,6 +118,16 @@ impl<'a> TestSource<'a> {
         })
     }
 
+    /// Counts a calibration as a test, unless an earlier process has done so.
+    pub fn after(mut self, calibration: SearchTestResult) -> Result<Self, Error> {
+        if self.tests.is_empty() {
+            self.checkpoint.add(&calibration)?;
+            self.tests.push(calibration);
+            (self.watcher.on_test)(&self.tests);
+        }
+        Ok(self)
+    }
+
     /// Runs tests until the search ends, and returns all of them with what the search was expected to try.
     pub fn run(mut self) -> Result<(Vec<SearchTestResult>, Expected), Error> {
         let cancelled = self.cancel.subscribe();
@@ -145,6 +160,17 @@ impl<'a> TestSource<'a> {
 
     fn has_finding(&self) -> bool {
         self.tests.iter().any(|tested| tested.verdict == Verdict::Invalid)
+    }
+
+    /// Whether a test has a violation of which no run was kept yet. A search that keeps going could otherwise fill the disk.
+    fn has_new_finding(&self, tested: &SearchTestResult) -> bool {
+        let known = Vec::from_iter(
+            self.tests.iter().flat_map(|earlier| &earlier.violations).map(CheckerVerdict::title),
+        );
+        let is_new = |violation: &CheckerVerdict| {
+            !self.search.policy.keeps_going || !known.contains(&violation.title())
+        };
+        tested.violations.iter().any(is_new)
     }
 
     /// The next seed that has no result. Tests that were running when an earlier process ended are run again.
@@ -210,7 +236,8 @@ impl<'a> TestSource<'a> {
             return Ok(());
         };
         let why = match verdict {
-            Some(_) => "a search found no violation in it",
+            Some(Verdict::Invalid) => "a search has another run with its finding",
+            Some(_) => "a search found no new violation in it",
             None => "a search stopped it early",
         };
         let command = Some(test.settings().command.clone());
@@ -225,7 +252,8 @@ impl JobSource for TestSource<'_> {
     type Error = Error;
 
     fn tick(&mut self, has_failed: bool) {
-        if has_failed || *self.watcher.interrupted.borrow() || self.has_finding() {
+        let is_done = !self.tests.iter().all(|tested| self.search.continues_after(tested));
+        if has_failed || *self.watcher.interrupted.borrow() || is_done {
             self.cancel.send_replace(true);
             self.stop.send_replace(true);
         } else if self.is_overdue() && !self.stop.send_replace(true) {
@@ -266,7 +294,11 @@ impl JobSource for TestSource<'_> {
         let choice = self.running.remove(&test.settings().seed()).expect("every job is noted when it starts");
 
         // A test that was cancelled proves nothing, unless it has found a violation all the same.
-        let is_invalid = ended.verdict.as_ref().is_ok_and(|verdict| verdict.valid == Verdict::Invalid);
+        let is_counted = |checked: &CheckerVerdict| {
+            checked.verdict == Verdict::Invalid && !self.search.policy.accepts(checked)
+        };
+        let is_invalid =
+            ended.verdict.as_ref().is_ok_and(|verdict| not_valid(verdict).iter().any(is_counted));
         if (ended.was_stopped || *self.cancel.borrow()) && !is_invalid {
             return self.discard(&test, ended.run.as_deref(), None);
         }
@@ -276,7 +308,8 @@ impl JobSource for TestSource<'_> {
         tested.preload_rate = info.and_then(|info| info.preload_rate);
         match ended.verdict {
             Ok(verdict) => {
-                tested.add_verdict(&verdict, settings);
+                tested.add_verdict(&verdict, &self.search.policy);
+                tested.add_triggers(&verdict, settings);
                 tested.note_limit(Some(&verdict));
                 self.first_failure = None;
             }
@@ -297,8 +330,8 @@ impl JobSource for TestSource<'_> {
         }
 
         let unknown_before = self.tests.iter().filter(|earlier| earlier.is_inconclusive()).count();
-        let is_kept = tested.verdict == Verdict::Invalid
-            || (tested.is_inconclusive() && unknown_before < MAX_KEPT_UNKNOWN);
+        let is_kept =
+            self.has_new_finding(&tested) || (tested.is_inconclusive() && unknown_before < MAX_KEPT_UNKNOWN);
         if is_kept {
             tested.run = ended.run;
         } else {

@@ -9,8 +9,8 @@ use ordalia_history::verdict::text::bytes;
 use ordalia_judge::{BatchVerdict, CoveragePool, Exposure, Requirement};
 use serde::{Deserialize, Serialize};
 
-use super::SearchTestResult;
 use super::planner::{Goal, Magnitude};
+use super::{FindingGroup, SearchTestResult};
 use crate::run::{RealTest, TestSpace};
 
 /// The result of a search.
@@ -22,6 +22,10 @@ pub struct SearchSummary {
     pub tests: usize,
     /// The first invalid test.
     pub finding: Option<SearchTestResult>,
+    /// The violations of all tests, grouped by checker and kind.
+    pub findings: Vec<FindingGroup>,
+    /// The same for the violations that a baseline accepts.
+    pub accepted: Vec<FindingGroup>,
     /// The tests with an unknown verdict, excluding those that merely lack evidence on their own.
     pub unknown: Vec<SearchTestResult>,
     /// The pooled evidence of all tests.
@@ -139,6 +143,8 @@ impl SearchSummary {
             verdict: coverage.verdict(),
             tests: tests.len(),
             finding,
+            findings: FindingGroup::all(tests, |tested| &tested.violations),
+            accepted: FindingGroup::all(tests, |tested| &tested.accepted),
             unknown: tests.iter().filter(|tested| tested.is_inconclusive()).cloned().collect(),
             coverage,
             exposure,

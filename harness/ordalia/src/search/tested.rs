@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use ordalia_campaign::not_valid;
 use ordalia_campaign::shard::TestResult;
+use ordalia_campaign::{CheckerVerdict, not_valid};
 use ordalia_checker::Verdict;
 use ordalia_judge::{
     CONTROLLER_STALLED, Coverage, FaultLimitations, NO_PRELOAD, Requirement, RunVerdict, STORE_FULL,
@@ -14,6 +14,7 @@ use ordalia_nemesis::{FaultKind, Preset};
 use ordalia_runner::TestSettings;
 use serde::{Deserialize, Serialize};
 
+use super::FindingPolicy;
 use super::planner::{Magnitude, TestChoice};
 use crate::run::{CLEAN_RESTARTS, STALLS, TRANSIENT_DISK_ERRORS};
 
@@ -24,10 +25,16 @@ pub struct SearchTestResult {
     pub seed: u64,
     /// What the search chose to test.
     pub choice: TestChoice,
-    /// The verdict. A test that could not be completed is unknown.
+    /// The verdict, apart from accepted violations. A test that could not be completed is unknown.
     pub verdict: Verdict,
     /// The checker and the reason, unless it is valid.
     pub why: Option<String>,
+    /// The violations that are not accepted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub violations: Vec<CheckerVerdict>,
+    /// The violations that a baseline accepts.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub accepted: Vec<CheckerVerdict>,
     /// The run directory. Valid runs are not kept.
     pub run: Option<PathBuf>,
     /// The time from the start of the search to the end of the test, in milliseconds.
@@ -52,6 +59,8 @@ impl SearchTestResult {
             choice,
             verdict: Verdict::Unknown,
             why: None,
+            violations: Vec::new(),
+            accepted: Vec::new(),
             run: None,
             after_ms,
             coverage: None,
@@ -136,12 +145,27 @@ impl SearchTestResult {
             };
     }
 
-    /// Takes over the verdict on a run with these settings, and its evidence of what was tested.
-    pub(super) fn add_verdict(&mut self, verdict: &RunVerdict, settings: &TestSettings) {
-        self.verdict = verdict.valid;
-        self.why = not_valid(verdict).first().map(|worst| format!("{}: {}", worst.checker, worst.why));
-        self.coverage = Some(verdict.coverage().clone());
+    /// Takes over the verdict on a run, and its evidence of what was tested.
+    pub(super) fn add_verdict(&mut self, verdict: &RunVerdict, policy: &FindingPolicy) {
+        let is_accepted =
+            |checked: &CheckerVerdict| checked.verdict == Verdict::Invalid && policy.accepts(checked);
+        let (accepted, mut others): (Vec<_>, Vec<_>) = not_valid(verdict).into_iter().partition(is_accepted);
+        self.verdict = others.first().map_or(Verdict::Valid, |worst| worst.verdict);
+        self.why = others.first().map(|worst| format!("{}: {}", worst.checker, worst.why));
 
+        // An accepted violation may have ended the test early, or left other checkers undecided. Other tests must then provide
+        // the evidence.
+        let mut coverage = verdict.coverage().clone();
+        coverage.is_thin |= !accepted.is_empty() && self.verdict == Verdict::Unknown;
+        self.coverage = Some(coverage);
+
+        others.retain(|checked| checked.verdict == Verdict::Invalid);
+        self.violations = others;
+        self.accepted = accepted;
+    }
+
+    /// Notes which triggers of a run with these settings have fired.
+    pub(super) fn add_triggers(&mut self, verdict: &RunVerdict, settings: &TestSettings) {
         let never_fired = FaultLimitations::from_verdict(verdict).never_fired;
         for fault in &settings.schedule.faults {
             for trigger in fault.triggers() {
