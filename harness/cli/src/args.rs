@@ -28,6 +28,7 @@ mod shrink;
 mod sim;
 mod target;
 mod test;
+mod verify;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -59,6 +60,7 @@ pub use shrink::ShrinkArgs;
 pub use sim::SimArgs;
 pub use target::TargetCommand;
 pub use test::{DisplayArgs, OutputArgs, TargetArgs};
+pub use verify::VerifyFixArgs;
 
 /// Test distributed systems under fault injection, using real processes or a deterministic simulator.
 #[derive(Debug, Parser)]
@@ -79,6 +81,8 @@ pub enum Command {
     Sim(SimArgs),
     /// Reduce a failing run to a minimal test, and identify the faults that trigger it
     Shrink(ShrinkArgs),
+    /// Rerun a failing test, and similar ones, to tell whether a fix works
+    Verify(VerifyFixArgs),
     /// Run a matrix of tests defined in a campaign file
     Campaign(CampaignArgs),
     /// Run a campaign in CI and fail if it regresses from a baseline
@@ -162,6 +166,7 @@ impl Command {
             | Command::Cluster(ClusterArgs { command: ClusterCommand::Up(UpArgs { target, .. }), .. })
             | Command::Sim(SimArgs { target, .. })
             | Command::Node(NodeArgs { target, .. }) => Some(&mut target.options),
+            Command::Verify(VerifyFixArgs { options, .. }) => Some(options),
             _ => None,
         }
     }

@@ -7,6 +7,7 @@
 //! | a [`Node`](node::Node) in the deterministic simulator | [`sim`] | |
 //! | the same node as real processes | `real` | `real` |
 //! | any program, described by a target file | `system` | `real` |
+//! | the fix for a stored failure of such a program | `verify` | `real` |
 //! | a recorded history | `check::Check` | `real` |
 //! | a concurrent data structure | [`checker::Recorder`] | |
 //!
@@ -69,6 +70,9 @@ pub mod planted_bugs;
 #[doc(hidden)]
 pub mod requests;
 #[doc(hidden)]
+#[cfg(feature = "real")]
+pub mod rerun;
+#[doc(hidden)]
 pub mod results;
 #[doc(hidden)]
 pub mod resume;
@@ -87,10 +91,13 @@ pub mod shard;
 pub mod shrink;
 #[doc(hidden)]
 pub mod sweep;
+#[doc(hidden)]
+#[cfg(feature = "real")]
+pub mod verify;
 
 pub use builder::{FailedRun, SimulatorEngine, Test, TestReport, sim};
 #[cfg(feature = "real")]
-pub use builder::{RealProcessEngine, real, system};
+pub use builder::{RealProcessEngine, Verification, real, system, verify};
 #[doc(inline)]
 pub use catalog::{Catalog, WorkloadDescriptor, WorkloadFactory};
 #[doc(hidden)]
@@ -100,6 +107,9 @@ pub use error::{Error, HarnessError};
 pub use history::verdict::{Finding, Verdict};
 #[doc(no_inline)]
 pub use plan::{PlanError, TestPlan};
+#[cfg(feature = "real")]
+#[doc(inline)]
+pub use verify::{Conclusion, VerifyReport};
 #[doc(inline)]
 pub use {
     ordalia_checker as checker, ordalia_generator as generator, ordalia_history as history,

@@ -161,3 +161,11 @@ def test_a_wrong_part_gives_no_verdict(part, expected, tmp_path):
     with pytest.raises(ordalia.OrdaliaError, match=expected) as raised:
         ordalia.run(server("counts"), **TEST | part, **FLAGS, results=tmp_path)
     assert raised.value.status == 254
+
+
+def test_an_unchanged_server_still_fails_its_verification(tmp_path):
+    result = ordalia.run(server("wraps"), **TEST, **FLAGS, results=tmp_path)
+    verification = ordalia.verify(result, jobs=1, budget="1s")
+    assert verification.conclusion == "still-fails"
+    with pytest.raises(AssertionError, match="STILL FAILS"):
+        verification.assert_fixed()

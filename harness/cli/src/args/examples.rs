@@ -96,6 +96,8 @@ const OTHERS: &[Example] = &[
     ),
     ("Shrink the latest run, or resume shrinking after an interruption", "shrink"),
     ("Allow more time for a failure that is hard to reproduce", "shrink RUN --budget 1h"),
+    ("Tell whether your change has fixed the latest run's finding", "verify"),
+    ("Verify a fix that is an option of the target", "verify RUN --sync always"),
     ("Start five nodes that you can query with curl", "cluster up TARGET -n 5 --http"),
     ("Show which node is the leader", "cluster status"),
     ("Send a write to the leader", "cluster put x 1"),

@@ -2,22 +2,25 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
+use std::path::Path;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Arg, ArgMatches, Args, CommandFactory, FromArgMatches};
 use ordalia::Catalog;
 use ordalia::catalog::{RunnableTarget, SystemEntry};
+use ordalia::run::info_of;
 use ordalia_history::verdict::text::printable;
 use ordalia_node::TargetDeclaration;
 use ordalia_store::plan::{Mode, TestPlan, current_name};
+use ordalia_store::record::RunDirectory;
 
 use super::examples::with_examples;
 use super::settings::fit_to_mode;
-use super::{CheckArgs, Cli, Command};
+use super::{CheckArgs, Cli, Command, VerifyFixArgs};
 
 /// The commands that take the options of targets, each as its words.
-const WITH_OPTIONS: [&[&str]; 6] =
-    [&["run"], &["search"], &["sim"], &["cluster", "up"], &["target", "check"], &["node"]];
+const WITH_OPTIONS: [&[&str]; 7] =
+    [&["run"], &["search"], &["sim"], &["verify"], &["cluster", "up"], &["target", "check"], &["node"]];
 
 /// The commands that test the first target of the catalog if none is given.
 const WITH_DEFAULT: [&[&str]; 4] = [&["run"], &["search"], &["sim"], &["cluster", "up"]];
@@ -32,7 +35,7 @@ const NAME_OTHER_FILES: [&str; 5] =
 /// Fails if the command line is invalid or requests help.
 pub fn parse(catalog: &Catalog, words: impl IntoIterator<Item = OsString>) -> Result<Command, clap::Error> {
     let words = super::maelstrom::translate(words.into_iter().collect());
-    let file = file_among(catalog, &words)?;
+    let file = file_among(catalog, &words)?.or_else(|| file_of_run(catalog, &words));
     let catalog = &file.iter().cloned().fold(catalog.clone(), Catalog::system);
     // A target and a workload may have the same name, but the target comes first.
     let named = words.iter().skip(2).find_map(|word| catalog.infos().find(|info| **word == *info.name));
@@ -174,6 +177,24 @@ fn file_among(catalog: &Catalog, words: &[OsString]) -> Result<Option<SystemEntr
         }
         _ => Ok(None),
     }
+}
+
+/// The target file of the run that `verify` or `run --replay` names. A problem with the run or its file is left to the command.
+fn file_of_run(catalog: &Catalog, words: &[OsString]) -> Option<SystemEntry> {
+    let words = Vec::from_iter(words.iter().skip(1).filter_map(|word| word.to_str()));
+    let (&command, arguments) = words.split_first()?;
+    let is_replay = command == "run" && arguments.iter().any(|word| word.starts_with("--replay"));
+    if command != "verify" && !is_replay {
+        return None;
+    }
+    let named = arguments.iter().map(|word| word.strip_prefix("--replay=").unwrap_or(word));
+    let run = named
+        .chain([VerifyFixArgs::DEFAULT_RUN])
+        .find_map(|word| RunDirectory::open(Path::new(word)).ok())?;
+    // The run may name a pipe, which must not be read.
+    let file = info_of(&run).ok()?.target_file.filter(|file| Path::new(file).is_file())?;
+    let Ok(RunnableTarget::System(system)) = catalog.startable(&file) else { return None };
+    Some(system)
 }
 
 /// Checks that no option of a target has the name of an option of the command.

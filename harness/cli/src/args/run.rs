@@ -23,7 +23,7 @@ pub struct RunArgs {
     /// verdict
     #[arg(long, value_name = "A..B", value_parser = Seeds::parse_range, conflicts_with = "seed", help_heading = "Test")]
     pub seeds: Option<Range<u64>>,
-    /// Replay a stored run with the same settings and faults. When combined with --seeds, only the operations
+    /// Replay a stored run with the same settings and faults. Options of the target may be changed. When combined with --seeds, only the operations
     /// vary from seed to seed
     #[arg(long, value_name = "RUN", conflicts_with = "seed", help_heading = "Test")]
     pub replay: Option<PathBuf>,

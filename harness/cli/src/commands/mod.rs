@@ -25,6 +25,7 @@ mod shrink;
 mod sim;
 mod table;
 mod target_check;
+mod verify;
 
 use ordalia::Catalog;
 use ordalia_runner::network::filter;
@@ -46,6 +47,7 @@ pub fn execute(catalog: &Catalog, command: Command) -> Outcome {
         Command::Search(args) => search::search(catalog, &args),
         Command::Sim(args) => sim::sim(catalog, &args),
         Command::Shrink(args) => shrink::shrink(catalog, &args),
+        Command::Verify(args) => verify::verify(catalog, &args),
         Command::Campaign(args) => campaign::campaign(catalog, &args),
         Command::Gate(args) => gate::gate(catalog, &args),
         Command::Compare(args) => compare::compare(catalog, &args),

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use ordalia::run::{info_of, replay_plan};
-use ordalia::shrink::{Progress, RunShrinker, ShrinkStopReason, ShrinkSummary};
+use ordalia::shrink::{Progress, RegressionTest, RunShrinker, ShrinkStopReason, ShrinkSummary};
 use ordalia::{Catalog, Error};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{many, shorten};
@@ -37,11 +37,10 @@ pub fn shrink(catalog: &Catalog, args: &ShrinkArgs) -> Outcome {
     }
     // Only now may there be a second thread: the target may have had to enter a user namespace.
     let interrupted = interrupt::flag("keeping the smallest test so far")?;
-    let (checker, kind) = shrink.finding();
     note!(
-        "shrinking {}; a test counts as failing if it produces the same finding ({checker}: {})",
+        "shrinking {}; a test counts as failing if it has the same finding: {}",
         run.root().display(),
-        shorten(kind, 80)
+        shrink.finding()
     );
     let started = Instant::now();
     let shrunk = shrink.run(budget, interrupted, &|progress| show(progress, started.elapsed(), budget))?;
@@ -84,11 +83,12 @@ fn show(progress: Progress<'_>, elapsed: Duration, budget: Duration) {
             )
         }
         Progress::Confirming => note!("trying the smallest test under native execution"),
+        Progress::CheckingRegression => note!("checking that the regression test fails"),
     }
 }
 
 fn print(catalog: &Catalog, shrunk: &ShrinkSummary, original: &Path) -> Result<(), Error> {
-    let ShrinkSummary { before, after, trials, end, run, experiment, origins } = shrunk;
+    let ShrinkSummary { before, after, trials, end, run, experiment, origins, regression } = shrunk;
     let trials = many(*trials, "test");
     let smallest = RunDirectory::open(run)?;
     let mut lines = vec![match experiment.smallest {
@@ -125,17 +125,21 @@ fn print(catalog: &Catalog, shrunk: &ShrinkSummary, original: &Path) -> Result<(
         lines.push(format!("unfinished  {why}; to continue: {}", command(&["shrink"], original)));
     }
     lines.push(format!("reproduce   {}", command(&["run", "--replay"], run)));
+    lines.push(format!("verify      after a fix: {}", command(&["verify"], original)));
     lines.push(format!("report      {}\n", smallest.report().join("index.html").display()));
     write!(stdout(), "{}", wrapped(&lines.join("\n")))?;
-    print_script(catalog, &smallest)
+    regression.iter().try_for_each(print_regression)
 }
 
-/// Writes the faults of a run to a script beside it, and prints that with the command of a regression test.
-fn print_script(catalog: &Catalog, run: &RunDirectory) -> Result<(), Error> {
-    let Some((script, command)) = ordalia::script::store(catalog, run)? else { return Ok(()) };
+/// Prints the script with its command, unless it has never failed.
+fn print_regression(RegressionTest { script, runs, command }: &RegressionTest) -> Result<(), Error> {
     let mut out = stdout();
-    writeln!(out, "regression  {command}\n")?;
-    for line in script.to_string().lines() {
+    let Some(command) = command else {
+        return Ok(writeln!(out, "regression  none: as a script, these faults failed {runs} times")?);
+    };
+    writeln!(out, "regression  {command}")?;
+    writeln!(out, "            a single run of this script failed {runs} times\n")?;
+    for line in script.lines() {
         writeln!(out, "{}", format!("    {line}").trim_end())?;
     }
     Ok(())

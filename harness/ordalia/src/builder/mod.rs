@@ -4,6 +4,8 @@
 mod real;
 mod report;
 mod simulated;
+#[cfg(feature = "real")]
+mod verify;
 
 use std::env::{self, VarError};
 use std::ops::Range;
@@ -18,6 +20,8 @@ use ordalia_store::record::RunDirectory;
 pub use real::{RealProcessEngine, real, system};
 pub use report::{FailedRun, TestReport};
 pub use simulated::{SimulatorEngine, sim};
+#[cfg(feature = "real")]
+pub use verify::{Verification, verify};
 
 use crate::catalog::WorkloadDescriptor;
 use crate::{Catalog, Error};

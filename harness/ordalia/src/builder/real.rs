@@ -73,13 +73,18 @@ fn run_node<N: Node + 'static>(settings: &str) -> anyhow::Result<()> {
 /// # Ok::<(), ordalia::Error>(())
 /// ```
 pub fn system(target: &str) -> Test<RealProcessEngine> {
+    Test::new(catalog_with_files(), target, 0..1, RealProcessEngine)
+}
+
+/// A catalog that loads target files.
+pub(super) fn catalog_with_files() -> Catalog {
     let files = TargetFileSupport {
         load: ordalia_external::load,
         template: ordalia_external::TEMPLATE,
         schema: ordalia_external::SCHEMA,
         add_section: ordalia_external::add_section,
     };
-    Test::new(Catalog::default().with_files(files), target, 0..1, RealProcessEngine)
+    Catalog::default().with_files(files)
 }
 
 impl Test<RealProcessEngine> {

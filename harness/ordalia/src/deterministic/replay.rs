@@ -7,7 +7,7 @@ use std::{env, fs};
 
 use anyhow::Context;
 use ordalia_checker::TestVerdict;
-use ordalia_deterministic::{Inputs, Records, Settings, TerminationReason, copy_directory};
+use ordalia_deterministic::{Failure, Inputs, Records, Settings, TerminationReason, copy_directory};
 use ordalia_report::FindingSummary;
 use ordalia_runner::Observer;
 use ordalia_store::plan::{TestPlan, ValueError, span};
@@ -30,6 +30,8 @@ pub struct OriginalRun {
     cross_check: Option<CrossCheck>,
     inputs: Inputs,
     changes: Vec<String>,
+    /// Whether the replay has other options than the job, which then must not be run.
+    has_other_options: bool,
 }
 
 /// The point at which a replay stops.
@@ -85,17 +87,18 @@ impl OriginalRun {
         let mut job: Job = read_json(&records.join(Job::FILE), "an engine job")?;
         let inputs = read_inputs(&run)?;
 
-        // The user has agreed to the programs of the plan, and so must get no others.
+        // The user has agreed to the programs of the plan, and so must get no others. With other options, the job is not run.
         let stored = &job.test.plan;
-        if stored.target != plan.target || stored.options != plan.options {
+        if stored.target != plan.target {
             let file = records.join(Job::FILE);
-            return Err(Error::usage(format!(
-                "{}: expected the same target and options as in run.json",
-                file.display()
-            )));
+            return Err(Error::usage(format!("{}: expected the same target as in run.json", file.display())));
         }
 
         let mut changes = inputs.changes();
+        let has_other_options = stored.options != plan.options;
+        if has_other_options {
+            changes.push("the options of the target have changed".to_owned());
+        }
         let program = env::current_exe()?;
         if !inputs.files.contains_key(&program) && determinism.failure.is_none() {
             changes.push(format!("the run was recorded by a binary other than {}", program.display()));
@@ -125,7 +128,7 @@ impl OriginalRun {
         {
             changes.push("the stored run was interrupted, or the engine failed during it".to_owned());
         }
-        Ok(Some(Self { run, job, cross_check: determinism.cross_check, inputs, changes }))
+        Ok(Some(Self { run, job, cross_check: determinism.cross_check, inputs, changes, has_other_options }))
     }
 
     /// Returns one line per change since the run. If there are any, the run may not reproduce exactly.
@@ -142,14 +145,21 @@ impl OriginalRun {
     pub(super) fn annotate(&self, replay: &mut DeterministicRunInfo) {
         match &mut replay.repetition {
             Some(ReplayOutcome::Exact) => replay.cross_check.clone_from(&self.cross_check),
-            Some(ReplayOutcome::Differs(why)) if !self.job.passed_variables.is_empty() => {
-                let names = Vec::from_iter(self.job.passed_variables.iter().cloned()).join(", ");
-                *why = format!(
-                    "{why}; first check these environment variables, whose values are not stored: {names}"
-                );
+            Some(ReplayOutcome::Differs(why)) => {
+                why.extend(self.possible_changes().map(|changes| format!("; {changes}")));
             }
             _ => {}
         }
+    }
+
+    /// Names the inputs that the user has changed, or may have. `None` if only the engine can be the cause of a difference.
+    pub fn possible_changes(&self) -> Option<String> {
+        if !self.changes.is_empty() {
+            return Some(self.changes.join(", "));
+        }
+        let names = Vec::from_iter(self.job.passed_variables.iter().cloned()).join(", ");
+        (!names.is_empty())
+            .then(|| format!("first check these environment variables, whose values are not stored: {names}"))
     }
 
     pub(super) fn expected_trace(&self) -> Option<PathBuf> {
@@ -167,6 +177,9 @@ impl OriginalRun {
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<StoppedReplay, Error> {
+        if self.has_other_options {
+            return Err(Error::usage("--stop-at: expected the options of the stored run"));
+        }
         let at = match at {
             ReplayStopPoint::Time(time) => time,
             ReplayStopPoint::Finding => self.time_of_finding()?,
@@ -184,7 +197,15 @@ impl OriginalRun {
         };
         let session = Session::run(&settings, None, observer, interrupted)?;
         if let Some(why) = session.engine_failure() {
-            return Err(anyhow::anyhow!("the run cannot be stopped at {}: {why}", span::text(at)).into());
+            let why = format!("the run cannot be stopped at {}: {why}", span::text(at));
+            let has_diverged =
+                matches!(session.summary.ending, TerminationReason::Failed(Failure::Diverged { .. }));
+            return Err(match self.possible_changes().filter(|_| has_diverged) {
+                Some(changes) => Error::usage(format!(
+                    "{why}; {changes}. Replay the run without --stop-at, and then stop the new run"
+                )),
+                None => anyhow::Error::msg(why).into(),
+            });
         }
         let inside =
             if session.summary.ending == TerminationReason::Stopped { session.run_directory() } else { None };

@@ -25,6 +25,7 @@ use crate::Catalog;
 use crate::Error;
 use crate::catalog::{RunnableTarget, WorkloadDescriptor};
 use crate::deterministic::{self, OriginalRun};
+use crate::verify::record_program;
 
 /// One test with real processes. All its settings are known and checked.
 pub struct RealTest {
@@ -355,6 +356,9 @@ impl RealTest {
     ) -> Result<RunVerdict, Error> {
         observer.phase("checking the history");
         let verdict = self.judge(directory)?;
+        if verdict.valid == Verdict::Invalid {
+            record_program(directory, &self.entries.0, &self.settings.plan)?;
+        }
         if self.settings.plan.deterministic
             && verdict.valid == Verdict::Invalid
             && deterministic::prove(directory, observer, interrupted)?

@@ -22,12 +22,12 @@ use std::path::Path;
 
 use ordalia_nemesis::{Schedule, ScriptStep};
 use ordalia_node::NodeId;
-use ordalia_store::plan::{Command, Seeds, TestPlan};
+use ordalia_store::plan::{Seeds, TestPlan};
 use ordalia_store::record::{RecordError, RunDirectory, read_fault_records, read_json};
 pub use read::ScriptError;
 
+use crate::Error;
 use crate::run::{info_of, plan_of};
-use crate::{Catalog, Error};
 
 /// The settings of faults that have the name of a key of a step, each with its key in a script.
 const RENAMED_SETTINGS: [(&str, &str); 2] = [("after", "after-effects"), ("fault", "disk-fault")];
@@ -53,12 +53,12 @@ impl Script {
     }
 }
 
-/// Writes the faults of a stored run to a script in its directory. Returns the script, and the command that runs the test with it.
+/// Writes the faults of a stored run to a script in its directory. Returns the script, and the plan of the test with it.
 /// `None` if the run has no faults.
 ///
 /// # Errors
 /// Fails if the run cannot be read, or the script cannot be written.
-pub fn store(catalog: &Catalog, run: &RunDirectory) -> Result<Option<(Script, Command)>, Error> {
+pub fn store(run: &RunDirectory) -> Result<Option<(Script, TestPlan)>, Error> {
     let info = info_of(run)?;
     let schedule: Schedule = read_json(&run.schedule(), "a fault schedule")?;
     if schedule.faults.is_empty() {
@@ -79,5 +79,5 @@ pub fn store(catalog: &Catalog, run: &RunDirectory) -> Result<Option<(Script, Co
             ..plan
         };
     }
-    Ok(Some((script, plan.command(catalog.program()))))
+    Ok(Some((script, plan)))
 }

@@ -14,6 +14,7 @@ mod trials;
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -21,8 +22,7 @@ use candidate::{Candidate, Failing, Traced};
 use ordalia_checker::{TestVerdict, Verdict};
 use ordalia_history::verdict::Judgement;
 use ordalia_history::verdict::text::many;
-use ordalia_report::FindingSummary;
-use ordalia_store::plan::{TestPlan, span};
+use ordalia_store::plan::{Seeds, TestPlan, span};
 use ordalia_store::record::{
     DirectoryLock, FaultAblation, RecordError, ReproductionCounts, RunDirectory, ShrinkExperiment,
     StaleReason, inside, read_json, write_json,
@@ -32,14 +32,15 @@ use strategy::{Stop, Strategy};
 use tokio::sync::watch;
 use trials::RealTrials;
 
+use crate::rerun::{FindingKind, RESULTS, Recurrence, Reruns, needed_runs};
 use crate::run::RealTest;
 use crate::{Catalog, Error};
 
 /// The trials directory, under the run directory.
 const DIRECTORY: &str = "shrink";
 
-/// The results directory used in commands that reproduce trials.
-const RESULTS: &str = "results";
+/// The regression test runs this many times, to show that it fails and to measure how often.
+const REGRESSION_RUNS: u64 = 10;
 
 /// The share of the time in which tests are made smaller. The rest is for the repetitions.
 const MINIMIZING: f64 = 0.7;
@@ -88,6 +89,8 @@ pub enum Progress<'a> {
     },
     /// Shrinking has moved on to trying a deterministic run's smallest test under native execution.
     Confirming,
+    /// Shrinking has moved on to running the regression test.
+    CheckingRegression,
 }
 
 /// Why shrinking stopped.
@@ -119,6 +122,20 @@ pub struct ShrinkSummary {
     pub experiment: ShrinkExperiment,
     /// The original run's fault labels, keyed by id. A smaller test may use different nodes or fewer links.
     pub origins: BTreeMap<u64, String>,
+    /// The faults of the smallest test as a script. `None` if that test has no faults or did not fail again, or after an
+    /// interrupt.
+    pub regression: Option<RegressionTest>,
+}
+
+/// A script for the smallest test, and the runs that have checked it.
+#[derive(Clone, Debug, Serialize)]
+pub struct RegressionTest {
+    /// The text of the script.
+    pub script: String,
+    /// How often the script reproduced the finding.
+    pub runs: ReproductionCounts,
+    /// The command that runs the script often enough to catch the bug 99 times in 100. `None` if the script never failed.
+    pub command: Option<String>,
 }
 
 /// Shrinks a failing real run.
@@ -127,9 +144,7 @@ pub struct RunShrinker<'a> {
     run: &'a RunDirectory,
     plan: TestPlan,
     nodes: u16,
-    checker: String,
-    /// The kind of the finding. Another violation of the same checker may have another cause.
-    kind: String,
+    finding: FindingKind,
     original: Failing,
     /// The test of the run itself. [Consent to its hazards](RealTest::allow_hazards) applies to the smaller tests too.
     pub first: RealTest,
@@ -149,17 +164,10 @@ impl<'a> RunShrinker<'a> {
         plan: TestPlan,
         jobs: Option<usize>,
     ) -> Result<Self, Error> {
-        let verdict: TestVerdict = read_json(&run.verdict(), "a verdict; `report` writes one")?;
-        if verdict.valid != Verdict::Invalid {
-            return Err(Error::usage(format!(
-                "{}: expected an invalid run, but this one is {}",
-                run.root().display(),
-                verdict.valid
-            )));
-        }
-        // The finding is the one with which the report begins.
+        // A run without a violation is refused before anything is written. The report then decides which finding comes first.
+        FindingKind::of(run)?;
         catalog.render(run)?;
-        let FindingSummary { checker, .. } = read_json(&run.file(FindingSummary::FILE), "a finding")?;
+        let finding = FindingKind::of(run)?;
         // Each trial has its final phase, in which a checker may find what the run has found earlier.
         let plan = TestPlan { fail_fast: false, ..plan };
         let first = RealTest::new(catalog, &plan, Path::new(RESULTS))?;
@@ -176,26 +184,25 @@ impl<'a> RunShrinker<'a> {
             first_write_ms: pace.first_write_ms,
             recovery_ms: pace.planned_recovery_ms(),
         };
-        let finding = verdict.checkers.get(&checker).and_then(Judgement::main_finding);
-        let (kind, interval) =
-            finding.map(|finding| (finding.kind.clone(), finding.facts.interval)).unwrap_or_default();
+        let verdict: TestVerdict = read_json(&run.verdict(), "a verdict")?;
+        let main = verdict.checkers.get(&finding.checker).and_then(Judgement::main_finding);
+        let interval = main.and_then(|main| main.facts.interval);
         let original = trials::failing(run, &test, interval)?;
         Ok(Self {
             catalog,
             run,
             plan,
             nodes: settings.nodes,
-            checker,
-            kind,
+            finding,
             original,
             jobs: first.jobs(jobs)?,
             first,
         })
     }
 
-    /// Returns the finding's checker and kind, such as `linearizable` and `stale-read`.
-    pub fn finding(&self) -> (&str, &str) {
-        (&self.checker, &self.kind)
+    /// Returns the finding that a smaller test must have.
+    pub fn finding(&self) -> &FindingKind {
+        &self.finding
     }
 
     /// Removes the trials of earlier calls.
@@ -227,13 +234,13 @@ impl<'a> RunShrinker<'a> {
         let _lock = DirectoryLock::new(directory.path())?;
         let mut trials = RealTrials::open(self, directory.path().to_owned(), interrupted, on_progress)?;
         let mut strategy = Strategy::new(self.original.clone(), self.nodes);
-        trials.deadline = begun.checked_add(time.mul_f64(MINIMIZING));
+        trials.reruns.deadline = begun.checked_add(time.mul_f64(MINIMIZING));
         let mut stop = strategy.minimize(&mut trials).err();
         if matches!(stop, None | Some(Stop::OutOfTime)) {
             let per_round = trials.overhead + Duration::from_millis(strategy.test.time_limit_ms);
             let estimate = per_round.saturating_mul(strategy.rounds_to_blame(self.jobs));
             on_progress(Progress::Blaming { size: (&strategy.test).into(), estimate });
-            trials.deadline = begun.checked_add(time);
+            trials.reruns.deadline = begun.checked_add(time);
             stop = strategy.blame(&mut trials).err().or(stop);
         }
         let mut ordinary = None;
@@ -259,7 +266,53 @@ impl<'a> RunShrinker<'a> {
         let after = (&strategy.test).into();
         let faults = self.original.test.faults.iter();
         let origins = faults.map(|fault| (fault.origin, fault.timed.label(None))).collect();
-        Ok(ShrinkSummary { before, after, trials: trials.count(), end, run, experiment, origins })
+        let mut regression = None;
+        if experiment.repeats.failed > 0 && end != ShrinkStopReason::Interrupted {
+            // A test that was never run must not be offered, so these runs happen even if the time is over.
+            let reruns = Reruns { deadline: None, ..trials.reruns.clone() };
+            regression = self.check_regression(&RunDirectory::open(&run)?, &reruns, on_progress)?;
+        }
+        Ok(ShrinkSummary { before, after, trials: trials.count(), end, run, experiment, origins, regression })
+    }
+
+    /// Writes the faults of the smallest test as a script, and measures how often that fails. Its timing differs from the test's.
+    fn check_regression(
+        &self,
+        smallest: &RunDirectory,
+        reruns: &Reruns<'_>,
+        on_progress: &dyn Fn(Progress<'_>),
+    ) -> Result<Option<RegressionTest>, Error> {
+        let Some((script, plan)) = crate::script::store(smallest)? else { return Ok(None) };
+        on_progress(Progress::CheckingRegression);
+        let plan = TestPlan { executable: self.plan.executable.clone(), ..plan };
+        let mut runs = ReproductionCounts::default();
+        let mut kept = Vec::new();
+        reruns.run_each(
+            &self.finding,
+            (0..REGRESSION_RUNS).map(|seed| plan.with_seed(seed)),
+            |recurrence, run| {
+                recurrence.count_in(&mut runs);
+                kept.extend(run.filter(|_| recurrence == Recurrence::Recurred));
+                ControlFlow::Continue(())
+            },
+        )?;
+        // The smallest test already shows the finding.
+        for root in kept {
+            reruns.remove(
+                RunDirectory::open(&root)?,
+                Some(Verdict::Invalid),
+                "it only checked the regression test",
+            )?;
+        }
+        crate::results::repair_links(&reruns.directory)?;
+
+        let command = (runs.failed > 0).then(|| {
+            let mut command = TestPlan { seeds: Seeds::default(), executable: None, ..plan }
+                .command(self.catalog.program());
+            command.flag("--seeds", format!("0..{}", needed_runs(runs.proportion())));
+            command.to_string()
+        });
+        Ok(Some(RegressionTest { script: script.to_string(), runs, command }))
     }
 
     /// Writes the experiment to the run and to the smallest one, and returns the latter's directory with the former's experiment.
@@ -279,7 +332,7 @@ impl<'a> RunShrinker<'a> {
             without: controls.get(at).copied().unwrap_or_default(),
         };
         let mut experiment = ShrinkExperiment {
-            checker: self.checker.clone(),
+            checker: self.finding.checker.clone(),
             time_limit_ms: test.time_limit_ms,
             concurrency: test.concurrency,
             faults: smallest.test.faults.iter().enumerate().map(control).collect(),

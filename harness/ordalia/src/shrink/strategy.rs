@@ -25,7 +25,7 @@ const MAX_TRIES: u8 = 8;
 /// A simpler test with the same faults is taken only if it fails so often in a row, because the rate is worth more than it.
 const IN_A_ROW: u8 = 4;
 /// A test is reliable if it fails in this many of its [`REPEATS`].
-const RELIABLE: u8 = 8;
+const RELIABLE: u16 = 8;
 /// The maximum number of faults restored to make a test reliable. With many more, any rare finding would
 /// become reliable.
 const MAX_RESTORED_FAULTS: usize = 2;
@@ -174,7 +174,7 @@ impl Strategy {
         let mut without_faults = ReproductionCounts::default();
         for count in (REPEATS..=MAX_REPEATS).step_by(REPEATS.into()) {
             measure(trials, larger, count, &mut with_faults)?;
-            if with_faults.failed < count / REPEATS * RELIABLE {
+            if with_faults.failed < u16::from(count / REPEATS) * RELIABLE {
                 return Ok(false);
             }
             measure(trials, &self.test, count, &mut without_faults)?;
@@ -188,7 +188,8 @@ impl Strategy {
     /// Looks for a test with fewer faults, with as many tries as the rate of the present one needs.
     fn take_subset(&mut self, trials: &mut dyn Trials) -> Result<bool, Stop> {
         // A test with the same rate is then missed with a probability of about a tenth.
-        let tries = (2 * REPEATS / self.repeats.failed.max(1)).min(MAX_TRIES);
+        let tries =
+            (2 * REPEATS / u8::try_from(self.repeats.failed.max(1)).unwrap_or(u8::MAX)).min(MAX_TRIES);
         let [compact, original] =
             [Timing::Compact, Timing::Original].map(|timing| self.smallest.subsets(timing));
         Ok(self.take_any(trials, &[self.smallest.guesses(), compact].concat(), tries)?

@@ -83,7 +83,7 @@ fn origins(test: &Candidate) -> Vec<u64> {
     test.faults.iter().map(|fault| fault.origin).collect()
 }
 
-fn rate(failed: u8, passed: u8) -> ReproductionCounts {
+fn rate(failed: u16, passed: u16) -> ReproductionCounts {
     ReproductionCounts { failed, passed, undecided: 0 }
 }
 

@@ -2,17 +2,15 @@
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use ordalia_campaign::pool;
 use ordalia_campaign::shard::checksum;
-use ordalia_campaign::{not_valid, pool};
 use ordalia_checker::{TestVerdict, Verdict};
 use ordalia_history::FaultPhase;
-use ordalia_history::verdict::{Finding, Interval};
-use ordalia_judge::{Coverage, Requirement};
+use ordalia_history::verdict::Interval;
 use ordalia_nemesis::{ClusterView, CrashPointHit, PlayedRound, Schedule};
-use ordalia_runner::NoopObserver;
 use ordalia_store::plan::{Concurrency, TestPlan};
 use ordalia_store::record::{
     ConfinedPath, DiskFull, Journal, RecordError, ReproductionCounts, RunDirectory, StatusSample,
@@ -23,9 +21,9 @@ use tokio::sync::watch;
 
 use super::candidate::{Candidate, Failing, Traced};
 use super::strategy::{Outcome, Stop, Trial, Trials};
-use super::{Progress, RESULTS, RunShrinker};
+use super::{Progress, RunShrinker};
 use crate::Error;
-use crate::run::RealTest;
+use crate::rerun::{Recurrence, Reruns};
 
 const JOURNAL: &str = "trials.jsonl";
 
@@ -46,16 +44,14 @@ struct Line {
 /// The trials of one run. Their directory is a directory of results of its own.
 pub(super) struct RealTrials<'a> {
     shrink: &'a RunShrinker<'a>,
-    directory: PathBuf,
+    /// No trial begins after its deadline.
+    pub reruns: Reruns<'a>,
     journal: Journal<Line>,
     known: BTreeMap<(String, u8), Outcome>,
-    /// No trial begins after this time.
-    pub deadline: Option<Instant>,
     /// How much longer than its load the last round of trials took.
     pub overhead: Duration,
     /// Whether a deterministic run's trials now use native execution.
     is_ordinary: bool,
-    interrupted: watch::Receiver<bool>,
     on_progress: &'a dyn Fn(Progress<'_>),
 }
 
@@ -77,17 +73,15 @@ impl<'a> RealTrials<'a> {
             on_progress(Progress::Resumed(lines.len()));
         }
         let known = lines.into_iter().map(|line| ((line.test, line.number), line.outcome)).collect();
-        Ok(Self {
-            shrink,
+        let reruns = Reruns {
+            catalog: shrink.catalog,
             directory,
-            journal,
-            known,
+            allows_hazards: shrink.first.settings().allows_hazards,
+            jobs: shrink.jobs,
             deadline: None,
-            overhead: Duration::ZERO,
-            is_ordinary: false,
             interrupted,
-            on_progress,
-        })
+        };
+        Ok(Self { shrink, reruns, journal, known, overhead: Duration::ZERO, is_ordinary: false, on_progress })
     }
 
     /// Removes the failing runs of all calls, except for the smallest, and repairs the link to the latest run.
@@ -98,20 +92,21 @@ impl<'a> RealTrials<'a> {
         for (_, outcome) in self.known.iter().filter(|((key, _), _)| !key.starts_with(ORDINARY)) {
             let Outcome::Failed(failing) = outcome else { continue };
             let Some(name) = &failing.run else { continue };
-            let is_there = inside(&self.directory, name).is_ok_and(|run| RunDirectory::open(&run).is_ok());
+            let is_there =
+                inside(&self.reruns.directory, name).is_ok_and(|run| RunDirectory::open(&run).is_ok());
             if is_there && failing.run != smallest.run {
                 // A run that cannot be removed only takes space.
                 let _ = self.remove(name, Verdict::Invalid);
             }
         }
-        crate::results::repair_links(&self.directory)
+        crate::results::repair_links(&self.reruns.directory)
     }
 
     /// Runs a deterministic test natively until it fails.
     pub(super) fn confirm(&mut self, test: &Candidate) -> Result<ReproductionCounts, Stop> {
         self.is_ordinary = true;
         // The confirmation is the most important part, so it is made even if the time is over.
-        self.deadline = None;
+        self.reruns.deadline = None;
         let mut repeats = ReproductionCounts::default();
         for number in 0..ORDINARY_TRIES {
             match self.run(&[(test, number)])?.pop() {
@@ -136,7 +131,7 @@ impl<'a> RealTrials<'a> {
     /// Builds a test's plan. The schedule is written to a file, so that each run's command reproduces it.
     fn plan(&self, (test, number): Trial<'_>) -> Result<TestPlan, Error> {
         let text = test.schedule(self.shrink.nodes).to_json();
-        let schedules = ConfinedPath::new(&self.directory).join("schedules");
+        let schedules = ConfinedPath::new(&self.reruns.directory).join("schedules");
         let file = schedules.join(format!("{}.json", checksum(text.as_bytes())));
         schedules.create_dir_all().and_then(|()| file.write(text)).map_err(RecordError::at(&file))?;
         // A deterministic test would do the same again, so each further try has another seed.
@@ -154,10 +149,8 @@ impl<'a> RealTrials<'a> {
 
     fn run_new(&mut self, trials: &[Trial<'_>]) -> Result<(), Error> {
         let plans = trials.iter().map(|trial| self.plan(*trial)).collect::<Result<Vec<_>, _>>()?;
-        let shrink = self.shrink;
-        let directory = self.directory.clone();
-        let interrupted = self.interrupted.clone();
-        let execute = |position: &usize| Ok(run_one(shrink, &plans[*position], &directory, &interrupted));
+        let reruns = self.reruns.clone();
+        let execute = |position: &usize| Ok(reruns.run(&plans[*position]));
         pool::run_each(0..plans.len(), plans.len(), execute, |position, ran| {
             self.record(trials[position], ran)?;
             Ok(ControlFlow::Continue(()))
@@ -175,7 +168,7 @@ impl<'a> RealTrials<'a> {
             Ok(None) => return Ok(()),
             // Until one test has run, the cause is more likely in the setup than in the faults.
             Err(failure) if self.known.is_empty() => return Err(failure),
-            Err(failure) => match DiskFull::diagnose(&failure, &self.directory) {
+            Err(failure) => match DiskFull::diagnose(&failure, &self.reruns.directory) {
                 Some(full) => return Err(full.into()),
                 None => Outcome::Undecided(failure.to_string()),
             },
@@ -201,51 +194,37 @@ impl<'a> RealTrials<'a> {
     }
 
     fn outcome(&self, test: &Candidate, run: RunDirectory, verdict: &TestVerdict) -> Result<Outcome, Error> {
-        let name = run.root().strip_prefix(&self.directory).unwrap_or(run.root()).display().to_string();
-        let is_alike =
-            |finding: &&Finding| finding.valid == Verdict::Invalid && is_of_kind(finding, &self.shrink.kind);
-        if let Some(finding) = verdict
-            .checkers
-            .get(&self.shrink.checker)
-            .and_then(|judged| judged.findings.iter().find(is_alike))
-        {
+        let name = self.reruns.name_of(&run);
+        if let Some(finding) = self.shrink.finding.find_in(verdict) {
             let failing = Failing { run: Some(name), ..failing(&run, test, finding.facts.interval)? };
             return Ok(Outcome::Failed(Box::new(failing)));
         }
+        let root = run.root().to_owned();
         drop(run);
         // Another violation is worth a look of its own.
         if verdict.valid != Verdict::Invalid {
             self.remove(&name, verdict.valid)?;
         }
-        Ok(match not_valid(verdict).first() {
-            None => Outcome::Passed,
-            Some(_) if lacks_only_events(verdict) => Outcome::Passed,
-            Some(worst) if worst.verdict == Verdict::Invalid => Outcome::Undecided(format!(
-                "{} reported a different finding, in {}",
-                worst.checker,
-                self.directory.join(name).display()
-            )),
-            Some(worst) => Outcome::Undecided(format!("{}: {}", worst.checker, worst.why)),
+        Ok(match self.shrink.finding.recurrence(verdict) {
+            Recurrence::Recurred => unreachable!("the verdict does not have the finding"),
+            Recurrence::Passed => Outcome::Passed,
+            Recurrence::OtherFinding(checker) => {
+                Outcome::Undecided(format!("{checker} reported a different finding, in {}", root.display()))
+            }
+            Recurrence::Undecided(why) => Outcome::Undecided(why),
         })
     }
 
     fn remove(&self, name: &str, verdict: Verdict) -> Result<(), Error> {
-        crate::results::remove(&self.directory, name, Some(verdict), None, "it is not the smallest test")
-            .map(drop)
+        crate::results::remove(
+            &self.reruns.directory,
+            name,
+            Some(verdict),
+            None,
+            "it is not the smallest test",
+        )
+        .map(drop)
     }
-}
-
-/// Whether a run would be valid if it had had a failover, and the events of its rounds. Shrinking only asks whether the finding
-/// recurs, so it needs neither.
-fn lacks_only_events(verdict: &TestVerdict) -> bool {
-    let Some(coverage) = Coverage::from_verdict(verdict) else { return false };
-    coverage.is_thin
-        && coverage.unmet().all(|entry| {
-            matches!(
-                entry.requirement,
-                Requirement::Failover { .. } | Requirement::DueFailovers | Requirement::RoundEvent(_)
-            )
-        })
 }
 
 impl Trials for RealTrials<'_> {
@@ -260,8 +239,8 @@ impl Trials for RealTrials<'_> {
                 .copied()
                 .filter(|(test, number)| !self.known.contains_key(&(self.key(test), *number))),
         );
-        if !new.is_empty() && !*self.interrupted.borrow() {
-            if self.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
+        if !new.is_empty() && !*self.reruns.interrupted.borrow() {
+            if self.reruns.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
                 return Err(Stop::OutOfTime);
             }
             let started = Instant::now();
@@ -274,36 +253,13 @@ impl Trials for RealTrials<'_> {
             Some(Outcome::Failed(failing)) if failing.test.size() != test.size() => {
                 Err(Stop::Broken(Error::usage(format!(
                     "{}: a recorded run belongs to a different test; use --fresh to start over",
-                    self.directory.join(JOURNAL).display()
+                    self.reruns.directory.join(JOURNAL).display()
                 ))))
             }
             outcome => outcome.cloned().ok_or(Stop::Interrupted),
         };
         trials.iter().map(known).collect()
     }
-}
-
-/// `None` if the test was interrupted. Its run is removed then.
-fn run_one(
-    shrink: &RunShrinker<'_>,
-    plan: &TestPlan,
-    directory: &Path,
-    interrupted: &watch::Receiver<bool>,
-) -> Result<Option<(RunDirectory, TestVerdict)>, Error> {
-    let mut test = RealTest::new(shrink.catalog, plan, Path::new(RESULTS))?.stored_in(directory);
-    if shrink.first.settings().allows_hazards {
-        test.allow_hazards();
-    }
-    let ran = test.run_without_cross_check(&NoopObserver, interrupted);
-    if !*interrupted.borrow() {
-        return ran.map(|(run, verdict)| Some((run, verdict.into_judgements())));
-    }
-    if let Ok((run, _)) = ran {
-        let name = run.root().strip_prefix(directory).unwrap_or(run.root()).display().to_string();
-        drop(run);
-        crate::results::remove(directory, &name, None, None, "it was interrupted")?;
-    }
-    Ok(None)
 }
 
 /// Returns a run's schedule with waits replaced by the actual stage start times, so that each fault can be
@@ -387,11 +343,4 @@ pub(super) fn failing(
         points,
         finding,
     })
-}
-
-/// Whether a smaller test's finding matches the original. A violation with no simple explanation in the
-/// original run often has one, such as a stale read, in a smaller test.
-fn is_of_kind(finding: &Finding, kind: &str) -> bool {
-    use ordalia_history::verdict::LinearizabilityFailure;
-    LinearizabilityFailure::are_related(&finding.kind, kind) || kind == LinearizabilityFailure::UNEXPLAINED
 }

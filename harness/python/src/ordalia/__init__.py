@@ -5,12 +5,12 @@ record its operations with a `Recorder` and pass the recorder to `check`. For a 
 in the Ordalia repository.
 """
 
-from ._calls import check, run
+from ._calls import check, run, verify
 from ._errors import DefiniteError, IndefiniteError, OrdaliaError
 from ._faults import Fault
 from ._operations import UNKNOWN, Finding, Op, Operation, Outcome, Wait
 from ._recorder import Call, Recorder
-from ._result import Result
+from ._result import Result, Verification
 from ._roles import Checker, Client, Model, Node, Workload
 from ._serve import serve
 
@@ -31,9 +31,11 @@ __all__ = [
     "Outcome",
     "Recorder",
     "Result",
+    "Verification",
     "Wait",
     "Workload",
     "check",
     "run",
     "serve",
+    "verify",
 ]

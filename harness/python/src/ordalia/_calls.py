@@ -1,4 +1,4 @@
-"""`run` and `check`, which invoke the `ordalia` binary.
+"""`run`, `verify` and `check`, which invoke the `ordalia` binary.
 
 Each client is a process that imports this package, and starts again after a timeout. So modules that only these functions need
 are imported when they are called.
@@ -15,7 +15,7 @@ from . import _values
 from ._errors import OrdaliaError
 from ._operations import Op, Wait
 from ._recorder import Recorder
-from ._result import Result
+from ._result import Result, Verification
 from ._roles import Checker, Client, Model, Workload
 
 if TYPE_CHECKING:
@@ -72,6 +72,26 @@ def run(
     built_in = ["--workload", workload] if isinstance(workload, str) else []
     said = _program.call(["run", str(file), "--plain", *built_in, *_program.flags(flags)])
     return Result.of_run(said.stdout, said.stderr)
+
+
+def verify(run: Result | Path, **flags: Any) -> Verification:
+    """Tells whether a fix works, by rerunning a failing test as often as its failure rate requires, and then similar tests.
+
+    Args:
+        run: The invalid result of `run`, or the directory of an invalid run.
+        flags: Changed options of the target file, and `ordalia verify` flags such as budget="5m".
+
+    Raises:
+        OrdaliaError: The run is corrupt or has no violation, or its test cannot be run.
+    """
+    from . import _program
+
+    _program.demand_outer_process()
+    directory = run.directory if isinstance(run, Result) else run
+    if directory is None:
+        raise OrdaliaError("expected the result of `run`, because a checked history cannot be run again")
+    said = _program.call(["verify", os.fspath(directory), "--json", *_program.flags(flags)])
+    return Verification(json.loads(said.stdout))
 
 
 def check(

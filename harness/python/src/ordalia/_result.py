@@ -1,4 +1,4 @@
-"""The result of a run or a check."""
+"""The results of runs, checks and verifications."""
 
 from __future__ import annotations
 
@@ -107,3 +107,32 @@ class Result:
             return f"<pre>{html.escape(self.summary)}</pre>"
         page = html.escape(self.report.read_text(encoding="utf-8"))
         return f'<iframe sandbox="allow-scripts" style="width: 100%; height: 720px; border: 0" srcdoc="{page}"></iframe>'
+
+
+class Verification:
+    """The conclusion about a fix."""
+
+    conclusion: str
+    """One of "fixed", "still-fails" and "inconclusive"."""
+    confidence: float | None
+    """For a fix that works, a number from 0.99 to 1. Otherwise None."""
+    failing_run: str | None
+    """The directory of a run that still fails."""
+    summary: str
+    """The conclusion and its evidence, as `ordalia verify` prints them."""
+
+    def __init__(self, report: dict[str, Any]) -> None:
+        self.conclusion, self.confidence = report["conclusion"], report["confidence"]
+        self.failing_run, self.summary = report["failing_run"], report["summary"]
+
+    def assert_fixed(self) -> None:
+        """Raises an AssertionError with the summary, unless the fix works."""
+        __tracebackhide__ = True
+        if self.conclusion != "fixed":
+            raise AssertionError(self.summary)
+
+    def __bool__(self) -> NoReturn:
+        raise TypeError("cannot use a Verification as a bool, because it may be inconclusive; call assert_fixed() or check `conclusion`")
+
+    def __repr__(self) -> str:
+        return self.summary

@@ -14,12 +14,12 @@ const ROTATION: &str = "the partitions used to rotate the leader";
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReproductionCounts {
     /// The runs in which the checker of the finding failed.
-    pub failed: u8,
+    pub failed: u16,
     /// The valid runs.
-    pub passed: u8,
+    pub passed: u16,
     /// The number of runs that were unknown or produced only a different finding. These provide no evidence
     /// either way.
-    pub undecided: u8,
+    pub undecided: u16,
 }
 
 /// A fault in the minimized test, and the outcome of control runs without it.
@@ -183,7 +183,7 @@ impl fmt::Display for ShrinkExperiment {
 mod tests {
     use super::*;
 
-    fn of_ten(failed: u8) -> ReproductionCounts {
+    fn of_ten(failed: u16) -> ReproductionCounts {
         ReproductionCounts { failed, passed: 10 - failed, undecided: 0 }
     }
 
@@ -199,7 +199,7 @@ mod tests {
             !of_ten(10).exceeds(ReproductionCounts { undecided: 10, ..ReproductionCounts::default() })
                 && !of_ten(0).exceeds(of_ten(10))
         );
-        let most = ReproductionCounts { failed: u8::MAX, passed: u8::MAX, undecided: u8::MAX };
+        let most = ReproductionCounts { failed: u16::MAX, passed: u16::MAX, undecided: u16::MAX };
         assert!(!most.exceeds(most));
     }
 

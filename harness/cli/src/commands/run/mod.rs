@@ -1,5 +1,7 @@
 //! `ordalia run`: one test with real processes.
 
+mod replay;
+
 use std::io::Write;
 use std::path::Path;
 
@@ -16,6 +18,7 @@ use ordalia_store::plan::{Command, Seeds, TestPlan};
 use ordalia_store::record::{RunDirectory, read_json};
 use tokio::sync::watch;
 
+use self::replay::Replay;
 use crate::args::RunArgs;
 use crate::commands::batch::describe_coverage;
 use crate::commands::report::show;
@@ -53,14 +56,15 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
     if let Some(at) = args.stop_at {
         return stop(original, at, args.output.display.plain, &interrupted);
     }
-    let mut first = match first.calibrated(catalog, &CalibrationPrinter, &interrupted) {
+    let first = match first.calibrated(catalog, &CalibrationPrinter, &interrupted) {
         Err(Error::Calibration(invalid)) => {
             return show_calibration(catalog, &invalid, args.output.display.json);
         }
         calibrated => calibrated?,
     };
-    if let Some(original) = original.filter(|original| original.changes().is_empty()) {
-        first = first.replaying(original);
+    if let Some(directory) = args.replay.as_ref().filter(|_| args.seeds.is_none()) {
+        let replay = Replay { catalog, args, run: RunDirectory::open(directory)?, interrupted: &interrupted };
+        return replay.run(first, original);
     }
     let verdict = run_one(catalog, args, &first, &interrupted)?;
     if plan.seeds.len() <= 1 {
@@ -105,13 +109,14 @@ fn run_remaining(
 
 /// Returns the plan of the stored run that `--replay` names.
 ///
-/// Flags may move the test to another executable or other hosts, and may add `--fail-fast`, `--rotate-leaders`,
+/// Flags may change the options of the target, may move the test to another executable or other hosts, and may add `--fail-fast`, `--rotate-leaders`,
 /// `--targeted-reads` or `--deterministic`. They may also change the limits of the checkers.
 fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<TestPlan, Error> {
     let given = args.plan();
 
     // Clear the settings that may accompany `--replay`, so that only the others are refused.
     args.target.check_alone(&TestPlan {
+        options: Default::default(),
         executable: None,
         hosts: Vec::new(),
         fail_fast: false,
@@ -128,6 +133,7 @@ fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<
     for (setting, _) in given.given() {
         setting.copy(&mut plan, &given);
     }
+    plan.options.extend(given.options);
 
     args.target.check_is(&plan.target, catalog.default_target())?;
     consent::ask_unless_made_here(catalog, directory, &plan, args.yes || args.dry_run)?;
@@ -233,6 +239,17 @@ fn run_one(
     test: &RealTest,
     interrupted: &watch::Receiver<bool>,
 ) -> Result<RunVerdict, Error> {
+    let (directory, verdict) = execute(args, test, interrupted)?;
+    present(catalog, args, test, &directory, &verdict)?;
+    Ok(verdict)
+}
+
+/// Runs one test and checks it.
+fn execute(
+    args: &RunArgs,
+    test: &RealTest,
+    interrupted: &watch::Receiver<bool>,
+) -> Result<(RunDirectory, RunVerdict), Error> {
     note!("seed {}; to reproduce: {}", test.settings().seed(), test.settings().command);
     if let Some(note) = test.note() {
         note!("{note}");
@@ -243,9 +260,17 @@ fn run_one(
     if !test.settings().plan.deterministic {
         view = view.with_keys().with_live_check();
     }
-    let (directory, verdict) = test.run(&view, interrupted)?;
-    drop(view);
+    test.run(&view, interrupted)
+}
 
+/// Writes the report of a run, and prints its summary with the commands that may follow.
+fn present(
+    catalog: &Catalog,
+    args: &RunArgs,
+    test: &RealTest,
+    directory: &RunDirectory,
+    verdict: &RunVerdict,
+) -> Result<(), Error> {
     // The user can inject faults with keys, and an extension adds faults too. Then the stored schedule is longer than the planned
     // one, and the seed alone may not reproduce the test.
     let planned_faults = test.settings().schedule.faults.len();
@@ -256,11 +281,11 @@ fn run_one(
         note!("to reproduce it with the added faults: {command}");
     }
 
-    waiting("writing the report", || show(catalog, &directory, &verdict, args.output.display.json))?;
+    waiting("writing the report", || show(catalog, directory, verdict, args.output.display.json))?;
     if verdict.valid == Verdict::Invalid && (planned_faults > 1 || test.settings().plan.deterministic) {
         note_shrink(catalog, directory.root());
     }
-    Ok(verdict)
+    Ok(())
 }
 
 /// Prints a calibration that has found a violation like any other invalid run.

@@ -144,7 +144,7 @@ pub(super) fn shrink_and_store(
         note!("{}", crate::streams::wrapped(&story.to_string()).trim_end());
     }
     note!("report: {}", kept.directory.report().join("index.html").display());
-    if ordalia::script::store(catalog, &kept.directory)?.is_some() {
+    if ordalia::script::store(&kept.directory)?.is_some() {
         note!("fault script: {}", kept.directory.file(ordalia::script::FILE).display());
     }
     repeat(catalog, &kept.directory, checker, storing)

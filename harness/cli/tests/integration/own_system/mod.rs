@@ -12,6 +12,7 @@ mod disks_and_clocks;
 mod examples;
 mod failovers;
 mod failure_modes;
+mod fixes;
 mod full_disk;
 mod gossip_glomers;
 mod impostors;

@@ -1,0 +1,165 @@
+//! The steps after a finding: reading its cause, replaying it, searching past it, and verifying a fix.
+
+use std::fs;
+use std::path::Path;
+
+use ordalia_tiers::{needs, nightly, second_tier};
+use tempfile::TempDir;
+
+use crate::support::{expect_in, latest, ordalia, results, status, stderr_of};
+
+const DROPPING: &str = "roster.toml --mode drops --faults none -t 1s";
+
+fn roster() -> TempDir {
+    let directory = results();
+    let files = [
+        ("roster.py", include_str!("roster.py")),
+        ("roster.toml", include_str!("roster.toml")),
+        ("pause.toml", "[[step]]\nafter = \"500ms\"\nfault = \"pause\"\nfor = \"800ms\"\n"),
+    ];
+    for (name, text) in files {
+        fs::write(directory.path().join(name), text).unwrap();
+    }
+    directory
+}
+
+/// Runs a test that fails, and returns the directory of its run.
+fn failing_run(here: &Path, arguments: &str) -> String {
+    expect_in(here, &format!("run {arguments} --seed 1"), 1, "INVALID");
+    latest(&here.join("results")).display().to_string()
+}
+
+#[needs("python3")]
+#[second_tier]
+#[test]
+fn a_power_loss_names_the_file_that_vanished_and_the_missing_sync() {
+    let text = "the creation of roster.log (the data directory was not synced)";
+    let said = expect_in(
+        roster().path(),
+        "run roster.toml --faults power-loss -t 3s --liveness 5s --seed 1",
+        1,
+        text,
+    );
+    assert!(said.contains("provisional finding"), "{said}");
+}
+
+#[needs("python3")]
+#[second_tier]
+#[test]
+fn a_fault_after_the_loss_is_no_suspect() {
+    let directory = roster();
+    let script = "[[step]]\nafter = \"2s\"\nfault = \"pause\"\nfor = \"200ms\"\n";
+    fs::write(directory.path().join("late.toml"), script).unwrap();
+    expect_in(
+        directory.path(),
+        "run roster.toml --mode drops --schedule late.toml -t 3s",
+        1,
+        "None up to that point",
+    );
+}
+
+#[needs("python3")]
+#[second_tier]
+#[test]
+fn a_replay_that_passes_says_that_it_proves_little() {
+    let directory = roster();
+    let run = failing_run(directory.path(), DROPPING);
+    let said =
+        expect_in(directory.path(), &format!("run --replay {run} --mode sound"), 0, "One run proves little");
+    assert!(said.contains("did not recur; the program is unchanged"), "{said}");
+}
+
+#[needs("python3")]
+#[second_tier]
+#[test]
+fn an_irrelevant_change_is_no_fix() {
+    let directory = roster();
+    let here = directory.path();
+    failing_run(here, DROPPING);
+    fs::write(here.join("roster.py"), [include_str!("roster.py"), "# fixed\n"].concat()).unwrap();
+    let said = expect_in(here, "verify -j 1", 1, "STILL FAILS");
+    assert!(said.contains("roster.py has changed"), "{said}");
+}
+
+#[needs("python3")]
+#[second_tier]
+#[test]
+fn a_valid_run_cannot_be_verified() {
+    let directory = roster();
+    expect_in(directory.path(), "run roster.toml --faults none -t 1s", 0, "VALID");
+    expect_in(directory.path(), "verify", 254, "expected an invalid run, but this one is valid");
+}
+
+#[needs("python3")]
+#[nightly]
+#[test]
+fn a_fix_is_verified_without_touching_the_original_run() {
+    let directory = roster();
+    let run = failing_run(directory.path(), DROPPING);
+    let evidence = || {
+        ["history.jsonl", "verdict.json", "run.json"]
+            .map(|name| fs::read(Path::new(&run).join(name)).unwrap())
+    };
+    let before = evidence();
+    expect_in(directory.path(), "verify --mode sound --json", 0, r#""conclusion": "fixed""#);
+    assert!(evidence() == before);
+}
+
+#[needs("python3")]
+#[nightly]
+#[test]
+fn a_longer_timeout_is_only_a_partial_fix() {
+    let directory = roster();
+    failing_run(directory.path(), "roster.toml --mode brief-session --schedule pause.toml -t 2s");
+    expect_in(directory.path(), "verify --mode long-session", 1, "the fix is only partial");
+}
+
+#[needs("python3")]
+#[second_tier]
+#[test]
+fn a_search_passes_over_a_finding_that_was_accepted() {
+    let directory = roster();
+    let search = format!("search {DROPPING} -j 1 --budget 1s --baseline known.json");
+    expect_in(directory.path(), &search, 254, "known.json");
+    expect_in(directory.path(), &format!("{search} --accept ticket-7"), 1, "added 1 finding to the baseline");
+    expect_in(directory.path(), &search, 0, "no new violation");
+}
+
+#[needs("python3")]
+#[nightly]
+#[test]
+fn a_search_that_keeps_going_keeps_one_run_of_each_finding() {
+    let directory = roster();
+    expect_in(
+        directory.path(),
+        &format!("search {DROPPING} -j 2 --budget 5s --keep-going"),
+        1,
+        "found 1 distinct violation",
+    );
+    assert_eq!(fs::read_dir(directory.path().join("results/roster.g-set")).unwrap().count(), 1);
+}
+
+#[needs("python3 namespaces")]
+#[nightly]
+#[test]
+fn a_deterministic_replay_with_more_logging_continues_as_a_new_execution() {
+    let directory = roster();
+    let run = |level: &str, arguments: &str| {
+        let mut command = ordalia();
+        command
+            .current_dir(directory.path())
+            .env("ROSTER_LOG", level)
+            .args(arguments.split(' '))
+            .output()
+            .unwrap()
+    };
+    assert_eq!(status(&run("info", &format!("run {DROPPING} --deterministic --seed 1"))), 1);
+
+    let stopped = run("debug", "run --replay results/latest --stop-at finding");
+    assert!(status(&stopped) == 254 && stderr_of(&stopped).contains("ROSTER_LOG"), "{stopped:?}");
+    let replayed = run("debug", "run --replay results/latest");
+    assert!(
+        status(&replayed) == 1 && stderr_of(&replayed).contains("continuing with a new execution"),
+        "{replayed:?}"
+    );
+}

@@ -1,0 +1,56 @@
+"""A grow-only set on one node. Usage: roster.py HOST PORT DIRECTORY MODE"""
+
+import json
+import os
+import sys
+import threading
+import time
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+host, port, directory, mode = sys.argv[1:]
+FILE = os.path.join(directory, "roster.log")
+# These modes take a pause of so many seconds for a lost session, and start over.
+SESSION_SECONDS = {"brief-session": 0.3, "long-session": 2.5}
+lock = threading.Lock()
+
+
+def watch_session(limit):
+    while True:
+        before = time.monotonic()
+        time.sleep(0.02)
+        if time.monotonic() - before > limit:
+            with lock:
+                open(FILE, "w").close()
+
+
+class Handler(BaseHTTPRequestHandler):
+    def do_POST(self):
+        element = int(self.path[1:])
+        if mode != "drops" or element >= 3:
+            # The file is synced, but its directory is not.
+            with lock, open(FILE, "a") as log:
+                print(element, file=log, flush=True)
+                os.fsync(log.fileno())
+        self.respond(None)
+
+    def do_GET(self):
+        with lock, open(FILE, "a+") as log:
+            log.seek(0)
+            elements = [int(line) for line in log]
+        self.respond(elements)
+
+    def respond(self, result):
+        body = json.dumps(result).encode()
+        self.send_response(200)
+        self.send_header("Content-Length", len(body))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *arguments):
+        if os.environ.get("ROSTER_LOG") == "debug":
+            super().log_message(*arguments)
+
+
+if mode in SESSION_SECONDS:
+    threading.Thread(target=watch_session, args=[SESSION_SECONDS[mode]], daemon=True).start()
+ThreadingHTTPServer((host, int(port)), Handler).serve_forever()

@@ -1,0 +1,245 @@
+//! Runs variants of an invalid run, and tells whether its finding recurs. Shrinking, replaying and verifying share this.
+
+use std::ops::ControlFlow;
+use std::path::{Path, PathBuf};
+use std::time::Instant;
+
+use ordalia_campaign::{not_valid, pool};
+use ordalia_checker::{TestVerdict, Verdict};
+use ordalia_history::verdict::{Finding, Judgement, LinearizabilityFailure};
+use ordalia_judge::{Coverage, Requirement};
+use ordalia_report::FindingSummary;
+use ordalia_runner::NoopObserver;
+use ordalia_store::metrics::Proportion;
+use ordalia_store::plan::TestPlan;
+use ordalia_store::record::{DiskFull, ReproductionCounts, RunDirectory, read_json};
+use serde::Serialize;
+use tokio::sync::watch;
+
+use crate::run::RealTest;
+use crate::{Catalog, Error};
+
+/// The results directory that the commands of reruns name.
+pub(crate) const RESULTS: &str = "results";
+
+/// The accepted chance that a test passes all its reruns although nothing was fixed.
+pub(crate) const SIGNIFICANCE: f64 = 0.01;
+
+/// The most reruns that a test may need.
+const MAX_NEEDED_RUNS: u64 = 10_000;
+
+/// Identifies a finding across runs. Another violation of the same checker may have another cause.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct FindingKind {
+    /// The name of the checker, such as `linearizable`.
+    pub checker: String,
+    /// The kind of anomaly, such as `stale-read`.
+    pub kind: String,
+}
+
+/// What a run says about an earlier finding.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Recurrence {
+    /// The run has the finding.
+    Recurred,
+    /// The run has no violation, and enough evidence.
+    Passed,
+    /// The run has only other violations. This is the name of a checker that reports one.
+    OtherFinding(String),
+    /// The run has no verdict, or an unknown one, for this reason.
+    Undecided(String),
+}
+
+impl FindingKind {
+    /// Reads the finding with which the report of a run begins.
+    ///
+    /// # Errors
+    /// Fails as wrong usage if the run is not invalid. Also fails if its verdict cannot be read.
+    pub fn of(run: &RunDirectory) -> Result<Self, Error> {
+        let verdict: TestVerdict = read_json(&run.verdict(), "a verdict; `results report` writes one")?;
+        let mut invalid = not_valid(&verdict);
+        invalid.retain(|checked| checked.verdict == Verdict::Invalid);
+        let story = read_json::<FindingSummary>(&run.file(FindingSummary::FILE), "a finding").ok();
+        let reported =
+            invalid.iter().find(|checked| story.iter().any(|story| story.checker == checked.checker));
+        let Some(checker) = reported.or(invalid.first()).map(|checked| checked.checker.clone()) else {
+            let root = run.root().display();
+            return Err(Error::usage(format!(
+                "{root}: expected an invalid run, but this one is {}",
+                verdict.valid
+            )));
+        };
+        let main = verdict.checkers.get(&checker).and_then(Judgement::main_finding);
+        Ok(Self { kind: main.map(|finding| finding.kind.clone()).unwrap_or_default(), checker })
+    }
+
+    /// Returns the first violation of this kind in a verdict. A violation without a simple explanation often has one, such as a
+    /// stale read, in another run.
+    pub(crate) fn find_in<'v>(&self, verdict: &'v TestVerdict) -> Option<&'v Finding> {
+        let is_related = |finding: &Finding| {
+            LinearizabilityFailure::are_related(&finding.kind, &self.kind)
+                || self.kind == LinearizabilityFailure::UNEXPLAINED
+        };
+        let findings = &verdict.checkers.get(&self.checker)?.findings;
+        findings.iter().find(|finding| finding.valid == Verdict::Invalid && is_related(finding))
+    }
+
+    /// Returns what a verdict says about this finding.
+    pub fn recurrence(&self, verdict: &TestVerdict) -> Recurrence {
+        if self.find_in(verdict).is_some() {
+            return Recurrence::Recurred;
+        }
+        match not_valid(verdict).first() {
+            None => Recurrence::Passed,
+            Some(_) if lacks_only_events(verdict) => Recurrence::Passed,
+            Some(worst) if worst.verdict == Verdict::Invalid => {
+                Recurrence::OtherFinding(worst.checker.clone())
+            }
+            Some(worst) => Recurrence::Undecided(format!("{}: {}", worst.checker, worst.why)),
+        }
+    }
+}
+
+/// `stale-read (linearizable)`
+impl std::fmt::Display for FindingKind {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} ({})", ordalia_history::verdict::text::shorten(&self.kind, 80), self.checker)
+    }
+}
+
+impl Recurrence {
+    /// Adds this run to a tally.
+    pub(crate) fn count_in(&self, counts: &mut ReproductionCounts) {
+        let count = match self {
+            Self::Recurred => &mut counts.failed,
+            Self::Passed => &mut counts.passed,
+            Self::OtherFinding(_) | Self::Undecided(_) => &mut counts.undecided,
+        };
+        *count = count.saturating_add(1);
+    }
+}
+
+/// Whether a run would be valid if it had had a failover, and the events of its rounds. A rerun only asks whether the finding
+/// recurs, so it needs neither.
+fn lacks_only_events(verdict: &TestVerdict) -> bool {
+    let Some(coverage) = Coverage::from_verdict(verdict) else { return false };
+    coverage.is_thin
+        && coverage.unmet().all(|entry| {
+            matches!(
+                entry.requirement,
+                Requirement::Failover { .. } | Requirement::DueFailovers | Requirement::RoundEvent(_)
+            )
+        })
+}
+
+/// Returns the chance that a test which failed as often as `before` passes this many runs in a row, if nothing has changed.
+pub(crate) fn chance_of_passing(before: Proportion, runs: u64) -> f64 {
+    before.p_value_above(Proportion::new(0, runs))
+}
+
+/// Returns how many runs in a row a test must pass, so that a fix is the only likely explanation.
+pub(crate) fn needed_runs(before: Proportion) -> u64 {
+    // The margin keeps a rounding error from demanding one more run.
+    let is_enough = |runs: &u64| chance_of_passing(before, *runs) <= SIGNIFICANCE * (1.0 + 1e-9);
+    (1..MAX_NEEDED_RUNS).find(is_enough).unwrap_or(MAX_NEEDED_RUNS)
+}
+
+/// Runs tests without any output, and stores them in one directory.
+#[derive(Clone)]
+pub(crate) struct Reruns<'a> {
+    pub catalog: &'a Catalog,
+    /// A directory of results of its own, inside the original run.
+    pub directory: PathBuf,
+    /// Whether the user has consented to the hazards of the tests.
+    pub allows_hazards: bool,
+    pub jobs: usize,
+    /// No test begins after this time.
+    pub deadline: Option<Instant>,
+    pub interrupted: watch::Receiver<bool>,
+}
+
+impl Reruns<'_> {
+    /// Runs one test. Returns `None` if it was interrupted, and removes its run then.
+    pub(crate) fn run(&self, plan: &TestPlan) -> Result<Option<(RunDirectory, TestVerdict)>, Error> {
+        let mut test = RealTest::new(self.catalog, plan, Path::new(RESULTS))?.stored_in(&self.directory);
+        if self.allows_hazards {
+            test.allow_hazards();
+        }
+        let ran = test.run_without_cross_check(&NoopObserver, &self.interrupted);
+        if !*self.interrupted.borrow() {
+            return ran.map(|(run, verdict)| Some((run, verdict.into_judgements())));
+        }
+        if let Ok((run, _)) = ran {
+            self.remove(run, None, "it was interrupted")?;
+        }
+        Ok(None)
+    }
+
+    /// Whether further tests may begin.
+    pub(crate) fn has_time(&self) -> bool {
+        !*self.interrupted.borrow() && self.deadline.is_none_or(|deadline| Instant::now() < deadline)
+    }
+
+    /// Runs tests in parallel until `on_run` stops them or the time is over. It gets each outcome, also of the tests that were in
+    /// progress at the stop, with the directory of the run unless that has passed and was removed.
+    ///
+    /// # Errors
+    /// Fails if the first test cannot be run, because the cause is then more likely in the setup than in the faults.
+    pub(crate) fn run_each(
+        &self,
+        finding: &FindingKind,
+        plans: impl Iterator<Item = TestPlan>,
+        mut on_run: impl FnMut(Recurrence, Option<PathBuf>) -> ControlFlow<()>,
+    ) -> Result<(), Error> {
+        let mut is_first = true;
+        let execute = |plan: &TestPlan| Ok(self.run(plan));
+        pool::run_each(plans.take_while(|_| self.has_time()), self.jobs, execute, |_, ran| {
+            let may_fail = !std::mem::take(&mut is_first);
+            let (run, verdict) = match ran {
+                Ok(Some(ran)) => ran,
+                Ok(None) => return Ok(ControlFlow::Break(())),
+                Err(failure) => {
+                    if let Some(full) = DiskFull::diagnose(&failure, &self.directory) {
+                        return Err(full.into());
+                    }
+                    if !may_fail {
+                        return Err(failure);
+                    }
+                    return Ok(on_run(Recurrence::Undecided(failure.to_string()), None));
+                }
+            };
+            let recurrence = finding.recurrence(&verdict);
+            if recurrence != Recurrence::Passed {
+                return Ok(on_run(recurrence, Some(run.root().to_owned())));
+            }
+            self.remove(run, Some(verdict.valid), "the finding did not recur in it")?;
+            Ok(on_run(recurrence, None))
+        })?;
+        crate::results::repair_links(&self.directory)
+    }
+
+    /// Returns the name of a run within the directory.
+    pub(crate) fn name_of(&self, run: &RunDirectory) -> String {
+        run.root().strip_prefix(&self.directory).unwrap_or(run.root()).display().to_string()
+    }
+
+    /// Removes a run, and logs the reason.
+    pub(crate) fn remove(&self, run: RunDirectory, verdict: Option<Verdict>, why: &str) -> Result<(), Error> {
+        let name = self.name_of(&run);
+        // The run holds its own lock.
+        drop(run);
+        crate::results::remove(&self.directory, &name, verdict, None, why).map(drop)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rarer_failure_needs_more_runs() {
+        let needed =
+            [(10, 10), (5, 10), (1, 1)].map(|(failed, runs)| needed_runs(Proportion::new(failed, runs)));
+        assert_eq!(needed, [3, 12, 99]);
+    }
+}

@@ -1,0 +1,280 @@
+//! The evidence about a fix, and the conclusion that follows from it.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::PathBuf;
+
+use ordalia_checker::Verdict;
+use ordalia_history::verdict::text::{many, shorten};
+use ordalia_store::metrics::Proportion;
+use ordalia_store::record::ReproductionCounts;
+use serde::Serialize;
+
+use super::ProgramChange;
+use crate::rerun::{FindingKind, chance_of_passing, needed_runs};
+
+/// Whether a fix works.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Conclusion {
+    /// The test passed too often for chance, and similar tests passed too.
+    Fixed,
+    /// The test or a similar one has a violation.
+    StillFails,
+    /// No test had a violation, but that is not enough evidence.
+    Inconclusive,
+}
+
+impl Conclusion {
+    /// Returns the verdict that has the same exit status.
+    pub fn verdict(self) -> Verdict {
+        match self {
+            Self::Fixed => Verdict::Valid,
+            Self::StillFails => Verdict::Invalid,
+            Self::Inconclusive => Verdict::Unknown,
+        }
+    }
+}
+
+/// A rerun with a violation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub(super) struct Failure {
+    pub run: PathBuf,
+    /// The checker that failed, if its finding is not the original one.
+    pub other_checker: Option<String>,
+    /// Whether the run is a variant of the test, which suggests a partial fix.
+    pub is_nearby: bool,
+}
+
+/// What the reruns of a failing test have shown.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Evidence {
+    pub finding: FindingKind,
+    pub program: ProgramChange,
+    /// The options of the target that differ from those of the run.
+    pub options: BTreeMap<String, String>,
+    /// The reruns of the test before the fix, without the run itself.
+    pub before: ReproductionCounts,
+    /// The reruns of the test after the fix.
+    pub after: ReproductionCounts,
+    /// The variants of the test after the fix.
+    pub nearby: ReproductionCounts,
+    /// The number of variants that were planned.
+    pub planned_nearby: usize,
+    /// The first rerun with a violation.
+    pub failure: Option<Failure>,
+    /// Why the latest undecided rerun was undecided.
+    pub undecided: Option<String>,
+}
+
+impl Evidence {
+    /// Whether there is any change that could be a fix.
+    pub(super) fn has_change(&self) -> bool {
+        self.program != ProgramChange::Unchanged || !self.options.is_empty()
+    }
+
+    /// How often the test failed before the fix. The run itself was selected for its failure, so it counts only if no rerun has
+    /// failed.
+    fn rate_before(&self) -> Proportion {
+        if self.before.failed > 0 {
+            return self.before.proportion();
+        }
+        Proportion::new(1, u64::from(self.before.passed) + 1)
+    }
+
+    /// The number of reruns that the fixed program must pass.
+    pub(super) fn needed_runs(&self) -> u64 {
+        needed_runs(self.rate_before())
+    }
+
+    /// Returns why the evidence does not show a fix, although no run has failed.
+    fn shortcoming(&self) -> Option<String> {
+        if !self.has_change() {
+            return Some(format!(
+                "the finding did not recur in {}, but nothing has changed that Ordalia can see; the bug is probably just rare",
+                many(self.before.passed, "run")
+            ));
+        }
+        let passed = u64::from(self.after.passed);
+        let lacking = if passed < self.needed_runs() {
+            format!(
+                "the test passed {passed} of the {} runs that its failure rate requires",
+                self.needed_runs()
+            )
+        } else if usize::from(self.nearby.passed) * 2 < self.planned_nearby.max(1) {
+            format!("only {} of {} similar tests passed", self.nearby.passed, self.planned_nearby)
+        } else {
+            return None;
+        };
+        Some(match &self.undecided {
+            Some(why) => format!("{lacking}; some runs had no verdict: {}", shorten(why, 300)),
+            None => format!("{lacking}; use a longer --budget"),
+        })
+    }
+
+    pub(super) fn conclude(self) -> VerifyReport {
+        let (conclusion, reason) = match (&self.failure, self.shortcoming()) {
+            (Some(failure), _) => (Conclusion::StillFails, self.describe_failure(failure)),
+            (None, Some(why)) => (Conclusion::Inconclusive, why),
+            (None, None) => (Conclusion::Fixed, String::new()),
+        };
+        let chance = chance_of_passing(self.rate_before(), self.after.passed.into());
+        let confidence = (conclusion == Conclusion::Fixed).then_some(1.0 - chance);
+        let failing_run = self.failure.as_ref().map(|failure| failure.run.clone());
+        let mut report =
+            VerifyReport { conclusion, confidence, failing_run, summary: String::new(), evidence: self };
+        report.summary = report.describe(&reason);
+        report
+    }
+
+    fn describe_failure(&self, failure: &Failure) -> String {
+        let place = if failure.is_nearby { "a similar test" } else { "the same test" };
+        match &failure.other_checker {
+            Some(checker) => format!("{place} has a different violation ({checker})"),
+            None if failure.is_nearby => {
+                format!("the finding recurred in {place}, so the fix is only partial")
+            }
+            None => format!("the finding recurred in {place}"),
+        }
+    }
+}
+
+/// The result of verifying a fix. Its `Display` is the summary that `ordalia verify` prints.
+#[derive(Clone, Debug, Serialize)]
+#[must_use = "check the conclusion, or call `assert_fixed`"]
+pub struct VerifyReport {
+    /// Whether the fix works.
+    pub conclusion: Conclusion,
+    /// For a fix that works, one minus the p-value of Fisher's exact test on the failure rates before and after it. At least 0.99.
+    pub confidence: Option<f64>,
+    /// The directory of a run that still fails.
+    pub failing_run: Option<PathBuf>,
+    summary: String,
+    #[serde(flatten)]
+    evidence: Evidence,
+}
+
+impl VerifyReport {
+    /// Asserts that the fix works.
+    ///
+    /// # Panics
+    /// Panics with the summary if the test still fails, or if the evidence is inconclusive.
+    #[track_caller]
+    pub fn assert_fixed(&self) {
+        assert!(self.conclusion == Conclusion::Fixed, "{self}");
+    }
+
+    fn describe(&self, reason: &str) -> String {
+        let Evidence { finding, program, options, before, after, nearby, .. } = &self.evidence;
+        let headline = match self.conclusion {
+            Conclusion::Fixed => {
+                // The confidence is rounded down, so that it never claims certainty.
+                let percent =
+                    (self.confidence.unwrap_or_default() * 1_000.0 + 1e-6).floor().min(999.0) / 10.0;
+                format!("FIXED, with {percent} % confidence")
+            }
+            Conclusion::StillFails => format!("STILL FAILS: {reason}"),
+            Conclusion::Inconclusive => format!("INCONCLUSIVE: {reason}"),
+        };
+        let mut lines = vec![format!("verify      {headline}"), format!("finding     {finding}")];
+        lines.push(format!("program     {program}"));
+        for (name, value) in options {
+            lines.push(format!("option      --{name} {value}"));
+        }
+        lines.push(match before.decided() {
+            0 => "before      the test failed once; its failure rate was not measured".to_owned(),
+            _ => format!("before      the test failed {}", describe_counts(*before)),
+        });
+        if *after != ReproductionCounts::default() {
+            lines.push(format!("after       the test failed {}", describe_counts(*after)));
+        }
+        if *nearby != ReproductionCounts::default() {
+            lines.push(format!(
+                "similar     tests with longer or different faults failed {}",
+                describe_counts(*nearby)
+            ));
+        }
+        if let Some(run) = &self.failing_run {
+            lines.push(format!("report      {}", run.join("report/index.html").display()));
+        }
+        lines.join("\n")
+    }
+}
+
+fn describe_counts(counts: ReproductionCounts) -> String {
+    match counts.undecided {
+        0 => format!("{counts} times"),
+        more => {
+            format!("{counts} times; not counted: {} without a verdict on this finding", many(more, "run"))
+        }
+    }
+}
+
+impl fmt::Display for VerifyReport {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.summary)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn counts(failed: u16, passed: u16) -> ReproductionCounts {
+        ReproductionCounts { failed, passed, undecided: 0 }
+    }
+
+    /// A test that failed in half of its runs, and has passed everything since its program changed.
+    fn fixed() -> Evidence {
+        Evidence {
+            finding: FindingKind { checker: "lost-writes".to_owned(), kind: "lost".to_owned() },
+            program: ProgramChange::Changed("server.py has changed".to_owned()),
+            options: BTreeMap::new(),
+            before: counts(5, 5),
+            after: counts(0, 12),
+            nearby: counts(0, 12),
+            planned_nearby: 12,
+            failure: None,
+            undecided: None,
+        }
+    }
+
+    #[test]
+    fn enough_passes_show_a_fix() {
+        let report = fixed().conclude();
+        assert!(report.summary.starts_with("verify      FIXED, with 99 % confidence"), "{report}");
+    }
+
+    #[test]
+    fn too_few_passes_for_the_failure_rate_are_inconclusive() {
+        let evidence = Evidence { after: counts(0, 11), ..fixed() };
+        assert_eq!(evidence.conclude().conclusion, Conclusion::Inconclusive);
+    }
+
+    #[test]
+    fn an_unmeasured_failure_is_assumed_to_be_rare() {
+        assert_eq!(Evidence { before: counts(0, 0), ..fixed() }.needed_runs(), 99);
+    }
+
+    #[test]
+    fn an_unchanged_program_is_never_fixed() {
+        let evidence = Evidence { program: ProgramChange::Unchanged, ..fixed() };
+        assert_eq!(evidence.conclude().conclusion, Conclusion::Inconclusive);
+    }
+
+    #[test]
+    fn a_fix_is_not_shown_without_the_similar_tests() {
+        let evidence = Evidence { nearby: counts(0, 5), ..fixed() };
+        assert_eq!(evidence.conclude().conclusion, Conclusion::Inconclusive);
+    }
+
+    #[test]
+    fn another_violation_is_not_cancelled_by_the_passes() {
+        let failure =
+            Failure { run: "run".into(), other_checker: Some("liveness".to_owned()), is_nearby: true };
+        assert_eq!(
+            Evidence { failure: Some(failure), ..fixed() }.conclude().conclusion,
+            Conclusion::StillFails
+        );
+    }
+}
