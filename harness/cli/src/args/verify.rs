@@ -15,7 +15,7 @@ pub struct VerifyFixArgs {
     /// Directory of the invalid run. To change an option of its target, pass that option too
     #[arg(default_value = VerifyFixArgs::DEFAULT_RUN)]
     pub run: PathBuf,
-    /// The options of the target that replace those of the run.
+    /// Target options that override the run's options.
     #[arg(skip)]
     pub options: BTreeMap<String, String>,
     /// Stop starting new tests once this much time has elapsed [default: 10m]

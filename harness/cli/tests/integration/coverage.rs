@@ -159,7 +159,7 @@ fn scope_of_missed_writes(percent: u64) -> RequirementScope {
 }
 
 #[test]
-fn rounds_that_wait_in_vain_for_a_write_prevent_a_pass() {
+fn rounds_that_time_out_waiting_for_a_write_prevent_a_pass() {
     assert_eq!(scope_of_missed_writes(100), RequirementScope::Batch);
 }
 

@@ -107,7 +107,7 @@ pub fn failing_test(run: &RunDirectory) -> Result<(RunDirectory, ReproductionCou
     }
 }
 
-/// Compares the program of an invalid run with the present one.
+/// Returns how the program has changed since an invalid run.
 ///
 /// # Errors
 /// Fails if the run or its target cannot be read.
@@ -117,7 +117,7 @@ pub fn program_change(catalog: &Catalog, run: &RunDirectory) -> Result<ProgramCh
 }
 
 impl<'a> Verifier<'a> {
-    /// Prepares the reruns of an invalid run. `options` replace those of its target.
+    /// Prepares the reruns of an invalid run. `options` override the run's target options.
     ///
     /// # Errors
     /// Fails like [`failing_test`], and if the test cannot run on this machine or with these options.
@@ -161,7 +161,7 @@ impl<'a> Verifier<'a> {
         &self.evidence.finding
     }
 
-    /// Returns how the program differs from that of the run.
+    /// Returns how the program has changed since the run.
     pub fn program(&self) -> &ProgramChange {
         &self.evidence.program
     }

@@ -10,7 +10,7 @@ use crate::catalog::RunnableTarget;
 /// The file of the fingerprint. Only invalid runs have one, because it takes time to read a large program.
 const FILE: &str = "program.json";
 
-/// How the program under test differs from that of a stored run.
+/// How the program under test has changed since a stored run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case", tag = "status", content = "reason")]
 #[non_exhaustive]

@@ -51,7 +51,7 @@ pub(super) struct Failure {
 pub(super) struct Evidence {
     pub finding: FindingKind,
     pub program: ProgramChange,
-    /// The options of the target that differ from those of the run.
+    /// The target options that have changed since the run.
     pub options: BTreeMap<String, String>,
     /// The reruns of the test before the fix, without the run itself.
     pub before: ReproductionCounts,

@@ -93,7 +93,7 @@ impl Test<'_> {
         world.check_target()
     }
 
-    /// Whether the final reads have already waited in vain for missing data. The preload is older, so it has had that time too.
+    /// Whether the final reads have already timed out waiting for missing data. The preload is older, so it has had that time too.
     fn has_waited_for_data(&self) -> bool {
         let Some(reads) = &self.info.final_reads else { return false };
         !reads.was_cut_off && reads.nodes.iter().any(|node| node.behind > 0)

@@ -102,7 +102,7 @@ impl TestPlan {
         })
     }
 
-    /// Sets a liveness limit that the user has not chosen. A single node keeps the setting empty if the limit is the usual one,
+    /// Sets a liveness limit that the user has not chosen. A single node leaves `liveness` unset if the limit is the usual one,
     /// so that [`TestPlan::overtaken_patience`] applies.
     pub fn set_default_liveness(&mut self, limit: Duration) {
         self.liveness = None;

@@ -47,7 +47,7 @@ pub struct PowerLossReport {
     /// The number of bytes lost by the most affected files, keyed by path within the data directory.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub largest: BTreeMap<String, u64>,
-    /// For those of the files that were changed with system calls, the offsets that their unsynced writes spanned.
+    /// The offsets that the unsynced writes spanned in each file of `largest`. Memory-mapped files have no entry.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub ranges: BTreeMap<String, Range<u64>>,
     /// The number of writes of which only the beginning was kept.
