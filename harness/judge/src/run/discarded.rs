@@ -62,7 +62,8 @@ impl PowerLoss {
             let range = ranges
                 .get(path)
                 .map(|range| format!(" between offsets {} and {}", count(range.start), count(range.end)));
-            let (bytes, path) = (many(*bytes, "byte"), shorten(path, MAX_PATH));
+            let bytes = many(*bytes, "byte");
+            let path = shorten(path, MAX_PATH);
             clauses.push(format!("{bytes} of {path}{} (the file was not synced)", range.unwrap_or_default()));
         }
         for (path, change) in entries.iter().take(MAX_NAMED) {

@@ -200,12 +200,12 @@ impl OriginalRun {
             let why = format!("the run cannot be stopped at {}: {why}", span::text(at));
             let has_diverged =
                 matches!(session.summary.ending, TerminationReason::Failed(Failure::Diverged { .. }));
-            return Err(match self.possible_changes().filter(|_| has_diverged) {
-                Some(changes) => Error::usage(format!(
+            if has_diverged && let Some(changes) = self.possible_changes() {
+                return Err(Error::usage(format!(
                     "{why}; {changes}. Replay the run without --stop-at, and then stop the new run"
-                )),
-                None => anyhow::Error::msg(why).into(),
-            });
+                )));
+            }
+            return Err(anyhow::Error::msg(why).into());
         }
         let inside =
             if session.summary.ending == TerminationReason::Stopped { session.run_directory() } else { None };

@@ -292,7 +292,9 @@ impl<'a> RunShrinker<'a> {
             (0..REGRESSION_RUNS).map(|seed| plan.with_seed(seed)),
             |recurrence, run| {
                 recurrence.count_in(&mut runs);
-                kept.extend(run.filter(|_| recurrence == Recurrence::Recurred));
+                if recurrence == Recurrence::Recurred {
+                    kept.extend(run);
+                }
                 ControlFlow::Continue(())
             },
         )?;

@@ -62,7 +62,9 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
         }
         calibrated => calibrated?,
     };
-    if let Some(directory) = args.replay.as_ref().filter(|_| args.seeds.is_none()) {
+    if let Some(directory) = &args.replay
+        && args.seeds.is_none()
+    {
         let replay = Replay { catalog, args, run: RunDirectory::open(directory)?, interrupted: &interrupted };
         return replay.run(first, original);
     }
