@@ -78,7 +78,7 @@ impl Workload for Set {
         self.acknowledged().clear();
         let shape = self.settings.shape;
         self.settings.paced(generators::ops(
-            (0..).map(move |number| operation("write", number, shape.padded(number.into()))),
+            (0..).map(move |number| operation("write", number, shape.written_value(number))),
         ))
     }
 
@@ -289,13 +289,15 @@ fn first_fault(write: &Operation, read_ns: u64, faults: &[FaultWindow]) -> Optio
 }
 
 /// Describes lost writes that went to one node and have the same [`first_fault`]. Each has the read that misses it.
-/// That fault need not be the cause, so it is not named.
-fn lost_group(writes: &[(&Operation, &Operation)]) -> Message {
-    let Some((first, read)) = writes.first() else { return Message::default() };
+/// That fault need not be the cause, so it is not named. The node is named only if `has_several_nodes` have lost writes.
+fn lost_group(writes: &[(&Operation, &Operation)], has_several_nodes: bool) -> Message {
+    let Some((first, read)) = writes.iter().min_by_key(|(write, _)| write.invoke_index) else {
+        return Message::default();
+    };
     let last_ns = writes.iter().map(|(write, _)| write.invoked_ns).max().unwrap_or(first.invoked_ns);
     let until = time(last_ns);
-    let number = count(writes.len() as u64);
-    let node = first.node.as_deref().unwrap_or("a node");
+    let node = first.node.as_ref().filter(|_| has_several_nodes);
+    let place = node.map_or(String::new(), |node| format!(" to {node}"));
     let missed = message!(", which the final {} did not find", wrong(read));
     let example = message!(
         "{}{} at {}{}",
@@ -304,8 +306,7 @@ fn lost_group(writes: &[(&Operation, &Operation)]) -> Message {
         at(first.invoked_ns),
         missed
     );
-    message!("{number} of them went to {node}, the last at {until}. First occurrence: {}", example)
-        .with([expected(&first.input)])
+    message!("were written{place} up to {until}, beginning with {}", example).with([expected(&first.input)])
 }
 
 /// Says how many acknowledged writes were not read, and why the last read that failed did so.
@@ -344,9 +345,10 @@ impl Checker for LostWrites {
                 .push((write, read));
         }
 
-        // Report the largest groups. Only the first reason has the totals.
+        // Report the earliest groups. Only the first reason has the totals.
         let mut groups = Vec::from_iter(groups);
-        groups.sort_by_key(|(_, writes)| std::cmp::Reverse(writes.len()));
+        groups.sort_by_key(|(_, writes)| writes.iter().map(|(write, _)| write.invoke_index).min());
+        let has_several_nodes = groups.iter().any(|((_, node), _)| *node != groups[0].0.1);
         for (nth, (_, writes)) in groups.iter().take(NAMED).enumerate() {
             let totals = format!(
                 "{} of {} lost; ",
@@ -354,8 +356,12 @@ impl Checker for LostWrites {
                 many(acknowledged, "acknowledged write")
             );
             let head = if nth == 0 { totals.as_str() } else { "" };
-            let group = lost_group(writes);
-            judgement.broken("lost", message!("{head}{}", group));
+            let share = if groups.len() == 1 {
+                "they".to_owned()
+            } else {
+                format!("{} of them", count(writes.len() as u64))
+            };
+            judgement.broken("lost", message!("{head}{share} {}", lost_group(writes, has_several_nodes)));
         }
 
         // Of the reads with an unexpected value only the first is reported.

@@ -16,6 +16,9 @@ pub const MAX_TXN_LENGTH: u64 = 1_000;
 /// The largest allowed limit on writes per key.
 pub const MAX_WRITES_PER_KEY: u64 = 1_000_000_000;
 
+/// The smallest recognizable value.
+const FIRST_RECOGNIZABLE: u64 = 7_000_000;
+
 /// The longest time from one burst to the next: an hour.
 const LONGEST_LULL_MS: u64 = 3_600_000;
 
@@ -53,6 +56,9 @@ pub struct LoadShape {
     /// rejected. Otherwise a rejection requires a race, and a fast system without faults may never have one.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub mismatched_cas: bool,
+    /// Whether written numbers are [recognizable](Self::written_value) in traffic, files and logs.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub recognizable_values: bool,
 }
 
 /// Bursts of operations separated by lulls. The mean rate is the same as for a steady load.
@@ -86,6 +92,15 @@ impl LoadShape {
     /// Returns the number of objects in use at a time, or `default_keys` if unset. The result is at least 1.
     pub fn keys_or(&self, default_keys: u64) -> u64 {
         self.keys.unwrap_or(default_keys).clamp(1, MAX_KEYS)
+    }
+
+    /// Returns the value with this serial number. The caller numbers all values of a run differently.
+    ///
+    /// A small number cannot be told from a term, an index or a length in the bytes that a system sends and stores. So a
+    /// recognizable value has at least seven digits. The result is [padded](Self::padded).
+    pub fn written_value(&self, serial: u64) -> Value {
+        let first = if self.recognizable_values { FIRST_RECOGNIZABLE } else { 0 };
+        self.padded((first + serial).into())
     }
 
     /// Pads a value to the configured length, if any. Distinct values remain distinct, and equal values

@@ -21,8 +21,19 @@ const WRITES: u32 = 35;
 /// If the shape asks for mismatches, one cas in this many has one. A run needs ten responses to cas, so it has at least one.
 const MISMATCH_PERIOD: u64 = 8;
 /// Added to a value to get one that its key never holds.
-const NEVER_WRITTEN: u64 = 1_000;
-const _: () = assert!(NEVER_WRITTEN > MAX_KEY_OPERATIONS);
+const NEVER_WRITTEN: u64 = 500;
+/// The distance between the values of two keys, if values must be recognizable: those of `k12` end in 12000, 12001, and so on.
+const VALUES_PER_KEY: u64 = 1_000;
+const _: () =
+    assert!(NEVER_WRITTEN > MAX_KEY_OPERATIONS && NEVER_WRITTEN + MAX_KEY_OPERATIONS < VALUES_PER_KEY);
+/// After this many keys the values repeat, so that they stay below 2³¹.
+const DISTINCT_KEYS: u64 = 1_000_000;
+
+/// The value with this number among those of a key.
+fn value(shape: LoadShape, key: u64, number: u64) -> Value {
+    let first = if shape.recognizable_values { key % DISTINCT_KEYS * VALUES_PER_KEY } else { 0 };
+    shape.written_value(first + number)
+}
 
 /// The name of a key.
 pub(crate) fn key(number: u64) -> Value {
@@ -35,7 +46,7 @@ struct Active {
     number: u64,
     /// The number of operations until the key is replaced, at least one.
     operations_left: u64,
-    /// The next value to write. The values of a key are 0, 1, 2, …
+    /// The number of the next value to write. The values of a key are numbered from 0.
     next_value: u64,
     /// The value that the key holds if all operations so far have had their expected outcome; `None` before the first write.
     expected: Option<u64>,
@@ -92,10 +103,11 @@ impl Plan {
         if let Some(percent @ 1..) = self.shape.write_once_percent
             && self.rng.random_range(0..100) < percent
         {
-            // The value is the key's number, so a read that returns the value of another key is noticed too.
+            // Each key has another value, so a read that returns the value of another key is noticed too.
             let number = self.next_key;
             self.next_key += 1;
-            return (number, "write", self.shape.padded(number.into()));
+            let serial = if self.shape.recognizable_values { 0 } else { number };
+            return (number, "write", value(self.shape, number, serial));
         }
 
         // Choose one of the keys in use, and an operation on it.
@@ -125,7 +137,8 @@ impl Active {
         if choice < READS {
             return ("read", Value::Null);
         }
-        let value = |number: u64| shape.padded(number.into());
+        let key = self.number;
+        let value = |number: u64| value(shape, key, number);
 
         // Each write and each cas uses a new value, so a read identifies the operation that it saw.
         let to = self.next_value;
