@@ -285,7 +285,11 @@ impl SetFull {
         }
         let Some(read) = missing else { return Fate::NeverRead };
         let seen = present.map_or("no read ever returned it".into(), |at| {
-            message!("the last read that returned it was {}", describe(reads[at]))
+            message!(
+                "it was last returned at {}, by the {}",
+                wording::at(reads[at].invoked_ns),
+                describe(reads[at])
+            )
         });
         tally.broken("lost", value, || {
             let read = first_sign_of_loss(added, present, elements, reads).unwrap_or(read);
