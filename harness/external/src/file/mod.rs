@@ -410,6 +410,16 @@ impl Description {
             .any(|(name, _)| names.contains(&name))
     }
 
+    /// Whether the client program is given a list with the peer addresses of several nodes, at which they also serve clients.
+    pub fn lists_nodes_to_clients(&self) -> bool {
+        let words = self.client.command.iter().flat_map(|command| &command.0);
+        let lists = words
+            .flat_map(|word| crate::template::placeholders(word))
+            .filter_map(|(name, _)| self.lists.get(name));
+        let mut names = lists.flat_map(|list| crate::template::placeholders(&list.each));
+        !self.has_peer_port() && names.any(|(name, _)| ["peer_addr", "peer_port"].contains(&name))
+    }
+
     /// Returns how long to wait for a node to become ready.
     pub fn start_limit(&self) -> Duration {
         self.start_timeout.map_or(StartupTimeout::default().start, |span| span.0)

@@ -22,7 +22,7 @@ use ordalia_runner::placement::{
 use ordalia_runner::target::{
     BoxedFuture, CachedConnection, Client, ClientKind, CompanionHandle, CustomFaults, DataFaultPolicy,
     FaultProbeResult, Layout, MembershipAdmin, NodeEnvironment, NodeReport, Ports, Probes, ProtocolMonitor,
-    Setup, StartupTimeout, Target, TargetError, TargetInfo, Wiring,
+    Setup, StartupTimeout, Target, TargetError, TargetInfo, Transport, Wiring,
 };
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{CLIENT_LOG, Finding, Redactor, StateHash, TargetSettings, Traffic};
@@ -111,6 +111,7 @@ impl External {
         let (transport, note) = match network::choose(&file, &site, NETWORK.text(given), plan.deterministic)?
         {
             network::Links::Controlled(transport) => (Some(transport), None),
+            network::Links::OfClients => (Some(Transport::Streams), Some(network::CLIENT_LINKS.to_owned())),
             network::Links::Direct(why) => (None, Some(format!("link faults are unavailable because {why}"))),
         };
         let name = system.info.name.clone();

@@ -5,10 +5,15 @@ use ordalia_runner::target::{TargetError, Transport};
 
 use crate::file::{Description, Network};
 
+/// The note for [`Links::OfClients`].
+pub(super) const CLIENT_LINKS: &str = "the nodes are not told their peers, so link faults only separate the clients of each node from the other nodes";
+
 /// Whether the links between the nodes can have faults.
 pub(super) enum Links {
     /// They can, and their traffic takes this way.
     Controlled(Transport),
+    /// Only the clients know several nodes. A client reaches the others over the proxied links of its own node.
+    OfClients,
     /// They cannot, for this reason.
     Direct(String),
 }
@@ -47,6 +52,7 @@ pub(super) fn choose(
         )),
         _ if needs_userns => Ok(userns().unwrap_or_else(|why| Links::Direct(why.to_string()))),
         _ if is_told => Ok(Links::Controlled(Transport::Streams)),
+        _ if file.lists_nodes_to_clients() => Ok(Links::OfClients),
         _ => Ok(Links::Direct("{peers} is not passed to the nodes".to_owned())),
     }
 }

@@ -45,3 +45,14 @@ fn a_retried_release_reaches_the_process_that_acquired_the_lock() {
 fn target_check_accepts_a_lock_without_tokens() {
     expect_in(directory().path(), "target check library.toml", 0, "release_ok");
 }
+
+#[needs("python3")]
+#[test]
+fn clients_that_are_given_all_nodes_can_be_partitioned_from_some() {
+    let directory = directory();
+    let target = TARGET.replace("client {host} {port}", "client {servers}")
+        + "[lists.servers]\neach = \"{peer_addr}\"\n";
+    fs::write(directory.path().join("quorum.toml"), target).unwrap();
+    expect_in(directory.path(), "run quorum.toml --faults partition --dry-run", 0, "partition");
+    expect_in(directory.path(), "run library.toml --faults partition --dry-run", 254, "not supported");
+}
