@@ -45,7 +45,7 @@ pub(crate) fn add(system: &Described, plan: &TestPlan, fingerprint: &mut Fingerp
     let products: Vec<PathBuf> =
         words(build.as_deref().unwrap_or_default()).iter().map(|word| system.directory.join(word)).collect();
     // Names must not depend on where the project is checked out, because shards compare them.
-    let shown_directory = Path::new(&plan.target).parent().unwrap_or(Path::new(""));
+    let shown_directory = Path::new(&plan.target).with_file_name(file.directory.clone().unwrap_or_default());
     for (path, origin) in files {
         let portability = match origin {
             Origin::Binary if products.iter().any(|product| path.starts_with(product)) => continue,
