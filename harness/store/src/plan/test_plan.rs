@@ -29,6 +29,7 @@ impl TestPlan {
             bursts,
             // The simulator runs many seeds, and in most of them clients race even without faults.
             mismatched_cas: self.mode == Mode::Real,
+            recognizable_values: self.mode == Mode::Real,
         }
     }
 
@@ -160,7 +161,8 @@ impl TestPlan {
             time_limit: Some(self.time_limit()),
             client_timeout: Some(self.real_client_timeout()),
             fault_interval: self.schedule.is_none().then(|| self.real_fault_interval()),
-            liveness: Some(self.liveness()),
+            // A single node keeps the shorter wait of `overtaken_patience`.
+            liveness: self.liveness.or((self.nodes != Some(1)).then(|| self.liveness())),
             ..self.clone()
         }
     }
@@ -236,6 +238,13 @@ mod tests {
         assert_eq!(serde_json::from_str::<TestPlan>(&text).unwrap(), plan());
         let expected = r#"{"mode":"real","target":"raft-kv","options":{"reads":"lease"},"workload":"register","nodes":3,"rate":"max","time-limit":"1.5s","faults":"kill,partition","seeds":[7]}"#;
         assert_eq!(text, expected);
+    }
+
+    #[test]
+    fn a_single_node_keeps_its_shorter_wait_when_the_defaults_are_filled_in() {
+        let wait =
+            |nodes| TestPlan { nodes: Some(nodes), ..plan() }.with_real_defaults().overtaken_patience();
+        assert_eq!([wait(1), wait(3)], [10, 30].map(Duration::from_secs));
     }
 
     #[test]
