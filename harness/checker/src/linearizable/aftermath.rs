@@ -164,15 +164,17 @@ impl<M: Model> Aftermath<'_, M> {
 
 #[cfg(test)]
 mod tests {
+    use ordalia_history::verdict::Judgement;
+    use ordalia_history::verdict::details::LinearizabilityFailureKinds;
     use ordalia_history::{OpError, Operation, Process, Value};
 
     use super::*;
     use crate::models::Register;
     use crate::{Budget, Checker, HistoryView, Linearizable};
 
-    /// The kind of finding in a sequence of operations such as `n1 write 2`. A final `?` marks an unknown outcome, and
+    /// Judges a sequence of operations such as `n1 write 2`. A final `?` marks an unknown outcome, and
     /// `!` a refusal. A prefix such as `y: ` selects another key.
-    fn kind(history: &str) -> String {
+    fn judge(history: &str) -> Judgement {
         let mut operations = Vec::new();
         for (step, text) in (0..).zip(history.split(", ")) {
             let (key, text) = text.split_once(": ").unwrap_or(("x", text));
@@ -197,11 +199,20 @@ mod tests {
             });
         }
         let seen = HistoryView { events: &[], operations: operations.as_slice().into() };
-        Linearizable::new(Register::with_cas(Value::Null))
-            .judge(&seen, &Budget::default())
-            .findings
-            .remove(0)
-            .kind
+        Linearizable::new(Register::with_cas(Value::Null)).judge(&seen, &Budget::default())
+    }
+
+    fn kind(history: &str) -> String {
+        judge(history).findings.remove(0).kind
+    }
+
+    #[test]
+    fn a_stale_read_does_not_hide_a_later_value_that_was_never_written() {
+        let kinds = |last| {
+            let judgement = judge(&format!("n1 write 1, n1 write 2, n2 read 1, n1 read 2, n1 read {last}"));
+            judgement.get().map(|LinearizabilityFailureKinds { failure_kinds }| failure_kinds.join(" "))
+        };
+        assert_eq!([kinds(9), kinds(1)], [Some("never-written stale-read".to_owned()), None]);
     }
 
     #[test]

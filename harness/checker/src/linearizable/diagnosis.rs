@@ -2,6 +2,8 @@
 //!
 //! This module is compiled for each model, so it only collects facts. `explain` turns them into words.
 
+use std::collections::HashSet;
+
 use ordalia_history::verdict::Message;
 use ordalia_history::{Operation, Operations, Outcome, Value};
 
@@ -9,6 +11,10 @@ use super::aftermath::{Aftermath, Anomaly};
 use super::overwritten::{Overwritten, overwritten};
 use super::partition::KeyTask;
 use super::{Counterexample, Model, ParsedOp};
+
+/// The number of observations after the stuck call that are examined. Each takes a pass over the history, and a later one is
+/// likely to have another cause.
+const MAX_OBSERVATIONS: usize = 5;
 
 /// The facts about a call that cannot be placed. Calls are named by their position in the task.
 pub(super) struct Diagnosis<'a> {
@@ -33,6 +39,8 @@ pub(super) struct Diagnosis<'a> {
     pub cause: Cause<'a>,
     /// If there is no specific cause, as for a refused cas: what is wrong with one of the next observations.
     pub sequel: Option<Cause<'a>>,
+    /// True if a later call observed a state that no operation has tried to produce. That is a defect of its own.
+    pub has_later_garbage: bool,
 }
 
 /// The most specific reason why a call cannot be placed. `state` is the text of the state that the call observed.
@@ -89,6 +97,7 @@ impl<'a> Diagnosis<'a> {
             setter: setter(model, key, counterexample),
             cause,
             sequel,
+            has_later_garbage: has_later_garbage(model, key, operations, stuck),
         }
     }
 }
@@ -100,6 +109,23 @@ fn setter<M: Model>(model: &M, key: &KeyTask<M>, counterexample: &Counterexample
     counterexample.prefix.iter().copied().rfind(produces_state)
 }
 
+/// Whether a call after the stuck one observed a state that no operation has tried to produce.
+fn has_later_garbage<M: Model>(
+    model: &M,
+    key: &KeyTask<M>,
+    operations: Operations<'_>,
+    stuck: usize,
+) -> bool {
+    let calls = &key.task.calls;
+    let mut known = HashSet::<_>::from_iter(calls.iter().filter_map(|call| model.produces(&call.op)));
+    known.insert(key.task.init.clone());
+    let mut is_new = |call: &usize| model.observes(&calls[*call].op).is_some_and(|state| known.insert(state));
+    let observers = (stuck + 1..calls.len()).filter(|call| calls[*call].complete.is_some() && is_new(call));
+    observers.take(MAX_OBSERVATIONS).any(|call| {
+        matches!(misread(model, key, operations, call), Some(Cause::NeverWritten { failed: None, .. }))
+    })
+}
+
 /// Explains the first wrong observation among the few that follow the stuck call.
 fn next_misread<'a, M: Model>(
     model: &M,
@@ -107,9 +133,6 @@ fn next_misread<'a, M: Model>(
     operations: Operations<'a>,
     stuck: usize,
 ) -> Option<Cause<'a>> {
-    /// A later observation is likely to have another cause.
-    const MAX_OBSERVATIONS: usize = 5;
-
     let calls = &key.task.calls;
     let observers = (stuck + 1..calls.len())
         .filter(|call| calls[*call].complete.is_some() && model.observes(&calls[*call].op).is_some());

@@ -78,7 +78,9 @@ impl<'a> FailureContext<'a> {
                     message!("{}, which suggests that it was applied twice", why),
                 )
             }
-            Cause::NeverWritten { state, failed } => ("never-written", never_written(&brief(state), *failed)),
+            Cause::NeverWritten { state, failed } => {
+                (LinearizabilityFailure::NEVER_WRITTEN, never_written(&brief(state), *failed))
+            }
             Cause::FutureRead { state, writer } => {
                 ("future-read", self.read_too_early(&brief(state), *writer))
             }

@@ -54,6 +54,7 @@ pub(super) fn conclude(
     }
     let failing = failing(keys);
     let mut failures = vec![None; keys.len()];
+    let mut kinds = BTreeSet::new();
     // The first failure is explained last, because the others may show its kind.
     for &at in failing.iter().take(MAX_EXPLAINED).rev() {
         let key = &*keys[at];
@@ -66,9 +67,16 @@ pub(super) fn conclude(
             let names = Vec::from_iter(failing.iter().map(|at| keys[*at].key()));
             explain_first(&context, &names, judgement);
         }
+        kinds.insert(failure.finding.kind.clone());
+        if context.diagnosis.has_later_garbage {
+            kinds.insert(LinearizabilityFailure::NEVER_WRITTEN.to_owned());
+        }
         failures[at] = Some(failure);
     }
-    list_kinds(&failures, judgement);
+    // Only the first failure is a finding. The other kinds are a detail, so that a new defect cannot hide behind a known one.
+    if kinds.len() > 1 {
+        judgement.set(&LinearizabilityFailureKinds { failure_kinds: Vec::from_iter(kinds) });
+    }
     let mut counts = KeyCounts {
         keys_checked: keys.len() as u64,
         keys_observed: observed as u64,
@@ -103,17 +111,6 @@ fn infer_loss(finding: &mut Finding, others: &[Option<LinearizabilityFailure>]) 
             )));
             return;
         }
-    }
-}
-
-/// Only the first failure is a finding. The kinds of the others are a detail, so that a new defect cannot hide behind a known one.
-fn list_kinds(failures: &[Option<LinearizabilityFailure>], judgement: &mut Judgement) {
-    let mut kinds = BTreeSet::new();
-    for failure in failures.iter().flatten() {
-        kinds.insert(failure.finding.kind.clone());
-    }
-    if kinds.len() > 1 {
-        judgement.set(&LinearizabilityFailureKinds { failure_kinds: Vec::from_iter(kinds) });
     }
 }
 

@@ -71,6 +71,8 @@ impl LinearizabilityFailure {
     pub const LOST_WRITE: &str = "lost-write";
     /// The finding kind for a request that took effect twice.
     pub const DUPLICATED_WRITE: &str = "duplicated-write";
+    /// The finding kind for an observation of a value that no write can have produced.
+    pub const NEVER_WRITTEN: &str = "never-written";
 
     /// Returns whether two finding kinds could be the same defect, observed with different amounts of
     /// evidence.
