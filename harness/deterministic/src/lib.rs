@@ -49,7 +49,7 @@ pub use engine::{Engine, Event, copy_directory, copy_new_lines};
 pub use failure::{CodeLocation, Failure, Guest};
 pub use inputs::Inputs;
 pub use protocol::{GUEST_DIRECTORY, GUEST_OUTPUT, Host, Settings, Summary, TerminationReason};
-pub use records::{FileWrite, Output, Records, Transmission};
+pub use records::{FileWrite, Output, Records};
 pub use time::next_start_date_s;
 
 /// Runs the engine. This is the entry point of the process started by [`Engine::start`], which must be

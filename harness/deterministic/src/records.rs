@@ -26,9 +26,10 @@ impl Records<'_> {
         self.0.join("writes.jsonl")
     }
 
-    /// Returns the path of the traffic log, which contains one [`Transmission`] per line.
+    /// Returns the path of the traffic log, which contains the data packets between hosts other than the first one.
+    /// Read it with [`Transfer::read_all`](ordalia_store::record::Transfer::read_all).
     pub fn traffic(self) -> PathBuf {
-        self.0.join("traffic.jsonl")
+        self.0.join("traffic.bin")
     }
 
     /// Returns the core file directory. If the run was stopped, it contains a core file for every process
@@ -64,22 +65,4 @@ pub struct FileWrite {
     pub name: String,
     /// What was written; `None` unless the file is quoted.
     pub text: Option<String>,
-}
-
-/// A data packet between two hosts, neither of which is the first host.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Transmission {
-    /// The sender.
-    pub from: Host,
-    /// The receiver.
-    pub to: Host,
-    /// When the packet was sent.
-    pub sent_ns: u64,
-    /// When the packet arrived, or `None` if a fault dropped it.
-    pub arrived_ns: Option<u64>,
-    /// The payload length in bytes.
-    pub bytes: u64,
-    /// The start of each payload line, if the packet's [`Relay`](crate::Relay) is line-oriented.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub lines: Vec<String>,
 }

@@ -10,7 +10,7 @@ use nix::libc;
 use rustix::fs::{Mode, OFlags, ResolveFlags, open, openat2};
 
 use crate::write::{Length, Offset, WRITES, Write};
-use crate::{Mapping, Memory, untraced};
+use crate::{Buffers, Mapping, Memory, untraced};
 
 /// The kernel refuses a call with more vectors.
 const MAX_VECTORS: u64 = 1024;
@@ -162,6 +162,16 @@ impl Caller {
         // O_SYNC includes the bit of O_DSYNC.
         let is_durable = flags & libc::O_DSYNC != 0 || write.flags & (libc::RWF_DSYNC | libc::RWF_SYNC) != 0;
         Ok(Extent { offset, length, is_durable })
+    }
+
+    /// The first bytes of a write, as many as `limit` returns for its length. `None` if they are not in the thread's memory.
+    pub(crate) fn written_bytes(self, write: Write, limit: impl FnOnce(usize) -> usize) -> Option<Vec<u8>> {
+        let source = write.source?;
+        let buffers = match write.length {
+            Length::Bytes(length) => Buffers::single(source, length),
+            Length::Vectors { address, count } => self.memory().read_buffers(address, count).ok()?,
+        };
+        self.memory().gather(&buffers, limit(buffers.len())).ok()
     }
 
     fn position_and_flags(self, descriptor: i32) -> io::Result<(u64, i32)> {

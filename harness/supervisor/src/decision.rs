@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use nix::errno::Errno;
@@ -10,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::access::Access;
 use crate::call::{Call, ContentChange, FileName};
-use crate::caller::Caller;
+use crate::caller::{Caller, Extent};
 use crate::clock::{FileTimes, Patch, Progress, Reading, Skew, Stat, Wait, true_time_ns};
 use crate::crash_points::{CrashCountdown, CrashPointFilter, Step, Steps};
 use crate::data::{Inode, path_of};
@@ -21,7 +22,8 @@ use crate::transient::{SinceError, TransientError, TransientProgress};
 use crate::unsynced::{Descriptor, Unsynced};
 use crate::write::Write;
 use crate::{
-    AioOperation, AioRequest, DataDirectory, InterceptOptions, SupervisorError, restarts, short_write,
+    AioOperation, AioRequest, DataDirectory, FileChange, InterceptOptions, SupervisorError, restarts,
+    short_write,
 };
 
 /// A fault that alters a running node's system calls. Disk faults apply only to the node's data directory.
@@ -127,6 +129,12 @@ pub(crate) enum Decision {
     SyscallResponse(SyscallResponse),
     /// The call is decided again at this time, or when a fault ends.
     Wait(Instant),
+}
+
+impl Decision {
+    fn is_failure(&self) -> bool {
+        matches!(self, Self::SyscallResponse(SyscallResponse::Fail(_)))
+    }
 }
 
 const CONTINUE: Decision = Decision::SyscallResponse(SyscallResponse::Continue);
@@ -246,6 +254,10 @@ impl State {
             Call::Write(_) | Call::Allocate { .. } | Call::Resize { .. } | Call::Sync { .. }
                 if !self.watched.files =>
             {
+                if self.watched.steps {
+                    // Without an undo log, nothing depends on seeing the call.
+                    let _ = self.only_observe(caller, call);
+                }
                 Ok(CONTINUE)
             }
             Call::Write(write) => self.write(caller, write, since),
@@ -314,7 +326,21 @@ impl State {
         CONTINUE
     }
 
+    /// Reports a write or a sync that no fault can affect.
+    fn only_observe(&mut self, caller: Caller, call: Call) -> io::Result<()> {
+        let (Call::Write(Write { descriptor, .. }) | Call::Sync { descriptor }) = call else { return Ok(()) };
+        let Some(file) = self.unsynced.look_up(caller.link(descriptor))? else { return Ok(()) };
+        match call {
+            Call::Write(write) => {
+                self.unsynced.observe_write(caller, &file, write, caller.extent(write)?, false)
+            }
+            _ => self.unsynced.observe(&file, FileChange::Sync { has_failed: false }),
+        }
+        Ok(())
+    }
+
     fn sync_all(&mut self) -> Decision {
+        self.unsynced.observer.report(PathBuf::new(), None, FileChange::Sync { has_failed: false });
         self.unsynced.sync_all();
         CONTINUE
     }
@@ -327,15 +353,17 @@ impl State {
         if file.is_data
             && let Some(decision) = self.disturb(access, since)
         {
+            if decision.is_failure() {
+                self.unsynced.observe_write(caller, &file, write, extent, true);
+            }
             return Ok(decision);
         }
         self.unsynced.write(caller, &file, extent);
-        if file.is_data
-            && let Some(length) = self.shorten(caller, write)
-        {
-            return Ok(Decision::SyscallResponse(SyscallResponse::Return(length as i64)));
-        }
-        Ok(CONTINUE)
+        let short_length = if file.is_data { self.shorten(caller, write) } else { None };
+        let length = short_length.map_or(extent.length, |length| length as u64);
+        self.unsynced.observe_write(caller, &file, write, Extent { length, ..extent }, false);
+        Ok(short_length
+            .map_or(CONTINUE, |length| Decision::SyscallResponse(SyscallResponse::Return(length as i64))))
     }
 
     /// Carries out a part of a write if a fault demands that, and returns the length of that part.
@@ -445,8 +473,12 @@ impl State {
         if opened.is_data
             && let Some(decision) = self.disturb_sync(&[opened.inode.number], descriptor, since)
         {
+            if decision.is_failure() {
+                self.unsynced.observe(&opened, FileChange::Sync { has_failed: true });
+            }
             return Ok(decision);
         }
+        self.unsynced.observe(&opened, FileChange::Sync { has_failed: false });
         self.unsynced.skip_failed_writes(opened.inode, descriptor);
         self.unsynced.sync(&opened);
         Ok(CONTINUE)
@@ -493,7 +525,7 @@ impl State {
     ) -> Option<Decision> {
         let access = if self.unsynced.has_data_in(inodes) { Access::Writeback } else { Access::Sync };
         let decision = self.disturb(access, since)?;
-        if let Decision::SyscallResponse(SyscallResponse::Fail(_)) = decision {
+        if decision.is_failure() {
             self.unsynced.note_failed_sync(inodes, descriptor());
         }
         Some(decision)

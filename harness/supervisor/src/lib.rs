@@ -15,6 +15,7 @@
 //! | `untraced` | the supervisor's own calls that the deterministic engine does not intercept |
 //! | `unsynced` | tracking what a power loss may undo |
 //! | `crash_points` | stopping the node between file operations and sends |
+//! | `file_events` | reporting the writes and syncs of data files |
 //! | `stalls` | delaying single threads at their system calls |
 //! | `clock` | the node's wall clock |
 //! | `restarts`, `interruptions` | restarting intercepted calls that a signal interrupted, or else detecting that they may have failed |
@@ -37,6 +38,7 @@ mod damage;
 mod data;
 mod decision;
 mod error;
+mod file_events;
 mod interruptions;
 mod mappings;
 mod memory;
@@ -65,6 +67,7 @@ pub use data::DataDirectory;
 use decision::State;
 pub use decision::{SyscallFault, SyscallFaultEffect};
 pub use error::SupervisorError;
+pub use file_events::{FileChange, ObservedCall};
 pub use mappings::Mapping;
 pub use memory::{Buffers, Memory};
 pub use seccomp::{AttachHandle, bpf};
@@ -113,6 +116,12 @@ impl Supervisor {
     /// Returns the supervised data directory.
     pub fn data(&self) -> &DataDirectory {
         &self.data
+    }
+
+    /// Reports all further operations on the node's data files, if files or steps are intercepted. The node waits while
+    /// `observer` runs.
+    pub fn observe_files(&self, observer: impl FnMut(ObservedCall) + Send + 'static) {
+        lock(&self.state).unsynced.observer.0 = Some(Box::new(observer));
     }
 
     /// Treats everything that the node has written so far as synced. Call this after modifying the node's

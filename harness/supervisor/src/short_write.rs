@@ -8,8 +8,8 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::FileExt;
 
 use crate::caller::Caller;
-use crate::write::{Length, Offset, Write};
-use crate::{Buffers, untraced};
+use crate::untraced;
+use crate::write::{Offset, Write};
 
 /// The maximum length of a short write.
 const MAX_BYTES: usize = 1 << 20;
@@ -32,11 +32,6 @@ fn first_half(caller: Caller, write: Write) -> Option<Vec<u8>> {
     if write.flags != 0 {
         return None;
     }
-    let source = write.source?;
-    let buffers = match write.length {
-        Length::Bytes(length) => Buffers::single(source, length),
-        Length::Vectors { address, count } => caller.memory().read_buffers(address, count).ok()?,
-    };
-    let bytes = caller.memory().gather(&buffers, (buffers.len() / 2).min(MAX_BYTES)).ok()?;
+    let bytes = caller.written_bytes(write, |length| (length / 2).min(MAX_BYTES))?;
     (!bytes.is_empty()).then_some(bytes)
 }

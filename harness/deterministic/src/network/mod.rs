@@ -26,6 +26,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use nix::errno::Errno;
 use nix::libc::{self, SOL_SOCKET};
 use ordalia_nemesis::{CutMode, LinkState};
+use ordalia_store::record::Transfer;
 
 use self::addresses::TimeWait;
 use self::options::OptionName;
@@ -34,7 +35,7 @@ use self::socket::{Datagrams, Role, Socket};
 pub(crate) use self::socket::{Readiness, SocketId};
 use self::wire::Wire;
 use crate::time::NEVER;
-use crate::{Host, LinkCounts, Relay, Transmission};
+use crate::{Host, LinkCounts, Relay};
 
 /// The size of `struct tcp_info`.
 const TCP_INFO_BYTES: usize = 232;
@@ -109,7 +110,7 @@ impl Network {
         std::mem::take(&mut self.changes)
     }
 
-    pub fn take_transmissions(&mut self) -> Vec<Transmission> {
+    pub fn take_transmissions(&mut self) -> Vec<Transfer> {
         std::mem::take(&mut self.wire.transmissions)
     }
 

@@ -287,8 +287,8 @@ fn a_relay_records_a_retransmitted_line_once() {
     test.disturb(&[LinkChange::Delay { delay_ms: 900, jitter_ms: 0 }]);
     test.0.send(client, b"one\ntwo\n", None).unwrap();
     test.wait(5 * SECOND);
-    let lines = Vec::from_iter(test.0.take_transmissions().into_iter().flat_map(|sent| sent.lines));
-    assert_eq!(lines, ["one", "two"]);
+    let bytes = Vec::from_iter(test.0.take_transmissions().into_iter().flat_map(|sent| sent.payload));
+    assert_eq!(bytes, b"one\ntwo\n");
 }
 
 #[test]

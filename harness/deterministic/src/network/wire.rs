@@ -7,19 +7,18 @@ use std::ops::Range;
 use std::time::Duration;
 
 use ordalia_nemesis::{CutMode, LinkState, PacketAction, TrafficShaper};
+use ordalia_node::NodeId;
+use ordalia_store::record::{Framing, Transfer};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
 use super::packet::{Content, Packet, Payload};
 use crate::random::{self, Purpose};
 use crate::time::{NEVER, in_ns};
-use crate::{Host, LinkCounts, Transmission};
+use crate::{Host, LinkCounts};
 
 /// The time that a packet takes on a link without faults. Within a host it takes no time.
 const LATENCY_NS: Range<u64> = 50_000..150_000;
-
-/// The number of bytes of a line that are recorded.
-const MAX_LINE_BYTES: usize = 256;
 
 /// A directed link: the sender, and the receiver.
 type Ends = (Host, Host);
@@ -50,7 +49,7 @@ pub(super) struct Wire {
     in_flight: BTreeMap<(u64, u64), Packet>,
     packets: u64,
     /// The packets with data that have arrived at another host or were dropped, since this list was last emptied.
-    pub transmissions: Vec<Transmission>,
+    pub transmissions: Vec<Transfer>,
 }
 
 impl Wire {
@@ -213,14 +212,22 @@ impl Wire {
         if data.is_empty() || from == to || [from, to].contains(&Host::FIRST) {
             return;
         }
-        let mut lines = Vec::new();
-        if packet.relay.is_some_and(|relay| relay.has_lines) {
-            for line in data.trim_ascii_end().split(|byte| *byte == b'\n') {
-                lines.push(String::from_utf8_lossy(&line[..line.len().min(MAX_LINE_BYTES)]).into_owned());
-            }
-        }
-        let bytes = data.len() as u64;
-        self.transmissions.push(Transmission { from, to, sent_ns: packet.sent_ns, arrived_ns, bytes, lines });
+        let framing = match (packet.relay, &packet.payload) {
+            (Some(relay), _) if relay.has_lines => Framing::Lines,
+            (Some(_), _) => Framing::Stream,
+            (None, Payload::Segment(_, segment)) => Framing::Segment(segment.sequence as u32),
+            (None, _) => Framing::Datagram,
+        };
+        self.transmissions.push(Transfer {
+            from: Some(NodeId::new(from.0)),
+            to: Some(NodeId::new(to.0)),
+            ports: (packet.source.port(), packet.destination.port()),
+            framing,
+            sent_ns: packet.sent_ns,
+            arrived_ns,
+            length: data.len() as u32,
+            payload: data.to_vec(),
+        });
     }
 
     fn link(&mut self, ends: Ends) -> &mut Link {

@@ -139,7 +139,7 @@ impl Tracer {
             }
         }
         for transmission in self.network.take_transmissions() {
-            self.journal.note_transmission(&transmission)?;
+            self.journal.note_transmission(transmission)?;
         }
         Ok(is_visible)
     }

@@ -5,20 +5,24 @@ use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::os::fd::AsRawFd;
 
+use ordalia_store::record::Transfer;
 use serde::Serialize;
 
 use super::state::OpenFile;
 use crate::time::SECOND;
-use crate::{Failure, FileWrite, Host, Output, Records, Settings, Transmission};
+use crate::{Failure, FileWrite, Host, Output, Records, Settings};
 
 /// Each file ends at this length, so that a guest that logs without end does not fill the disk.
 const MAX_FILE_BYTES: usize = 128 << 20;
 
+/// Once the traffic log is half full, it gets only this many bytes of each packet.
+const TRIMMED_PACKET_BYTES: usize = 256;
+
 #[derive(Debug)]
 pub(super) struct Journal {
-    output: Lines,
-    traffic: Lines,
-    file_writes: Lines,
+    output: BoundedFile,
+    traffic: BoundedFile,
+    file_writes: BoundedFile,
     quoted_files: Option<String>,
     /// The time of the last write to each file that is not quoted, by device and inode.
     last_write_ns: BTreeMap<(u64, u64), u64>,
@@ -27,7 +31,7 @@ pub(super) struct Journal {
 }
 
 #[derive(Debug)]
-struct Lines {
+struct BoundedFile {
     file: BufWriter<File>,
     bytes: usize,
 }
@@ -35,7 +39,8 @@ struct Lines {
 impl Journal {
     pub fn new(settings: &Settings) -> io::Result<Self> {
         let records = Records(&settings.records);
-        let create = |path| File::create(path).map(|file| Lines { file: BufWriter::new(file), bytes: 0 });
+        let create =
+            |path| File::create(path).map(|file| BoundedFile { file: BufWriter::new(file), bytes: 0 });
         let mut cores = None;
         if settings.stop_at_ns.is_some() {
             fs::create_dir_all(records.cores())?;
@@ -80,26 +85,35 @@ impl Journal {
         self.output.append(output).map_err(Failure::internal("record the output of a guest"))
     }
 
-    pub fn note_transmission(&mut self, transmission: &Transmission) -> Result<(), Failure> {
-        self.traffic.append(transmission).map_err(Failure::internal("record the traffic"))
+    pub fn note_transmission(&mut self, mut transfer: Transfer) -> Result<(), Failure> {
+        if self.traffic.bytes > MAX_FILE_BYTES / 2 {
+            transfer.payload.truncate(TRIMMED_PACKET_BYTES);
+        }
+        let mut record = Vec::new();
+        let written = transfer.write_to(&mut record).and_then(|()| self.traffic.append_bytes(&record));
+        written.map_err(Failure::internal("record the traffic"))
     }
 
     pub fn flush(&mut self) -> Result<(), Failure> {
-        for lines in [&mut self.output, &mut self.traffic, &mut self.file_writes] {
-            lines.file.flush().map_err(Failure::internal("write its records"))?;
+        for records in [&mut self.output, &mut self.traffic, &mut self.file_writes] {
+            records.file.flush().map_err(Failure::internal("write its records"))?;
         }
         Ok(())
     }
 }
 
-impl Lines {
+impl BoundedFile {
     fn append(&mut self, record: &impl Serialize) -> io::Result<()> {
+        let mut line = serde_json::to_vec(record)?;
+        line.push(b'\n');
+        self.append_bytes(&line)
+    }
+
+    fn append_bytes(&mut self, record: &[u8]) -> io::Result<()> {
         if self.bytes > MAX_FILE_BYTES {
             return Ok(());
         }
-        let mut line = serde_json::to_vec(record)?;
-        line.push(b'\n');
-        self.bytes += line.len();
-        self.file.write_all(&line)
+        self.bytes += record.len();
+        self.file.write_all(record)
     }
 }

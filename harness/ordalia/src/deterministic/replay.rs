@@ -118,8 +118,8 @@ impl OriginalRun {
         if asked != stored.executable.as_ref().and_then(|path| fs::canonicalize(path).ok()) {
             changes.push("the nodes use a different --executable".to_owned());
         }
-        if (stored.fail_fast, stored.rotate_leaders, stored.targeted_reads)
-            != (plan.fail_fast, plan.rotate_leaders, plan.targeted_reads)
+        if (stored.fail_fast, stored.rotate_leaders, stored.targeted_reads, stored.capture)
+            != (plan.fail_fast, plan.rotate_leaders, plan.targeted_reads, plan.capture)
         {
             changes.push("the test settings have changed".to_owned());
         }

@@ -3,17 +3,18 @@
 //! All records use the same virtual clock, and only one thread runs at a time, so timestamp order is exact.
 
 use std::collections::BTreeMap;
+use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use ordalia_deterministic::{FileWrite, Host, Output, Records, Transmission};
-use ordalia_history::verdict::text::{many, shorten};
+use ordalia_deterministic::{FileWrite, Host, Output, Records};
+use ordalia_history::verdict::text::{many, payload, shorten};
 use ordalia_history::{Event, EventType, FaultPhase, Process};
 use ordalia_nemesis::Injection;
 use ordalia_node::NodeId;
 use ordalia_node::assertion::{AssertType, AssertionLine};
 use ordalia_store::record::{
-    ConfinedPath, ForwardedData, RecordError, Redactor, RunDirectory, RunInfo, StatusSample, TraceEvent,
-    TraceEventKind, each_json_line, read_fault_records, write_json_lines,
+    Capture, ConfinedPath, Framing, RecordError, Redactor, RunDirectory, RunInfo, StatusSample, TraceEvent,
+    TraceEventKind, Transfer, each_json_line, read_fault_records, write_json_lines,
 };
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -31,7 +32,7 @@ struct Timeline {
     redactor: Redactor,
 }
 
-/// Writes the trace of a run, and removes the engine's files in `records` that it replaces.
+/// Writes the trace of a run and completes its capture. Removes the engine's files in `records` that those replace.
 pub(super) fn write(
     run: &RunDirectory,
     info: &RunInfo,
@@ -43,7 +44,6 @@ pub(super) fn write(
     let output = file_of(Records(directory.path()).output());
     let traffic = file_of(Records(directory.path()).traffic());
     let file_writes = file_of(Records(directory.path()).file_writes());
-    let forwarded = run.file(ForwardedData::FILE);
 
     // Without a load there is nothing to relate the logs to.
     if let Some(load_start_ns) = info.determinism.as_ref().and_then(|determinism| determinism.load_start_ns) {
@@ -51,8 +51,9 @@ pub(super) fn write(
             Timeline { events: Vec::new(), load_start_ns, messages: 0, redactor: redactor.clone() };
         timeline.add_logs(&output);
         timeline.add_file_writes(&file_writes);
-        timeline.add_traffic(&traffic);
-        timeline.add_forwarded(&forwarded);
+        let mut capture = Capture::read(run)?.unwrap_or_else(|| Capture::new(load_start_ns));
+        timeline.add_traffic(&traffic, &mut capture);
+        capture.write(run, redactor)?;
         timeline.add_operations(run, info.concurrency());
         timeline.add_faults(run);
         timeline.add_roles(run);
@@ -64,7 +65,7 @@ pub(super) fn write(
         timeline.events.sort_by_key(|event| event.at);
         write_json_lines(&run.trace(), timeline.events)?;
     }
-    for file in [output, file_writes, traffic, forwarded] {
+    for file in [output, file_writes, traffic] {
         file.remove().map_err(RecordError::at(&file))?;
     }
     Ok(())
@@ -132,39 +133,45 @@ impl Timeline {
         });
     }
 
-    /// Adds the packets between nodes.
-    fn add_traffic(&mut self, file: &ConfinedPath) {
-        each(file, |Transmission { from, to, sent_ns, arrived_ns, bytes, mut lines }| {
-            if lines.is_empty() {
-                lines.push(format!("packet of {}", many(bytes, "byte")));
+    /// Adds the traffic that the runner's proxies have captured, and the engine's packets. Those are added to `capture` too.
+    fn add_traffic(&mut self, file: &ConfinedPath, capture: &mut Capture) {
+        for transfer in capture.traffic.iter() {
+            self.add_transfer(transfer);
+        }
+        let mut packets = Vec::new();
+        // After a failure of the engine, the file may be missing.
+        let _ = file.open().and_then(|mut file| file.read_to_end(&mut packets));
+        for transfer in Transfer::read_all(&packets) {
+            self.add_transfer(&transfer);
+            if transfer.payload.len() < transfer.length as usize {
+                capture.traffic.note_gap(transfer.sent_ns);
             }
-            for line in lines {
-                self.add_message(
-                    node_of(from),
-                    node_of(to),
-                    sent_ns,
-                    arrived_ns,
-                    shorten(&self.redactor.redact(line), MAX_MESSAGE_TEXT),
-                );
-            }
-        });
+            capture.has_peer_traffic = true;
+            capture.traffic.push(transfer);
+        }
     }
 
-    /// Adds the traffic through proxies.
-    fn add_forwarded(&mut self, file: &ConfinedPath) {
-        each(file, |ForwardedData { from, to, taken_ns, delivered_ns, text }| {
-            self.add_message(from, to, taken_ns, Some(delivered_ns), text);
-        });
-    }
-
-    /// Adds a message. Without a time of arrival it was lost.
-    fn add_message(&mut self, from: NodeId, to: NodeId, sent_ns: u64, arrived_ns: Option<u64>, text: String) {
-        self.messages += 1;
-        let message = self.messages;
-        self.add(sent_ns, TraceEventKind::Sent { node: from, to, message, text });
-        match arrived_ns {
-            Some(arrived_ns) => self.add(arrived_ns, TraceEventKind::Received { node: to, from, message }),
-            None => self.add(sent_ns, TraceEventKind::Lost { node: from, to, message }),
+    /// Adds the messages in a transfer between nodes.
+    fn add_transfer(&mut self, transfer: &Transfer) {
+        let (Some(from), Some(to)) = (transfer.from, transfer.to) else { return };
+        let mut bytes = transfer.payload.clone();
+        self.redactor.mask(&mut bytes);
+        let is_separator = |byte: &u8| transfer.framing == Framing::Lines && *byte == b'\n';
+        for bytes in bytes.split(is_separator).filter(|bytes| !bytes.is_empty()) {
+            self.messages += 1;
+            let message = self.messages;
+            let mut text = payload(bytes, MAX_MESSAGE_TEXT);
+            // The diagram takes the first word for the kind of a message, and a piece of a stream begins anywhere.
+            if transfer.framing != Framing::Lines {
+                text = format!("packet of {}: {text}", many(transfer.length, "byte"));
+            }
+            self.add(transfer.sent_ns, TraceEventKind::Sent { node: from, to, message, text });
+            match transfer.arrived_ns {
+                Some(arrived_ns) => {
+                    self.add(arrived_ns, TraceEventKind::Received { node: to, from, message })
+                }
+                None => self.add(transfer.sent_ns, TraceEventKind::Lost { node: from, to, message }),
+            }
         }
     }
 

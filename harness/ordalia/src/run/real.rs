@@ -12,7 +12,7 @@ use ordalia_nemesis::Schedule;
 use ordalia_runner::target::Target;
 use ordalia_runner::{BuiltInTarget, Observer, TestSettings, check_test, run_test};
 use ordalia_store::plan::{Command, FailoverExpectation, TestPlan};
-use ordalia_store::record::{DiskFull, JudgeError, Redactor, RunDirectory};
+use ordalia_store::record::{Capture, DiskFull, JudgeError, Redactor, RunDirectory};
 use tokio::sync::watch;
 
 use super::cluster::{Cluster, default_nodes};
@@ -356,6 +356,7 @@ impl RealTest {
     ) -> Result<RunVerdict, Error> {
         observer.phase("checking the history");
         let verdict = self.judge(directory)?;
+        Capture::settle(directory, verdict.valid == Verdict::Invalid || self.settings.plan.capture)?;
         if verdict.valid == Verdict::Invalid {
             record_program(directory, &self.entries.0, &self.settings.plan)?;
         }

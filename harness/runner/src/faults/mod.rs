@@ -54,7 +54,7 @@ use crate::placement::allow_many_files;
 use crate::recording::journal::Journal;
 use crate::world::events::TriggerEvent;
 use crate::world::{POLL_INTERVAL, World};
-use crate::{RunError, lock};
+use crate::{RunError, TestSettings, lock};
 
 /// The timeout of a status request for a role or a trigger.
 const ROLE_TIMEOUT: Duration = Duration::from_millis(100);
@@ -66,8 +66,9 @@ const PATIENT_ROLE_TIMEOUT: Duration = Duration::from_millis(400);
 /// How long before its time a fault gets its first step, so that its own timer decides when it begins.
 const LEAD_TIME: Duration = Duration::from_millis(10);
 
-/// Lets the injectors amend the launch of every node. Fails if the faults could harm files that are no data.
-pub(crate) async fn prepare(world: &mut World<'_>, schedule: &Schedule) -> Result<(), RunError> {
+/// Lets the injectors amend the launch of every node. Fails if the faults could harm files that are not data.
+pub(crate) async fn prepare(world: &mut World<'_>, settings: &TestSettings) -> Result<(), RunError> {
+    let schedule = &settings.schedule;
     let mut amendments = vec![byzantine::amendment(world)];
     if !world.is_external() && has(schedule, |fault| matches!(fault, Fault::Clock(_) | Fault::Crash(_))) {
         amendments.push(host::amendment(world));
@@ -75,7 +76,11 @@ pub(crate) async fn prepare(world: &mut World<'_>, schedule: &Schedule) -> Resul
     if has(schedule, |fault| matches!(fault, Fault::Upgrade(Upgrade { to: Some(_), .. }))) {
         upgrades::check(world).await?;
     }
-    let watched = supervised::watched(schedule, world);
+    let mut watched = supervised::watched(schedule, world);
+    if settings.plan.capture && world.info.site.is_here() {
+        // Watching the steps shows the writes, and never changes a file.
+        watched.get_or_insert_default().steps = true;
+    }
     if data::is_modified(world, schedule) {
         data::check_exclusive(world).await?;
     }

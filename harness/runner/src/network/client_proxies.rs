@@ -1,6 +1,6 @@
 //! Faults on the clients' own sockets, injected by a proxy in front of each node.
 //!
-//! Only a test with such faults has these proxies. Probes and the preload always connect directly.
+//! Only a test with such faults or with the `capture` setting has these proxies. Probes and the preload always connect directly.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -14,6 +14,7 @@ use tokio::task::JoinSet;
 use tokio::time::sleep;
 
 use crate::lock;
+use crate::network::TrafficCapture;
 use crate::network::proxy::{LinkCounters, Proxies, ProxyError, Rule};
 
 /// The sender on each link, which stands for all clients.
@@ -66,6 +67,11 @@ impl ClientProxies {
         proxies.carry_streams();
         let links = Arc::new(Links { proxies, blocks: Mutex::default() });
         Ok(Self { links, active: Mutex::default(), sent_before: Mutex::default() })
+    }
+
+    /// Adds all further traffic of the clients to a capture.
+    pub(crate) fn capture(&self, capture: &TrafficCapture) {
+        self.links.proxies.capture(capture, |end| (end != CLIENTS).then_some(end));
     }
 
     /// The address at which clients reach a node.

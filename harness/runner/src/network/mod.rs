@@ -26,11 +26,12 @@ pub(crate) use emulated::EmulatedNetwork;
 pub use namespaces::faults::NamespaceNetwork;
 use ordalia_nemesis::{FaultKind, Link, LinkChange, Outcome};
 use ordalia_node::NodeId;
-use ordalia_store::record::{ForwardedData, LinkTotals};
+use ordalia_store::record::LinkTotals;
 pub use proxy::faults::ProxyNetwork;
 use tokio::sync::mpsc;
 
 use crate::placement::LaunchSpec;
+pub use crate::recording::capture::TrafficCapture;
 use crate::target::BoxedFuture;
 
 /// Why a fault on client connections cannot be added to a running test.
@@ -120,10 +121,9 @@ pub trait Network: Send + Sync {
         Vec::new()
     }
 
-    /// Drains the log of forwarded traffic, which is empty unless [recording](proxy::Proxies::record_traffic)
-    /// is enabled.
-    fn take_forwarded(&self) -> Vec<ForwardedData> {
-        Vec::new()
+    /// Adds all further traffic between nodes to a capture. Returns false if the network cannot see that traffic.
+    fn capture(&self, _capture: &TrafficCapture) -> bool {
+        false
     }
 }
 

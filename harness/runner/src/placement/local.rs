@@ -32,6 +32,7 @@ use crate::placement::{
     PortBlock, PortReservation, StartEvidence, StopEvidence, guard, installed_program, log, own_address,
     reserve_port,
 };
+use crate::recording::capture::FileCapture;
 use crate::target::{BoxedFuture, Ports};
 
 /// The arguments with which `setpriv` runs a command as the user nobody.
@@ -98,7 +99,8 @@ impl LocalPlacement {
             && !supervisors.contains_key(&node)
         {
             let supervisor = Supervisor::start(&spec.data_directory, watched)?;
-            supervisors.insert(node, Arc::new(Supervised { supervisor, damages: Mutex::default() }));
+            let capture = FileCapture::start(&supervisor);
+            supervisors.insert(node, Arc::new(Supervised { supervisor, capture, damages: Mutex::default() }));
         }
         let Some(supervised) = supervisors.get(&node) else { return Ok(None) };
         supervised.supervisor.evict_failed_writes()?;

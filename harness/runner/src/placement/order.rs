@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::{fs, io};
 
+use ordalia_store::record::{CaptureLog, FileEvent};
 use ordalia_supervisor::{
     Damage, DamageRecord, DataDirectory, DataLossMode, PowerLossReport, Supervisor, SyscallFault,
     SyscallFaultEffect,
@@ -17,6 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::lock;
 use crate::placement::{installed_program, working_copy};
+use crate::recording::capture::FileCapture;
 
 /// An action to perform on a node's machine. Unless a variant specifies otherwise, the response is
 /// [`MachineResponse::Done`].
@@ -36,6 +38,8 @@ pub enum MachineRequest {
     End(u64),
     /// Reports the [`MachineResponse::Interference`] of the supervisor, if there was any.
     AskInterference,
+    /// Drains the node's [`MachineResponse::FileEvents`].
+    TakeFileEvents,
     /// Undoes unsynced writes of a node that is down, and reports them as [`MachineResponse::Lost`].
     LosePower {
         /// Which writes are lost.
@@ -100,6 +104,8 @@ pub enum MachineResponse {
     Holds(bool),
     /// The observed effect of a system call fault.
     Effect(SyscallFaultEffect),
+    /// The latest operations on the node's data files.
+    FileEvents(CaptureLog<FileEvent>),
     /// The data discarded by a power loss.
     Lost(PowerLossReport),
     /// Describes how the supervisor may have exposed the node to behaviour that is impossible on a real
@@ -124,6 +130,7 @@ pub enum MachineResponse {
 #[derive(Debug)]
 pub(super) struct Supervised {
     pub supervisor: Supervisor,
+    pub capture: FileCapture,
     /// Damage that no repair has been attempted for yet, oldest first.
     pub damages: Mutex<Vec<DamageRecord>>,
 }
@@ -174,7 +181,7 @@ impl MachineRequest {
 
 impl Supervised {
     fn obey(&self, order: MachineRequest) -> io::Result<MachineResponse> {
-        let Self { supervisor, damages } = self;
+        let Self { supervisor, capture, damages } = self;
         match order {
             MachineRequest::DeclareDurable => supervisor.declare_durable(),
             MachineRequest::EndFirstStart => supervisor.end_first_start(),
@@ -184,6 +191,7 @@ impl Supervised {
             MachineRequest::End(fault) => {
                 return supervisor.end(fault).map(MachineResponse::Effect).map_err(io::Error::other);
             }
+            MachineRequest::TakeFileEvents => return Ok(MachineResponse::FileEvents(capture.take())),
             MachineRequest::AskInterference => {
                 return Ok(supervisor
                     .interference()

@@ -1,5 +1,6 @@
 //! The files that are written while a test runs.
 
+pub(crate) mod capture;
 pub(crate) mod journal;
 pub(crate) mod logs;
 pub(crate) mod recorder;

@@ -26,9 +26,9 @@ use ordalia_nemesis::Schedule;
 use ordalia_node::BoxError;
 use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::{
-    DeterministicRunInfo, DiskFull, Finding, ForwardedData, NodeEventsInfo, NodeLog, PlacementKind, Redactor,
-    RunDirectory, RunInfo, binary_checksum, is_optimised, merge_node_events, read_assertions, time_stamp,
-    time_text, write_json, write_json_lines,
+    DeterministicRunInfo, DiskFull, Finding, NodeEventsInfo, NodeLog, PlacementKind, Redactor, RunDirectory,
+    RunInfo, binary_checksum, is_optimised, merge_node_events, read_assertions, time_stamp, time_text,
+    write_json,
 };
 use tokio::sync::watch;
 
@@ -212,7 +212,7 @@ impl Test<'_> {
         events: &ServiceEvents,
     ) -> Result<(), RunError> {
         // Start the cluster. If its nodes never respond, that is a test result rather than an error.
-        crate::faults::prepare(world, &self.settings.schedule).await?;
+        crate::faults::prepare(world, self.settings).await?;
         let started = tokio::select! {
             biased;
             () = wrap_up::interrupted(self.interrupt.clone()) => {
@@ -383,19 +383,13 @@ impl Test<'_> {
         Ok(())
     }
 
-    /// Ends the history, and records the totals of the messages, links and disks for the same time.
+    /// Ends the history, and records the capture and the totals of the messages, links and disks for the same time.
     async fn end_records(&mut self, world: &World<'_>, recorder: &Recorder) -> Result<(), RunError> {
         self.node_events.end_ns = Some(recorder.close());
         write_json(&self.directory.node_events_json(), &self.node_events)?;
         self.info.traffic = self.target.inspector().traffic();
         write_json(&self.directory.links(), &world.network.totals())?;
-        let mut forwarded = world.network.take_forwarded();
-        for data in &mut forwarded {
-            data.text = world.redactor.redact(std::mem::take(&mut data.text));
-        }
-        if !forwarded.is_empty() {
-            write_json_lines(&self.directory.file(ForwardedData::FILE), forwarded)?;
-        }
+        world.take_capture(self.node_events.load_start_ns).await.write(&self.directory, &world.redactor)?;
         let disks = world.disk_totals().await;
         if !disks.is_empty() {
             write_json(&self.directory.disks(), &disks)?;

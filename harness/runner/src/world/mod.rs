@@ -37,9 +37,9 @@ use tokio::sync::{Notify, watch};
 use tokio::time::sleep;
 
 use crate::blame::stopped::Stopped;
-use crate::network::{ClientProxies, Network};
+use crate::network::{ClientProxies, Network, TrafficCapture};
 use crate::placement::{
-    LaunchHook, LaunchSpec, MachineRequest, Placement, PlacementError, Staging, StartEvidence,
+    LaunchHook, LaunchSpec, MachineRequest, Placement, PlacementError, Site, Staging, StartEvidence,
 };
 use crate::target::{
     CachedConnection, ClientKind, CompanionHandle, NodeEnvironment, Target, TargetError, TargetInfo,
@@ -83,6 +83,9 @@ pub(crate) struct World<'t> {
     pub(crate) network: Arc<dyn Network>,
     /// Present if the schedule has faults on client connections that the network cannot inject.
     pub(crate) client_proxies: Option<ClientProxies>,
+    pub(crate) traffic: TrafficCapture,
+    /// Whether that capture includes the links between the nodes.
+    pub(crate) has_peer_traffic: bool,
     pub(crate) stopped: Stopped,
     /// The first sign that the description of the system is wrong, so that clients or faults cannot work. It ends the run.
     pub(crate) client_error: OnceLock<String>,
@@ -171,6 +174,13 @@ impl<'t> World<'t> {
             place.client_proxy = client_proxies.as_ref().map(|proxies| proxies.address(place.node));
         }
         let Wires { addresses, network, .. } = wires;
+        let traffic = TrafficCapture::default();
+        if let Some(proxies) = client_proxies.as_ref().filter(|_| settings.plan.capture) {
+            proxies.capture(&traffic);
+        }
+        // A system that was already running may carry other people's data.
+        let may_capture = settings.plan.capture || !matches!(info.site, Site::Running(_));
+        let has_peer_traffic = may_capture && network.capture(&traffic);
         let not_started = RunError::system("cannot start the nodes' companion service");
         let companion =
             target.setup().start_companion(&places, Some(Arc::downgrade(&placement))).map_err(not_started)?;
@@ -195,6 +205,8 @@ impl<'t> World<'t> {
             addresses,
             network,
             client_proxies,
+            traffic,
+            has_peer_traffic,
             disks: DiskCounts::default(),
             damages: Damages::default(),
             holds: Holds::default(),

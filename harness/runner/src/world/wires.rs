@@ -83,9 +83,6 @@ impl Wires {
         allow_many_files();
         let has_proxy = |from: NodeId, to: NodeId| !settings.plan.direct && peers[&from].contains_key(&to);
         let proxies = Proxies::start_where(&nodes, settings.seed(), has_proxy)?;
-        if settings.plan.deterministic {
-            proxies.record_traffic();
-        }
         for (from, to) in proxies.links() {
             proxies.set_upstream(to, for_peers(addresses[&to]))?;
             peers.entry(from).or_default().insert(to, proxies.address(from, to)?);
@@ -93,7 +90,8 @@ impl Wires {
         Ok(Self { addresses, peers, network: Arc::new(ProxyNetwork::new(proxies, wiring)) })
     }
 
-    /// Opens the proxies in front of the nodes, if the schedule has a fault that needs them.
+    /// Opens the proxies in front of the nodes, if the schedule has a fault that needs them, or the clients' traffic is
+    /// to be captured.
     pub fn open_client_proxies(
         &self,
         target: &dyn Target,
@@ -104,7 +102,7 @@ impl Wires {
             Fault::ClientCut(cut) => cut.resets.is_some() || !has_router,
             _ => false,
         };
-        if !settings.schedule.faults.iter().any(needs_proxies) {
+        if !settings.plan.capture && !settings.schedule.faults.iter().any(needs_proxies) {
             return Ok(None);
         }
         allow_many_files();

@@ -214,6 +214,10 @@ settings! {
     deterministic: bool = values::switch,
         SettingSpec::switch("deterministic", HelpSection::Test).only(Mode::Real);
 
+    /// Also capture the clients' traffic and the nodes' file writes, and keep the capture even if the run is not invalid.
+    capture: bool = values::switch,
+        SettingSpec::switch("capture", HelpSection::Test).only(Mode::Real);
+
     /// Stop at the first violation.
     fail_fast: bool = values::switch,
         SettingSpec::switch("fail-fast", HelpSection::Test).only(Mode::Real);

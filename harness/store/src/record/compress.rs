@@ -51,7 +51,7 @@ impl RunDirectory {
 }
 
 /// Compresses one file; returns the bytes before and after.
-fn compress(path: &ConfinedPath) -> io::Result<(u64, u64)> {
+pub(super) fn compress(path: &ConfinedPath) -> io::Result<(u64, u64)> {
     let packed = compressed(path);
     // Readers prefer the plain file as long as it exists.
     let sizes = packed.replace(|file| {

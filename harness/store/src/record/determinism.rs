@@ -3,7 +3,6 @@
 use std::fmt;
 
 use ordalia_history::verdict::text::many;
-use ordalia_node::NodeId;
 use serde::{Deserialize, Serialize};
 
 /// The record of a run in the deterministic engine.
@@ -81,26 +80,6 @@ pub enum ReplayOutcome {
     Differs(String),
     /// The user interrupted one of the runs, which a seed cannot reproduce.
     Interrupted,
-}
-
-/// Bytes forwarded by a proxy in a deterministic run. Times come from the engine's monotonic clock.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ForwardedData {
-    /// The sender.
-    pub from: NodeId,
-    /// The receiver.
-    pub to: NodeId,
-    /// When the proxy read the bytes. A cut link reads nothing, so the sender may have written them earlier.
-    pub taken_ns: u64,
-    /// When the proxy wrote the bytes to the receiver.
-    pub delivered_ns: u64,
-    /// A prefix of the data for line-based protocols, or otherwise the byte count.
-    pub text: String,
-}
-
-impl ForwardedData {
-    /// The file with one of these on each line, until they are merged into the trace of the run.
-    pub const FILE: &str = "forwarded.jsonl";
 }
 
 impl DeterministicRunInfo {

@@ -13,11 +13,13 @@
 //! | `sim.json`, `trace.jsonl` | only simulated runs: the settings that reproduce it exactly, and its events |
 //! | `node-events.json` | [`NodeEventsInfo`]: only real runs: whether the events of nodes were merged into the history |
 //! | `nodes/nI/` | a node's log, its data, `events.jsonl` with the events that it adds to the history, and one file `assertions-*.jsonl` per process that asserted something |
+//! | `capture.bin.zst` | [`Capture`]: the latest traffic and file operations of an invalid real run |
 //! | `verdict.json` | the verdict, by checker |
 //! | `linearization.json` | if the history is not linearizable: visualization data |
 //! | `minimal.jsonl` | if the history is not linearizable: a minimal history that still fails |
 //! | `experiment.json`, `shrink/` | only real runs that were shrunk: [`ShrinkExperiment`], and the smaller tests |
 //! | `report/index.html` | the report |
+//! | `report/traffic.pcapng` | the captured traffic, for Wireshark |
 //! | `report/space-time.html`, `report/shiviz.log` | only simulated runs: the space–time diagram, and its data for ShiViz |
 //! | `run.lock`, `report.lock` | empty; locked by the process that writes to the directory: [`DirectoryLock`] |
 //!
@@ -34,6 +36,7 @@
 //! Origin is proven by an HMAC whose key is stored outside the results, so an archive cannot supply it.
 
 mod assertions;
+mod capture;
 mod compress;
 mod confined;
 mod determinism;
@@ -65,9 +68,10 @@ mod trace;
 mod traffic;
 
 pub use assertions::{ASSERTIONS, CLIENT_LOG, read_assertions};
+pub use capture::{Capture, CaptureLog, Captured, FileEvent, FileOperation, Framing, Transfer};
 pub use compress::{CompressionStats, append_line, plain_or_compressed};
 pub use confined::ConfinedPath;
-pub use determinism::{CrossCheck, DeterministicRunInfo, ForwardedData, ReplayOutcome};
+pub use determinism::{CrossCheck, DeterministicRunInfo, ReplayOutcome};
 pub use directory::{
     RunDirectory, create_directory, directories, inside, write_history, write_json, write_json_lines,
     write_whole,

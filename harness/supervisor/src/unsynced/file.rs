@@ -153,6 +153,24 @@ impl UnsyncedFile {
         (!self.is_mapped()).then_some(start..end)
     }
 
+    /// The offsets that may hold unsynced bytes, in order and without overlaps.
+    pub(super) fn unsynced_ranges(&self) -> Vec<Range<u64>> {
+        let writes = self.writes.iter().chain(self.unwritten.parts());
+        let mut ranges = Vec::from_iter(writes.map(|write| write.offsets.clone()));
+        if self.is_mapped() {
+            ranges.push(0..self.length().unwrap_or(0));
+        }
+        ranges.sort_by_key(|range| range.start);
+        ranges.dedup_by(|next, previous| {
+            let is_adjacent = next.start <= previous.end;
+            if is_adjacent {
+                previous.end = previous.end.max(next.end);
+            }
+            is_adjacent
+        });
+        ranges
+    }
+
     pub(super) fn is_mapped(&self) -> bool {
         self.image.is_some()
     }

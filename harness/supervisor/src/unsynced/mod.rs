@@ -22,6 +22,7 @@ mod file;
 mod held;
 mod image;
 mod names;
+mod observed;
 mod power_loss;
 mod synced_parts;
 mod unfollowed;
@@ -46,7 +47,8 @@ use writer::Writer;
 
 use crate::caller::{Caller, Extent};
 use crate::data::{Inode, path_of};
-use crate::{DataDirectory, untraced};
+use crate::file_events::FileObserver;
+use crate::{DataDirectory, FileChange, untraced};
 
 /// The most memory for the log of one node. Beyond it, the oldest data counts as written back.
 const MAX_BYTES: usize = 256 << 20;
@@ -106,6 +108,7 @@ pub(crate) struct Unsynced {
     names: Option<Names>,
     /// What the next loss of everything does with changes of lengths.
     resizes: Resizes,
+    pub observer: FileObserver,
 }
 
 fn untraced_device(path: &Path) -> Option<u64> {
@@ -130,6 +133,7 @@ impl Unsynced {
             first_writers: Some(BTreeMap::new()),
             unseen: None,
             resizes: Resizes::All,
+            observer: FileObserver::default(),
             names: with_names.then(|| Names::new(data)),
         }
     }
@@ -213,6 +217,9 @@ impl Unsynced {
     pub(crate) fn resize(&mut self, opened: &Opened, length: u64) {
         if !opened.is_data || !opened.is_file {
             return;
+        }
+        if length < opened.length {
+            self.observe(opened, FileChange::Truncate(length));
         }
         self.note_returns_from(opened.inode);
         if length != opened.length {

@@ -13,6 +13,7 @@ use std::time::SystemTime;
 
 use super::attributes;
 use super::held::Held;
+use super::observed::Snapshot;
 use super::power_loss::EntryChange;
 use crate::DataDirectory;
 use crate::data::{Entry, Inode, path_of};
@@ -183,8 +184,14 @@ impl Names {
         tree
     }
 
-    /// Undoes the changes of names that are not durable. `entries` are the present ones.
-    pub(super) fn undo(&mut self, data: &DataDirectory, entries: &[Entry]) -> io::Result<Undone> {
+    /// Undoes the changes of names that are not durable. `entries` are the present ones, and those that lose their place are
+    /// added to `displaced`.
+    pub(super) fn undo(
+        &mut self,
+        data: &DataDirectory,
+        entries: &[Entry],
+        displaced: &mut Snapshot<'_>,
+    ) -> io::Result<Undone> {
         let top = Inode::new(&data.path().metadata()?);
         self.sync_implicitly(data, top, entries);
         if let Some(why) = &self.doubt {
@@ -202,7 +209,11 @@ impl Names {
         for (number, entry) in entries.iter().enumerate().rev() {
             let path = data.path().join(&entry.path);
             let waiting = room.join(number.to_string());
-            match plan.fate(entry) {
+            let fate = plan.fate(entry);
+            if !matches!(fate, Fate::Stays) {
+                displaced.add_entry(entry);
+            }
+            match fate {
                 Fate::Stays => continue,
                 Fate::Returns(home) => {
                     fs::rename(path, &waiting).map(|()| returning.push((waiting, home)))?

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::io;
 use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
+use std::path::Path;
 
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -13,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use super::Unsynced;
 use super::file::{Resizes, Undo, UnsyncedFile};
 use super::names::Undone;
+use super::observed::Snapshot;
 use crate::data::{Entry, Inode};
 
 /// The maximum number of files in each of [`PowerLossReport`]'s lists.
@@ -127,7 +129,14 @@ impl Unsynced {
         let paths = paths_of(&entries);
         let mut lost = PowerLossReport { writes_seen: self.writes_when_ready, ..PowerLossReport::default() };
         let victims = self.take_victims(loss, &paths, &mut lost)?;
+        let mut contents = Snapshot::new(self.data.path(), &self.observer);
+        for (file, path) in &victims {
+            if let Some(path) = path {
+                contents.add_unsynced(file, Path::new(path));
+            }
+        }
         undo(&victims, loss, self.resizes, seed, &mut lost)?;
+        contents.report_changes(&mut self.observer, false);
         if loss == DataLossMode::Everything {
             self.resizes = if self.resizes == Resizes::All { Resizes::Last } else { Resizes::All };
         }
@@ -142,10 +151,12 @@ impl Unsynced {
             }
         }
         lost.unseen = self.unseen.take();
+        let mut displaced = Snapshot::new(self.data.path(), &self.observer);
         let names = match &mut self.names {
-            Some(names) if with_names => names.undo(&self.data, &entries),
+            Some(names) if with_names => names.undo(&self.data, &entries, &mut displaced),
             _ => Ok(Undone::default()),
         };
+        displaced.report_changes(&mut self.observer, true);
         self.mapped_for_reading.clear();
         self.sync_all();
         let names = names?;

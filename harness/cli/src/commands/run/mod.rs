@@ -112,7 +112,7 @@ fn run_remaining(
 /// Returns the plan of the stored run that `--replay` names.
 ///
 /// Flags may change the options of the target, may move the test to another executable or other hosts, and may add `--fail-fast`, `--rotate-leaders`,
-/// `--targeted-reads` or `--deterministic`. They may also change the limits of the checkers.
+/// `--targeted-reads`, `--capture` or `--deterministic`. They may also change the limits of the checkers.
 fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<TestPlan, Error> {
     let given = args.plan();
 
@@ -125,6 +125,7 @@ fn repeated_plan(catalog: &Catalog, directory: &Path, args: &RunArgs) -> Result<
         rotate_leaders: false,
         targeted_reads: false,
         deterministic: false,
+        capture: false,
         ..given.clone()
     })?;
 

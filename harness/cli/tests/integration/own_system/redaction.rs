@@ -65,6 +65,17 @@ fn a_killed_controller_leaves_no_secret() {
 
 #[needs("python3")]
 #[test]
+fn a_capture_has_no_secret() {
+    let system = leaky_system(FILE);
+    expect_in(system.path(), "run leaky.toml -t 1s --capture", 0, "VALID");
+    let packets = fs::read(system.path().join("results/latest/report/traffic.pcapng")).unwrap();
+    let packets = String::from_utf8_lossy(&packets);
+    // The header has `app:` and the password in base64.
+    assert!(packets.contains("Basic ") && !packets.contains("YXBwOmFAYjp0YW5nZXJpbmU"));
+}
+
+#[needs("python3")]
+#[test]
 fn the_error_of_a_failed_command_is_redacted() {
     let system = leaky_system(&FILE.replace("setup = \"sh -c 'cat", "setup = \"sh -c '! cat"));
     assert!(!expect_in(system.path(), "run leaky.toml", 254, "***").contains(MARKER));

@@ -9,16 +9,18 @@ use std::sync::atomic::Ordering::Relaxed;
 use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, Outcome};
 use ordalia_node::NodeId;
 use tokio::sync::mpsc;
+use tokio::task::JoinSet;
 
 use super::queue::{PacketQueue, refused};
 use super::rules::QUEUED;
+use super::sniffer::Sniffer;
 use super::tools::run;
 use super::{PacketCounters, Path, Router, Rule, ShaperStats, address};
 use crate::lock;
 use crate::network::packets::{
     PacketFaults, PacketRules, link, outcome, passed_packets, path, paths_of_clients,
 };
-use crate::network::{Network, Traffic};
+use crate::network::{Network, Traffic, TrafficCapture};
 use crate::placement::LaunchSpec;
 use crate::target::BoxedFuture;
 
@@ -34,6 +36,8 @@ pub struct NamespaceNetwork {
     rules: Mutex<BTreeMap<Path, Rule>>,
     /// Whether the packets of all links go through the queue, which reports them.
     is_watched: AtomicBool,
+    /// The task that captures the traffic.
+    sniffer: Mutex<JoinSet<()>>,
 }
 
 impl NamespaceNetwork {
@@ -53,6 +57,7 @@ impl NamespaceNetwork {
             faults: PacketFaults::default(),
             rules: Mutex::default(),
             is_watched: AtomicBool::new(false),
+            sniffer: Mutex::default(),
         })
     }
 
@@ -173,6 +178,13 @@ impl Network for NamespaceNetwork {
             self.faults.refresh(self, &Vec::from_iter(self.links.iter().map(path))).await?;
             Ok(Some(queue.watch_traffic()))
         })
+    }
+
+    fn capture(&self, capture: &TrafficCapture) -> bool {
+        // A container may withhold `CAP_NET_RAW`. The report then says that the traffic was not captured.
+        let Ok(sniffer) = Sniffer::open() else { return false };
+        lock(&self.sniffer).spawn(sniffer.run(capture.clone()));
+        true
     }
 
     fn heal(&self) -> BoxedFuture<'_, ()> {

@@ -28,6 +28,7 @@ mod queue_rule;
 mod router;
 mod rules;
 mod segment;
+mod sniffer;
 mod tools;
 
 pub(crate) use ordalia_nemesis::ShaperStats;

@@ -3,7 +3,7 @@
 //! A sender that times out repeats its request on a new connection. The old segments may still be in the network, and arrive after
 //! the new ones. TCP orders only the bytes of each connection, so the receiver must cope with that.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio::io::{AsyncWriteExt, copy, sink};
 use tokio::net::TcpStream;
@@ -12,6 +12,7 @@ use tokio::time::timeout;
 use super::link::{Link, Rules, end};
 use super::pump::Ending;
 use super::socket::set_dropping;
+use super::traffic::ports;
 
 /// The longest time for which the requests wait on a link that works.
 const MAX_LATENESS: Duration = Duration::from_secs(1);
@@ -29,6 +30,8 @@ pub(super) async fn deliver_late(
     mut to: TcpStream,
     mut queued: Vec<u8>,
 ) {
+    let ports = ports(&from, &to);
+    let abandoned_at = Instant::now();
     let mut has_closed = false;
     while !has_closed && queued.len() < MAX_BYTES {
         let Ok(count) = from.try_read_buf(&mut queued) else { break };
@@ -54,6 +57,7 @@ pub(super) async fn deliver_late(
     set_dropping(&to, false);
     let delivery = async {
         to.write_all(&queued).await?;
+        link.requests.capture(&queued, ports, abandoned_at.elapsed());
         if has_closed {
             to.shutdown().await?;
         }

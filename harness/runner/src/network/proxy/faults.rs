@@ -8,13 +8,13 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, Outcome, compose};
 use ordalia_node::NodeId;
-use ordalia_store::record::{ForwardedData, LinkTotals};
+use ordalia_store::record::LinkTotals;
 use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
 use crate::lock;
 use crate::network::proxy::{LinkCounters, Mode, Proxies, ProxyError, Rule};
-use crate::network::{Network, Traffic, affected};
+use crate::network::{Network, Traffic, TrafficCapture, affected};
 use crate::target::{BoxedFuture, Transport, Wiring};
 
 /// The timeout of a test connection over an idle link.
@@ -236,8 +236,9 @@ impl Network for ProxyNetwork {
         Box::pin(async { Ok(Some(self.proxies.watch_traffic())) })
     }
 
-    fn take_forwarded(&self) -> Vec<ForwardedData> {
-        self.proxies.take_traffic()
+    fn capture(&self, capture: &TrafficCapture) -> bool {
+        self.proxies.capture(capture, Some);
+        !self.proxies.links().is_empty()
     }
 
     fn totals(&self) -> Vec<LinkTotals> {

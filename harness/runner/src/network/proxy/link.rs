@@ -25,7 +25,7 @@ use crate::network::proxy::half_open::Survivor;
 use crate::network::proxy::keepalive::Endpoint;
 use crate::network::proxy::listener::Listener;
 use crate::network::proxy::pump::{self, Ending};
-use crate::network::proxy::traffic::TrafficLog;
+use crate::network::proxy::traffic::{Ports, TrafficLog};
 use crate::network::proxy::upstream::Upstream;
 use crate::network::proxy::{LinkCounters, Mode, Rule};
 
@@ -90,7 +90,7 @@ pub(crate) struct Direction {
     pub counters: Counters,
     /// Whether the protocol is not line-oriented, in which case the proxy must never wait for a newline.
     pub is_stream: AtomicBool,
-    /// Unset unless the traffic is recorded.
+    /// Unset unless the traffic is captured.
     pub log: OnceLock<TrafficLog>,
     /// Unset unless the traffic is watched.
     pub tap: OnceLock<Tap>,
@@ -129,16 +129,21 @@ impl Direction {
     }
 
     /// Counts bytes that were written to the receiver, after they have `waited` in the proxy.
-    pub fn note_delivery(&self, bytes: &[u8], waited: Duration) {
+    pub fn note_delivery(&self, bytes: &[u8], ports: Ports, waited: Duration) {
         self.counters.delivered.add(count_messages(bytes), bytes.len());
         if bytes.is_empty() {
             return;
         }
-        if let Some(log) = self.log.get() {
-            log.add(bytes, waited, self.is_stream.load(Relaxed));
-        }
+        self.capture(bytes, ports, waited);
         if let Some(tap) = self.tap.get() {
             let _ = tap.events.send(Traffic::Received(tap.to));
+        }
+    }
+
+    /// Adds delivered bytes to the capture, if there is one.
+    pub fn capture(&self, bytes: &[u8], ports: Ports, waited: Duration) {
+        if let Some(log) = self.log.get() {
+            log.add(bytes, ports, waited, self.is_stream.load(Relaxed));
         }
     }
 

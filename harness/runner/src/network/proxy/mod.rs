@@ -24,7 +24,7 @@
 //! | `abandoned` | requests that arrive after their sender has given up the connection |
 //! | `socket` | the socket options that these modules need |
 //! | `frames` | splits the stream into messages and applies the rule to them |
-//! | `traffic` | the log of delivered traffic |
+//! | `traffic` | the capture of delivered traffic |
 //! | `queue`, `bucket` | the delay queue and the token bucket |
 //!
 //! The `differential` tests compare the proxy with the namespace network, and the target file reference lists

@@ -7,20 +7,19 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use ordalia_node::NodeId;
-use ordalia_store::record::ForwardedData;
 use tokio::net::TcpStream;
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::network::Traffic;
 use crate::network::proxy::link::{self, Link, Rules, Tap};
 use crate::network::proxy::listener::Listener;
 use crate::network::proxy::pump::Ending;
 use crate::network::proxy::traffic::TrafficLog;
 use crate::network::proxy::upstream::Upstream;
 use crate::network::proxy::{LinkCounters, Mode, ProxyError, Rule};
+use crate::network::{Traffic, TrafficCapture};
 
 /// The proxies for all links in a cluster. Dropping this value closes every listener and connection.
 #[derive(Debug)]
@@ -144,23 +143,13 @@ impl Proxies {
         }
     }
 
-    /// Starts recording all delivered traffic in memory.
-    pub fn record_traffic(&self) {
+    /// Adds all further traffic to a capture. `node_at` returns `None` for an end of a link that stands for the clients.
+    pub fn capture(&self, capture: &TrafficCapture, node_at: impl Fn(NodeId) -> Option<NodeId>) {
+        let log = |from, to| TrafficLog { from: node_at(from), to: node_at(to), capture: capture.clone() };
         for (&(from, to), entry) in &self.links {
-            entry.link.requests.log.get_or_init(|| TrafficLog::new(from, to));
-            entry.link.answers.log.get_or_init(|| TrafficLog::new(to, from));
+            entry.link.requests.log.get_or_init(|| log(from, to));
+            entry.link.answers.log.get_or_init(|| log(to, from));
         }
-    }
-
-    /// Drains the [recorded traffic](Proxies::record_traffic), grouped by link.
-    pub fn take_traffic(&self) -> Vec<ForwardedData> {
-        let mut traffic = Vec::new();
-        for entry in self.links.values() {
-            for direction in [&entry.link.requests, &entry.link.answers] {
-                traffic.extend(direction.log.get().map(TrafficLog::take).unwrap_or_default());
-            }
-        }
-        traffic
     }
 
     /// Returns the address that node `from` must use to reach node `to`.

@@ -14,6 +14,7 @@ use tokio::sync::watch;
 use crate::network::proxy::frames::{Frames, Shaper, count_messages};
 use crate::network::proxy::link::Direction;
 use crate::network::proxy::queue::Queue;
+use crate::network::proxy::traffic::{Ports, ports};
 use crate::network::proxy::{Mode, Rule};
 
 /// The maximum size of a read.
@@ -103,6 +104,7 @@ pub(crate) async fn forward(
         direction,
         from,
         to,
+        ports: ports(from, to),
         undelivered,
         buffer: vec![0; BUFFER_BYTES],
         queue: Queue::default(),
@@ -118,6 +120,7 @@ struct Pump<'a> {
     direction: &'a Direction,
     from: &'a TcpStream,
     to: &'a TcpStream,
+    ports: Ports,
     undelivered: &'a mut Vec<u8>,
     buffer: Vec<u8>,
     queue: Queue,
@@ -218,7 +221,7 @@ impl Pump<'_> {
         self.frames.passed(bytes);
         let written = if rule.is_plain() { write_some(self.to, bytes)? } else { 0 };
         let (done, left) = bytes.split_at(written);
-        self.direction.note_delivery(done, Duration::ZERO);
+        self.direction.note_delivery(done, self.ports, Duration::ZERO);
         if !left.is_empty() {
             counters.held.add(count_messages(left), left.len());
             self.queue.push(now, left.to_vec());
@@ -281,7 +284,7 @@ impl Pump<'_> {
     fn delivered(&mut self, count: usize, rule: &Rule, now: Instant) {
         let bytes = &self.queue.due_bytes(now).unwrap_or_default()[..count];
         self.direction.counters.held.subtract(count_messages(bytes), count);
-        self.direction.note_delivery(bytes, self.queue.waited(now));
+        self.direction.note_delivery(bytes, self.ports, self.queue.waited(now));
         self.queue.advance(count);
         if let Some(rate) = rule.bandwidth {
             self.direction.with_bucket(rate, rule.jam, now, |bucket| bucket.take(count));

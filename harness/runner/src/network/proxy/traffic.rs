@@ -1,52 +1,45 @@
-//! Logs the traffic delivered in one direction of a link. The report for a deterministic run renders its
-//! message arrows from this log.
+//! Captures the traffic that is delivered in one direction of a link.
 
-use std::sync::Mutex;
 use std::time::Duration;
 
 use ordalia_history::nanos;
-use ordalia_history::verdict::text::{many, shorten};
 use ordalia_node::NodeId;
-use ordalia_store::record::ForwardedData;
+use ordalia_store::record::{Framing, Transfer};
+use tokio::net::TcpStream;
 
-use crate::lock;
+use crate::recording::capture::TrafficCapture;
 
-/// The longest text of a message, in characters.
-const MAX_TEXT: usize = 200;
+/// The ports of the programs that send and receive on a connection.
+pub(crate) type Ports = (u16, u16);
+
+/// Returns the ports at the far ends of the proxy's two sockets. A socket that was already reset has port 0.
+pub(crate) fn ports(from: &TcpStream, to: &TcpStream) -> Ports {
+    let port = |stream: &TcpStream| stream.peer_addr().map_or(0, |address| address.port());
+    (port(from), port(to))
+}
 
 #[derive(Debug)]
 pub(crate) struct TrafficLog {
-    from: NodeId,
-    to: NodeId,
-    entries: Mutex<Vec<ForwardedData>>,
+    /// The sender, or `None` for the clients.
+    pub from: Option<NodeId>,
+    pub to: Option<NodeId>,
+    pub capture: TrafficCapture,
 }
 
 impl TrafficLog {
-    pub fn new(from: NodeId, to: NodeId) -> Self {
-        Self { from, to, entries: Mutex::default() }
-    }
-
-    /// Records bytes that are delivered now, after they have `waited` in the proxy. Unless they are a stream, each line is an entry.
-    pub fn add(&self, bytes: &[u8], waited: Duration, is_stream: bool) {
-        let mut texts = Vec::new();
-        if is_stream {
-            texts.push(many(bytes.len(), "byte"));
-        } else {
-            for line in String::from_utf8_lossy(bytes).lines() {
-                texts.push(shorten(line, MAX_TEXT));
-            }
-        }
-
-        let delivered_ns = ordalia_host::monotonic_ns();
-        let taken_ns = delivered_ns.saturating_sub(nanos(waited));
-        let mut entries = lock(&self.entries);
-        for text in texts {
-            entries.push(ForwardedData { from: self.from, to: self.to, taken_ns, delivered_ns, text });
-        }
-    }
-
-    pub fn take(&self) -> Vec<ForwardedData> {
-        std::mem::take(&mut lock(&self.entries))
+    /// Captures bytes that are delivered now, after they have `waited` in the proxy.
+    pub fn add(&self, bytes: &[u8], ports: Ports, waited: Duration, is_stream: bool) {
+        let now_ns = ordalia_host::monotonic_ns();
+        self.capture.push(Transfer {
+            from: self.from,
+            to: self.to,
+            ports,
+            framing: if is_stream { Framing::Stream } else { Framing::Lines },
+            sent_ns: now_ns.saturating_sub(nanos(waited)),
+            arrived_ns: Some(now_ns),
+            length: bytes.len() as u32,
+            payload: bytes.to_vec(),
+        });
     }
 }
 
@@ -54,21 +47,12 @@ impl TrafficLog {
 mod tests {
     use super::*;
 
-    fn recorded(bytes: &[u8], is_stream: bool) -> Vec<ForwardedData> {
-        let log = TrafficLog::new(NodeId::new(1), NodeId::new(2));
-        log.add(bytes, Duration::from_millis(3), is_stream);
-        log.take()
-    }
-
     #[test]
-    fn each_line_is_a_message_with_its_time_in_the_proxy() {
-        let entries = recorded(b"vote\nappend\n", false);
-        assert_eq!(Vec::from_iter(entries.iter().map(|entry| entry.text.as_str())), ["vote", "append"]);
-        assert_eq!(entries[0].delivered_ns - entries[0].taken_ns, 3_000_000);
-    }
-
-    #[test]
-    fn only_the_length_of_a_stream_is_kept() {
-        assert_eq!(recorded(b"a\nb", true)[0].text, "3 bytes");
+    fn a_transfer_has_its_time_in_the_proxy() {
+        let log = TrafficLog { from: None, to: None, capture: TrafficCapture::default() };
+        log.add(b"vote\n", (1, 2), Duration::from_millis(3), false);
+        let captured = log.capture.take();
+        let transfer = captured.iter().next().unwrap();
+        assert_eq!(transfer.arrived_ns, Some(transfer.sent_ns + 3_000_000));
     }
 }
