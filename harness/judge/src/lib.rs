@@ -26,11 +26,13 @@
 //! observation. An imported history has no run record, so only [`require_observation`] applies to it.
 //!
 //! The rules are the same for every claim. If a stored run violates its claim, [`judge_claim`] finds the
-//! strongest weaker claims that still hold.
+//! strongest weaker claims that still hold. A [`Trail`] follows the value of a violation through the system, and
+//! [`SuspectFaults`] names the faults that the evidence points to.
 
 mod coverage;
 mod evidence;
 mod run;
+mod trail;
 
 pub use coverage::{
     BatchVerdict, COVERAGE, Coverage, CoverageEntry, CoveragePool, CoverageShortfall, Exposure,
@@ -41,8 +43,9 @@ pub use evidence::{
     LossCount, Stats, WriteCounts, WriteDetails, judge_opaque_keys, require_observation, violation_size,
 };
 pub use run::{
-    ASSERTIONS, CLIENTS, CONTROLLER_STALLED, ClientExceptions, FailingOperationTypes, FaultLimitations,
-    JUDGEMENTS, LIVENESS, NO_PRELOAD, PowerLoss, REQUIRED_AVAILABILITY, RESPONSES, RecordedRun, STATUS,
-    STORE_FULL, StatusCheckCaveats, SuspectFaults, find_outage, find_shortfall, judge, judge_claim,
-    judge_directory, withdraw_unconverged,
+    ASSERTIONS, CLIENTS, CONTROLLER_STALLED, ClientExceptions, FailingOperationTypes, FaultEvidence,
+    FaultLimitations, JUDGEMENTS, LIVENESS, NO_PRELOAD, PowerLoss, REQUIRED_AVAILABILITY, RESPONSES,
+    RecordedRun, STATUS, STORE_FULL, StatusCheckCaveats, Suspect, SuspectFaults, find_outage, find_shortfall,
+    judge, judge_claim, judge_directory, withdraw_unconverged,
 };
+pub use trail::{FollowedWrite, Needle, Trail, TrailEvent, TrailStep, Visibility, stores_plain_values};

@@ -5,7 +5,7 @@
 //! [`Reporter`] reads a run directory ([`ordalia_store::record`]) and writes `report/index.html` and the
 //! plots as SVG files. If the linearizability checker recorded its result, [`LinearizationPage`] displays it.
 //! A simulated run also gets a space–time diagram, `report/space-time.html`, and a ShiViz event log,
-//! `report/shiviz.log`. [`Reporter`] also produces the plain-text summary. Both outputs support incomplete
+//! `report/shiviz.log`, and captured traffic becomes `report/traffic.pcapng`. [`Reporter`] also produces the plain-text summary. Both outputs support incomplete
 //! runs: a run that was killed before reaching a verdict is still rendered, and the page lists what is
 //! missing.
 //!
@@ -35,6 +35,7 @@ mod names;
 mod packing;
 mod page;
 pub mod palette;
+mod pcapng;
 mod plots;
 mod quantiles;
 mod reporter;
@@ -55,7 +56,7 @@ pub use campaign::render_campaign;
 pub use comparison::{render as render_comparison, render_curves};
 pub use error::ReportError;
 use error::write;
-pub use finding::FindingSummary;
+pub use finding::{FindingSummary, TrailLine, TrailSummary};
 pub use isolation::isolation_page;
 use linearization::LINEARIZATION;
 pub use linearization::LinearizationPage;
@@ -96,6 +97,11 @@ impl Reporter<'_> {
             .create_dir_all()
             .map_err(|source| ReportError::Write { path: directory.path().to_owned(), source })?;
         loaded.space_time = spacetime::render_run(run, &mut loaded, self)?;
+        if let Some(capture) =
+            loaded.capture.as_ref().filter(|capture| capture.traffic.iter().next().is_some())
+        {
+            pcapng::write(&directory.join(pcapng::FILE), capture, &loaded.nodes())?;
+        }
         for plot in plots.iter().chain(sections.iter().flat_map(|section| &section.drawn.plots)) {
             write(&directory.join(plot.file), &plot.stand_alone())?;
         }

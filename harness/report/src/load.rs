@@ -6,10 +6,11 @@ use std::os::unix::fs::FileExt;
 
 use ordalia_history::verdict::{History, LinearizabilityVisualization, OperationSource, TestVerdict};
 use ordalia_history::{FaultWindow, Operation};
+use ordalia_judge::Trail;
 use ordalia_nemesis::{PlayedRound, Schedule};
 use ordalia_node::NodeId;
 use ordalia_store::record::{
-    ConfinedPath, FaultRecord, LinkTotals, RecordError, RunDirectory, RunInfo, ShrinkExperiment,
+    Capture, ConfinedPath, FaultRecord, LinkTotals, RecordError, RunDirectory, RunInfo, ShrinkExperiment,
     StatusSample, StoredHistory, TraceEventKind, read_fault_records, read_json, read_json_lines,
 };
 use serde::de::DeserializeOwned;
@@ -58,6 +59,10 @@ pub(crate) struct Loaded {
     pub space_time: bool,
     /// The events of that diagram. They are read only for the page.
     pub trace: Vec<ordalia_store::record::TraceEvent>,
+    /// The captured traffic and file operations, if the run has kept them.
+    pub capture: Option<Capture>,
+    /// The trail of the main finding, once it has been followed.
+    pub trail: OnceCell<Option<Trail>>,
     /// The last recorded time, in nanoseconds since the start of the load; at least 1.
     pub end_ns: u64,
     /// Whether the history has no times, so that the position of each event stands for its time.
@@ -103,6 +108,10 @@ impl Loaded {
         }
         loaded.minimal = Some(run.minimal()).filter(ConfinedPath::is_file);
         loaded.links = loaded.single(&run.links(), "a list of link totals").unwrap_or_default();
+        loaded.capture = Capture::read(run).unwrap_or_else(|error| {
+            loaded.missing.push(format!("The capture cannot be read: {error}"));
+            None
+        });
         loaded.faults = loaded.read_lines(&run.faults(), read_fault_records);
         if run.schedule().exists()
             && let Some(schedule) = loaded.single::<Schedule>(&run.schedule(), "a fault schedule")

@@ -3,6 +3,8 @@
 //! A log has times in any format, or none. So the runner recorded its length whenever it had grown, and a line gets the time
 //! at which it was first seen. That is late by at most [`LogSizeSample::PERIOD_NS`].
 
+use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
+
 use ordalia_node::NodeId;
 use ordalia_store::record::{LogSizeSample, last_lines, read_json_lines};
 
@@ -11,6 +13,8 @@ use crate::load::Loaded;
 
 /// The longest line that is shown, in characters.
 const LONGEST_LINE: usize = 400;
+
+const MAX_SEARCHED_BYTES: u64 = 4 << 20;
 
 /// The logs of a real run.
 pub(crate) struct Logs<'a> {
@@ -56,6 +60,28 @@ impl<'a> Logs<'a> {
             remaining = remaining.saturating_sub(lines[first].len() as u64 + 1);
         }
         lines.split_off(first)
+    }
+
+    /// The first line from about that time on that `is_meant`, and when it was first seen. At most four megabytes are searched.
+    pub fn find(
+        &self,
+        node: NodeId,
+        start_ns: u64,
+        is_meant: impl Fn(&[u8]) -> bool,
+    ) -> Option<(u64, String)> {
+        let marks = Vec::from_iter(self.marks.iter().filter(|mark| mark.node == node));
+        let mut offset = marks.iter().rfind(|mark| mark.time <= start_ns).map_or(0, |mark| mark.bytes);
+        let mut log = self.loaded.root.join(format!("nodes/{node}/log")).open().ok()?;
+        log.seek(SeekFrom::Start(offset)).ok()?;
+        for line in BufReader::new(log.take(MAX_SEARCHED_BYTES)).split(b'\n') {
+            let line = line.ok()?;
+            offset = offset.saturating_add(line.len() as u64 + 1);
+            if is_meant(&line) {
+                let seen = marks.iter().find(|mark| mark.bytes >= offset)?;
+                return Some((seen.time, String::from_utf8_lossy(&line).into_owned()));
+            }
+        }
+        None
     }
 
     fn lines(&self, node: NodeId, end: u64, lines: usize) -> Vec<String> {

@@ -80,6 +80,9 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     if let Some(minimal) = &loaded.minimal {
         lines.push(format!("minimal     {}", minimal.display()));
     }
+    if loaded.capture.is_some() && loaded.info.as_ref().is_some_and(|info| info.plan.capture) {
+        lines.push(format!("traffic     {}", report.with_file_name(crate::pcapng::FILE).display()));
+    }
     lines.push(format!("report      {}", report.display()));
     lines.join("\n") + "\n"
 }

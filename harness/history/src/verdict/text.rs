@@ -149,6 +149,15 @@ pub fn shorten(text: &str, max_chars: usize) -> String {
     one_line(&text.chars().take(max_chars.saturating_sub(1)).chain(['…']).collect::<String>())
 }
 
+/// Previews the start of a message or a file in at most `max_chars` characters. Each run of bytes that are not printable ASCII
+/// becomes one `·`.
+pub fn payload(bytes: &[u8], max_chars: usize) -> String {
+    let is_printable = |byte: &u8| byte.is_ascii_graphic() || *byte == b' ';
+    let runs = bytes.chunk_by(|byte, next| !is_printable(byte) && !is_printable(next));
+    let characters = runs.map(|run| if is_printable(&run[0]) { char::from(run[0]) } else { '·' });
+    shorten(&String::from_iter(characters.take(max_chars + 1)), max_chars)
+}
+
 /// Shortens text to a single line of at most `max_chars` characters by eliding the middle, since long values
 /// are as likely to differ at the end as at the start.
 pub fn abridge(text: &str, max_chars: usize) -> String {
@@ -165,6 +174,11 @@ pub fn abridge(text: &str, max_chars: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_payload_is_shown_without_its_control_and_binary_bytes() {
+        assert_eq!(payload(b"Q\0\0\x1b\xffCOMMIT\r\nmore", 11), "Q·COMMIT·m…");
+    }
 
     #[test]
     fn durations_have_three_digits_and_a_fitting_unit() {

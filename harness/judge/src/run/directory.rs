@@ -21,8 +21,8 @@ use crate::coverage::{self, LeaderChanges};
 use crate::{CoverageShortfall, LIVENESS, RunVerdict, Stats};
 use ordalia_store::record::write_whole;
 use ordalia_store::record::{
-    RecordError, RunDirectory, RunInfo, StoredHistory, each_json_line, merge_node_events, read_fault_records,
-    read_json, write_json,
+    Capture, RecordError, RunDirectory, RunInfo, StoredHistory, each_json_line, merge_node_events,
+    read_fault_records, read_json, write_json,
 };
 
 /// Judges a stored run against the criteria for its workload and claim, and writes `verdict.json` and the
@@ -75,7 +75,9 @@ pub fn judge_directory(
         judgements.extend(judge.map(|judge| (STATUS.to_owned(), judge.finish().with_property(STATUS))));
     }
 
-    let verdict = conclude(&run, history.in_memory(), &changes.found, criteria, judgements);
+    // The capture only explains a violation, so a corrupt one must not withhold the verdict. The report mentions it.
+    let read_capture = || Capture::read(directory).ok().flatten();
+    let verdict = conclude(&run, history.in_memory(), &changes.found, criteria, judgements, &read_capture);
     let claim = judge_claim(criteria, &verdict, history.in_memory(), budget);
     let verdict = verdict.with_claim(claim);
     history.confirm_passes()?;

@@ -18,6 +18,7 @@ mod liveness;
 mod names;
 mod online;
 mod outages;
+mod partial_commit;
 mod preload;
 mod probe;
 mod recorded;
@@ -48,13 +49,13 @@ pub use probe::FailingOperationTypes;
 pub use recorded::RecordedRun;
 pub(crate) use recorded::Replayed;
 pub use status::StatusCheckCaveats;
-pub use suspects::SuspectFaults;
+pub use suspects::{FaultEvidence, Suspect, SuspectFaults};
 pub use weaker::judge_claim;
 
-use ordalia_store::record::{PreloadCheck, RunInfo, StatusSample};
+use ordalia_store::record::{Capture, Phase, PreloadCheck, RunInfo, StatusSample};
 
 use crate::coverage::{self, LeaderChanges, Leadership};
-use crate::{Coverage, RunVerdict, Stats, TOO_FEW, is_shortage};
+use crate::{Coverage, RunVerdict, Stats, TOO_FEW, Trail, is_shortage};
 
 /// Judges a run by checking its history against the workload's criteria and verifying that the run went as
 /// planned. `status` contains the node status samples in chronological order.
@@ -74,17 +75,18 @@ pub fn judge(
         changes.add(sample);
     }
     let run = Replayed { info, schedule, faults, history, is_torn };
-    conclude(&run, Some(history), &changes.found, criteria, judgements)
+    conclude(&run, Some(history), &changes.found, criteria, judgements, &|| None)
 }
 
 /// Combines the checker judgements with the run-level judgements and coverage. `loaded_history` is the
-/// history, if it is in memory.
+/// history, if it is in memory. `read_capture` is called only if there is a violation.
 fn conclude(
     run: &Replayed<'_>,
     loaded_history: Option<&History>,
     leadership: &Leadership,
     criteria: &VerdictCriteria,
     mut judgements: BTreeMap<String, Judgement>,
+    read_capture: &dyn Fn() -> Option<Capture>,
 ) -> RunVerdict {
     let operations = judgements.get_mut(Stats::NAME).map(Stats::take_requirements).unwrap_or_default();
     let coverage = coverage::measure(run, leadership, criteria, &judgements, operations);
@@ -97,6 +99,7 @@ fn conclude(
     );
 
     let mut verdict = judge_properties(run, loaded_history, &criteria.checkers, judgements, &coverage);
+    add_context(run, read_capture, &mut verdict);
     let is_excused =
         |name: &String, judgement: &Judgement| judgement.valid == Verdict::Unknown && short.contains(name);
     let may_be_thin = verdict
@@ -174,7 +177,7 @@ fn judge_properties(
         add_finding(finding.clone(), &mut verdict);
     }
 
-    // All findings are known now. Revise those that the circumstances of the run explain, and add their context.
+    // All findings are known now. Revise those that the circumstances of the run explain.
     withdraw_unconverged(run.info, checkers, &mut verdict);
     blame::withdraw_explained(run, checkers, &mut verdict);
     // A failover attempt has already been checked against the circumstances of its own period.
@@ -184,7 +187,6 @@ fn judge_properties(
     early::account_for_early_end(run.info, checkers, &mut verdict);
     interference::doubt_violations(run.info, &mut verdict);
     mark_expected(run.info, &mut verdict);
-    add_context(run, &mut verdict);
     verdict
 }
 
@@ -227,8 +229,9 @@ fn mark_expected(info: &RunInfo, verdict: &mut TestVerdict) {
     }
 }
 
-/// Adds what only the run knows to all findings: the number of its clients, and the faults that can have caused a violation.
-fn add_context(run: &Replayed<'_>, verdict: &mut TestVerdict) {
+/// Adds what only the run knows to all findings: the number of its clients, and the label and the suspects of each
+/// violation.
+fn add_context(run: &Replayed<'_>, read_capture: &dyn Fn() -> Option<Capture>, verdict: &mut TestVerdict) {
     let mut violations = Vec::new();
     for finding in verdict.checkers.values_mut().flat_map(|judgement| &mut judgement.findings) {
         finding.concurrency = Some(run.info.concurrency() as u64);
@@ -250,11 +253,23 @@ fn add_context(run: &Replayed<'_>, verdict: &mut TestVerdict) {
     });
     let suspects =
         SuspectFaults { windows: &run.history.faults(), records: run.faults, nodes: run.info.nodes };
+    let capture = if operations.is_empty() { None } else { read_capture() };
+    let mut followed = BTreeSet::new();
     for finding in violations {
         let cited = Vec::from_iter(finding.facts.operations.iter().filter_map(|index| operations.get(index)));
-        let ranked = suspects.rank(finding, &cited);
-        finding.faults = ranked.iter().map(|fault| fault.fault).collect();
-        finding.suspect = ranked.first().map(|fault| fault.kind.clone());
+        // A label or a trail takes a pass over the history, so only the first finding of each kind gets them.
+        let is_first = followed.insert((finding.property.clone(), finding.kind.clone()));
+        if let Some(phase) = run.info.phases.iter().find(|phase| is_first && phase.name == Phase::FINAL) {
+            partial_commit::label(finding, &cited, run.history, suspects.windows, phase.start_ns);
+        }
+        let trail = if is_first {
+            Trail::new(finding, &cited, run.history, run.info, capture.as_ref())
+        } else {
+            None
+        };
+        let identified = suspects.identify(finding, &cited, trail.as_ref());
+        finding.faults = identified.iter().map(|suspect| suspect.fault.fault).collect();
+        finding.suspect = identified.first().map(|suspect| suspect.fault.kind.clone());
     }
 }
 

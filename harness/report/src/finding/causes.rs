@@ -1,8 +1,10 @@
 //! The faults at the time of a finding. Only shrinking proves that one is needed, so without an
 //! [`ShrinkExperiment`] the words state only a suspicion.
 
-use ordalia_history::{FaultEffect, FaultWindow, Operation};
-use ordalia_judge::{PowerLoss, SuspectFaults};
+use std::collections::BTreeSet;
+
+use ordalia_history::{FaultEffect, FaultPhase, FaultWindow, Operation};
+use ordalia_judge::{FaultEvidence, PowerLoss, Suspect, SuspectFaults, TrailEvent};
 use ordalia_nemesis::{ClusterContext, CrashPointHit, Injection, PlayedRound};
 use ordalia_store::record::ShrinkExperiment;
 use serde::Deserialize;
@@ -20,14 +22,15 @@ impl<'a> Explanation<'a> {
     fn earlier_faults(&self) -> Vec<&'a FaultWindow> {
         let is_earlier =
             |fault: &&FaultWindow| fault.start_ns <= self.end_ns && fault.end_ns != Some(fault.start_ns);
-        self.suspects().with_effect(self.loaded.windows.iter().filter(is_earlier).collect())
+        self.all_faults().with_effect(self.loaded.windows.iter().filter(is_earlier).collect())
     }
 
     /// What the suspected power loss has discarded, with one line for each node. Empty if no power loss is suspected.
     pub fn discarded(&self) -> Vec<String> {
-        let faults = self.faults();
-        let Some(fault) = faults.first() else { return Vec::new() };
-        let losses = PowerLoss::all(self.loaded.faults.iter().filter(|record| record.fault == fault.fault));
+        let causes = self.causes();
+        let records = self.loaded.faults.iter();
+        let losses =
+            PowerLoss::all(records.filter(|record| causes.iter().any(|fault| fault.fault == record.fault)));
         let mut lines = Vec::new();
         for loss in &losses {
             let clauses = loss.describe();
@@ -42,6 +45,22 @@ impl<'a> Explanation<'a> {
         lines
     }
 
+    /// When a fault struck. A power loss first stalls the syncs of its nodes, which meanwhile still serve requests.
+    pub(super) fn struck_ns(&self, fault: &FaultWindow) -> u64 {
+        if !fault.has(FaultEffect::LosesUnsyncedData) {
+            return fault.start_ns;
+        }
+        let mut records = self.loaded.faults.iter().filter(|record| record.fault == fault.fault);
+        let started = records
+            .find(|record| record.phase == FaultPhase::Started)
+            .filter(|_| !fault.has(FaultEffect::InterruptsStep));
+        let steps = self.trail().into_iter().flat_map(|trail| &trail.steps);
+        let discards =
+            steps.filter(|step| matches!(step.event, TrailEvent::Discarded { .. })).map(|step| step.time_ns);
+        let moments = discards.filter(|ns| fault.overlaps(*ns, *ns)).chain(started.map(|record| record.time));
+        moments.min().unwrap_or(fault.start_ns)
+    }
+
     /// Where each node of a crash was killed. Empty for other faults, and for built-in nodes.
     fn crash_points(&self, fault: &FaultWindow) -> Vec<CrashPointHit> {
         if !fault.has(FaultEffect::InterruptsStep) {
@@ -51,7 +70,7 @@ impl<'a> Explanation<'a> {
         records.flat_map(|record| CrashPointHit::all(&record.evidence)).collect()
     }
 
-    fn suspects(&self) -> SuspectFaults<'a> {
+    fn all_faults(&self) -> SuspectFaults<'a> {
         let nodes = self.loaded.nodes().len() as u16;
         SuspectFaults { windows: &self.loaded.windows, records: &self.loaded.faults, nodes }
     }
@@ -88,14 +107,26 @@ impl<'a> Explanation<'a> {
         )
     }
 
-    /// The faults that can have caused the finding. The most likely cause is first.
+    /// The faults that the run's evidence points to.
+    pub(super) fn suspects(&self) -> Vec<Suspect<'a>> {
+        self.all_faults().identify(self.finding, &self.cited(), self.trail())
+    }
+
+    /// The faults that had an effect, and whose time fits the finding.
+    pub(super) fn candidates(&self) -> Vec<&'a FaultWindow> {
+        self.all_faults().candidates(self.finding)
+    }
+
+    /// The faults that the finding is shown to need, or else the suspected ones.
+    pub(super) fn causes(&self) -> Vec<&'a FaultWindow> {
+        self.needed_faults().unwrap_or_else(|| self.suspects().iter().map(|suspect| suspect.fault).collect())
+    }
+
+    /// The faults that the picture shows: the causes, or else the candidates if there are few.
     pub(super) fn faults(&self) -> Vec<&'a FaultWindow> {
-        if let Some(needed) = self.needed_faults() {
-            return needed;
-        }
-        let mut faults = self.suspects().rank(self.finding, &self.core);
-        faults.truncate(MAX_FAULTS);
-        faults
+        let causes = self.causes();
+        let candidates = self.candidates();
+        if causes.is_empty() && candidates.len() <= MAX_FAULTS { candidates } else { causes }
     }
 
     /// `n1–n5 were killed between the write and the read.`, and what an experiment has shown.
@@ -122,39 +153,45 @@ impl<'a> Explanation<'a> {
     }
 
     fn likely_cause(&self) -> String {
-        // Each round builds on the previous ones, so no single fault of them is a better suspect than another.
+        let mut sentences = Vec::new();
+        for Suspect { fault, evidence } in self.suspects() {
+            sentences.push(format!("Suspected: {}. {}", self.describe(fault), explain(evidence)));
+        }
+        // Each round builds on the previous ones, so a single fault of them is rarely enough.
         if let [first, ..] = self.suspected_rounds() {
             let rounds = format::many(self.suspected_rounds().len(), "round");
             let start = self.loaded.moment(first.start_ns);
-            let mut text = format!("Suspected: {rounds} of partitions, from {start} on.");
-            let ranked = self.suspects().rank(self.finding, &self.core);
-            if let Some(other) =
-                ranked.iter().find(|fault| !self.loaded.faults_in_rounds.contains(&fault.fault))
-            {
-                text += &format!(" Another suspect: {}.", self.describe(other));
-            }
-            return format::one_line(&text);
+            let lead = if sentences.is_empty() { "No single fault identified. " } else { "" };
+            sentences.push(format!("{lead}The finding follows {rounds} of faults, from {start} on."));
         }
-        let mut faults = self.faults();
-        let Some(&first) = faults.first() else { return self.no_cause() };
-        // A short simulated test has usually been shrunk, so all of its faults matter.
-        let earlier = self.earlier_faults().len();
-        if earlier > MAX_FAULTS || !self.loaded.info.as_ref().is_some_and(|info| info.simulated) {
-            faults.truncate(1);
-        }
-        let mut clauses = Vec::from_iter(faults.iter().map(|fault| self.describe(fault)));
-        clauses.dedup();
-        let mut text = format!("Suspected: {}.", clauses.join("; "));
-        if self.is_over(first) {
-            text.extend(self.new_leader(first));
-        }
-        if let others @ 1.. = earlier.saturating_sub(clauses.len()) {
-            text += &format!(" The run had {} up to that point.", format::many(others, "other fault"));
+        if sentences.is_empty() {
+            sentences.push(self.without_suspect());
         }
         if self.loaded.info.as_ref().is_some_and(|info| !info.beyond_assumptions.is_empty()) {
-            text += " The target does not claim to tolerate this, so the finding is expected.";
+            sentences
+                .push("The target does not claim to tolerate this, so the finding is expected.".to_owned());
         }
-        format::one_line(&text)
+        format::one_line(&sentences.join(" "))
+    }
+
+    /// The sentences for a finding that no evidence connects with a fault.
+    fn without_suspect(&self) -> String {
+        let candidates = self.candidates();
+        if candidates.is_empty() {
+            return self.no_cause();
+        }
+        if candidates.len() > MAX_FAULTS {
+            let kinds =
+                Vec::from_iter(BTreeSet::from_iter(candidates.iter().map(|fault| fault.kind.as_str())));
+            let faults = format::many(candidates.len(), "fault");
+            return format!(
+                "No fault identified. Shrinking can tell which of {faults} ({}) it needs.",
+                kinds.join(", ")
+            );
+        }
+        let mut clauses = Vec::from_iter(candidates.iter().map(|fault| self.describe(fault)));
+        clauses.dedup();
+        format!("No fault identified. For context: {}.", clauses.join("; "))
     }
 
     pub(super) fn clause(&self, fault: &FaultWindow) -> String {
@@ -167,19 +204,25 @@ impl<'a> Explanation<'a> {
         let injection = records.find_map(|record| Injection::deserialize(&record.resolved).ok());
         let groups = self.loaded.info.as_ref().map(|info| info.groups.as_slice()).unwrap_or_default();
         let around = ClusterContext { nodes: &nodes, groups, leader };
-        let clause = injection.map(|injection| injection.clause(&around));
+        let mut clause = injection.map(|injection| injection.clause(&around));
+        // These faults have many variants, which only their labels tell apart.
+        if fault.has(FaultEffect::MovesClock) || fault.has(FaultEffect::DisturbsDisk) {
+            clause = clause.map(|clause| format!("{clause} ({})", fault.label));
+        }
         format::shorten(&clause.unwrap_or_else(|| format!("the fault “{}” was active", fault.label)), 110)
     }
 
     /// The sentence for a finding that no fault can have caused.
     fn no_cause(&self) -> String {
         let earlier = self.earlier_faults();
-        if let Some(healed) = earlier.iter().filter_map(|fault| fault.end_ns).max() {
-            let number = format::many(earlier.len(), "fault");
-            let gap = self.loaded.span(self.start_ns.saturating_sub(healed));
+        if let Some((last, healed_ns)) =
+            earlier.iter().filter_map(|fault| Some((fault, fault.end_ns?))).max_by_key(|(_, ns)| *ns)
+        {
+            let gap = self.loaded.span(self.start_ns.saturating_sub(healed_ns));
             return format!(
-                "None active at the time. The run had {number} before this point; the last was healed \
-                 {gap} earlier."
+                "No fault identified, and none was active at the time. An earlier one may have had a lasting effect; the last \
+                 was healed {gap} before: {}.",
+                self.clause(last)
             );
         }
         match self.loaded.windows.iter().find(|fault| fault.start_ns > self.end_ns) {
@@ -193,19 +236,6 @@ impl<'a> Explanation<'a> {
         }
     }
 
-    /// What is left of a fault that is over.
-    fn new_leader(&self, fault: &FaultWindow) -> Option<String> {
-        let then = self.leader_at(fault.start_ns)?;
-        let now = self.leader_at(self.end_ns)?;
-        (then != now).then(|| {
-            format!(
-                " After that fault started, leadership passed {}to {}.",
-                if then.0 == now.0 { "back " } else { "" },
-                now.0
-            )
-        })
-    }
-
     /// Whether the fault was healed before the finding began.
     fn is_over(&self, fault: &FaultWindow) -> bool {
         fault.end_ns.is_some_and(|healed| healed < self.start_ns)
@@ -216,7 +246,7 @@ impl<'a> Explanation<'a> {
     }
 
     fn when(&self, fault: &FaultWindow) -> String {
-        let start = fault.start_ns;
+        let start = self.struck_ns(fault);
         let healed = fault.end_ns.unwrap_or(u64::MAX);
         let before = self
             .core
@@ -265,6 +295,22 @@ impl<'a> Explanation<'a> {
             (Some(before), None, Some(after)) => format!("between {} and {}", noun(before), noun(after)),
             _ => format!("at {}", self.loaded.moment(start)),
         }
+    }
+}
+
+/// Why a fault is suspected, as a sentence.
+fn explain(evidence: FaultEvidence) -> &'static str {
+    match evidence {
+        FaultEvidence::PreventedFailover => "No other node took over meanwhile.",
+        FaultEvidence::FailedToStoreValue => "The disk returned an error while the value was being stored.",
+        FaultEvidence::DiscardedValue => "It discarded the value.",
+        FaultEvidence::StoppedHolders => "No other node had the value.",
+        FaultEvidence::ConfinedValue => "It kept the value from at least half of the nodes.",
+        FaultEvidence::IsolatedReader => "It kept the newer value from the node that was read.",
+        FaultEvidence::DiscardedData => "It discarded unsynced data after the value was last seen.",
+        FaultEvidence::FollowedLastRead => "It is the only fault since the value was last read.",
+        FaultEvidence::HitFailedNode => "The node failed before it had recovered.",
+        FaultEvidence::StalledOperation => "The operation stalled meanwhile.",
     }
 }
 

@@ -94,6 +94,10 @@ impl Explanation<'_> {
     }
 
     fn messages(&self) -> Vec<String> {
+        // The capture of a real run has a section of its own.
+        if self.loaded.capture.is_some() {
+            return Vec::new();
+        }
         let nodes = self.nodes();
         let is_lost = |number: &u64| {
             self.loaded

@@ -11,6 +11,8 @@ mod story;
 #[cfg(test)]
 mod tests;
 pub(crate) mod timeline;
+mod traffic;
+mod trail;
 
 use std::collections::BTreeSet;
 
@@ -18,8 +20,10 @@ use ordalia_checker::transactions::{IsolationChecker, IsolationDetails};
 use ordalia_history::verdict::details::CheckedModel;
 use ordalia_history::verdict::{Finding, Interval, Judgement, LinearizabilityFailure, MessagePart, Verdict};
 use ordalia_history::{Operation, Outcome};
+use ordalia_judge::Trail;
 use ordalia_node::NodeId;
 pub use story::FindingSummary;
+pub use trail::{TrailLine, TrailSummary};
 
 use crate::load::Loaded;
 use crate::{Reporter, claim, format, violation};
@@ -197,6 +201,21 @@ impl<'a> Explanation<'a> {
     /// Whether the violation comes after all of its operations, as when a time limit passes.
     fn is_evident_later(&self) -> bool {
         self.failing().is_none() && self.core.iter().all(|operation| end(operation) < self.end_ns)
+    }
+
+    /// The operations that the finding itself cites.
+    fn cited(&self) -> Vec<&'a Operation> {
+        self.finding.facts.operations.iter().filter_map(|index| self.loaded.operation(*index)).collect()
+    }
+
+    /// What became of the value that the finding is about, if there is one.
+    fn trail(&self) -> Option<&'a Trail> {
+        let Loaded { history, info, capture, trail, .. } = self.loaded;
+        trail
+            .get_or_init(|| {
+                Trail::new(self.finding, &self.cited(), history, info.as_ref()?, capture.as_ref())
+            })
+            .as_ref()
     }
 
     /// The operation whose result is wrong.

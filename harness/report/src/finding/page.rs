@@ -15,6 +15,7 @@ pub(crate) fn details(finding: &Explanation<'_>, reporter: &Reporter<'_>) -> Mar
                 div.command { b { "To " (verb) } code id=(id) { (command) } button type="button" data-copy=(id) { "copy" } }
             }
             (finding.context())
+            (finding.traffic())
         }
     }
 }

@@ -73,7 +73,7 @@ impl Explanation<'_> {
     }
 
     fn unusual_lines(&self, logs: &Logs<'_>, node: NodeId) -> Vec<String> {
-        let (start_ns, end_ns) = match self.faults().first() {
+        let (start_ns, end_ns) = match self.causes().first() {
             Some(fault) => (fault.start_ns, fault.end_ns.unwrap_or(u64::MAX).saturating_add(AFTERMATH_NS)),
             None => (self.start_ns, self.end_ns.saturating_add(LogSizeSample::PERIOD_NS)),
         };
@@ -83,7 +83,7 @@ impl Explanation<'_> {
 }
 
 /// A line that is short, and can neither control the terminal nor reverse the text around it.
-fn harmless(line: &str) -> String {
+pub(super) fn harmless(line: &str) -> String {
     let is_bidirectional = |c| matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
     format::shorten(line.trim(), MAX_CHARACTERS).replace(is_bidirectional, " ")
 }

@@ -1,11 +1,11 @@
 //! A finding in a few sentences.
 
-use std::fmt;
+use std::{fmt, slice};
 
 use maud::{Markup, Render, html};
 use serde::{Deserialize, Serialize};
 
-use super::Explanation;
+use super::{Explanation, TrailSummary};
 use crate::{Reporter, format};
 
 /// The summary of a finding that opens an invalid run's report.
@@ -20,7 +20,10 @@ pub struct FindingSummary {
     pub promised: String,
     /// The first violation, as a sentence.
     pub happened: String,
-    /// The faults at the time of the violation, in words.
+    /// What became of the value that the violation is about. Absent unless the run has a capture.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trail: Option<TrailSummary>,
+    /// The suspected faults, in words.
     pub fault: String,
     /// The files and directory entries that the suspected power loss has discarded, with one line for each node.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -47,6 +50,7 @@ impl FindingSummary {
             kind: finding.finding.kind.clone(),
             promised: finding.promise(reporter),
             happened: finding.happened(),
+            trail: finding.trail_summary(),
             fault: finding.cause(),
             discarded: finding.discarded(),
             rounds: finding.rounds(),
@@ -62,6 +66,7 @@ impl Render for FindingSummary {
             dl.story {
                 dt { "Expected" } dd { (self.promised) }
                 dt { "Observed" } dd { strong { (self.happened) } " " code { (self.kind) } }
+                @if let Some(trail) = &self.trail { dt { "Trail" } dd { (trail) } }
                 dt { "Fault" } dd { (self.fault) }
                 @if !self.discarded.is_empty() { dt { "Discarded" } dd { (self.discarded.join(" ")) } }
                 @if !self.rounds.is_empty() { dt { "Rounds" } dd { ol { @for round in &self.rounds { li { (round) } } } } }
@@ -74,19 +79,21 @@ impl Render for FindingSummary {
 
 impl fmt::Display for FindingSummary {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let [promised, happened, fault] =
-            [&self.promised, &self.happened, &self.fault].map(|text| format::one_line(text));
-        writeln!(out, "expected    {promised}\nobserved    {happened}\nfault       {fault}")?;
-        for (heading, lines) in
-            [("discarded", &self.discarded), ("rounds", &self.rounds), ("logs", &self.logs)]
-        {
+        let trail = self.trail.as_ref().map(TrailSummary::plain_lines).unwrap_or_default();
+        for (heading, lines) in [
+            ("expected", slice::from_ref(&self.promised)),
+            ("observed", slice::from_ref(&self.happened)),
+            ("trail", &trail),
+            ("fault", slice::from_ref(&self.fault)),
+            ("discarded", &self.discarded),
+            ("rounds", &self.rounds),
+            ("logs", &self.logs),
+            ("weaker", self.weaker.as_slice()),
+        ] {
             for (position, line) in lines.iter().enumerate() {
                 writeln!(out, "{:12}{}", if position == 0 { heading } else { "" }, format::one_line(line))?;
             }
         }
-        match &self.weaker {
-            Some(weaker) => writeln!(out, "weaker      {}", format::one_line(weaker)),
-            None => Ok(()),
-        }
+        Ok(())
     }
 }

@@ -117,11 +117,11 @@ proptest! {
 }
 
 #[test]
-fn a_stale_read_has_three_operations_and_only_the_fault_between_them() {
+fn a_stale_read_has_three_operations_and_only_the_fault_between_them_as_context() {
     let loaded = &violations("k", ["old", "new"])[1];
     let found = Explanation::new(loaded).unwrap();
     assert_eq!(Vec::from_iter(found.core.iter().map(|one| one.invoke_index)), [2, 6, 8]);
-    assert_eq!((found.finding.facts.wrong, &found.finding.faults[..]), (Some(8), &[1][..]));
+    assert_eq!((found.finding.facts.wrong, &found.finding.faults[..]), (Some(8), &[][..]));
     assert_eq!(
         (&found.finding.facts.found[0], &found.finding.facts.expected[0]),
         (&json!("old"), &json!("new"))
@@ -133,9 +133,9 @@ fn a_stale_read_has_three_operations_and_only_the_fault_between_them() {
 fn a_kill_before_a_lost_write_is_not_named() {
     let loaded = &violations("k", ["lost", "kept"])[2];
     let cause = Explanation::new(loaded).unwrap().cause();
-    assert_eq!(
-        cause,
-        "None active at the time. The run had 1 fault before this point; the last was healed 100 ms earlier."
+    assert!(
+        cause.starts_with("No fault identified, and none was active") && cause.contains("100 ms before"),
+        "{cause}"
     );
 }
 

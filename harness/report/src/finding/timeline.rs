@@ -66,7 +66,7 @@ fn rows(finding: &Explanation<'_>) -> Vec<Row> {
         name: "fault".to_owned(),
         label: finding.clause(fault),
         ink: palette::fault(fault),
-        start: fault.start_ns,
+        start: finding.struck_ns(fault),
         end: fault.end_ns.filter(|end| *end <= finding.end_ns),
         is_fault: true,
     });

@@ -118,11 +118,13 @@ class Lanes extends Picture {
   /** Shows the end of the failure: as much of it as can be read, and never an empty part. */
   goFocus(most = 400) {
     const { focus, stuck, calls } = this.data;
-    const b = stuck >= 0 && calls.length[stuck] >= 0 ? this.endOf(stuck) : focus[1];
+    // The focus may be a write long before the operation that has missed it.
+    const showsStuck = stuck >= 0 && this.invokedAt[stuck] <= focus[1];
+    const b = showsStuck && calls.length[stuck] >= 0 ? this.endOf(stuck) : focus[1];
     const times = this.at.filter((_, event) => this.isShown(event));
     const last = Math.max(first(times.length, (i) => times[i] > b), Math.min(times.length, 12)) - 1;
     const before = (events) => times[Math.max(0, last - events)] ?? focus[0];
-    const a = Math.min(Math.max(focus[0], before(most)), before(6), stuck >= 0 ? this.invokedAt[stuck] : b);
+    const a = Math.min(Math.max(focus[0], before(most)), before(6), showsStuck ? this.invokedAt[stuck] : b);
     this.around(a, Math.max(b, times[last] ?? b), 0.07);
   }
 

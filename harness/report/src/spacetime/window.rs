@@ -26,11 +26,12 @@ const LEAD_NS: i64 = 2_000_000_000;
 /// The time shown if nothing failed.
 const CALM_NS: i64 = 400_000_000;
 
-/// The time from the last write that took effect to the operation that cannot be linearized; else the last seconds
+/// The write whose value was missed, or else the operations that contradict each other. Otherwise the last seconds
 /// before a node exited unexpectedly or before an invalid run ended. Of a valid run: its first fault, or the start of
 /// the load.
 pub(super) fn focus(loaded: &Loaded) -> Focus {
-    linearizability(loaded)
+    damage(loaded)
+        .or_else(|| linearizability(loaded))
         .or_else(|| death(loaded))
         .or_else(|| finding(loaded))
         .or_else(|| end(loaded))
@@ -39,6 +40,22 @@ pub(super) fn focus(loaded: &Loaded) -> Focus {
 
 fn time(ns: u64) -> i64 {
     i64::try_from(ns).unwrap_or(i64::MAX)
+}
+
+/// The write of a value that was missed much later, for example by a final read.
+fn damage(loaded: &Loaded) -> Option<Focus> {
+    let finding = crate::finding::Explanation::new(loaded)?;
+    let (start_ns, end_ns) =
+        finding.damage().filter(|(_, end_ns)| time(finding.end_ns) - time(*end_ns) > CALM_NS)?;
+    let contradiction = linearizability(loaded);
+    Some(Focus {
+        start: time(start_ns),
+        end: time(end_ns),
+        what: "the write whose value was later missed".to_owned(),
+        is_failure: true,
+        stuck: contradiction.as_ref().and_then(|focus| focus.stuck),
+        setter: contradiction.and_then(|focus| focus.setter),
+    })
 }
 
 fn linearizability(loaded: &Loaded) -> Option<Focus> {

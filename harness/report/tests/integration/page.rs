@@ -64,12 +64,12 @@ fn the_page_of_a_complete_run_has_all_sections_and_plots() {
     assert!(page.len() < 3_000_000, "{}", page.len());
     let plots = svg_files(&run);
     assert_eq!(plots.len(), 6);
-    for plot in plots {
-        assert_balanced(&plot, &[]);
-        assert!(
-            (plot.contains("partition halves") || plot.contains(">fault</text>")) && !plot.contains("var(--")
-        );
+    for plot in &plots {
+        assert_balanced(plot, &[]);
+        assert!(!plot.contains("var(--"));
     }
+    // The picture of the finding has no faults, because none is suspected.
+    assert_eq!(plots.iter().filter(|plot| plot.contains("partition halves")).count(), 5);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use ordalia_store::record::{Capture, RunDirectory};
 use ordalia_tiers::{needs, nightly};
 
 use crate::own_system::expect;
@@ -28,7 +29,8 @@ fn from_a_new_file_to_a_violation_and_its_repair() {
     expect("sim my-kv.toml", 254, "only runs as real processes");
     // n2 has only those keys in its cache that were used before the cut, so the rate is too low for them to be replaced.
     let cut = "run my-kv.toml --schedule cut.json -t 5s -r 60 --keys 2 --seed 2";
-    expect(cut, 1, "(linearizable)");
+    let said = expect(cut, 1, "(linearizable)");
+    assert!(said.contains("n1 acknowledged it") || said.contains("it reached n1 from"), "{said}");
     assert_eq!(json(&here.join("results/latest/run.json"))["target"]["name"], "my-kv");
     take("fixed.py");
     expect("run --replay results/latest", 0, "VALID");
@@ -37,6 +39,21 @@ fn from_a_new_file_to_a_violation_and_its_repair() {
         0,
         "VALID",
     );
+}
+
+#[needs("python3 namespaces")]
+#[test]
+fn the_traffic_between_namespaces_is_captured() {
+    let directory = results();
+    let file = format!("{ROOT}/harness/examples/python-kv/python-kv.toml");
+    let command = format!("run {file} --server fixed.py --network userns --faults none -t 1s --capture");
+    expect_in(directory.path(), &command, 0, "VALID");
+    let capture = Capture::read(&RunDirectory::open(&directory.path().join("results/latest")).unwrap())
+        .unwrap()
+        .unwrap();
+    let mut between_nodes =
+        capture.traffic.iter().filter(|transfer| transfer.from.is_some() && transfer.to.is_some());
+    assert!(between_nodes.any(|transfer| transfer.payload.starts_with(b"PUT /kv/")));
 }
 
 #[needs("python3")]

@@ -39,12 +39,10 @@ pub struct Finding {
     /// The expected behaviour, if the message does not state it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rule: Option<String>,
-    /// The faults that could have caused the finding, identified by their numbers in the fault schedule, most
-    /// likely first.
+    /// The faults that the run's evidence points to, identified by their numbers in the fault schedule.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub faults: Vec<u64>,
-    /// The fault kind that most likely caused the finding, such as `partition`. Only shrinking can confirm
-    /// this.
+    /// The kind of the first of those faults, such as `partition`. Only shrinking can confirm that it is needed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub suspect: Option<String>,
     /// The fault kinds in the run that the target does not claim to tolerate. If there are any, the finding

@@ -1,0 +1,203 @@
+//! The evidence in the trail of a value that was lost or missed.
+
+use std::collections::BTreeSet;
+
+use ordalia_history::verdict::{Finding, LinearizabilityFailure};
+use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome};
+use ordalia_nemesis::{Injection, Link, LinkChange};
+use ordalia_node::NodeId;
+
+use super::{FaultEvidence, Suspect, SuspectFaults, node_of, only, victims};
+use crate::{PowerLoss, Trail, TrailEvent, Visibility};
+
+/// A node may not have caught up yet if its fault has ended this recently.
+const CATCH_UP_NS: u64 = 100_000_000;
+
+/// A finding with its trail.
+pub(super) struct Case<'a, 'c> {
+    pub faults: SuspectFaults<'a>,
+    pub candidates: &'c [&'a FaultWindow],
+    pub finding: &'c Finding,
+    /// The operation that has missed the value.
+    pub wrong: Option<&'c Operation>,
+    pub trail: &'c Trail,
+}
+
+impl<'a> Case<'a, '_> {
+    /// Returns the suspects of the strongest evidence that there is.
+    pub(super) fn suspects(&self) -> Vec<Suspect<'a>> {
+        let suspect =
+            |evidence, fault: Option<&'a FaultWindow>| fault.map(|fault| Suspect { fault, evidence });
+        if !self.trail.subject.is_missed {
+            return Vec::new();
+        }
+        let is_stale = self.finding.kind == LinearizabilityFailure::STALE_READ;
+        if let Some(isolating) =
+            suspect(FaultEvidence::IsolatedReader, self.isolating_reader()).filter(|_| is_stale)
+        {
+            return vec![isolating];
+        }
+
+        let direct = [
+            suspect(FaultEvidence::FailedToStoreValue, self.failing_store()),
+            suspect(FaultEvidence::DiscardedValue, self.discarding_value()),
+            suspect(FaultEvidence::ConfinedValue, self.confining_value()),
+        ];
+        let mut suspects = Vec::from_iter(direct.into_iter().flatten());
+        suspects.dedup_by_key(|suspect| suspect.fault.fault);
+        // The value of a stale read may well exist, unless the trail shows its loss.
+        if suspects.is_empty() && !is_stale {
+            let circumstantial = suspect(FaultEvidence::StoppedHolders, self.stopping_holders())
+                .or_else(|| suspect(FaultEvidence::DiscardedData, self.discarding_data()))
+                .or_else(|| suspect(FaultEvidence::FollowedLastRead, self.following_last_read()));
+            suspects.extend(circumstantial);
+        }
+        suspects
+    }
+
+    fn is_majority(&self, nodes: usize) -> bool {
+        2 * nodes > usize::from(self.faults.nodes)
+    }
+
+    /// The candidates that were not yet over when the value was last known to exist.
+    fn since_last_seen(&self) -> impl Iterator<Item = &'a FaultWindow> + '_ {
+        let subject = &self.trail.subject;
+        let seen_ns = subject.last_read.as_ref().unwrap_or(&subject.write).invoked_ns;
+        self.candidates.iter().copied().filter(move |fault| fault.overlaps(seen_ns, u64::MAX))
+    }
+
+    /// The fault that was disturbing a node's disk at the last of these steps. A majority that has stored the value excuses it,
+    /// and so does a durable copy next to the discarded one.
+    fn at_step(&self, is_meant: impl Fn(&TrailEvent) -> bool) -> Option<&'a FaultWindow> {
+        let step = self.trail.steps.iter().rfind(|step| is_meant(&step.event))?;
+        let mut keepers = self.trail.keepers();
+        keepers.remove(&step.node);
+        let was_spare =
+            matches!(step.event, TrailEvent::Discarded { .. }) && self.trail.has_synced_copy(step.node);
+        if was_spare || self.is_majority(keepers.len()) {
+            return None;
+        }
+        self.candidates.iter().copied().rfind(|fault| {
+            let harms_data =
+                fault.has(FaultEffect::LosesUnsyncedData) || fault.has(FaultEffect::DisturbsDisk);
+            harms_data && victims(fault).contains(&step.node) && fault.overlaps(step.time_ns, step.time_ns)
+        })
+    }
+
+    fn failing_store(&self) -> Option<&'a FaultWindow> {
+        self.at_step(|event| matches!(event, TrailEvent::WriteFailed(_) | TrailEvent::SyncFailed(_)))
+    }
+
+    fn discarding_value(&self) -> Option<&'a FaultWindow> {
+        self.at_step(|event| matches!(event, TrailEvent::Discarded { .. }))
+    }
+
+    /// Whether a fault cuts or delays every link from some nodes to others.
+    fn separates(
+        &self,
+        fault: &FaultWindow,
+        senders: &BTreeSet<NodeId>,
+        receivers: &BTreeSet<NodeId>,
+    ) -> bool {
+        let links = self.faults.links_of(fault);
+        let is_changed =
+            |from: &NodeId| receivers.iter().all(|to| links.contains(&Link { from: *from, to: *to }));
+        !senders.is_empty() && !receivers.is_empty() && senders.iter().all(is_changed)
+    }
+
+    /// Whether a fault of links keeps messages back for this long.
+    fn holds_messages(&self, fault: &FaultWindow, duration_ns: u64) -> bool {
+        match self.faults.injection_of(fault) {
+            Some(Injection::Links { change: LinkChange::Delay { delay_ms, .. }, .. }) => {
+                delay_ms.saturating_mul(1_000_000) >= duration_ns
+            }
+            _ => fault.has(FaultEffect::CutsLinks),
+        }
+    }
+
+    /// A partition that has kept the value from at least half of the nodes, although the write was acknowledged.
+    fn confining_value(&self) -> Option<&'a FaultWindow> {
+        let subject = &self.trail.subject;
+        let completed_ns = subject.completed_ns();
+        // Without the traffic, the value may have spread as soon as the partition was healed.
+        let since_ns =
+            if self.trail.traffic == Visibility::Complete { subject.write.invoked_ns } else { completed_ns };
+        let mut partitions =
+            self.candidates.iter().copied().filter(|fault| fault.has(FaultEffect::CutsLinks));
+        let confining = partitions.find(|fault| {
+            let holders = self.trail.holders(fault.end_ns.unwrap_or(u64::MAX).max(completed_ns));
+            let mut outside = BTreeSet::from_iter(NodeId::all(self.faults.nodes));
+            outside
+                .retain(|node| !holders.contains(node) && self.separates(fault, &holders, &[*node].into()));
+            fault.overlaps(since_ns, completed_ns) && 2 * outside.len() >= usize::from(self.faults.nodes)
+        });
+        confining.filter(|_| subject.write.outcome == Outcome::Ok)
+    }
+
+    /// The fault that was keeping the reader's node from its peers when the write completed, if the value had not got there by the
+    /// time of the read.
+    fn isolating_reader(&self) -> Option<&'a FaultWindow> {
+        let read = self.wrong?;
+        let reader = node_of(read)?;
+        let subject = &self.trail.subject;
+        let writer = subject.node().filter(|writer| *writer != reader)?;
+        let completed_ns = subject.completed_ns();
+        let has_arrived = self.trail.holders(read.invoked_ns).contains(&reader);
+        self.candidates.iter().copied().find(|fault| {
+            let hits_reader = self.faults.affects(fault, reader)
+                || self.separates(fault, &[writer].into(), &[reader].into());
+            let is_recent = fault.overlaps(read.invoked_ns.saturating_sub(CATCH_UP_NS), u64::MAX);
+            let blocks = fault.has(FaultEffect::KeepsDown)
+                || self.holds_messages(fault, read.invoked_ns.saturating_sub(subject.write.invoked_ns));
+            let is_kept_away = match self.trail.traffic {
+                // A paused node's kernel still receives the bytes.
+                _ if fault.has(FaultEffect::Pauses) => is_recent,
+                Visibility::Complete => blocks && !has_arrived,
+                _ => blocks && !has_arrived && is_recent,
+            };
+            hits_reader && is_kept_away && fault.overlaps(completed_ns, completed_ns)
+        })
+    }
+
+    /// The first fault that has ended every process with the value, if no file is known to have had it.
+    fn stopping_holders(&self) -> Option<&'a FaultWindow> {
+        let is_alone = self.faults.nodes == 1;
+        let knows_holders = is_alone || self.trail.traffic == Visibility::Complete;
+        let is_unstored = match self.trail.files {
+            Visibility::Complete => {
+                !self.trail.steps.iter().any(|step| matches!(step.event, TrailEvent::Written { .. }))
+            }
+            // The other nodes never had the value, whether or not these have stored it.
+            _ => !self.is_majority(self.trail.holders(u64::MAX).len()),
+        };
+        let fault = self.since_last_seen().find(|fault| {
+            let is_later = fault.start_ns >= self.trail.subject.write.invoked_ns
+                || fault.has(FaultEffect::InterruptsStep);
+            fault.has(FaultEffect::EndsProcess)
+                && is_later
+                && self.trail.holders(u64::MAX).is_subset(&victims(fault))
+        });
+        fault.filter(|_| knows_holders && is_unstored)
+    }
+
+    /// A power loss that has discarded something on a majority. What survives the first one is durable. A value that was synced can
+    /// only have been lost indirectly, so the power loss must then be the only one since it was last read.
+    fn discarding_data(&self) -> Option<&'a FaultWindow> {
+        let mut discarding = self.since_last_seen().filter(|fault| {
+            let losses = PowerLoss::all(self.faults.records_of(fault));
+            self.is_majority(losses.len())
+                && losses.iter().any(|loss| loss.lost.bytes > 0 || loss.lost.names > 0)
+        });
+        let first = discarding.next()?;
+        let is_synced = |event: &TrailEvent| matches!(event, TrailEvent::Written { synced_ns: Some(synced_ns), .. } if *synced_ns < first.start_ns);
+        let was_synced = self.trail.steps.iter().any(|step| is_synced(&step.event));
+        let is_only = self.trail.subject.last_read.is_some() && discarding.next().is_none();
+        (!was_synced || is_only).then_some(first)
+    }
+
+    fn following_last_read(&self) -> Option<&'a FaultWindow> {
+        self.trail.subject.last_read.as_ref()?;
+        only(self.since_last_seen())
+            .filter(|fault| fault.has(FaultEffect::EndsProcess) || fault.has(FaultEffect::CutsLinks))
+    }
+}

@@ -1,0 +1,238 @@
+//! The suspects for the [`Scene`] of a missed write, in a cluster of three nodes.
+
+use std::ops::Range;
+
+use ordalia_history::verdict::LinearizabilityFailure;
+use ordalia_nemesis::CutMode;
+use ordalia_store::record::FileOperation;
+use serde_json::{Value, json};
+
+use super::*;
+use crate::trail::tests::{Scene, VALUE, operation};
+
+#[derive(Default)]
+struct Faults {
+    windows: Vec<FaultWindow>,
+    records: Vec<FaultRecord>,
+}
+
+impl Faults {
+    fn add(
+        mut self,
+        span: Range<u64>,
+        effects: &[FaultEffect],
+        nodes: &[&str],
+        [resolved, evidence]: [Value; 2],
+    ) -> Self {
+        let both = json!({"fault": self.windows.len(), "kind": "", "label": "", "nodes": nodes, "effects": effects,
+            "start_ns": span.start, "end_ns": span.end, "time": span.start, "phase": "started",
+            "resolved": resolved, "evidence": evidence});
+        self.windows.push(FaultWindow::deserialize(&both).unwrap());
+        self.records.push(FaultRecord::deserialize(&both).unwrap());
+        self
+    }
+
+    fn kill(self, span: Range<u64>, nodes: &[&str]) -> Self {
+        self.add(span, &[FaultEffect::EndsProcess, FaultEffect::KeepsDown], nodes, Default::default())
+    }
+
+    /// A power loss that discards this many bytes on each node.
+    fn power_loss(self, span: Range<u64>, nodes: &[&str], bytes: u64) -> Self {
+        let losses =
+            Value::from_iter(nodes.iter().map(|node| json!({"node": node, "lost": {"bytes": bytes}})));
+        self.add(
+            span,
+            &[FaultEffect::EndsProcess, FaultEffect::LosesUnsyncedData],
+            nodes,
+            [Value::Null, losses],
+        )
+    }
+
+    fn isolate(self, span: Range<u64>, node: u16) -> Self {
+        let node = NodeId::new(node);
+        let others = NodeId::all(3).into_iter().filter(|other| *other != node);
+        let links = others
+            .flat_map(|other| [Link { from: node, to: other }, Link { from: other, to: node }])
+            .collect();
+        let cut = Injection::Links { links, change: LinkChange::Cut(CutMode::Drop) };
+        self.add(span, &[FaultEffect::CutsLinks], &[], [json!(cut), Value::Null])
+    }
+
+    fn suspects(
+        &self,
+        finding: &Finding,
+        cited: &[&Operation],
+        trail: Option<&Trail>,
+    ) -> Vec<(u64, FaultEvidence)> {
+        let faults = SuspectFaults { windows: &self.windows, records: &self.records, nodes: 3 };
+        faults
+            .identify(finding, cited, trail)
+            .iter()
+            .map(|suspect| (suspect.fault.fault, suspect.evidence))
+            .collect()
+    }
+
+    fn suspects_in(&self, scene: &Scene) -> Vec<(u64, FaultEvidence)> {
+        self.suspects(&scene.finding(), &[&scene.write, &scene.read], Some(&scene.trail()))
+    }
+}
+
+const ALL: &[&str] = &["n1", "n2", "n3"];
+
+/// A scene in which the traffic shows values.
+fn with_visible_traffic() -> Scene {
+    Scene::default().send(12, [1, 2], "7000016").send(13, [1, 3], "7000016")
+}
+
+#[test]
+fn a_fault_is_not_suspected_just_because_it_came_next() {
+    assert_eq!(Faults::default().kill(120..200, &["n1"]).suspects_in(&Scene::default()), []);
+}
+
+#[test]
+fn the_power_loss_that_discarded_the_value_is_suspected_rather_than_a_larger_one() {
+    let scene = Scene::default().store(102, 1, VALUE).discard(510, 1, [VALUE, ""]);
+    let faults =
+        Faults::default().power_loss(200..300, &["n2", "n3"], 9_000).power_loss(500..600, &["n1"], 7);
+    assert_eq!(faults.suspects_in(&scene), [(1, FaultEvidence::DiscardedValue)]);
+}
+
+#[test]
+fn a_discarded_copy_is_no_evidence_if_a_majority_has_stored_the_value() {
+    let scene = Scene::default().store(102, 1, VALUE).store(103, 2, VALUE).store(104, 3, VALUE).discard(
+        510,
+        1,
+        [VALUE, ""],
+    );
+    assert_eq!(Faults::default().power_loss(500..600, &["n1"], 7).suspects_in(&scene), []);
+}
+
+#[test]
+fn a_discarded_copy_is_no_evidence_if_the_node_has_synced_another() {
+    let synced =
+        Scene::default().store(102, 1, VALUE).file(103, 1, FileOperation::Sync { has_failed: false });
+    let scene = synced.in_other_file().store(104, 1, VALUE).discard(510, 1, [VALUE, ""]);
+    assert_eq!(Faults::default().power_loss(500..600, &["n1"], 7).suspects_in(&scene), []);
+}
+
+#[test]
+fn a_sync_after_the_restart_does_not_excuse_a_power_loss() {
+    let suspects = |synced_ns| {
+        let scene = Scene::default().store(102, 1, VALUE).file(
+            synced_ns,
+            1,
+            FileOperation::Sync { has_failed: false },
+        );
+        Faults::default().power_loss(500..600, ALL, 7).suspects_in(&scene)
+    };
+    assert_eq!([suspects(590), suspects(103)], [vec![(0, FaultEvidence::DiscardedData)], vec![]]);
+}
+
+#[test]
+fn a_failed_sync_of_the_value_is_evidence() {
+    let scene = Scene::default().store(102, 1, VALUE).file(103, 1, FileOperation::Sync { has_failed: true });
+    let faults = Faults::default().add(50..150, &[FaultEffect::DisturbsDisk], &["n1"], Default::default());
+    assert_eq!(faults.suspects_in(&scene), [(0, FaultEvidence::FailedToStoreValue)]);
+}
+
+#[test]
+fn without_a_capture_the_first_power_loss_of_a_majority_that_discarded_anything_is_suspected() {
+    let faults = Faults::default().power_loss(200..250, &["n1"], 7).power_loss(300..350, ALL, 0);
+    let faults = faults.power_loss(400..450, ALL, 7).power_loss(500..550, ALL, 7);
+    assert_eq!(faults.suspects_in(&Scene::default()), [(2, FaultEvidence::DiscardedData)]);
+}
+
+#[test]
+fn a_partition_is_suspected_if_the_write_was_acknowledged_in_its_minority() {
+    let suspects =
+        |isolated| Faults::default().isolate(50..400, isolated).suspects_in(&with_visible_traffic());
+    assert_eq!([suspects(1), suspects(3)], [vec![(0, FaultEvidence::ConfinedValue)], vec![]]);
+}
+
+#[test]
+fn a_kill_is_suspected_only_if_no_other_node_had_the_value() {
+    let faults = Faults::default().kill(120..200, &["n1"]);
+    assert_eq!(faults.suspects_in(&with_visible_traffic()), [(0, FaultEvidence::StoppedHolders)]);
+    assert_eq!(faults.suspects_in(&with_visible_traffic().send(102, [1, 3], VALUE)), []);
+}
+
+#[test]
+fn a_stale_read_is_attributed_to_the_fault_that_kept_the_value_from_its_node() {
+    let scene = Scene { kind: LinearizabilityFailure::STALE_READ, ..with_visible_traffic() };
+    let faults = Faults::default().isolate(40..800, 3).isolate(50..950, 2).kill(800..850, &["n2"]);
+    assert_eq!(faults.suspects_in(&scene), [(1, FaultEvidence::IsolatedReader)]);
+    assert_eq!(faults.suspects_in(&scene.send(102, [1, 2], VALUE)), []);
+}
+
+#[test]
+fn a_stale_read_is_attributed_to_a_delay_only_if_that_outlasts_the_time_until_the_read() {
+    let read = operation("read", "n2", 5_000_000, Value::Null);
+    let scene = Scene { kind: LinearizabilityFailure::STALE_READ, read, ..with_visible_traffic() };
+    let suspects = |delay_ms| {
+        let links = vec![Link { from: NodeId::new(1), to: NodeId::new(2) }];
+        let delay = json!(Injection::Links { links, change: LinkChange::Delay { delay_ms, jitter_ms: 0 } });
+        Faults::default()
+            .add(0..u64::MAX, &[FaultEffect::DelaysMessages], &[], [delay, Value::Null])
+            .suspects_in(&scene)
+    };
+    assert_eq!([suspects(6), suspects(4)], [vec![(0, FaultEvidence::IsolatedReader)], vec![]]);
+}
+
+#[test]
+fn a_stale_read_is_attributed_to_the_power_loss_that_discarded_the_newer_value() {
+    let scene =
+        Scene { kind: LinearizabilityFailure::STALE_READ, ..Scene::default() }.discard(510, 1, [VALUE, ""]);
+    let faults = Faults::default().power_loss(500..600, ALL, 7);
+    assert_eq!(faults.suspects_in(&scene), [(0, FaultEvidence::DiscardedValue)]);
+}
+
+#[test]
+fn a_fault_that_the_value_has_survived_is_not_suspected() {
+    let scene = Scene { between: vec![operation("read", "n2", 400, json!(7_000_017))], ..Scene::default() };
+    let faults = Faults::default().kill(200..300, ALL).kill(500..600, ALL);
+    assert_eq!(faults.suspects_in(&scene), [(1, FaultEvidence::FollowedLastRead)]);
+}
+
+#[test]
+fn a_fault_without_an_effect_is_not_suspected() {
+    let mut faults = Faults::default().isolate(50..400, 1);
+    faults.records[0].phase = FaultPhase::Healed;
+    assert_eq!(faults.suspects_in(&with_visible_traffic()), []);
+}
+
+#[test]
+fn a_crash_is_attributed_to_a_fault_of_its_node_from_which_it_was_recovering() {
+    const SECOND: u64 = 1_000_000_000;
+    let suspects = |time_ns| {
+        let mut crash = Finding::violation("run", "exited", "");
+        crash.facts.add_node("n2");
+        crash.facts.add_time(time_ns);
+        Faults::default().kill(SECOND..2 * SECOND, &["n2"]).kill(SECOND..2 * SECOND, &["n3"]).suspects(
+            &crash,
+            &[],
+            None,
+        )
+    };
+    assert_eq!(
+        [suspects(2 * SECOND), suspects(9 * SECOND)],
+        [vec![(0, FaultEvidence::HitFailedNode)], vec![]]
+    );
+}
+
+#[test]
+fn a_pause_is_suspected_only_if_an_operation_has_stalled_in_it() {
+    let faults = Faults::default().add(50..5 * STALL_NS, &[FaultEffect::Pauses], &["n1"], Default::default());
+    let suspects = |completed_ns| {
+        let mut scene =
+            Scene { read: operation("read", "n2", 9 * STALL_NS, Value::Null), ..Scene::default() };
+        scene.write.completed_ns = Some(completed_ns);
+        faults.suspects_in(&scene)
+    };
+    assert_eq!([suspects(5 * STALL_NS), suspects(110)], [vec![(0, FaultEvidence::StalledOperation)], vec![]]);
+}
+
+#[test]
+fn a_failure_of_the_first_start_precedes_every_fault() {
+    let scene = Scene { kind: Finding::FIRST_START, ..with_visible_traffic() };
+    assert_eq!(Faults::default().isolate(50..400, 1).suspects_in(&scene), []);
+}

@@ -1,0 +1,208 @@
+//! Chooses the value to follow, and finds the operations that have written and returned it.
+
+use std::collections::VecDeque;
+
+use ordalia_history::verdict::{Finding, OperationSource, is_read_step};
+use ordalia_history::{Operation, Outcome, Value};
+use ordalia_node::NodeId;
+use ordalia_store::record::RunInfo;
+
+use super::Needle;
+
+/// The number of other writes that tell whether values can be recognized at all.
+const CONTROLS: usize = 16;
+
+/// The write that a finding is about, such as the one that a read has missed.
+#[derive(Clone, Debug)]
+pub struct FollowedWrite {
+    /// The operation that wrote the value.
+    pub write: Operation,
+    /// The value, as the history has it.
+    pub value: Value,
+    /// Whether the finding is that the value was missed. Otherwise the wrong operation has returned it.
+    pub is_missed: bool,
+    /// The last read that returned the value before the wrong operation began.
+    pub last_read: Option<Operation>,
+    /// The bytes of the value.
+    pub needle: Needle,
+    /// The values of some other acknowledged writes, each with the time of its invocation.
+    pub(super) controls: Vec<(Needle, u64)>,
+}
+
+/// A value, and the key of its object if there are several.
+#[derive(Clone, Copy, PartialEq)]
+struct Datum<'a> {
+    key: Option<&'a Value>,
+    value: &'a Value,
+}
+
+impl FollowedWrite {
+    pub(super) fn new(
+        finding: &Finding,
+        cited: &[&Operation],
+        history: &dyn OperationSource,
+        info: &RunInfo,
+    ) -> Option<Self> {
+        let (cited_write, datum) = choose(finding, cited)?;
+        let wrong = cited.iter().find(|operation| Some(operation.invoke_index) == finding.facts.wrong);
+        let missed_ns = wrong.map(|wrong| wrong.invoked_ns).or(finding.time_ns()).unwrap_or(u64::MAX);
+        let mut write = cited_write.cloned();
+        let mut last_read = None;
+        // The first writes had the best chance to reach every node, but only the latest ones may still be in the capture.
+        let mut others = VecDeque::new();
+        history.each_of_clients(&mut |operation| {
+            let data = written(operation);
+            if data.contains(&datum) {
+                write.get_or_insert_with(|| operation.clone());
+                return;
+            }
+            if operation.outcome != Outcome::Ok || operation.completed_ns > Some(missed_ns) {
+                return;
+            }
+            let is_later = write.as_ref().is_some_and(|write| operation.invoke_index > write.invoke_index);
+            if is_later && returns(operation, datum) {
+                last_read = Some(operation.clone());
+            } else if let Some(other) = data.last().filter(|_| !is_later || others.len() < CONTROLS) {
+                others.push_back((other.value.clone(), operation.invoked_ns));
+                if others.len() > CONTROLS {
+                    others.remove(CONTROLS / 2);
+                }
+            }
+        });
+
+        let write = write?;
+        let needle = |value: &Value| needle_of(&write, value, info);
+        let controls = others.iter().filter_map(|(value, invoked_ns)| Some((needle(value)?, *invoked_ns)));
+        Some(Self {
+            controls: controls.filter(|(needle, _)| needle.is_distinctive()).collect(),
+            needle: needle(datum.value)?,
+            value: datum.value.clone(),
+            is_missed: wrong.is_none_or(|wrong| !returns(wrong, datum)),
+            write,
+            last_read,
+        })
+    }
+
+    /// Returns the node that handled the write.
+    pub fn node(&self) -> Option<NodeId> {
+        self.write.node.as_deref()?.parse().ok()
+    }
+
+    /// Returns when the write ended, or when it began if it never did.
+    pub fn completed_ns(&self) -> u64 {
+        self.write.completed_ns.unwrap_or(self.write.invoked_ns)
+    }
+}
+
+/// The bytes of a value of a write. The history of a transactional workload has numbers where the system has padded values.
+fn needle_of(write: &Operation, value: &Value, info: &RunInfo) -> Option<Needle> {
+    if write.f == "txn" && value.is_number() {
+        Needle::new(&info.plan.load_shape().padded(value.clone()))
+    } else {
+        Needle::new(value)
+    }
+}
+
+/// Returns the distinctive values of the first and the last acknowledged writes.
+pub(super) fn sample_values(history: &dyn OperationSource, info: &RunInfo) -> Vec<Needle> {
+    let mut sample = VecDeque::new();
+    history.each_of_clients(&mut |operation| {
+        if let Some(datum) = written(operation).last().filter(|_| operation.outcome == Outcome::Ok) {
+            sample.extend(needle_of(operation, datum.value, info).filter(Needle::is_distinctive));
+            if sample.len() > CONTROLS {
+                sample.remove(CONTROLS / 2);
+            }
+        }
+    });
+    sample.into()
+}
+
+/// Returns the value to follow, with its write if that is cited. That is the expected value, or else the one of the latest
+/// operation before the wrong one, whose effect is missing or should not be there.
+fn choose<'a>(finding: &'a Finding, cited: &[&'a Operation]) -> Option<(Option<&'a Operation>, Datum<'a>)> {
+    let is_expected = |datum: &Datum<'_>| {
+        finding.facts.expected.contains(datum.value)
+            && finding.facts.key.as_ref().is_none_or(|key| datum.key == Some(key))
+    };
+    for write in cited {
+        if let Some(datum) = written(write).into_iter().find(is_expected) {
+            return Some((Some(write), datum));
+        }
+    }
+
+    if cited.iter().any(|operation| operation.f == "txn") {
+        return choose_in_transactions(finding, cited).map(|(write, datum)| (Some(write), datum));
+    }
+
+    let others = cited.iter().filter(|operation| Some(operation.invoke_index) != finding.facts.wrong);
+    let operation = others.max_by_key(|operation| operation.invoke_index).or(cited.first())?;
+    if let Some(datum) = written(operation).last() {
+        return Some((Some(operation), *datum));
+    }
+    is_scalar(&operation.output)
+        .then_some((None, Datum { key: operation.key.as_ref(), value: &operation.output }))
+}
+
+/// Transactions write many values, most of which have nothing to do with the finding. So this chooses one that another cited
+/// transaction has missed, preferably after its commit, or else one that the wrong transaction has returned.
+fn choose_in_transactions<'a>(
+    finding: &Finding,
+    cited: &[&'a Operation],
+) -> Option<(&'a Operation, Datum<'a>)> {
+    let mut missed = None;
+    let mut returned = None;
+    for &write in cited {
+        for datum in written(write) {
+            for reader in cited.iter().filter(|reader| reader.invoke_index != write.invoke_index) {
+                let reads_key = |step: &Value| is_read_step(step) && Some(&step[1]) == datum.key;
+                if returns(reader, datum) {
+                    if Some(reader.invoke_index) == finding.facts.wrong {
+                        returned.get_or_insert((write, datum));
+                    }
+                } else if steps(reader, &reader.output).iter().any(reads_key) {
+                    if write.completed_ns.is_some_and(|completed_ns| completed_ns < reader.invoked_ns) {
+                        return Some((write, datum));
+                    }
+                    missed.get_or_insert((write, datum));
+                }
+            }
+        }
+    }
+    missed.or(returned)
+}
+
+fn is_scalar(value: &Value) -> bool {
+    value.is_string() || value.is_number()
+}
+
+/// The steps of a transaction, each as `[verb, key, value]`. Empty for any other operation.
+fn steps<'a>(operation: &Operation, value: &'a Value) -> &'a [Value] {
+    value.as_array().filter(|_| operation.f == "txn").map_or(&[], Vec::as_slice)
+}
+
+/// The values that an operation may write. In a pair such as the `[from, to]` of a compare-and-set, the last one is written.
+fn written(operation: &Operation) -> Vec<Datum<'_>> {
+    if operation.f == "txn" {
+        let writes = steps(operation, &operation.input).iter().filter(|step| !is_read_step(step));
+        return writes.map(|step| Datum { key: Some(&step[1]), value: &step[2] }).collect();
+    }
+    let value = match &operation.input {
+        Value::Array(arguments) => arguments.last(),
+        Value::Object(fields) => fields.get("value"),
+        scalar => Some(scalar),
+    };
+    let value = value.filter(|value| is_scalar(value) && operation.f != "read");
+    Vec::from_iter(value.map(|value| Datum { key: operation.key.as_ref(), value }))
+}
+
+/// Whether an operation has read the value.
+fn returns(operation: &Operation, datum: Datum<'_>) -> bool {
+    let contains = |result: &Value| {
+        result == datum.value || result.as_array().is_some_and(|all| all.contains(datum.value))
+    };
+    if operation.f == "txn" {
+        let mut steps = steps(operation, &operation.output).iter();
+        return steps.any(|step| is_read_step(step) && Some(&step[1]) == datum.key && contains(&step[2]));
+    }
+    operation.key.as_ref() == datum.key && operation.output != operation.input && contains(&operation.output)
+}

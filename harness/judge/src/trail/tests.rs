@@ -1,0 +1,230 @@
+//! Trails of a write of 7000017 to n1 from 100 to 110 ns, which a read at n2 misses from 900 to 910 ns.
+
+use ordalia_history::verdict::{History, LinearizabilityFailure};
+use ordalia_history::{Outcome, Process, Value};
+use ordalia_store::record::{CaptureLog, FileEvent, FileOperation, Transfer};
+use serde_json::json;
+
+use super::*;
+
+pub(crate) const VALUE: &str = "7000017";
+
+/// A write of a value, or a read that returns it, which takes 10 ns.
+pub(crate) fn operation(f: &str, node: &str, time_ns: u64, value: Value) -> Operation {
+    Operation {
+        process: Process::Client(0),
+        f: f.into(),
+        key: None,
+        input: if f == "read" { Value::Null } else { value.clone() },
+        output: value,
+        outcome: Outcome::Ok,
+        error: None,
+        node: Some(node.into()),
+        invoked_ns: time_ns,
+        intended_ns: None,
+        completed_ns: Some(time_ns + 10),
+        invoke_index: time_ns,
+        complete_index: Some(time_ns + 10),
+    }
+}
+
+/// The run of the finding. An earlier write has the value 7000016.
+pub(crate) struct Scene {
+    pub kind: &'static str,
+    pub write: Operation,
+    pub read: Operation,
+    /// The operations between those two.
+    pub between: Vec<Operation>,
+    pub capture: Capture,
+}
+
+impl Default for Scene {
+    fn default() -> Self {
+        Self {
+            kind: LinearizabilityFailure::LOST_WRITE,
+            write: operation("write", "n1", 100, json!(7_000_017)),
+            read: operation("read", "n2", 900, Value::Null),
+            between: Vec::new(),
+            capture: Capture::new(0),
+        }
+    }
+}
+
+impl Scene {
+    pub(crate) fn send(mut self, time_ns: u64, [from, to]: [u16; 2], bytes: &str) -> Self {
+        self.capture.has_peer_traffic = true;
+        self.capture.traffic.push(Transfer {
+            from: Some(NodeId::new(from)),
+            to: Some(NodeId::new(to)),
+            sent_ns: time_ns,
+            arrived_ns: Some(time_ns),
+            payload: bytes.into(),
+            ..Transfer::default()
+        });
+        self
+    }
+
+    /// Adds an operation on a node's file `wal`.
+    pub(crate) fn file(mut self, time_ns: u64, node: u16, operation: FileOperation) -> Self {
+        let log = self.capture.files.entry(NodeId::new(node)).or_insert_with(|| CaptureLog::new(1 << 20));
+        log.push(FileEvent { time_ns, path: "wal".to_owned(), inode: Some(1), operation });
+        self
+    }
+
+    /// Adds a write at offset 100.
+    pub(crate) fn store(self, time_ns: u64, node: u16, bytes: &str) -> Self {
+        let length = bytes.len() as u64;
+        let write = FileOperation::Write {
+            offset: 100,
+            length,
+            bytes: bytes.into(),
+            is_synced: false,
+            has_failed: false,
+        };
+        self.file(time_ns, node, write)
+    }
+
+    pub(crate) fn discard(self, time_ns: u64, node: u16, [before, after]: [&str; 2]) -> Self {
+        self.file(
+            time_ns,
+            node,
+            FileOperation::Discard { is_entry: false, before: before.into(), after: after.into() },
+        )
+    }
+
+    /// Moves the operations on the files of n1 so far to another file.
+    pub(crate) fn in_other_file(mut self) -> Self {
+        let log = self.capture.files.get_mut(&NodeId::new(1)).unwrap();
+        let events = Vec::from_iter(log.iter().cloned());
+        *log = CaptureLog::new(1 << 20);
+        for event in events {
+            log.push(FileEvent { path: "other".to_owned(), inode: Some(2), ..event });
+        }
+        self
+    }
+
+    pub(crate) fn finding(&self) -> Finding {
+        let mut finding = Finding::violation("linearizable", self.kind, "");
+        finding.facts.add_operation(&self.write);
+        finding.facts.add_operation(&self.read);
+        finding.facts.wrong = Some(self.read.invoke_index);
+        finding
+    }
+
+    pub(crate) fn trail(&self) -> Trail {
+        let mut operations = vec![operation("write", "n1", 10, json!(7_000_016)), self.write.clone()];
+        operations.extend(self.between.iter().chain([&self.read]).cloned());
+        let history = History { events: Vec::new(), operations };
+        let cited = [&self.write, &self.read];
+        Trail::new(&self.finding(), &cited, &history, &RunInfo::default(), Some(&self.capture)).unwrap()
+    }
+
+    fn events(&self) -> Vec<TrailEvent> {
+        self.trail().steps.into_iter().map(|step| step.event).collect()
+    }
+}
+
+fn written(synced_ns: Option<u64>) -> TrailEvent {
+    TrailEvent::Written { path: "wal".to_owned(), offset: 104, synced_ns }
+}
+
+const RECORD: &str = "put 7000017";
+const SYNC: FileOperation = FileOperation::Sync { has_failed: false };
+
+#[test]
+fn only_the_first_delivery_on_a_link_is_a_step() {
+    let scene =
+        Scene::default().send(102, [1, 2], VALUE).send(103, [1, 3], "7000018").send(104, [1, 2], VALUE);
+    assert_eq!(scene.events(), [TrailEvent::Sent { to: NodeId::new(2), arrived_ns: Some(102) }]);
+}
+
+#[test]
+fn a_value_that_is_split_between_packets_is_found() {
+    let scene = Scene::default().send(102, [1, 2], "put 7000").send(103, [1, 2], "017\n");
+    assert_eq!(scene.trail().holders(900).len(), 2);
+}
+
+#[test]
+fn a_missing_value_counts_as_absent_only_if_other_values_can_be_seen() {
+    let visibility = |earlier| Scene::default().send(12, [1, 2], earlier).trail().traffic;
+    assert_eq!(["put 7000016", "chg 2555561"].map(visibility), [Visibility::Complete, Visibility::Encoded]);
+}
+
+#[test]
+fn a_value_that_is_visible_only_where_it_is_forwarded_leaves_the_trail_incomplete() {
+    let forwarded = || Scene::default().send(102, [1, 2], VALUE);
+    let visibility = |replicated| forwarded().send(103, [2, 3], replicated).trail().traffic;
+    assert_eq!([VALUE, "2555562"].map(visibility), [Visibility::Complete, Visibility::Encoded]);
+}
+
+#[test]
+fn a_gap_after_the_write_makes_the_trail_incomplete() {
+    let mut scene = Scene::default().send(102, [1, 2], VALUE);
+    scene.capture.traffic.note_gap(105);
+    assert_eq!(scene.trail().traffic, Visibility::Overflowed);
+}
+
+#[test]
+fn a_short_value_is_followed_only_during_its_write() {
+    let scene = Scene { write: operation("write", "n1", 100, json!(3)), ..Scene::default() };
+    let trail = scene.send(102, [1, 2], "add 3").send(200, [1, 3], "term 3").trail();
+    assert_eq!((trail.steps.len(), trail.traffic), (1, Visibility::Ambiguous));
+}
+
+#[test]
+fn a_write_has_the_time_of_the_next_sync() {
+    let scene =
+        Scene::default().file(101, 1, SYNC).store(102, 1, RECORD).file(300, 1, SYNC).file(400, 1, SYNC);
+    assert_eq!(scene.events(), [written(Some(300))]);
+}
+
+#[test]
+fn a_sync_after_the_power_loss_has_not_saved_the_value() {
+    let scene = Scene::default().store(102, 1, RECORD).discard(200, 1, [RECORD, ""]).file(300, 1, SYNC);
+    assert_eq!(
+        scene.events(),
+        [written(None), TrailEvent::Discarded { path: "wal".to_owned(), is_entry: false }]
+    );
+}
+
+#[test]
+fn a_value_that_survives_next_to_discarded_bytes_is_not_discarded() {
+    let scene = Scene::default().store(102, 1, RECORD).discard(200, 1, ["put 7000017 put 7000018", RECORD]);
+    assert_eq!(scene.events(), [written(None)]);
+}
+
+#[test]
+fn a_truncation_is_a_step_only_if_it_cuts_the_value_off() {
+    let truncate =
+        |length| Scene::default().store(102, 1, RECORD).file(200, 1, FileOperation::Truncate(length));
+    assert_eq!(truncate(111).events().len(), 1);
+    assert_eq!(truncate(100).events()[1], TrailEvent::Truncated("wal".to_owned()));
+}
+
+#[test]
+fn a_finding_that_cites_a_read_follows_the_write_of_its_value() {
+    let scene = Scene::default();
+    let seen = operation("read", "n3", 500, json!(7_000_017));
+    let history = History {
+        events: Vec::new(),
+        operations: vec![scene.write.clone(), seen.clone(), scene.read.clone()],
+    };
+    let trail =
+        Trail::new(&scene.finding(), &[&seen, &scene.read], &history, &RunInfo::default(), None).unwrap();
+    assert_eq!((trail.subject.write, trail.subject.last_read), (scene.write, Some(seen)));
+}
+
+#[test]
+fn of_a_transaction_the_value_that_was_missed_is_followed() {
+    let write = operation("txn", "n1", 100, json!([["append", "x", 1], ["append", "y", 2]]));
+    let read = operation("txn", "n2", 900, json!([["r", "x", []], ["r", "y", [2]]]));
+    let history = History { events: Vec::new(), operations: vec![write.clone(), read.clone()] };
+    let finding = Finding::violation("isolation", "G-single", "");
+    let trail = Trail::new(&finding, &[&write, &read], &history, &RunInfo::default(), None).unwrap();
+    assert_eq!(trail.subject.value, json!(1));
+}
+
+#[test]
+fn a_node_that_only_syncs_has_not_used_its_files() {
+    assert_eq!(Scene::default().file(101, 1, SYNC).trail().files, Visibility::Unused);
+}

@@ -1,0 +1,66 @@
+//! Previews the captured messages from the time of a finding's write.
+
+use maud::{Markup, html};
+use ordalia_history::verdict::text::payload;
+use ordalia_node::NodeId;
+use ordalia_store::record::{Captured, Transfer};
+
+use super::Explanation;
+use crate::{format, pcapng};
+
+/// The number of messages shown before the first one of interest, and in all.
+const LEAD: usize = 10;
+const MAX_MESSAGES: usize = 300;
+/// The messages end this long after the damage.
+const AFTERMATH_NS: u64 = 500_000_000;
+const PREVIEW_CHARACTERS: usize = 200;
+
+impl Explanation<'_> {
+    /// The messages, with those marked that contain the value. Empty if no traffic was captured.
+    pub(super) fn traffic(&self) -> Markup {
+        let Some(capture) = self.loaded.capture.as_ref() else { return html! {} };
+        let time_ns = |transfer: &Transfer| capture.since_load(transfer.time_ns());
+        let transfers = Vec::from_iter(capture.traffic.iter());
+        let (first, end_ns) = match self.damage() {
+            Some((start_ns, end_ns)) => {
+                let write = transfers.iter().take_while(|transfer| time_ns(transfer) < start_ns).count();
+                (write.saturating_sub(LEAD), end_ns.saturating_add(AFTERMATH_NS))
+            }
+            None => {
+                let finding =
+                    transfers.iter().take_while(|transfer| time_ns(transfer) <= self.end_ns).count();
+                (finding.saturating_sub(MAX_MESSAGES), self.end_ns)
+            }
+        };
+        let shown =
+            transfers[first..].iter().take_while(|transfer| time_ns(transfer) <= end_ns).take(MAX_MESSAGES);
+        let needle = self.trail().map(|trail| &trail.subject.needle).filter(|needle| needle.is_distinctive());
+        html! {
+            @if !transfers.is_empty() {
+                h3 { "Messages at the time" }
+                pre.traffic { @for transfer in shown {
+                    @let line = line(transfer, time_ns(transfer));
+                    @if needle.is_some_and(|needle| needle.find(&transfer.payload).is_some()) { mark { (line) } } @else { (line) }
+                    "\n"
+                } }
+                p.note {
+                    @if needle.is_some() { "The highlighted messages contain the value. " }
+                    "A dot stands for binary bytes. " a href=(pcapng::FILE) { (pcapng::FILE) } " has all captured traffic, for Wireshark."
+                }
+            }
+        }
+    }
+}
+
+fn line(transfer: &Transfer, time_ns: u64) -> String {
+    // The port tells the connections of the clients apart.
+    let name = |end: Option<NodeId>, port: u16| end.map_or(format!("client:{port}"), |node| node.to_string());
+    format!(
+        "{}  {} → {}{}  {}",
+        format::precise_time(time_ns),
+        name(transfer.from, transfer.ports.0),
+        name(transfer.to, transfer.ports.1),
+        if transfer.arrived_ns.is_none() { " (dropped)" } else { "" },
+        payload(&transfer.payload, PREVIEW_CHARACTERS)
+    )
+}
