@@ -33,7 +33,7 @@ impl DistinctFinding {
     /// Returns a title such as `stale-read (linearizable)` or `coverage is unknown`.
     pub fn title(&self) -> String {
         match &self.first.diagnosis {
-            Some(diagnosis) => format!("{} ({})", diagnosis.kind, self.checker),
+            Some(diagnosis) => diagnosis.title(&self.checker),
             None => format!("{} is {}", self.checker, self.verdict),
         }
     }
@@ -43,13 +43,13 @@ impl DistinctFinding {
         format!("{} of {} in {}", count(self.count()), many(self.runs, "run"), many(self.seeds.len(), "cell"))
     }
 
-    /// Lists the suspected faults, most frequent first: `partition (5 runs), no fault (2 runs)`. Returns
+    /// Lists the suspected faults, most frequent first: `partition (5 runs), not identified (2 runs)`. Returns
     /// `None` unless the finding is a violation.
     pub fn suspects(&self) -> Option<String> {
         let mut faults = Vec::from_iter(&self.faults);
         faults.sort_by_key(|(_, runs)| Reverse(**runs));
         let texts = faults.iter().map(|(fault, runs)| {
-            format!("{} ({})", fault.as_deref().unwrap_or("no fault"), many(**runs, "run"))
+            format!("{} ({})", fault.as_deref().unwrap_or("not identified"), many(**runs, "run"))
         });
         texts.reduce(|text, next| text + ", " + &next)
     }

@@ -37,9 +37,16 @@ pub struct CheckerVerdict {
 pub struct Diagnosis {
     /// The kind of the finding, such as `lost-write`.
     pub kind: String,
-    /// The kind of the suspected fault. Absent if no fault can have caused the finding.
+    /// The kind of the suspected fault. Absent if no fault was identified.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fault: Option<String>,
+}
+
+impl Diagnosis {
+    /// Names the violation of a checker, as in `stale-read (linearizable)`.
+    pub(crate) fn title(&self, checker: &str) -> String {
+        format!("{} ({checker})", self.kind)
+    }
 }
 
 impl CheckerVerdict {
@@ -51,13 +58,13 @@ impl CheckerVerdict {
     /// Names a violation, as in `stale-read (linearizable)`.
     pub fn title(&self) -> String {
         match &self.diagnosis {
-            Some(diagnosis) => format!("{} ({})", diagnosis.kind, self.checker),
+            Some(diagnosis) => diagnosis.title(&self.checker),
             None => self.checker.clone(),
         }
     }
 
     /// Returns true if the checker could not decide only because the controller stalled.
-    pub(crate) fn is_due_to_stall(&self) -> bool {
+    pub fn is_due_to_stall(&self) -> bool {
         self.kinds.len() == 1 && self.kinds.contains(CONTROLLER_STALLED)
     }
 

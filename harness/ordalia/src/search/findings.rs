@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use ordalia_campaign::CheckerVerdict;
 use ordalia_campaign::gate::{Baseline, KnownFinding, VERSION};
+use ordalia_campaign::{CheckerVerdict, Diagnosis};
 use serde::Serialize;
 
 use super::SearchTestResult;
@@ -36,6 +36,18 @@ impl FindingPolicy {
     /// Whether the violation of a checker is accepted.
     pub(super) fn accepts(&self, violation: &CheckerVerdict) -> bool {
         self.accepted.iter().any(|known| known.covers(violation))
+    }
+
+    /// If the main finding of a violation is accepted, names the violation after a kind that is not.
+    pub(super) fn name_new_kind(&self, violation: &mut CheckerVerdict) {
+        let is_accepted = |kind: &String| {
+            self.accepts(&CheckerVerdict { kinds: [kind.clone()].into(), ..violation.clone() })
+        };
+        let Some(main) = violation.diagnosis.as_ref().filter(|main| is_accepted(&main.kind)) else { return };
+        let Some(kind) = violation.kinds.iter().find(|kind| !is_accepted(kind)).cloned() else { return };
+        violation.why =
+            format!("the run has a {kind} finding besides this accepted {}: {}", main.kind, violation.why);
+        violation.diagnosis = Some(Box::new(Diagnosis { kind, fault: None }));
     }
 }
 

@@ -8,7 +8,8 @@ use ordalia_campaign::shard::TestResult;
 use ordalia_campaign::{CheckerVerdict, not_valid};
 use ordalia_checker::Verdict;
 use ordalia_judge::{
-    CONTROLLER_STALLED, Coverage, FaultLimitations, NO_PRELOAD, Requirement, RunVerdict, STORE_FULL,
+    CONTROLLER_STALLED, COVERAGE, Coverage, FaultLimitations, NO_PRELOAD, Requirement, RunVerdict,
+    STORE_FULL, is_shortage, may_hide_violation,
 };
 use ordalia_nemesis::{FaultKind, Preset};
 use ordalia_runner::TestSettings;
@@ -150,13 +151,23 @@ impl SearchTestResult {
         let is_accepted =
             |checked: &CheckerVerdict| checked.verdict == Verdict::Invalid && policy.accepts(checked);
         let (accepted, mut others): (Vec<_>, Vec<_>) = not_valid(verdict).into_iter().partition(is_accepted);
+        for checked in &mut others {
+            policy.name_new_kind(checked);
+        }
         self.verdict = others.first().map_or(Verdict::Valid, |worst| worst.verdict);
         self.why = others.first().map(|worst| format!("{}: {}", worst.checker, worst.why));
 
-        // An accepted violation may have ended the test early, or left other checkers undecided. Other tests must then provide
-        // the evidence.
+        // An accepted violation may have ended the test before it had tested enough. Other tests can provide that evidence, but
+        // cannot replace a check that was not completed.
+        let lacks_only_evidence = |checked: &CheckerVerdict| {
+            let is_shortfall =
+                checked.checker == COVERAGE || checked.kinds.iter().all(|kind| is_shortage(kind));
+            is_shortfall && !checked.kinds.iter().any(|kind| may_hide_violation(kind))
+        };
         let mut coverage = verdict.coverage().clone();
-        coverage.is_thin |= !accepted.is_empty() && self.verdict == Verdict::Unknown;
+        coverage.is_thin |= !accepted.is_empty()
+            && self.verdict == Verdict::Unknown
+            && others.iter().all(lacks_only_evidence);
         self.coverage = Some(coverage);
 
         others.retain(|checked| checked.verdict == Verdict::Invalid);
