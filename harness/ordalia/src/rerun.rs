@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use ordalia_campaign::{not_valid, pool};
+use ordalia_campaign::{CheckerVerdict, not_valid, pool};
 use ordalia_checker::{TestVerdict, Verdict};
 use ordalia_history::verdict::{Finding, Judgement, LinearizabilityFailure};
 use ordalia_judge::{Coverage, Requirement};
@@ -44,9 +44,13 @@ pub enum Recurrence {
     Recurred,
     /// The run has no violation, and enough evidence.
     Passed,
+    /// The run would be valid if these failovers or events of rounds had happened. A short test may never have them.
+    MissedEvents(Vec<Requirement>),
+    /// The run has no violation, but has tested too little or was disturbed by an overloaded machine. This is the reason.
+    Thin(String),
     /// The run has only other violations. This is the name of a checker that reports one.
     OtherFinding(String),
-    /// The run has no verdict, or an unknown one, for this reason.
+    /// The run has no verdict, or an unknown one that may hide a violation, for this reason.
     Undecided(String),
 }
 
@@ -89,13 +93,19 @@ impl FindingKind {
         if self.find_in(verdict).is_some() {
             return Recurrence::Recurred;
         }
-        match not_valid(verdict).first() {
-            None => Recurrence::Passed,
-            Some(_) if lacks_only_events(verdict) => Recurrence::Passed,
-            Some(worst) if worst.verdict == Verdict::Invalid => {
-                Recurrence::OtherFinding(worst.checker.clone())
+        let not_valid = not_valid(verdict);
+        let Some(worst) = not_valid.first() else { return Recurrence::Passed };
+        if worst.verdict == Verdict::Invalid {
+            return Recurrence::OtherFinding(worst.checker.clone());
+        }
+        let why = format!("{}: {}", worst.checker, worst.why);
+        match Coverage::from_verdict(verdict).filter(|coverage| coverage.is_thin) {
+            Some(coverage) if coverage.unmet().all(|entry| is_event(&entry.requirement)) => {
+                Recurrence::MissedEvents(coverage.unmet().map(|entry| entry.requirement.clone()).collect())
             }
-            Some(worst) => Recurrence::Undecided(format!("{}: {}", worst.checker, worst.why)),
+            Some(_) => Recurrence::Thin(why),
+            None if not_valid.iter().any(CheckerVerdict::is_due_to_stall) => Recurrence::Thin(why),
+            None => Recurrence::Undecided(why),
         }
     }
 }
@@ -108,28 +118,28 @@ impl std::fmt::Display for FindingKind {
 }
 
 impl Recurrence {
+    /// Returns whether the run has had the chance to show the finding, and did not.
+    pub fn is_absent(&self) -> bool {
+        matches!(self, Self::Passed | Self::MissedEvents(_))
+    }
+
     /// Adds this run to a tally.
     pub(crate) fn count_in(&self, counts: &mut ReproductionCounts) {
         let count = match self {
             Self::Recurred => &mut counts.failed,
-            Self::Passed => &mut counts.passed,
-            Self::OtherFinding(_) | Self::Undecided(_) => &mut counts.undecided,
+            Self::Passed | Self::MissedEvents(_) => &mut counts.passed,
+            Self::OtherFinding(_) | Self::Thin(_) | Self::Undecided(_) => &mut counts.undecided,
         };
         *count = count.saturating_add(1);
     }
 }
 
-/// Whether a run would be valid if it had had a failover, and the events of its rounds. A rerun only asks whether the finding
-/// recurs, so it needs neither.
-fn lacks_only_events(verdict: &TestVerdict) -> bool {
-    let Some(coverage) = Coverage::from_verdict(verdict) else { return false };
-    coverage.is_thin
-        && coverage.unmet().all(|entry| {
-            matches!(
-                entry.requirement,
-                Requirement::Failover { .. } | Requirement::DueFailovers | Requirement::RoundEvent(_)
-            )
-        })
+/// Whether a requirement is something that the system does in response to the faults.
+fn is_event(requirement: &Requirement) -> bool {
+    matches!(
+        requirement,
+        Requirement::Failover { .. } | Requirement::DueFailovers | Requirement::RoundEvent(_)
+    )
 }
 
 /// Returns the chance that a test which failed as often as `before` passes this many runs in a row, if nothing has changed.
@@ -209,7 +219,7 @@ impl Reruns<'_> {
                 }
             };
             let recurrence = finding.recurrence(&verdict);
-            if recurrence != Recurrence::Passed {
+            if !recurrence.is_absent() {
                 return Ok(on_run(recurrence, Some(run.root().to_owned())));
             }
             self.remove(run, Some(verdict.valid), "the finding did not recur in it")?;

@@ -24,7 +24,10 @@ pub fn verify(catalog: &Catalog, args: &VerifyFixArgs) -> Outcome {
 
     // Only now may there be a second thread: the target may have had to enter a user namespace.
     let interrupted = interrupt::flag("stopping the tests")?;
-    note!("verifying the fix for {} in {}; {}", verifier.finding(), run.root().display(), verifier.program());
+    let options = String::from_iter(args.options.iter().map(|(name, value)| format!(" --{name} {value}")));
+    let change =
+        if options.is_empty() { verifier.program().to_string() } else { format!("the fix is{options}") };
+    note!("verifying the fix for {} in {}; {change}", verifier.finding(), run.root().display());
     let budget = args.budget.unwrap_or(DEFAULT_BUDGET);
     let report = verifier.run(budget, args.jobs.map(usize::from), interrupted, &show)?;
     if args.display.json {
@@ -38,13 +41,14 @@ pub fn verify(catalog: &Catalog, args: &VerifyFixArgs) -> Outcome {
 /// `with the fix, run 3 of 12: passes`
 fn show(Progress { stage, counts, needed, recurrence }: Progress<'_>) {
     let stage = match stage {
-        Stage::Before => "measuring the failure rate, run",
+        Stage::Before => "without the fix, run",
         Stage::After => "with the fix, run",
         Stage::Nearby => "similar test",
     };
     let outcome = match recurrence {
         Recurrence::Recurred => "FAILS".to_owned(),
-        Recurrence::Passed => "passes".to_owned(),
+        Recurrence::Passed | Recurrence::MissedEvents(_) => "passes".to_owned(),
+        Recurrence::Thin(why) => format!("not counted: {}", shorten(why, 200)),
         Recurrence::OtherFinding(checker) => format!("FAILS with a different finding ({checker})"),
         Recurrence::Undecided(why) => format!("undecided: {}", shorten(why, 200)),
     };

@@ -228,6 +228,12 @@ impl TimedFault {
     pub fn end_ms(&self) -> u64 {
         self.at_ms.saturating_add(self.for_ms)
     }
+
+    /// Multiplies the start time and the length of the fault.
+    pub fn stretch(&mut self, factor: u64) {
+        self.at_ms = self.at_ms.saturating_mul(factor);
+        self.for_ms = self.for_ms.saturating_mul(factor);
+    }
 }
 
 impl Schedule {

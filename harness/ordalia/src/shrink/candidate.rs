@@ -89,8 +89,7 @@ impl Candidate {
     pub(super) fn stretched(&self, factor: u64) -> Self {
         let mut test = Self { time_limit_ms: self.time_limit_ms.saturating_mul(factor), ..self.clone() };
         for Traced { timed, .. } in &mut test.faults {
-            timed.at_ms = timed.at_ms.saturating_mul(factor);
-            timed.for_ms = timed.for_ms.saturating_mul(factor);
+            timed.stretch(factor);
         }
         test
     }

@@ -41,6 +41,8 @@ const DIRECTORY: &str = "shrink";
 
 /// The regression test runs this many times, to show that it fails and to measure how often.
 const REGRESSION_RUNS: u64 = 10;
+/// The directory of those runs, under that of the trials. Only a run with another finding, or with no verdict, stays there.
+const REGRESSION_DIRECTORY: &str = "regression";
 
 /// The share of the time in which tests are made smaller. The rest is for the repetitions.
 const MINIMIZING: f64 = 0.7;
@@ -269,7 +271,8 @@ impl<'a> RunShrinker<'a> {
         let mut regression = None;
         if experiment.repeats.failed > 0 && end != ShrinkStopReason::Interrupted {
             // A test that was never run must not be offered, so these runs happen even if the time is over.
-            let reruns = Reruns { deadline: None, ..trials.reruns.clone() };
+            let directory = directory.path().join(REGRESSION_DIRECTORY);
+            let reruns = Reruns { directory, deadline: None, ..trials.reruns.clone() };
             regression = self.check_regression(&RunDirectory::open(&run)?, &reruns, on_progress)?;
         }
         Ok(ShrinkSummary { before, after, trials: trials.count(), end, run, experiment, origins, regression })
@@ -292,17 +295,18 @@ impl<'a> RunShrinker<'a> {
             (0..REGRESSION_RUNS).map(|seed| plan.with_seed(seed)),
             |recurrence, run| {
                 recurrence.count_in(&mut runs);
-                if recurrence == Recurrence::Recurred {
-                    kept.extend(run);
+                if matches!(recurrence, Recurrence::Recurred | Recurrence::Thin(_)) {
+                    kept.extend(run.map(|run| (run, recurrence == Recurrence::Recurred)));
                 }
                 ControlFlow::Continue(())
             },
         )?;
         // The smallest test already shows the finding.
-        for root in kept {
+        for (root, has_failed) in kept {
+            let verdict = if has_failed { Verdict::Invalid } else { Verdict::Unknown };
             reruns.remove(
                 RunDirectory::open(&root)?,
-                Some(Verdict::Invalid),
+                Some(verdict),
                 "it only checked the regression test",
             )?;
         }

@@ -207,11 +207,11 @@ impl<'a> RealTrials<'a> {
         }
         Ok(match self.shrink.finding.recurrence(verdict) {
             Recurrence::Recurred => unreachable!("the verdict does not have the finding"),
-            Recurrence::Passed => Outcome::Passed,
+            Recurrence::Passed | Recurrence::MissedEvents(_) => Outcome::Passed,
             Recurrence::OtherFinding(checker) => {
                 Outcome::Undecided(format!("{checker} reported a different finding, in {}", root.display()))
             }
-            Recurrence::Undecided(why) => Outcome::Undecided(why),
+            Recurrence::Thin(why) | Recurrence::Undecided(why) => Outcome::Undecided(why),
         })
     }
 
@@ -262,6 +262,9 @@ impl Trials for RealTrials<'_> {
     }
 }
 
+/// How much longer than twice its recorded length a fault may wait for its event, in milliseconds.
+const EVENT_MARGIN_MS: u64 = 1_000;
+
 /// Returns a run's schedule with waits replaced by the actual stage start times, so that each fault can be
 /// removed independently and its time compared with a finding's. Rounds have no times, so they keep their waits.
 pub(super) fn as_it_happened(run: &RunDirectory, planned: &Schedule) -> Result<Schedule, Error> {
@@ -283,6 +286,12 @@ pub(super) fn as_it_happened(run: &RunDirectory, planned: &Schedule) -> Result<S
             && let Some(start) = start
         {
             shift_ms = ((start.time / 1_000_000) as i64).saturating_sub_unsigned(timed.at_ms);
+        }
+        // The length of a fault that ends at an event is only a limit, which may be far beyond what the event takes.
+        let heal = records.iter().find(|record| record.fault == timed.id && record.phase == FaultPhase::Heal);
+        if let Some((start, heal)) = start.zip(heal).filter(|_| timed.until.is_some()) {
+            let actual_ms = heal.time.saturating_sub(start.time) / 1_000_000;
+            timed.for_ms = timed.for_ms.min(2 * actual_ms + EVENT_MARGIN_MS);
         }
         timed.at_ms = timed.at_ms.saturating_add_signed(shift_ms).max(previous_ms);
         timed.origin = None;

@@ -13,6 +13,9 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use ordalia_checker::TestVerdict;
+use ordalia_judge::{Coverage, Requirement, stores_plain_values};
+use ordalia_nemesis::FaultKind;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{
     DirectoryLock, RecordError, ReproductionCounts, RunDirectory, ShrinkExperiment, inside, read_json,
@@ -42,8 +45,10 @@ const MEASURED_FAILURES: u16 = 5;
 const MAX_MEASURED_RUNS: u64 = 40;
 /// The fixed program must pass at least this many runs, however reliable the failure was.
 const MIN_RUNS: u64 = 5;
-/// The reruns are given up if this many more are undecided than have passed.
-const MAX_EXCESS_UNDECIDED: u16 = 8;
+/// It must then pass this many similar tests.
+const NEARBY_TESTS: u16 = 12;
+/// The reruns are given up if this many more have tested too little than have passed.
+const MAX_EXCESS_THIN: u16 = 8;
 
 /// The three groups of runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -77,6 +82,8 @@ pub struct Verifier<'a> {
     old_plan: TestPlan,
     /// The same test with the changed options. [Consent to its hazards](RealTest::allow_hazards) applies to all runs.
     pub first: RealTest,
+    /// The requirements that the failing run has not met. A rerun may lack these events too, but no others.
+    unmet: Vec<Requirement>,
     evidence: Evidence,
 }
 
@@ -143,11 +150,14 @@ impl<'a> Verifier<'a> {
             before,
             after: ReproductionCounts::default(),
             nearby: ReproductionCounts::default(),
-            planned_nearby: 0,
+            thin: None,
             failure: None,
             undecided: None,
+            has_moved_data: false,
         };
+        let coverage = Coverage::from_verdict(&read_json(&test.verdict(), "a verdict")?).unwrap_or_default();
         Ok(Self {
+            unmet: coverage.unmet().map(|entry| entry.requirement.clone()).collect(),
             catalog,
             run,
             old_plan,
@@ -198,10 +208,13 @@ impl<'a> Verifier<'a> {
         }
         if self.evidence.has_change() {
             self.rerun_test(&reruns, on_progress)?;
-            if self.evidence.failure.is_none()
+            if !self.evidence.is_settled()
                 && u64::from(self.evidence.after.passed) >= self.evidence.needed_runs()
             {
                 self.run_nearby(&reruns, on_progress)?;
+            }
+            if !self.evidence.is_settled() && self.evidence.nearby.passed >= NEARBY_TESTS {
+                self.check_data_directory(&reruns)?;
             }
         }
 
@@ -222,7 +235,7 @@ impl<'a> Verifier<'a> {
             on_progress(Progress { stage: Stage::Before, counts, needed: None, recurrence: &recurrence });
             // With changed options, these failures are expected.
             if !evidence.has_change() {
-                evidence.note(&recurrence, run, false);
+                evidence.note(&recurrence, run, Stage::Before);
             }
             stop_if(counts.decided() >= MIN_MEASURED_RUNS && counts.failed >= MEASURED_FAILURES)
         })?;
@@ -235,65 +248,98 @@ impl<'a> Verifier<'a> {
 
     /// Runs the test with the fix, until it fails or has passed often enough.
     fn rerun_test(&mut self, reruns: &Reruns<'_>, on_progress: &dyn Fn(Progress<'_>)) -> Result<(), Error> {
-        let evidence = &mut self.evidence;
-        let finding = evidence.finding.clone();
-        let needed = evidence.needed_runs().max(MIN_RUNS);
-        let plan = self.first.given();
+        let needed = self.evidence.needed_runs();
+        let plan = self.first.given().clone();
         // The seed of a deterministic run is the one most likely to fail again.
-        let mut plans = plan.deterministic.then(|| plan.clone()).into_iter().chain(repetitions(plan));
-        let is_hopeless = |evidence: &Evidence| {
-            evidence.failure.is_some()
-                || evidence.after.undecided > evidence.after.passed.saturating_add(MAX_EXCESS_UNDECIDED)
-        };
+        let plans = plan.deterministic.then(|| plan.clone()).into_iter().chain(repetitions(&plan));
+        self.run_until_passed(reruns, Stage::After, plans, needed, on_progress)
+    }
 
-        // Each further batch replaces the undecided runs of the previous one.
-        while u64::from(evidence.after.passed) < needed && !is_hopeless(evidence) && reruns.has_time() {
-            let batch = plans.by_ref().take((needed - u64::from(evidence.after.passed)) as usize);
-            reruns.run_each(&finding, batch, |recurrence, run| {
-                recurrence.count_in(&mut evidence.after);
-                let counts = evidence.after;
-                on_progress(Progress {
-                    stage: Stage::After,
-                    counts,
-                    needed: Some(needed),
-                    recurrence: &recurrence,
-                });
-                evidence.note(&recurrence, run, false);
-                stop_if(is_hopeless(evidence))
-            })?;
+    /// Runs variants of the test, until one fails or enough have passed.
+    fn run_nearby(&mut self, reruns: &Reruns<'_>, on_progress: &dyn Fn(Progress<'_>)) -> Result<(), Error> {
+        // Longer faults may exceed what the target claims to tolerate.
+        let is_possible = |plan: &TestPlan| RealTest::new(self.catalog, plan, Path::new(RESULTS)).is_ok();
+        let plans = nearby::nearby_tests(self.run, self.first.given(), &reruns.directory, is_possible)?;
+        self.run_until_passed(reruns, Stage::Nearby, plans, NEARBY_TESTS.into(), on_progress)
+    }
+
+    /// A power loss cannot discard data outside the data directory, so moving it there would pass for a fix. If the failing run
+    /// had lost values from its files, one more run checks that they are still written to those files.
+    fn check_data_directory(&mut self, reruns: &Reruns<'_>) -> Result<(), Error> {
+        let verdict: TestVerdict = read_json(&self.run.verdict(), "a verdict")?;
+        let suspect = self.evidence.finding.find_in(&verdict).and_then(|finding| finding.suspect.as_deref());
+        if suspect != Some(FaultKind::PowerLoss.name())
+            || !matches!(stores_plain_values(self.run), Ok(Some(true)))
+        {
+            return Ok(());
+        }
+        let plan = TestPlan { capture: true, ..self.first.given().clone() };
+        let Some((run, verdict)) = reruns.run(&plan)? else {
+            self.evidence.undecided = Some("it was interrupted".to_owned());
+            return Ok(());
+        };
+        self.evidence.has_moved_data = stores_plain_values(&run)? == Some(false);
+        let recurrence = self.evidence.finding.recurrence(&verdict);
+        self.evidence.note(&recurrence, Some(run.root().to_owned()), Stage::After);
+        recurrence.count_in(&mut self.evidence.after);
+        if recurrence.is_absent() {
+            reruns.remove(run, Some(verdict.valid), "the finding did not recur in it")?;
         }
         Ok(())
     }
 
-    /// Runs the variants of the test, until one fails.
-    fn run_nearby(&mut self, reruns: &Reruns<'_>, on_progress: &dyn Fn(Progress<'_>)) -> Result<(), Error> {
-        let mut plans = nearby::nearby_tests(self.run, self.first.given(), &reruns.directory)?;
-        // Longer faults may exceed what the target claims to tolerate.
-        plans.retain(|plan| RealTest::new(self.catalog, plan, Path::new(RESULTS)).is_ok());
-
-        let evidence = &mut self.evidence;
+    /// Runs tests with the fix until `needed` have passed. A run that has tested too little is replaced by the next of the
+    /// endless `plans`.
+    fn run_until_passed(
+        &mut self,
+        reruns: &Reruns<'_>,
+        stage: Stage,
+        mut plans: impl Iterator<Item = TestPlan>,
+        needed: u64,
+        on_progress: &dyn Fn(Progress<'_>),
+    ) -> Result<(), Error> {
+        let Self { evidence, unmet, .. } = self;
         let finding = evidence.finding.clone();
-        evidence.planned_nearby = plans.len();
-        let needed = Some(plans.len() as u64);
-        reruns.run_each(&finding, plans.into_iter(), |recurrence, run| {
-            recurrence.count_in(&mut evidence.nearby);
-            on_progress(Progress {
-                stage: Stage::Nearby,
-                counts: evidence.nearby,
-                needed,
-                recurrence: &recurrence,
-            });
-            evidence.note(&recurrence, run, true);
-            stop_if(evidence.failure.is_some())
-        })
+        let mut counts = ReproductionCounts::default();
+        let must_stop = |evidence: &Evidence, counts: ReproductionCounts| {
+            evidence.is_settled() || counts.undecided > counts.passed.saturating_add(MAX_EXCESS_THIN)
+        };
+        while u64::from(counts.passed) < needed && !must_stop(evidence, counts) && reruns.has_time() {
+            let batch = plans.by_ref().take((needed - u64::from(counts.passed)) as usize);
+            reruns.run_each(&finding, batch, |recurrence, run| {
+                let recurrence = demand_events(recurrence, unmet);
+                recurrence.count_in(&mut counts);
+                on_progress(Progress { stage, counts, needed: Some(needed), recurrence: &recurrence });
+                evidence.note(&recurrence, run, stage);
+                stop_if(must_stop(evidence, counts))
+            })?;
+        }
+        *(if stage == Stage::Nearby { &mut evidence.nearby } else { &mut evidence.after }) = counts;
+        Ok(())
+    }
+}
+
+/// A fix that merely prevents the failover must not pass. So a run counts only if it lacks no events but those in `unmet`.
+fn demand_events(recurrence: Recurrence, unmet: &[Requirement]) -> Recurrence {
+    let Recurrence::MissedEvents(missed) = &recurrence else { return recurrence };
+    match missed.iter().find(|event| !unmet.contains(event)) {
+        Some(event) => Recurrence::Thin(format!("unlike the failing run, it did not test {event}")),
+        None => recurrence,
     }
 }
 
 impl Evidence {
-    /// Remembers the first failing run, and the reason for an undecided one.
-    fn note(&mut self, recurrence: &Recurrence, run: Option<PathBuf>, is_nearby: bool) {
+    /// Whether no further run can make the conclusion "fixed".
+    fn is_settled(&self) -> bool {
+        self.failure.is_some() || self.undecided.is_some()
+    }
+
+    /// Remembers the first failing run, and why a run did not count.
+    fn note(&mut self, recurrence: &Recurrence, run: Option<PathBuf>, stage: Stage) {
+        let is_nearby = stage == Stage::Nearby;
         let other_checker = match recurrence {
-            Recurrence::Passed => return,
+            Recurrence::Passed | Recurrence::MissedEvents(_) => return,
+            Recurrence::Thin(why) => return self.thin = Some(why.clone()),
             Recurrence::Undecided(why) => return self.undecided = Some(why.clone()),
             Recurrence::Recurred => None,
             Recurrence::OtherFinding(checker) => Some(checker.clone()),
@@ -318,4 +364,17 @@ fn repetitions(plan: &TestPlan) -> impl Iterator<Item = TestPlan> {
 
 fn stop_if(is_done: bool) -> ControlFlow<()> {
     if is_done { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_run_without_a_failover_passes_only_if_the_failing_run_had_none() {
+        let passes = |unmet| {
+            demand_events(Recurrence::MissedEvents(vec![Requirement::DueFailovers]), unmet).is_absent()
+        };
+        assert_eq!([passes(&[Requirement::DueFailovers]), passes(&[])], [true, false]);
+    }
 }

@@ -15,30 +15,32 @@ use crate::run::{fault_list, info_of};
 const FACTORS: [u64; 3] = [2, 4, 8];
 /// A test is not stretched beyond this length, unless it is merely doubled.
 const MAX_STRETCHED_TIME: Duration = Duration::from_secs(60);
-/// The number of tests in all.
-const TESTS: u64 = 12;
 
-/// Returns the variants of `test`, which replays a failing run: the same faults for longer, and new schedules with the kinds of
-/// fault of `original`. The stretched schedules are written to `directory`.
-pub(super) fn nearby_tests(
+/// Returns endless variants of `test`, which replays a failing run: the same faults for longer, and then new schedules with the
+/// kinds of fault of `original`. The stretched schedules are written to `directory`, and used if such a test `is_possible`.
+pub(super) fn nearby_tests<P: Fn(&TestPlan) -> bool>(
     original: &RunDirectory,
     test: &TestPlan,
     directory: &Path,
-) -> Result<Vec<TestPlan>, Error> {
-    let mut tests = Vec::new();
+    is_possible: P,
+) -> Result<impl Iterator<Item = TestPlan> + use<P>, Error> {
+    let mut stretched = Vec::new();
     for factor in FACTORS {
         if factor == FACTORS[0] || test.time_limit().saturating_mul(factor as u32) <= MAX_STRETCHED_TIME {
             let plan = stretched_plan(test, factor, directory)?;
-            tests.extend([plan.clone(), plan]);
+            stretched.extend([plan.clone(), plan]);
         }
     }
+    stretched.retain(&is_possible);
 
     let faults = Some(fault_names(original)?);
     let regenerated = TestPlan { schedule: None, faults, time_limit: None, randomize: true, ..test.clone() };
-    tests.resize(TESTS as usize, regenerated);
+    // The faults of a script may be impossible to generate. Other seeds then still vary the operations.
+    let varied = if is_possible(&regenerated) { regenerated } else { test.clone() };
 
     let seed = test.seeds.get(0).unwrap_or_default();
-    Ok((1..).zip(tests).map(|(number, plan)| plan.with_seed(seed.wrapping_add(number))).collect())
+    let tests = stretched.into_iter().chain(std::iter::repeat(varied));
+    Ok((1..).zip(tests).map(move |(number, plan)| plan.with_seed(seed.wrapping_add(number))))
 }
 
 fn stretched_plan(test: &TestPlan, factor: u64, directory: &Path) -> Result<TestPlan, Error> {
@@ -56,8 +58,7 @@ fn stretched_plan(test: &TestPlan, factor: u64, directory: &Path) -> Result<Test
 /// Multiplies the times of the faults, and the latency that they add.
 fn stretch(schedule: &mut Schedule, factor: u64) {
     for timed in &mut schedule.faults {
-        timed.at_ms = timed.at_ms.saturating_mul(factor);
-        timed.for_ms = timed.for_ms.saturating_mul(factor);
+        timed.stretch(factor);
         // The latency of rounds is only their background, and more of it would prevent their events.
         if let (Fault::Delay(delay), None) = (&mut timed.fault, timed.round) {
             delay.delay_ms = delay.delay_ms.saturating_mul(factor);

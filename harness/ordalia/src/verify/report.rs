@@ -10,7 +10,7 @@ use ordalia_store::metrics::Proportion;
 use ordalia_store::record::ReproductionCounts;
 use serde::Serialize;
 
-use super::ProgramChange;
+use super::{MIN_RUNS, NEARBY_TESTS, ProgramChange};
 use crate::rerun::{FindingKind, chance_of_passing, needed_runs};
 
 /// Whether a fix works.
@@ -59,12 +59,14 @@ pub(super) struct Evidence {
     pub after: ReproductionCounts,
     /// The variants of the test after the fix.
     pub nearby: ReproductionCounts,
-    /// The number of variants that were planned.
-    pub planned_nearby: usize,
     /// The first rerun with a violation.
     pub failure: Option<Failure>,
-    /// Why the latest undecided rerun was undecided.
+    /// Why the latest rerun that tested too little was replaced by another.
+    pub thin: Option<String>,
+    /// Why a rerun with the fix has no verdict. It may hide a violation, so no other run can replace it.
     pub undecided: Option<String>,
+    /// Whether a power loss has caused the finding, and the values have disappeared from the files that it affects.
+    pub has_moved_data: bool,
 }
 
 impl Evidence {
@@ -84,31 +86,42 @@ impl Evidence {
 
     /// The number of reruns that the fixed program must pass.
     pub(super) fn needed_runs(&self) -> u64 {
-        needed_runs(self.rate_before())
+        needed_runs(self.rate_before()).max(MIN_RUNS)
     }
 
     /// Returns why the evidence does not show a fix, although no run has failed.
     fn shortcoming(&self) -> Option<String> {
         if !self.has_change() {
             return Some(format!(
-                "the finding did not recur in {}, but nothing has changed that Ordalia can see; the bug is probably just rare",
+                "the finding did not recur in {}, but nothing has changed that Ordalia can see; either the bug is rare, or the \
+                 fix is in a library or a variable that the target file does not name",
                 many(self.before.passed, "run")
             ));
         }
+        if let Some(why) = &self.undecided {
+            return Some(format!("a run has no verdict, and may hide a violation: {}", shorten(why, 300)));
+        }
+        if self.has_moved_data {
+            return Some(
+                "the written values no longer appear in the data directory, so a power loss cannot show whether they are synced; \
+                 if they are just encoded differently, use `ordalia search`"
+                    .to_owned(),
+            );
+        }
         let passed = u64::from(self.after.passed);
         let lacking = if passed < self.needed_runs() {
-            format!(
-                "the test passed {passed} of the {} runs that its failure rate requires",
-                self.needed_runs()
-            )
-        } else if usize::from(self.nearby.passed) * 2 < self.planned_nearby.max(1) {
-            format!("only {} of {} similar tests passed", self.nearby.passed, self.planned_nearby)
+            format!("the test must pass {} runs, and has passed {passed} so far", self.needed_runs())
+        } else if self.nearby.passed < NEARBY_TESTS {
+            format!("{NEARBY_TESTS} similar tests must pass, and {} have so far", self.nearby.passed)
         } else {
             return None;
         };
-        Some(match &self.undecided {
-            Some(why) => format!("{lacking}; some runs had no verdict: {}", shorten(why, 300)),
-            None => format!("{lacking}; use a longer --budget"),
+        Some(match &self.thin {
+            Some(why) => format!(
+                "no run has failed, but {lacking}; some runs tested too little: {}",
+                shorten(why, 300)
+            ),
+            None => format!("no run has failed, but {lacking}; use a longer --budget"),
         })
     }
 
@@ -233,9 +246,10 @@ mod tests {
             before: counts(5, 5),
             after: counts(0, 12),
             nearby: counts(0, 12),
-            planned_nearby: 12,
+            thin: None,
             failure: None,
             undecided: None,
+            has_moved_data: false,
         }
     }
 
@@ -264,7 +278,13 @@ mod tests {
 
     #[test]
     fn a_fix_is_not_shown_without_the_similar_tests() {
-        let evidence = Evidence { nearby: counts(0, 5), ..fixed() };
+        let evidence = Evidence { nearby: counts(0, 11), ..fixed() };
+        assert_eq!(evidence.conclude().conclusion, Conclusion::Inconclusive);
+    }
+
+    #[test]
+    fn a_run_without_a_verdict_is_not_cancelled_by_the_passes() {
+        let evidence = Evidence { undecided: Some("the checker ran out of time".to_owned()), ..fixed() };
         assert_eq!(evidence.conclude().conclusion, Conclusion::Inconclusive);
     }
 

@@ -42,7 +42,7 @@ impl Replay<'_> {
         while let Some(finding) = &finding
             && test.settings().plan.deterministic
             && !is_exact
-            && finding.recurrence(&verdict) == Recurrence::Passed
+            && finding.recurrence(&verdict).is_absent()
             && attempts <= MAX_RETRIES
             && begun.elapsed() < RETRY_TIME
             && !*self.interrupted.borrow()

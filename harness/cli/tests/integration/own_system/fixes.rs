@@ -15,6 +15,8 @@ fn roster() -> TempDir {
     let files = [
         ("roster.py", include_str!("roster.py")),
         ("roster.toml", include_str!("roster.toml")),
+        ("unsynced.py", include_str!("unsynced.py")),
+        ("unsynced.toml", include_str!("unsynced.toml")),
         ("pause.toml", "[[step]]\nafter = \"500ms\"\nfault = \"pause\"\nfor = \"800ms\"\n"),
     ];
     for (name, text) in files {
@@ -41,6 +43,27 @@ fn a_power_loss_names_the_file_that_vanished_and_the_missing_sync() {
         text,
     );
     assert!(said.contains("provisional finding"), "{said}");
+    assert!(said.contains("discarded it with the unsynced directory entry of roster.log on n1"), "{said}");
+}
+
+#[needs("python3")]
+#[second_tier]
+#[test]
+fn a_capture_on_request_has_the_clients_traffic_even_if_the_run_passes() {
+    let directory = roster();
+    expect_in(directory.path(), "run roster.toml --faults none -t 1s --capture", 0, "VALID");
+    let packets = fs::read(latest(&directory.path().join("results")).join("report/traffic.pcapng")).unwrap();
+    assert!(String::from_utf8_lossy(&packets).contains("GET / HTTP/1.1"));
+}
+
+#[needs("python3")]
+#[second_tier]
+#[test]
+fn a_run_that_passes_keeps_no_capture() {
+    let directory = roster();
+    expect_in(directory.path(), "run roster.toml --faults none -t 1s", 0, "VALID");
+    let files = fs::read_dir(latest(&directory.path().join("results"))).unwrap();
+    assert!(!files.flatten().any(|file| file.file_name().to_string_lossy().starts_with("capture")));
 }
 
 #[needs("python3")]
@@ -112,6 +135,15 @@ fn a_longer_timeout_is_only_a_partial_fix() {
     let directory = roster();
     failing_run(directory.path(), "roster.toml --mode brief-session --schedule pause.toml -t 2s");
     expect_in(directory.path(), "verify --mode long-session", 1, "the fix is only partial");
+}
+
+#[needs("python3")]
+#[nightly]
+#[test]
+fn moving_the_data_out_of_the_reach_of_a_power_loss_is_no_fix() {
+    let directory = roster();
+    failing_run(directory.path(), "unsynced.toml --faults power-loss -t 2s");
+    expect_in(directory.path(), "verify --file ../moved.log", 2, "no longer appear in the data directory");
 }
 
 #[needs("python3")]
