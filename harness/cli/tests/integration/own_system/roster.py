@@ -1,5 +1,6 @@
 """A grow-only set on one node. Usage: roster.py HOST PORT DIRECTORY MODE"""
 
+import itertools
 import json
 import os
 import sys
@@ -12,6 +13,7 @@ FILE = os.path.join(directory, "roster.log")
 # These modes take a pause of so many seconds for a lost session, and start over.
 SESSION_SECONDS = {"brief-session": 0.3, "long-session": 2.5}
 lock = threading.Lock()
+additions = itertools.count()
 
 
 def watch_session(limit):
@@ -26,7 +28,7 @@ def watch_session(limit):
 class Handler(BaseHTTPRequestHandler):
     def do_POST(self):
         element = int(self.path[1:])
-        if mode != "drops" or element >= 3:
+        if mode != "drops" or next(additions) >= 3:
             # The file is synced, but its directory is not.
             with lock, open(FILE, "a") as log:
                 print(element, file=log, flush=True)
