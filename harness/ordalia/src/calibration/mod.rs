@@ -253,7 +253,8 @@ impl RealTest {
             return Err(anyhow::anyhow!("the calibration was interrupted").into());
         }
 
-        let Measured { mut timing, problem, missed_failover, lacks_failover } = timing::read(&run)?;
+        let Measured { mut timing, problem, missed_failover, partial_outage, lacks_failover } =
+            timing::read(&run)?;
         if timing.failover_time.is_some() {
             timing.preload = plan.preload;
             if goal != Goal::Failover {
@@ -271,6 +272,9 @@ impl RealTest {
         }
         if let Some(missed) = missed_failover.filter(|_| verdict.valid != Verdict::Invalid) {
             observer.note(&(missed + &logs(&run, nodes)));
+        }
+        if let Some(outage) = partial_outage {
+            observer.note(&outage);
         }
         let problem = problem.map(|problem| problem.describe(self.recovery_limit()) + &logs(&run, nodes));
 

@@ -18,6 +18,8 @@ use crate::run::info_of;
 use crate::{Catalog, Error};
 
 const NANOS_PER_MS: u64 = 1_000_000;
+/// A failover of this length makes the tests noticeably longer.
+const LONG_FAILOVER_NS: u64 = 5_000 * NANOS_PER_MS;
 /// The load counts as sustained if the system serves this share of it. Then the limit of the system is not known.
 const SUSTAINED_SHARE: f64 = 0.8;
 
@@ -29,7 +31,9 @@ pub(super) struct Measured {
     pub problem: Option<Problem>,
     /// Describes the fault during which no other node took over, if there was one.
     pub missed_failover: Option<String>,
-    /// True if there was such a fault, and no other fault caused a failover either.
+    /// Explains a long failover during which the system was partly available, if there was one.
+    pub partial_outage: Option<String>,
+    /// True if no node took over during a fault, and no other fault caused a failover either.
     pub lacks_failover: bool,
 }
 
@@ -143,8 +147,11 @@ fn from_faults(
             if heal.evidence[HealTrigger::FIRED] != true {
                 measured.missed_failover = Some(describe_missed_failover(&start.label, length_ns));
             } else if until.trigger == TimedFault::SERVED {
-                failover_ns =
-                    failover_ns.max(interruption_ns(history, start, heal.time, info).or(Some(length_ns)));
+                let outage_ns = interruption_ns(history, start, heal.time, info).unwrap_or(length_ns);
+                if failover_ns < Some(outage_ns) {
+                    failover_ns = Some(outage_ns);
+                    measured.partial_outage = describe_partial_outage(history, start, outage_ns);
+                }
             } else {
                 failover_ns = failover_ns.max(Some(length_ns));
             }
@@ -204,6 +211,28 @@ fn describe_missed_failover(label: &str, length_ns: u64) -> String {
          = \"none\".",
         duration(length_ns)
     )
+}
+
+/// A failover lasts until all requests are served again, which is surprising if most of them were served all along.
+fn describe_partial_outage(
+    history: &dyn OperationSource,
+    start: &FaultRecord,
+    outage_ns: u64,
+) -> Option<String> {
+    let middle = start.time + outage_ns / 4..start.time + outage_ns / 4 * 3;
+    let mut has_write = false;
+    history.each_of_clients(&mut |operation| {
+        let is_write = operation.outcome == Outcome::Ok && !only_reads(&operation.f, &operation.input);
+        has_write |= is_write && operation.completed_ns.is_some_and(|time_ns| middle.contains(&time_ns));
+    });
+    (has_write && outage_ns >= LONG_FAILOVER_NS).then(|| {
+        format!(
+            "during the fault \"{}\", some requests kept failing for {} while other writes succeeded. That counts as the \
+             failover time. If those requests only wait for a lock or a lease to expire, set failover-time in [defaults].",
+            start.label,
+            duration(outage_ns)
+        )
+    })
 }
 
 /// The names of the nodes that a fault has taken away.
