@@ -248,8 +248,8 @@ mod tests {
 
     #[test]
     fn a_rarer_failure_needs_more_runs() {
-        let needed =
-            [(10, 10), (5, 10), (1, 1)].map(|(failed, runs)| needed_runs(Proportion::new(failed, runs)));
-        assert_eq!(needed, [3, 12, 99]);
+        let needed = [(10, 10), (5, 10), (5, 50), (1, 1), (1, 10)]
+            .map(|(failed, runs)| needed_runs(Proportion::new(failed, runs)));
+        assert_eq!(needed, [3, 12, 73, 99, 990]);
     }
 }

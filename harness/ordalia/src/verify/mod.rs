@@ -18,8 +18,8 @@ use ordalia_judge::{Coverage, Requirement, stores_plain_values};
 use ordalia_nemesis::FaultKind;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{
-    DirectoryLock, RecordError, ReproductionCounts, RunDirectory, ShrinkExperiment, inside, read_json,
-    write_json,
+    ConfinedPath, DirectoryLock, RecordError, ReproductionCounts, RunDirectory, ShrinkExperiment, inside,
+    read_json, write_json,
 };
 pub use program::ProgramChange;
 pub(crate) use program::record_program;
@@ -33,16 +33,15 @@ use crate::{Catalog, Error};
 
 /// The directory of the reruns, under the run directory.
 const DIRECTORY: &str = "verify";
-/// The file of the failure rate before the fix, in that directory.
-const RATE_FILE: &str = "before.json";
 
 /// The time after which no further test begins, unless the user sets another.
 pub const DEFAULT_BUDGET: Duration = Duration::from_secs(600);
 
-/// A failure rate is measured with at least this many runs. It continues until so many have failed, or up to the maximum.
+/// A failure rate is measured until this many runs were made and so many have failed, or for up to the maximum of further runs.
+/// Each failure pays off: 1 in 10 requires 990 passes, but 5 in 50 only 73.
 const MIN_MEASURED_RUNS: u32 = 10;
 const MEASURED_FAILURES: u16 = 5;
-const MAX_MEASURED_RUNS: u64 = 40;
+const MAX_MEASURED_RUNS: usize = 80;
 /// The fixed program must pass at least this many runs, however reliable the failure was.
 const MIN_RUNS: u64 = 5;
 /// It must then pass this many similar tests.
@@ -80,6 +79,8 @@ pub struct Verifier<'a> {
     run: &'a RunDirectory,
     /// The failing test with the options of the run.
     old_plan: TestPlan,
+    /// Where its failure rate is remembered.
+    rate_file: ConfinedPath,
     /// The same test with the changed options. [Consent to its hazards](RealTest::allow_hazards) applies to all runs.
     pub first: RealTest,
     /// The requirements that the failing run has not met. A rerun may lack these events too, but no others.
@@ -88,7 +89,7 @@ pub struct Verifier<'a> {
 }
 
 /// Returns the run whose test is repeated, and its failure rate as far as `shrink` has measured it. That is the shrunk test if
-/// there is one, because it is quicker and fails more reliably.
+/// there is one, because it is quicker.
 ///
 /// # Errors
 /// Fails if the run is corrupt. A run without a violation, or a simulated one, is a usage error.
@@ -136,8 +137,12 @@ impl<'a> Verifier<'a> {
         let (test, mut before) = failing_test(run)?;
         // Each run has its final phase, in which a checker may find what the original has found earlier.
         let old_plan = TestPlan { fail_fast: false, ..replay_plan(test.root())? };
-        if before.failed == 0 {
-            before = read_json(&run.file(DIRECTORY).join(RATE_FILE), "a failure rate").unwrap_or(before);
+        // An earlier call has added its own runs to those of `shrink`.
+        let test_name = test.root().file_name().unwrap_or_default().to_string_lossy();
+        let rate_file = run.file(DIRECTORY).join(format!("before-{test_name}.json"));
+        let stored: ReproductionCounts = read_json(&rate_file, "a failure rate").unwrap_or_default();
+        if stored.decided() > before.decided() {
+            before = stored;
         }
 
         options.retain(|name, value| old_plan.options.get(name) != Some(value));
@@ -161,6 +166,7 @@ impl<'a> Verifier<'a> {
             catalog,
             run,
             old_plan,
+            rate_file,
             first: RealTest::new(catalog, &plan, Path::new(RESULTS))?,
             evidence,
         })
@@ -201,10 +207,10 @@ impl<'a> Verifier<'a> {
         };
 
         // The old behaviour can be measured only while the old program is still there.
-        let needs_rate = self.evidence.before.failed == 0 || !self.evidence.has_change();
+        let needs_rate = !is_measured(self.evidence.before) || !self.evidence.has_change();
         if self.evidence.program == ProgramChange::Unchanged && needs_rate {
             self.measure_rate(&reruns, on_progress)?;
-            write_json(&directory.join(RATE_FILE), &self.evidence.before)?;
+            write_json(&self.rate_file, &self.evidence.before)?;
         }
         if self.evidence.has_change() {
             self.rerun_test(&reruns, on_progress)?;
@@ -228,22 +234,24 @@ impl<'a> Verifier<'a> {
     fn measure_rate(&mut self, reruns: &Reruns<'_>, on_progress: &dyn Fn(Progress<'_>)) -> Result<(), Error> {
         let evidence = &mut self.evidence;
         let finding = evidence.finding.clone();
-        let plans = repetitions(&self.old_plan).take(MAX_MEASURED_RUNS as usize);
-        let mut counts = ReproductionCounts::default();
+        // A deterministic test must not repeat the seeds that were counted already.
+        let earlier = evidence.before.decided() as usize + usize::from(evidence.before.undecided);
+        let plans = repetitions(&self.old_plan).skip(earlier).take(MAX_MEASURED_RUNS);
         reruns.run_each(&finding, plans, |recurrence, run| {
-            recurrence.count_in(&mut counts);
-            on_progress(Progress { stage: Stage::Before, counts, needed: None, recurrence: &recurrence });
+            recurrence.count_in(&mut evidence.before);
+            on_progress(Progress {
+                stage: Stage::Before,
+                counts: evidence.before,
+                needed: None,
+                recurrence: &recurrence,
+            });
             // With changed options, these failures are expected.
-            if !evidence.has_change() {
-                evidence.note(&recurrence, run, Stage::Before);
+            if evidence.has_change() {
+                return stop_if(is_measured(evidence.before));
             }
-            stop_if(counts.decided() >= MIN_MEASURED_RUNS && counts.failed >= MEASURED_FAILURES)
-        })?;
-        // A deterministic test has repeated the same seeds, so the runs of earlier calls are not added.
-        if counts.decided() >= evidence.before.decided().min(MIN_MEASURED_RUNS) {
-            evidence.before = counts;
-        }
-        Ok(())
+            evidence.note(&recurrence, run, Stage::Before);
+            stop_if(is_measured(evidence.before) && evidence.failure.is_some())
+        })
     }
 
     /// Runs the test with the fix, until it fails or has passed often enough.
@@ -317,6 +325,11 @@ impl<'a> Verifier<'a> {
         *(if stage == Stage::Nearby { &mut evidence.nearby } else { &mut evidence.after }) = counts;
         Ok(())
     }
+}
+
+/// Whether further runs without the fix would take longer than the reruns that they save.
+fn is_measured(before: ReproductionCounts) -> bool {
+    before.decided() >= MIN_MEASURED_RUNS && before.failed >= MEASURED_FAILURES
 }
 
 /// A fix that merely prevents the failover must not pass. So a run counts only if it lacks no events but those in `unmet`.

@@ -10,7 +10,7 @@ use ordalia_store::metrics::Proportion;
 use ordalia_store::record::ReproductionCounts;
 use serde::Serialize;
 
-use super::{MIN_RUNS, NEARBY_TESTS, ProgramChange};
+use super::{MIN_RUNS, NEARBY_TESTS, ProgramChange, is_measured};
 use crate::rerun::{FindingKind, chance_of_passing, needed_runs};
 
 /// Whether a fix works.
@@ -92,11 +92,8 @@ impl Evidence {
     /// Returns why the evidence does not show a fix, although no run has failed.
     fn shortcoming(&self) -> Option<String> {
         if !self.has_change() {
-            return Some(format!(
-                "the finding did not recur in {}, but nothing has changed that Ordalia can see; either the bug is rare, or the \
-                 fix is in a library or a variable that the target file does not name",
-                many(self.before.passed, "run")
-            ));
+            return Some("the finding did not recur, but nothing has changed that Ordalia can see; either the bug is rare, or the \
+                 fix is in a library or a variable that the target file does not name".to_owned());
         }
         if let Some(why) = &self.undecided {
             return Some(format!("a run has no verdict, and may hide a violation: {}", shorten(why, 300)));
@@ -120,6 +117,10 @@ impl Evidence {
             Some(why) => format!(
                 "no run has failed, but {lacking}; some runs tested too little: {}",
                 shorten(why, 300)
+            ),
+            None if passed < self.needed_runs() && !is_measured(self.before) => format!(
+                "no run has failed, but {lacking}; fewer may suffice if you first verify without the fix, which measures the \
+                 failure rate more precisely"
             ),
             None => format!("no run has failed, but {lacking}; use a longer --budget"),
         })
