@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use ordalia_history::verdict::{Finding, OperationSource, is_read_step};
+use ordalia_history::verdict::{Finding, LinearizabilityFailure, OperationSource, is_read_step};
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_node::NodeId;
 use ordalia_store::record::RunInfo;
@@ -19,7 +19,7 @@ pub struct FollowedWrite {
     pub write: Operation,
     /// The value, as the history has it.
     pub value: Value,
-    /// Whether the finding is that the value was missed. Otherwise the wrong operation has returned it.
+    /// Whether the finding is that the value was missed. Otherwise the wrong operation has written or returned it.
     pub is_missed: bool,
     /// The last read that returned the value before the wrong operation began.
     pub last_read: Option<Operation>,
@@ -77,7 +77,8 @@ impl FollowedWrite {
             controls: controls.filter(|(needle, _)| needle.is_distinctive()).collect(),
             needle: needle(datum.value)?,
             value: datum.value.clone(),
-            is_missed: wrong.is_none_or(|wrong| !returns(wrong, datum)),
+            is_missed: wrong
+                .is_none_or(|wrong| wrong.invoke_index != write.invoke_index && !returns(wrong, datum)),
             write,
             last_read,
         })
@@ -120,6 +121,15 @@ pub(super) fn sample_values(history: &dyn OperationSource, info: &RunInfo) -> Ve
 /// Returns the value to follow, with its write if that is cited. That is the expected value, or else the one of the latest
 /// operation before the wrong one, whose effect is missing or should not be there.
 fn choose<'a>(finding: &'a Finding, cited: &[&'a Operation]) -> Option<(Option<&'a Operation>, Datum<'a>)> {
+    // A request that was applied twice is itself the wrong operation, if it was rejected the second time.
+    let is_wrong = |operation: &&&Operation| Some(operation.invoke_index) == finding.facts.wrong;
+    if let Some(wrong) =
+        cited.iter().find(is_wrong).filter(|_| finding.kind == LinearizabilityFailure::DUPLICATED_WRITE)
+        && let Some(datum) = written(wrong).last()
+    {
+        return Some((Some(wrong), *datum));
+    }
+
     let is_expected = |datum: &Datum<'_>| {
         finding.facts.expected.contains(datum.value)
             && finding.facts.key.as_ref().is_none_or(|key| datum.key == Some(key))
@@ -134,7 +144,7 @@ fn choose<'a>(finding: &'a Finding, cited: &[&'a Operation]) -> Option<(Option<&
         return choose_in_transactions(finding, cited).map(|(write, datum)| (Some(write), datum));
     }
 
-    let others = cited.iter().filter(|operation| Some(operation.invoke_index) != finding.facts.wrong);
+    let others = cited.iter().filter(|operation| !is_wrong(operation));
     let operation = others.max_by_key(|operation| operation.invoke_index).or(cited.first())?;
     if let Some(datum) = written(operation).last() {
         return Some((Some(operation), *datum));

@@ -228,3 +228,12 @@ fn of_a_transaction_the_value_that_was_missed_is_followed() {
 fn a_node_that_only_syncs_has_not_used_its_files() {
     assert_eq!(Scene::default().file(101, 1, SYNC).trail().files, Visibility::Unused);
 }
+
+#[test]
+fn a_rejected_request_that_was_applied_is_followed_itself() {
+    let read =
+        Operation { outcome: Outcome::Fail, ..operation("cas", "n2", 900, json!([7_000_017, 7_000_018])) };
+    let subject =
+        Scene { kind: LinearizabilityFailure::DUPLICATED_WRITE, read, ..Scene::default() }.trail().subject;
+    assert_eq!((subject.value, subject.is_missed), (json!(7_000_018), false));
+}

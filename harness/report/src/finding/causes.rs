@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use ordalia_history::verdict::Finding;
 use ordalia_history::{FaultEffect, FaultPhase, FaultWindow, Operation};
 use ordalia_judge::{FaultEvidence, PowerLoss, Suspect, SuspectFaults, TrailEvent};
 use ordalia_nemesis::{ClusterContext, CrashPointHit, Injection, PlayedRound};
@@ -214,6 +215,9 @@ impl<'a> Explanation<'a> {
 
     /// The sentence for a finding that no fault can have caused.
     fn no_cause(&self) -> String {
+        if self.finding.kind == Finding::FIRST_START {
+            return "That crash alone. It came before the load and its faults.".to_owned();
+        }
         let earlier = self.earlier_faults();
         if let Some((last, healed_ns)) =
             earlier.iter().filter_map(|fault| Some((fault, fault.end_ns?))).max_by_key(|(_, ns)| *ns)

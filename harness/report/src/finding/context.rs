@@ -27,6 +27,24 @@ impl Explanation<'_> {
             .collect()
     }
 
+    /// Each new leader, with the time of the sample that first showed it.
+    pub(super) fn leader_changes(&self) -> Vec<(u64, NodeId)> {
+        let mut view = ClusterView::default();
+        let mut changes = Vec::<(u64, NodeId)>::new();
+        for sample in &self.loaded.status {
+            if self.loaded.info.as_ref().is_none_or(|info| info.elects_main_leader(sample.node)) {
+                view.update(sample.node, sample.status.clone());
+            }
+            let previous = changes.last().map(|(_, node)| *node);
+            changes.extend(
+                view.leader()
+                    .filter(|(node, _)| Some(*node) != previous)
+                    .map(|(node, _)| (sample.time, node)),
+            );
+        }
+        changes
+    }
+
     pub(super) fn leader_at(&self, ns: u64) -> Option<Leader> {
         let mut view = ClusterView::default();
         for (node, status) in self.statuses_at(ns) {

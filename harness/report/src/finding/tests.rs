@@ -130,6 +130,17 @@ fn a_stale_read_has_three_operations_and_only_the_fault_between_them_as_context(
 }
 
 #[test]
+fn a_failed_first_start_names_no_fault_of_the_load() {
+    let mut loaded = violations("k", ["lost", "kept"]).remove(2);
+    for judgement in loaded.verdict.as_mut().unwrap().checkers.values_mut() {
+        for finding in &mut judgement.findings {
+            finding.kind = Finding::FIRST_START.to_owned();
+        }
+    }
+    assert!(!Explanation::new(&loaded).unwrap().cause().contains("kill"));
+}
+
+#[test]
 fn a_kill_before_a_lost_write_is_not_named() {
     let loaded = &violations("k", ["lost", "kept"])[2];
     let cause = Explanation::new(loaded).unwrap().cause();

@@ -1,4 +1,6 @@
-//! Previews the captured messages from the time of a finding's write.
+//! Previews the captured messages from the time of a finding's write, and from just before the finding.
+
+use std::collections::BTreeSet;
 
 use maud::{Markup, html};
 use ordalia_history::verdict::text::payload;
@@ -8,9 +10,9 @@ use ordalia_store::record::{Captured, Transfer};
 use super::Explanation;
 use crate::{format, pcapng};
 
-/// The number of messages shown before the first one of interest, and in all.
+/// The number of messages shown before the write, and for each of the two times.
 const LEAD: usize = 10;
-const MAX_MESSAGES: usize = 300;
+const MAX_MESSAGES: usize = 200;
 /// The messages end this long after the damage.
 const AFTERMATH_NS: u64 = 500_000_000;
 const PREVIEW_CHARACTERS: usize = 200;
@@ -21,24 +23,21 @@ impl Explanation<'_> {
         let Some(capture) = self.loaded.capture.as_ref() else { return html! {} };
         let time_ns = |transfer: &Transfer| capture.since_load(transfer.time_ns());
         let transfers = Vec::from_iter(capture.traffic.iter());
-        let (first, end_ns) = match self.damage() {
-            Some((start_ns, end_ns)) => {
-                let write = transfers.iter().take_while(|transfer| time_ns(transfer) < start_ns).count();
-                (write.saturating_sub(LEAD), end_ns.saturating_add(AFTERMATH_NS))
-            }
-            None => {
-                let finding =
-                    transfers.iter().take_while(|transfer| time_ns(transfer) <= self.end_ns).count();
-                (finding.saturating_sub(MAX_MESSAGES), self.end_ns)
-            }
-        };
-        let shown =
-            transfers[first..].iter().take_while(|transfer| time_ns(transfer) <= end_ns).take(MAX_MESSAGES);
+        let count_until = |ns: u64| transfers.iter().take_while(|transfer| time_ns(transfer) <= ns).count();
+        let end = count_until(self.end_ns);
+        let of_finding = end.saturating_sub(MAX_MESSAGES)..end;
+        let of_write = self.damage().map_or(0..0, |(start_ns, end_ns)| {
+            let first = count_until(start_ns).saturating_sub(LEAD);
+            first..count_until(end_ns.saturating_add(AFTERMATH_NS)).min(first + MAX_MESSAGES)
+        });
+        let shown = BTreeSet::from_iter(of_write.chain(of_finding));
         let needle = self.trail().map(|trail| &trail.subject.needle).filter(|needle| needle.is_distinctive());
         html! {
             @if !transfers.is_empty() {
                 h3 { "Messages at the time" }
-                pre.traffic { @for transfer in shown {
+                pre.traffic { @for &position in &shown {
+                    @let transfer = transfers[position];
+                    @if shown.first() != Some(&position) && !shown.contains(&(position - 1)) { "…\n" }
                     @let line = line(transfer, time_ns(transfer));
                     @if needle.is_some_and(|needle| needle.find(&transfer.payload).is_some()) { mark { (line) } } @else { (line) }
                     "\n"

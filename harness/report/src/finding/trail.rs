@@ -16,7 +16,6 @@ use crate::logs::Logs;
 /// The most lines of each kind. Steps that lose the value are always shown.
 const MAX_COPIES: usize = 8;
 const MAX_FAULTS: usize = 4;
-const MAX_LEADERS: usize = 2;
 const MAX_LOG_LINES: usize = 3;
 
 /// The longest path, in characters.
@@ -195,24 +194,22 @@ impl Explanation<'_> {
         faults.take(MAX_FAULTS).map(line).collect()
     }
 
-    /// The first new leaders between the write and the finding.
+    /// The first and the last new leader between the write and the finding.
     fn leader_lines(&self, trail: &Trail) -> Vec<TrailLine> {
         let span = trail.subject.write.invoked_ns..=self.end_ns;
-        let leader_at = |time_ns| self.leader_at(time_ns).map(|(node, _)| node);
-        let mut leader = leader_at(*span.start());
-        let mut lines = Vec::new();
-        for sample in self.loaded.status.iter().filter(|sample| span.contains(&sample.time)) {
-            let Some(node) = leader_at(sample.time).filter(|node| Some(*node) != leader) else { continue };
-            leader = Some(node);
-            let lacks_value =
-                trail.traffic == Visibility::Complete && !trail.holders(sample.time).contains(&node);
-            let lack = if lacks_value { ", without having received the value" } else { "" };
-            lines.push(TrailLine::new(sample.time, format!("{node} was seen to be the new leader{lack}")));
-            if lines.len() == MAX_LEADERS {
-                break;
-            }
+        let mut changes = self.leader_changes();
+        changes.retain(|(time_ns, _)| span.contains(time_ns));
+        if changes.len() > 2 {
+            changes.drain(1..changes.len() - 1);
         }
-        lines
+        let line = |(time_ns, node): (u64, NodeId)| {
+            // A leader may well lack a value that is not yet acknowledged.
+            let is_due = trail.traffic == Visibility::Complete && time_ns >= trail.subject.completed_ns();
+            let lacks_value = is_due && !trail.holders(time_ns).contains(&node);
+            let lack = if lacks_value { ", without having received the value" } else { "" };
+            TrailLine::new(time_ns, format!("{node} was seen to be the new leader{lack}"))
+        };
+        changes.into_iter().map(line).collect()
     }
 
     /// The first log line of each node that mentions the value.

@@ -44,7 +44,6 @@ fn list(info: &RunInfo) -> Markup {
     let settings = [
         ("Target", info.target.name.clone()),
         ("Options", none_if_empty(options.join(" "))),
-        ("Planted bugs", none_if_empty(info.target.bugs.join(", "))),
         ("Workload", info.workload.clone()),
         ("Nodes", nodes(info)),
         ("Clients", info.concurrency().to_string()),

@@ -180,8 +180,8 @@ impl<'a> Case<'a, '_> {
         fault.filter(|_| knows_holders && is_unstored)
     }
 
-    /// A power loss that has discarded something on a majority. What survives the first one is durable. A value that was synced can
-    /// only have been lost indirectly, so the power loss must then be the only one since it was last read.
+    /// The first power loss that has discarded something on a majority, unless the value was synced by then. What survives the
+    /// first one is durable.
     fn discarding_data(&self) -> Option<&'a FaultWindow> {
         let mut discarding = self.since_last_seen().filter(|fault| {
             let losses = PowerLoss::all(self.faults.records_of(fault));
@@ -191,8 +191,7 @@ impl<'a> Case<'a, '_> {
         let first = discarding.next()?;
         let is_synced = |event: &TrailEvent| matches!(event, TrailEvent::Written { synced_ns: Some(synced_ns), .. } if *synced_ns < first.start_ns);
         let was_synced = self.trail.steps.iter().any(|step| is_synced(&step.event));
-        let is_only = self.trail.subject.last_read.is_some() && discarding.next().is_none();
-        (!was_synced || is_only).then_some(first)
+        (!was_synced).then_some(first)
     }
 
     fn following_last_read(&self) -> Option<&'a FaultWindow> {
