@@ -156,6 +156,13 @@ fn the_commands_of_the_guides_do_what_they_say() {
     }
 }
 
+#[needs("python3")]
+#[nightly]
+#[test]
+fn the_guide_for_an_embedded_engine_finds_its_missing_sync() {
+    run_page("harness/docs/how-to/embedded-engine.md");
+}
+
 #[needs("curl fc-list")]
 #[test]
 fn so_do_those_of_the_readme_and_the_other_introductions() {
