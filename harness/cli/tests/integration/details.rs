@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use crate::support::{ROOT, sources};
+use crate::support::{ROOT, sources, without_tests};
 
 /// The files that may use a field named `details`, with the reason.
 const ALLOWED: [(&str, &str); 5] = [
@@ -36,9 +36,8 @@ fn details_are_read_only_through_their_types() {
     let mut found = Vec::new();
     for file in &files {
         let text = fs::read_to_string(file).unwrap();
-        // Tests are at the end of a file, and may check the format of `verdict.json`.
-        let code = text.split("\n#[cfg(test)]\nmod tests {").next().unwrap();
-        for (at, line) in code.lines().enumerate() {
+        // Tests may check the format of `verdict.json`.
+        for (at, line) in without_tests(&text).lines().enumerate() {
             if accesses_details(line) && !line.trim_start().starts_with("//") {
                 found.push(format!("{}:{}: {}", file.display(), at + 1, line.trim()));
             }

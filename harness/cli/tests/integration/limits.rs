@@ -7,7 +7,7 @@ use std::process::{Command, Output, Stdio};
 
 use ordalia_tiers::second_tier;
 
-use crate::support::{latest, ordalia, ordalia_with, results, sources, status, stderr_of};
+use crate::support::{latest, ordalia, ordalia_with, results, sources, status, stderr_of, without_tests};
 
 /// An invalid history: a read returns an old value.
 const STALE: &str = r#"{"index":0,"time":0,"process":0,"type":"invoke","f":"write","value":1}
@@ -157,8 +157,7 @@ fn no_code_prints_or_starts_threads_in_a_way_that_panics() {
     assert!(files.len() > 300, "{}", files.len());
     for file in files {
         let text = fs::read_to_string(&file).unwrap();
-        // Tests are at the end of a file.
-        let lines = text.lines().take_while(|line| line.trim() != "#[cfg(test)]");
+        let lines = without_tests(&text).lines();
         for (at, line) in lines.enumerate() {
             let found = PANICKING.iter().find(|word| line.contains(**word));
             assert_eq!(found, None, "{}:{}: {line}", file.display(), at + 1);

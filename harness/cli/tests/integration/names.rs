@@ -8,7 +8,7 @@ use std::path::Path;
 
 use ordalia_tiers::second_tier;
 
-use crate::support::{ordalia_with, sources};
+use crate::support::{ordalia_with, sources, without_tests};
 
 const HARNESS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
@@ -125,8 +125,7 @@ fn the_harness_names_no_target_and_no_term_of_a_workload() {
     for file in &files {
         let path = file.strip_prefix(&harness).unwrap().to_str().unwrap();
         let text = fs::read_to_string(file).unwrap();
-        // Tests are at the end of a file.
-        let lines = text.lines().take_while(|line| line.trim() != "#[cfg(test)]");
+        let lines = without_tests(&text).lines();
         // Splitting each line into words is slow, and most files have no part of any name.
         let lower_case = text.to_lowercase();
         let mut first_words =

@@ -128,13 +128,26 @@ pub fn sources(directory: &Path, found: &mut Vec<PathBuf>) {
             continue;
         }
         if path.is_dir() {
-            if !["docs", "examples", "tests", "benches", "blackbox", "target"].contains(&name) {
+            // A module may be called `target` too.
+            let is_build = name == "target" && directory.join("Cargo.toml").exists();
+            if !is_build && !["docs", "examples", "tests", "benches", "blackbox"].contains(&name) {
                 sources(&path, found);
             }
         } else if !["tests.rs", "fixtures.rs", "build.rs"].contains(&name) && !name.ends_with(".md") {
             found.push(path);
         }
     }
+}
+
+/// A source file without the inline test modules at its end. Other items with `#[cfg(test)]` may be followed by ordinary code.
+pub fn without_tests(text: &str) -> &str {
+    for (position, attribute) in text.match_indices("\n#[cfg(test)]\n") {
+        let item = text[position + attribute.len()..].lines().next().unwrap_or_default();
+        if item.ends_with("tests {") {
+            return &text[..position];
+        }
+    }
+    text
 }
 
 /// A few targets and all workloads, for tests that call the library.

@@ -7,7 +7,7 @@ use std::process::Command;
 
 use ordalia_tiers::{needs, second_tier};
 
-use crate::support::{ROOT, command_in, expect_in, json, results, sources};
+use crate::support::{ROOT, command_in, expect_in, json, results, sources, without_tests};
 use crate::viewing::{serve, start};
 
 const SECRET: &str = "top secret\n";
@@ -239,7 +239,7 @@ fn the_readers_of_stored_results_open_files_only_through_confined_paths() {
     }
     for file in all.iter().filter(|file| file.extension().is_some_and(|end| end == "rs")) {
         let text = fs::read_to_string(file).unwrap();
-        for line in text.lines().take_while(|line| line.trim() != "#[cfg(test)]") {
+        for line in without_tests(&text).lines() {
             let opens = [
                 "fs::read",
                 "fs::write",
