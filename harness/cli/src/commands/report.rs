@@ -1,5 +1,6 @@
 //! `ordalia results report`: checks a stored run again and rewrites its report.
 
+use std::borrow::Cow;
 use std::io::Write;
 
 use ordalia::Catalog;
@@ -7,6 +8,7 @@ use ordalia::run::{info_of, judge_run};
 use ordalia_checker::TestVerdict;
 use ordalia_generator::{Workload, WorkloadSettings};
 use ordalia_store::record::RunDirectory;
+use serde::Serialize;
 
 use crate::args::ReportArgs;
 use crate::exit::Outcome;
@@ -49,6 +51,16 @@ pub fn report(catalog: &Catalog, results: &std::path::Path, args: &ReportArgs) -
     Ok(Some(verdict.valid))
 }
 
+/// The JSON output for one run.
+#[derive(Serialize)]
+struct ShownRun<'a> {
+    #[serde(flatten)]
+    verdict: &'a TestVerdict,
+    directory: Cow<'a, str>,
+    /// The text that is printed without `--json`.
+    summary: &'a str,
+}
+
 /// Writes the report and prints the verdict.
 pub fn show(
     catalog: &Catalog,
@@ -58,7 +70,11 @@ pub fn show(
 ) -> anyhow::Result<()> {
     let summary = catalog.reporter(directory).render_with_summary(directory)?;
     if json {
-        return print_json(verdict);
+        return print_json(&ShownRun {
+            verdict,
+            directory: directory.root().to_string_lossy(),
+            summary: &summary,
+        });
     }
     Ok(write!(stdout(), "{}", wrapped(&summary))?)
 }

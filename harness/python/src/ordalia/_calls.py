@@ -68,10 +68,10 @@ def run(
     if isinstance(flags.get("schedule"), (list, tuple)):
         flags["schedule"] = parts.write_script(flags["schedule"])
     file = parts.write_target(_target.with_settings(_target.describe(node, caller), flags))
-    flags = {"seed": seed, "results": os.path.abspath(results), **flags}
+    flags = {"seed": seed, "results": os.path.abspath(results), **flags, "plain": True, "json": True}
     built_in = ["--workload", workload] if isinstance(workload, str) else []
-    said = _program.call(["run", str(file), "--plain", *built_in, *_program.flags(flags)])
-    return Result.of_run(said.stdout, said.stderr)
+    said = _program.call(["run", str(file), *built_in, *_program.flags(flags)])
+    return Result.of_run(said.stdout)
 
 
 def verify(run: Result | Path, **flags: Any) -> Verification:

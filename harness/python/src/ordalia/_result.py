@@ -40,18 +40,19 @@ class Result:
         self.summary, self.history, self.report = summary, history, report
 
     @classmethod
-    def of_run(cls, summary: str, progress: str) -> Result:
-        """Builds a result from the standard output and standard error of `ordalia run`."""
+    def of_run(cls, output: str) -> Result:
+        """Builds a result from the output of `ordalia run --json`. With several seeds, that has one document for each run."""
         from pathlib import Path
 
-        # An invalid calibration takes the place of the test.
-        prefixes = ("recording to ", "the calibration found a violation; reporting the calibration run in ")
-        named = [line.removeprefix(prefix) for line in progress.splitlines() for prefix in prefixes if line.startswith(prefix)]
-        if not named:
-            raise OrdaliaError(f"`ordalia` did not record a run: {progress}")
-        run = Path(named[-1])
-        verdict, info = (json.loads((run / name).read_text(encoding="utf-8")) for name in ("verdict.json", "run.json"))
-        result = cls(verdict, summary.strip(), run / "history.jsonl", run / "report" / "index.html")
+        last, rest = None, output.strip()
+        while rest.startswith("{"):
+            last, end = json.JSONDecoder().raw_decode(rest)
+            rest = rest[end:].lstrip()
+        if last is None:
+            raise OrdaliaError(f"`ordalia` did not record a run: {output}")
+        run = Path(last["directory"])
+        info = json.loads((run / "run.json").read_text(encoding="utf-8"))
+        result = cls(last, last["summary"].strip(), run / "history.jsonl", run / "report" / "index.html")
         result.directory, result.seed = run, info["seed"]
         return result
 

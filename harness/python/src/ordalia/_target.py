@@ -1,5 +1,6 @@
 """Writes the target file of a test. It stays in the results, so that `ordalia run --replay` and `ordalia shrink` work."""
 
+import functools
 import hashlib
 import json
 import os
@@ -20,8 +21,12 @@ from ._serve import names
 
 ROLES: dict[str, type] = {"client": Client, "workload": Workload, "model": Model}
 
-# The flags of `ordalia run` that control where and how a test runs, as opposed to its settings. A search generates its own schedules.
-NOT_SETTINGS = {"seeds", "yes", "dry-run", "json", "plain", "hosts", "hosts-file", "network", "engine", "bug", "executable", "schedule"}
+
+@functools.cache
+def _settings(program: str) -> frozenset[str]:
+    """The flags that `program` accepts as defaults in a target file, except the schedule: a search generates its own."""
+    schema = json.loads(_program.call(["manual", "schema", "target"]).stdout)
+    return frozenset(schema["properties"]["defaults"]["properties"]) - {"schedule"}
 
 
 def describe(node: Any, caller: Path | None) -> dict[str, Any]:
@@ -44,13 +49,13 @@ def with_settings(keys: dict[str, Any], flags: Mapping[str, Any]) -> dict[str, A
     options = dict(keys.get("options", {}))
     for name, value in flags.items():
         name = name.replace("_", "-")
-        if value is None or value is False or name in NOT_SETTINGS:
+        if value is None or value is False:
             continue
         if isinstance(value, (list, tuple)):
             value = ",".join(map(str, value))
         if name in options:
             options[name] = {**options[name], "default": str(value)}
-        else:
+        elif name in _settings(_program.find()):
             defaults[name] = value
             # As on the command line, these settings replace the target's schedule.
             if name in ("faults", "fault-interval", "fault-duration", "byzantine-nodes"):
