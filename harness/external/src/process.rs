@@ -43,6 +43,7 @@ impl Process {
     /// log.
     pub async fn start(spec: LaunchSpec) -> io::Result<(Self, Sender, Receiver)> {
         let local = LocalPlacement::new().map_err(io::Error::other)?;
+        tracing::debug!("starting {}", spec.command_line());
         let spec = LaunchSpec { piped: true, ..spec };
         let (_, pipes) = local.start(ONLY, &spec).await.map_err(not_started)?;
         let (input, output) = pipes.ok_or(io::ErrorKind::BrokenPipe)?;
@@ -87,9 +88,12 @@ pub(crate) async fn run(
 ) -> io::Result<String> {
     let name = spec.program.display().to_string();
     let log = spec.log_file.clone();
+    let command = spec.command_line();
+    tracing::debug!("running {command}");
     let late = |_| io::Error::other(format!("{name} did not finish within {limit:?}"));
     let (exit, text) =
         timeout(limit, placement.exec(node, spec)).await.map_err(late)?.map_err(not_started)?;
+    tracing::debug!("{command}: {exit}");
     if exit.code == Some(0) {
         return Ok(without_sdk_banner(&text).to_owned());
     }

@@ -15,7 +15,7 @@
 //! | `faults/` | the injectors, which execute the nemesis's decisions and collect evidence |
 //! | `interactive/` | faults and operations requested interactively |
 //! | `service/` | the external service that nodes call over HTTP |
-//! | `recording/` | the history, the fault log and the node logs |
+//! | `recording/` | the history, the fault log, the controller's log and the node logs |
 //! | `live_check/` | checking the history while the test runs |
 //! | `blame/` | evidence for attributing failures to the clients, the controller or the nodes |
 //! | [`target`] | the interface to a system under test |
@@ -47,6 +47,7 @@ pub use interactive::{
 };
 pub use live_check::LiveCheck;
 pub use ordalia_supervisor::FilePatterns;
+pub use recording::controller_log::ControllerLog;
 pub use recording::recorder::Recorder;
 pub use run::check::{check_rotate_leaders, check_test};
 pub use run::node_state::{Health, NodeState};

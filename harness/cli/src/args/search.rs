@@ -44,6 +44,9 @@ pub struct SearchArgs {
     pub hosts: HostArgs,
     #[command(flatten)]
     pub output: OutputArgs,
+    /// Also print the controller's log, which each run stores as controller.log
+    #[arg(short, long, help_heading = "Output")]
+    pub verbose: bool,
 }
 
 impl SearchArgs {

@@ -28,19 +28,27 @@ mod target_check;
 mod verify;
 
 use ordalia::Catalog;
+use ordalia_runner::ControllerLog;
 use ordalia_runner::network::filter;
 use ordalia_runner::placement::serve_agent;
 use ordalia_store::record::{UNOPTIMISED_NOTE, history_file, is_optimised};
 
-use crate::args::{Command, HistoryCommand, ManualCommand, TargetCommand};
+use crate::args::{Command, HistoryCommand, ManualCommand, RunArgs, SearchArgs, TargetCommand};
 use crate::exit::Outcome;
 use crate::streams::{note, raw_stdout};
 use crate::view::waiting;
 
 /// Executes a command.
-pub fn execute(catalog: &Catalog, command: Command) -> Outcome {
+pub fn execute(catalog: &Catalog, mut command: Command) -> Outcome {
     if let Some(results) = command.results_directory() {
         crate::storage::expect_directory(results)?;
+    }
+    if let Command::Run(RunArgs { verbose: true, output, .. })
+    | Command::Search(SearchArgs { verbose: true, output, .. }) = &mut command
+    {
+        // The live display would draw over the log.
+        output.display.plain = true;
+        ControllerLog::echo_to_stderr();
     }
     match command {
         Command::Run(args) => run::run(catalog, &args),

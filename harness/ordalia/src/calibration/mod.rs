@@ -30,7 +30,7 @@ use ordalia_history::verdict::text::one_line;
 use ordalia_judge::{RunVerdict, STORE_FULL};
 use ordalia_nemesis::{Profile, Schedule};
 use ordalia_runner::placement::Site;
-use ordalia_runner::{Observer, lock};
+use ordalia_runner::{ControllerLog, Observer, lock};
 use ordalia_store::plan::{FailoverExpectation, Mode, PreloadSize, Rate, TestPlan, span};
 use ordalia_store::record::{ExitReason, RunDirectory, RunInfo, last_lines};
 use tokio::sync::watch;
@@ -264,6 +264,7 @@ impl RealTest {
                 timing.recovery_time = self.settings().plan.recovery_time;
             }
         }
+        ControllerLog::append(&run, self.target(), &format!("calibrated: {}", lines(&timing).join(", ")));
         let nodes = self.settings().schedule.nodes;
         let deaths = info_of(&run)?.deaths;
         let has_crashed = !deaths.is_empty();

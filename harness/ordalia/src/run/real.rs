@@ -4,13 +4,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use ordalia_campaign::not_valid;
 use ordalia_checker::{Budget, Verdict, VerdictCriteria};
 use ordalia_external::programs::judged_by;
 use ordalia_generator::Workload;
 use ordalia_judge::{CoverageEntry, RunVerdict, judge_directory};
 use ordalia_nemesis::Schedule;
 use ordalia_runner::target::Target;
-use ordalia_runner::{BuiltInTarget, Observer, TestSettings, check_test, run_test};
+use ordalia_runner::{BuiltInTarget, ControllerLog, Observer, TestSettings, check_test, run_test};
 use ordalia_store::plan::{Command, FailoverExpectation, TestPlan};
 use ordalia_store::record::{Capture, DiskFull, JudgeError, Redactor, RunDirectory};
 use tokio::sync::watch;
@@ -356,6 +357,10 @@ impl RealTest {
     ) -> Result<RunVerdict, Error> {
         observer.phase("checking the history");
         let verdict = self.judge(directory)?;
+        ControllerLog::append(directory, self.target(), &format!("the verdict is {}", verdict.valid));
+        for checked in not_valid(&verdict) {
+            ControllerLog::append(directory, self.target(), &format!("{}: {}", checked.checker, checked.why));
+        }
         Capture::settle(directory, verdict.valid == Verdict::Invalid || self.settings.plan.capture)?;
         if verdict.valid == Verdict::Invalid {
             record_program(directory, &self.entries.0, &self.settings.plan)?;

@@ -10,7 +10,7 @@ use ordalia_campaign::{CheckerVerdict, Checkpoint, not_valid};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
 use ordalia_judge::RunVerdict;
-use ordalia_runner::Observer;
+use ordalia_runner::{ControllerLog, Observer};
 use ordalia_store::plan::span;
 use ordalia_store::record::{DiskFull, RunDirectory, RunInfo, has_room_for};
 use tokio::sync::watch;
@@ -292,6 +292,13 @@ impl JobSource for TestSource<'_> {
             }
         }
         let choice = self.running.remove(&test.settings().seed()).expect("every job is noted when it starts");
+        if let Some(run) = ended.run.as_deref().and_then(|run| RunDirectory::open(run).ok()) {
+            ControllerLog::append(
+                &run,
+                test.target(),
+                &format!("the search had chosen this test for: {choice}"),
+            );
+        }
 
         // A test that was cancelled proves nothing, unless it has found a violation all the same.
         let is_counted = |checked: &CheckerVerdict| {

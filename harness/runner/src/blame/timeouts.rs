@@ -137,6 +137,7 @@ async fn repeat(
 ) -> Retry {
     let begun = Instant::now();
     let answered = client.call(&request, patience).await.is_handled();
+    tracing::info!(answered, "retried {f} at {node} with a timeout of {patience:?}");
     Retry {
         node: node.to_string(),
         f: f.to_owned(),

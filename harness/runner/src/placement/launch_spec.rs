@@ -52,6 +52,11 @@ pub struct LaunchSpec {
 }
 
 impl LaunchSpec {
+    /// Returns the program and its arguments for a log. They are not quoted, because that could hide a secret from its redaction.
+    pub fn command_line(&self) -> String {
+        format!("{} {}", self.program.display(), self.args.join(" "))
+    }
+
     /// Wraps the program in another command, such as a supervisor. The wrapper receives the original command
     /// line after its own arguments, and must run it in the foreground. The last wrapper added runs first.
     pub fn wrap(&mut self, wrapper: impl Into<PathBuf>, args: impl IntoIterator<Item = String>) {

@@ -182,7 +182,6 @@ impl Placement for LocalPlacement {
             }
             let process = Arc::new(NodeProcess { node, running });
             lock(&self.nodes).insert(node, Incarnation { number, process, _assertions: assertions });
-            tracing::debug!(%node, pid, incarnation = number, "started");
             Ok((StartEvidence { node, pid, incarnation: number }, pipes))
         })
     }

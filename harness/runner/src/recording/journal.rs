@@ -33,6 +33,8 @@ impl Journal {
     pub fn write(&self, mut record: FaultRecord) -> io::Result<()> {
         record.time = self.recorder.record(record.event())?;
         self.recorder.flush()?;
+        let seconds = record.time as f64 / 1e9;
+        tracing::info!("fault {} at {seconds:.3} s, {:?}: {}", record.fault, record.phase, record.label);
 
         let mut line = serde_json::to_vec(&record)?;
         line.push(b'\n');

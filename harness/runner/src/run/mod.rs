@@ -42,14 +42,14 @@ use crate::placement::MIN_BYTES_IN_JSON;
 use crate::recording::journal::Journal;
 use crate::recording::logs::compact_logs;
 use crate::run::engine::ProcessEngine;
-use crate::run::observer::Observer;
+use crate::run::observer::{LoggingObserver, Observer};
 use crate::service::{Server, ServiceEvents};
 use crate::target::{Target, TargetError, Transport};
 use crate::world::monitor::{Monitor, SharedView, mark_logs};
 use crate::world::stability::wait_until_stable;
 use crate::world::wires::has_router;
 use crate::world::{POLL_INTERVAL, World};
-use crate::{LiveCheck, Recorder, RunError, TestSettings};
+use crate::{ControllerLog, LiveCheck, Recorder, RunError, TestSettings};
 
 /// How long nodes may take to stop by themselves.
 const STOP_GRACE: Duration = Duration::from_secs(2);
@@ -95,6 +95,11 @@ pub async fn run_test(
 ) -> Result<RunDirectory, RunError> {
     let (directory, info) = create_run(target, workload, settings)?;
 
+    let log = ControllerLog::open(&directory, Redactor::new(target.inspector().secrets()));
+    let log = log.map_err(recording(&directory.root().join(ControllerLog::FILE)))?;
+    let observer = &LoggingObserver(observer);
+    tracing::info!("the test is: {}", info.command);
+
     // Tell the user where the test runs and what it leaves out.
     observer.directory(directory.root());
     if let Some(placed) = &info.placed {
@@ -123,8 +128,9 @@ pub async fn run_test(
         has_healed: watch::Sender::default(),
         outage: watch::Sender::default(),
     };
-    let outcome = test.run().await;
+    let outcome = test.run(&log).await;
     if let Err(error) = &outcome {
+        tracing::error!("the test has ended early: {error}");
         test.info.ended_early = Some(error.to_string());
     }
 
@@ -166,7 +172,7 @@ fn preparation_error(target: &dyn Target, why: BoxError) -> RunError {
 
 impl Test<'_> {
     /// Runs the test, from the start of the cluster to its end.
-    async fn run(&mut self) -> Result<(), RunError> {
+    async fn run(&mut self, log: &ControllerLog) -> Result<(), RunError> {
         self.observer.phase(if self.is_adopted() {
             "connecting to the cluster"
         } else {
@@ -184,6 +190,7 @@ impl Test<'_> {
             }
             world = World::new(self.target, self.settings, &self.directory, url.as_deref()) => world?,
         };
+        log.set_redactor(world.redactor.clone());
         self.observer.secrets(self.target.inspector().secrets());
         let outcome = Box::pin(self.run_in(&mut world, service, &events)).await;
 

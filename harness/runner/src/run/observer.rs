@@ -83,3 +83,46 @@ pub trait Observer: Send + Sync {
 pub struct NoopObserver;
 
 impl Observer for NoopObserver {}
+
+/// Passes everything on to an observer, and also writes the phases and the notes to the controller's log.
+pub(super) struct LoggingObserver<'a>(pub &'a dyn Observer);
+
+impl Observer for LoggingObserver<'_> {
+    fn directory(&self, root: &Path) {
+        self.0.directory(root);
+    }
+
+    fn secrets(&self, secrets: Vec<String>) {
+        self.0.secrets(secrets);
+    }
+
+    fn phase(&self, name: &str) {
+        tracing::info!("phase: {name}");
+        self.0.phase(name);
+    }
+
+    fn progress(&self, progress: &Progress) {
+        self.0.progress(progress);
+    }
+
+    fn shows_live_check(&self) -> bool {
+        self.0.shows_live_check()
+    }
+
+    fn note(&self, text: &str) {
+        tracing::info!("{text}");
+        self.0.note(text);
+    }
+
+    fn schedule(&self, schedule: &Schedule) {
+        self.0.schedule(schedule);
+    }
+
+    fn tested(&self, name: &str, verdict: Verdict, done: u64, total: u64) {
+        self.0.tested(name, verdict, done, total);
+    }
+
+    fn orders(&self) -> Option<CommandReceiver> {
+        self.0.orders()
+    }
+}

@@ -107,6 +107,7 @@ impl World<'_> {
         if !lock(&self.deaths.dead).insert(node) || is_explained && !is_crash {
             return;
         }
+        tracing::warn!("{node} has ended by itself: {exit}");
         let is_early = lock(&self.deaths.noted).len() < WITH_LOG;
         let log_tail = if is_early { self.log_tail(node).await } else { Vec::new() };
         let death = NodeDeath { time: 0, node: node.to_string(), how: ending(exit), log_tail };

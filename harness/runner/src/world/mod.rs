@@ -365,7 +365,9 @@ impl<'t> World<'t> {
             amend(node, &mut launch);
         }
         self.join_network(node, &mut launch);
+        tracing::info!("starting {node}: {}", launch.command_line());
         let (evidence, pipes) = self.placement.start(node, &launch).await?;
+        tracing::info!("{node} has pid {}, and serves clients at {}", evidence.pid, self.addresses[&node]);
         self.deaths.note_start(node);
         self.refresh_port(node);
         lock(&self.status_connections).remove(&node);
@@ -399,6 +401,7 @@ impl<'t> World<'t> {
     async fn wait_healthy(&self, begun: Instant) -> Result<(), RunError> {
         let mut limit = start_limit::StartLimit::new(begun);
         while let Err(why) = self.health().await {
+            tracing::debug!("the cluster is not healthy: {why}");
             for node in &self.nodes {
                 if let Some(exit) = self.placement.try_exit(*node) {
                     return Err(self.not_ready(*node, NotReadyReason::Exited(exit)).await);
@@ -488,6 +491,7 @@ impl<'t> World<'t> {
         loop {
             self.check_target()?;
             let Err(last_seen) = self.is_ready(node).await else {
+                tracing::info!("{node} is ready");
                 self.refresh_port(node);
                 if self.is_supervised {
                     let noted = self.placement.order(node, MachineRequest::NoteReady).await;
@@ -495,6 +499,7 @@ impl<'t> World<'t> {
                 }
                 return Ok(());
             };
+            tracing::debug!("{node} is not ready: {last_seen}");
             match self.placement.try_exit(node) {
                 Some(exit) if exit.asked => return Ok(()),
                 Some(exit) => return Err(self.not_ready(node, NotReadyReason::Exited(exit)).await),
@@ -516,6 +521,7 @@ impl<'t> World<'t> {
             }
             why => RunError::NotReady { node, why, log_tail },
         };
+        tracing::warn!("{error}");
         self.doubt_new_version(node, &error);
         error
     }
@@ -535,10 +541,8 @@ impl<'t> World<'t> {
         {
             let doubt = "the new version never started successfully; either its command is incorrect or it \
                  rejects the old data";
-            self.client_error.get_or_init(|| {
-                let LaunchSpec { program, args, .. } = self.launch(node);
-                format!("{doubt}\ncommand: {} {}\n{failure}", program.display(), args.join(" "))
-            });
+            self.client_error
+                .get_or_init(|| format!("{doubt}\ncommand: {}\n{failure}", self.launch(node).command_line()));
         }
     }
 

@@ -93,12 +93,24 @@ impl<'a> Monitor<'a> {
             let sample = StatusSample { time: self.recorder.now_ns(), node, status: status.clone(), pid };
             serde_json::to_writer(&mut self.file, &sample)?;
             self.file.write_all(b"\n")?;
-            lock(&self.view.statuses).insert(node, sample.status);
+            let role = describe_role(sample.status.as_ref());
+            let previous = lock(&self.view.statuses).insert(node, sample.status);
+            if previous.is_none_or(|previous| describe_role(previous.as_ref()) != role) {
+                tracing::info!("status of {node}: {role}");
+            }
             if world.electing.contains_key(&node) {
                 lock(&self.view.electing).update(node, status);
             }
         }
         self.file.flush()
+    }
+}
+
+fn describe_role(status: Option<&Status>) -> String {
+    match status {
+        Some(Status { role, term: Some(term), .. }) => format!("{role} in term {term}"),
+        Some(status) => status.role.to_string(),
+        None => "no response".to_owned(),
     }
 }
 

@@ -8,6 +8,7 @@
 //! | `history.jsonl` | the history, one event per line, in time order; `history.jsonl.zst` if compressed |
 //! | `faults.jsonl` | [`FaultRecord`]: the injected faults, with evidence |
 //! | `status.jsonl` | [`StatusSample`]: the status of each node, several times a second |
+//! | `controller.log` | only real runs: the controller's commands, probes and decisions, as text |
 //! | `links.json` | [`LinkTotals`]: messages and bytes of each directed link |
 //! | `disks.json` | [`DiskTotals`]: the fsync calls of each node; absent if they are not counted |
 //! | `sim.json`, `trace.jsonl` | only simulated runs: the settings that reproduce it exactly, and its events |

@@ -293,7 +293,6 @@ fn present(
 
 /// Prints a calibration that has found a violation like any other invalid run.
 pub fn show_calibration(catalog: &Catalog, invalid: &InvalidCalibration, json: bool) -> Outcome {
-    // The Python package reads the directory from this line.
     note!("the calibration found a violation; reporting the calibration run in {}", invalid.run.display());
     note!("to reproduce it: {}", invalid.command);
     show(catalog, &RunDirectory::open(&invalid.run)?, &invalid.verdict, json)?;

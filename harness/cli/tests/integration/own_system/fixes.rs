@@ -59,6 +59,18 @@ fn a_capture_on_request_has_the_clients_traffic_even_if_the_run_passes() {
 #[needs("python3")]
 #[second_tier]
 #[test]
+fn the_controllers_log_has_the_commands_the_faults_and_the_verdict() {
+    let directory = roster();
+    let said = expect_in(directory.path(), "run roster.toml --schedule pause.toml -t 2s -v", 0, "VALID");
+    let log = fs::read_to_string(latest(&directory.path().join("results")).join("controller.log")).unwrap();
+    for text in ["starting n1: python3 roster.py", "Healed: pause n1", "the verdict is valid"] {
+        assert!(log.contains(text) && said.contains(text), "{text} is not in {log}");
+    }
+}
+
+#[needs("python3")]
+#[second_tier]
+#[test]
 fn a_run_that_passes_keeps_no_capture() {
     let directory = roster();
     expect_in(directory.path(), "run roster.toml --faults none -t 1s", 0, "VALID");

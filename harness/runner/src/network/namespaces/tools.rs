@@ -17,6 +17,7 @@ pub(crate) fn find(name: &str) -> io::Result<PathBuf> {
 
 /// Runs a program in the network of this thread, and returns its output.
 pub(crate) fn run(name: &str, args: &[&str], input: &str) -> io::Result<String> {
+    tracing::debug!("running {name} {}", args.join(" "));
     let mut command = Command::new(find(name)?);
     let mut child =
         command.args(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;

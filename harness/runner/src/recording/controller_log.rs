@@ -1,0 +1,158 @@
+//! Writes `controller.log`: what the controller has done during a run, and what it got back.
+//!
+//! Each test has a thread of its own, so the log is that thread's [`tracing`] subscriber. The `INFO` level is for decisions and
+//! changes. `DEBUG` is for whatever is polled or retried: such a line is not repeated for a while.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::fs::File;
+use std::io::{self, Write};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use ordalia_store::record::{Redactor, RunDirectory};
+use tracing::subscriber::DefaultGuard;
+use tracing_subscriber::filter::{LevelFilter, Targets};
+use tracing_subscriber::layer::SubscriberExt;
+
+use crate::lock;
+use crate::target::Target;
+
+/// A `DEBUG` line is written at most once in this time.
+const REPEAT_PERIOD: Duration = Duration::from_secs(5);
+
+/// `DEBUG` lines end when they have filled this many bytes.
+const MAX_DEBUG_BYTES: usize = 1 << 20;
+
+static IS_ECHOED: AtomicBool = AtomicBool::new(false);
+
+/// Sends the events of the current thread to the log of a run, until it is dropped.
+pub struct ControllerLog {
+    sink: Arc<Sink>,
+    _subscription: DefaultGuard,
+}
+
+impl ControllerLog {
+    /// The name of the file in the run directory.
+    pub const FILE: &str = "controller.log";
+
+    /// Copies the logs of all further runs of this process to its standard error.
+    pub fn echo_to_stderr() {
+        IS_ECHOED.store(true, Relaxed);
+    }
+
+    /// Adds a decision to the log of a run that has ended. The log is no evidence, so a failure to write it is ignored.
+    pub fn append(run: &RunDirectory, target: &dyn Target, text: &str) {
+        if let Ok(_log) = Self::open(run, Redactor::new(target.inspector().secrets())) {
+            tracing::info!("{text}");
+        }
+    }
+
+    pub(crate) fn open(run: &RunDirectory, redactor: Redactor) -> io::Result<Self> {
+        let file = run.file(Self::FILE).open_to_append()?;
+        let sink = Arc::new(Sink(Mutex::new(Output { file, redactor, repeats: RepeatFilter::default() })));
+        let layer = tracing_subscriber::fmt::layer().with_target(false).with_writer(Arc::clone(&sink));
+        // Libraries would log every request.
+        let filter = Targets::new().with_target("ordalia", LevelFilter::DEBUG);
+        let subscriber = tracing_subscriber::registry().with(layer).with(filter);
+        Ok(Self { sink, _subscription: tracing::subscriber::set_default(subscriber) })
+    }
+
+    /// Replaces the secrets, of which a target may know more after its build.
+    pub(crate) fn set_redactor(&self, redactor: Redactor) {
+        lock(&self.sink.0).redactor = redactor;
+    }
+}
+
+impl fmt::Debug for ControllerLog {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ControllerLog").finish_non_exhaustive()
+    }
+}
+
+/// Receives each formatted event in one write.
+struct Sink(Mutex<Output>);
+
+struct Output {
+    file: File,
+    redactor: Redactor,
+    repeats: RepeatFilter,
+}
+
+impl Write for &Sink {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        let mut output = lock(&self.0);
+        let line = String::from_utf8_lossy(bytes);
+        if output.repeats.admits(&line, Instant::now()) {
+            let line = output.redactor.redact(line.into_owned());
+            // A full disk is reported by the writers of the evidence.
+            let _ = output.file.write_all(line.as_bytes());
+            if IS_ECHOED.load(Relaxed) {
+                let _ = io::stderr().write_all(line.as_bytes());
+            }
+        }
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// Keeps polling from flooding the log.
+#[derive(Debug, Default)]
+struct RepeatFilter {
+    /// When each `DEBUG` message was last written.
+    written: BTreeMap<String, Instant>,
+    debug_bytes: usize,
+}
+
+impl RepeatFilter {
+    /// Returns whether to write a line, which consists of a time, a level and a message.
+    fn admits(&mut self, line: &str, now: Instant) -> bool {
+        let Some(message) = line.split_once(' ').and_then(|(_, rest)| rest.strip_prefix("DEBUG")) else {
+            return true;
+        };
+        let is_repeat = self.written.get(message).is_some_and(|written| now - *written < REPEAT_PERIOD);
+        if is_repeat || self.debug_bytes >= MAX_DEBUG_BYTES {
+            return false;
+        }
+        self.written.insert(message.to_owned(), now);
+        self.debug_bytes += line.len();
+        true
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_debug_line_is_repeated_only_after_a_while() {
+        let mut filter = RepeatFilter::default();
+        let start = Instant::now();
+        let admitted = [0, 4, 5].map(|seconds| {
+            filter.admits(&format!("{seconds} DEBUG n1 is not ready"), start + Duration::from_secs(seconds))
+        });
+        assert_eq!(admitted, [true, false, true]);
+    }
+
+    #[test]
+    fn only_debug_lines_end_when_the_log_is_full() {
+        let mut filter = RepeatFilter { debug_bytes: MAX_DEBUG_BYTES, ..RepeatFilter::default() };
+        let admitted = ["0 DEBUG polled", "0  INFO healing"].map(|line| filter.admits(line, Instant::now()));
+        assert_eq!(admitted, [false, true]);
+    }
+
+    #[test]
+    fn a_secret_is_redacted() {
+        let results = tempfile::tempdir().unwrap();
+        let run = RunDirectory::create(results.path(), "test", "now", 1).unwrap();
+        let _log = ControllerLog::open(&run, Redactor::new(["hunter2"])).unwrap();
+        tracing::info!("server --password hunter2");
+        let text = std::fs::read_to_string(run.root().join(ControllerLog::FILE)).unwrap();
+        assert!(text.ends_with("INFO server --password ***\n"), "{text}");
+    }
+}
